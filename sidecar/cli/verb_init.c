@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/admin.h"
+#include "cli/arguments.h"
 #include "cli/cli.h"
 #include "cli/raise_epoch.h"
 #include "db/link/remedy.h"
@@ -80,8 +81,8 @@ static int check_socket_login(const struct config *c, struct blocking *db)
     return output_fail(CLI_FAILED,
                        "all is installed, but no sidecar can log in through a unix socket: there the server "
                        "prefers the anonymous account ''@localhost to %s\n"
-                       "      do: DROP USER ''@localhost, if nothing uses it. Or repeat this once with "
-                       "--account-host localhost",
+                       "      do: repeat this once with --account-host localhost. Or, if nothing uses that "
+                       "account: DROP USER ''@localhost",
                        c->user);
 }
 
@@ -147,6 +148,12 @@ static int check_server(const struct config *c, struct blocking *db)
     return CLI_OK;
 }
 
+/* Only enable has these flags. On the first host it gives init a temporary configuration. */
+static bool is_called_by_enable(const struct cli_options *o)
+{
+    return o->units[0] || o->command || o->tracked_units[0];
+}
+
 static int report_failure(const struct cli_options *o, int r, bool timed_out, bool password, const char *step,
                           const struct blocking_error *error)
 {
@@ -160,7 +167,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
                            "sidecar an account of its own (user in the configuration)",
                            step);
     case SCHEMA_LOGIN_DIFFERS:
-        if (o->units[0] || o->command) /* enable prints the advice */
+        if (is_called_by_enable(o)) /* enable prints the advice */
             return output_fail(CLI_FAILED, "account %s has a password that differs from this host's", step);
         return output_fail(
             CLI_FAILED,
@@ -203,13 +210,18 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
     return timed_out ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
-static int report_guard_failure(const struct blocking_error *error)
+static int report_guard_failure(const struct cli_options *o, const struct blocking_error *error)
 {
-    return output_fail(CLI_FAILED,
-                       "the schema is installed and members can lead, but galera_lease.guard() does not "
-                       "work: %s. Do not rely on it or on protect_table\n"
-                       "      do: run galera-lease check. If the schema is old, run init as an administrator",
-                       error->text);
+    char config_flag[5 * CONFIG_PATH_MAX] = "";
+
+    output_error("the schema is installed and members can lead, but galera_lease.guard() does not "
+                 "work: %s. Do not rely on it or on protect_table\n"
+                 "      do: if the schema is old, repeat this as an administrator (--user)",
+                 error->text);
+    arguments_append_flag(config_flag, sizeof config_flag, "config", o->config_path);
+    if (!is_called_by_enable(o))
+        fprintf(stderr, "          To see other causes: galera-lease check%s\n", config_flag);
+    return CLI_FAILED;
 }
 
 static int raise_epoch_if_restored(const struct config *c, struct blocking *db, bool told)
@@ -218,7 +230,7 @@ static int raise_epoch_if_restored(const struct config *c, struct blocking *db, 
     int r = raise_epoch_after_restore(db, c, told, &epoch);
 
     if (epoch != 0)
-        output_error("%s. The next controller of %s starts above epoch %" PRIu64
+        output_error("%s. The next leader of %s starts above epoch %" PRIu64
                      ", and raises the alarm regression",
                      told ? "the database may have lost epochs"
                           : "the tables are newer than the last write of the lease, as after a restore",
@@ -248,7 +260,7 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
     if (r == SCHEMA_ROLES_UNSAFE)
         return admin_refuse_roles(db);
     if (r == SCHEMA_GUARD_BROKEN)
-        return report_guard_failure(&error);
+        return report_guard_failure(o, &error);
     if (r != SCHEMA_OK)
         return report_failure(o, r, timed_out, plan->sidecar.password != NULL, step, &error);
     if (old_cluster[0] && new_cluster[0] && strcmp(old_cluster, new_cluster) != 0)

@@ -67,11 +67,27 @@ def test_crash_has_no_grace_and_a_restart_a_bounded_one(proxies):
 
 
 @pytest.mark.full
+def test_enable_and_disable_speak_of_no_controller(proxies):
+    first, second = proxies.machines
+    first.run(f"ip address add {ADDRESS}/24 dev svc0")
+    runs = [proxies.enable("--dry-run"), proxies.enable()]
+    proxies.join()
+    runs.append(proxies.run(second, "disable"))
+    second.run(f"ip address add {ADDRESS}/24 dev svc0")
+    runs += [proxies.run(second, verb) for verb in ("enable", "disable")]
+    proxies.run(first, "stop --reason test")
+    runs.append(proxies.run(second, "enable"))
+    proxies.run(first, "start")
+    said = "".join(done.stdout + done.stderr for done in runs)
+    assert "controller" not in said and "the floating IP is on no host" in said, said
+
+
+@pytest.mark.full
 def test_mistakes_are_refused(proxies):
     address = f"--floating-ip {ADDRESS}/24"
     for flags, words in (
         ("--track-unit haproxy", "nothing would move"),
-        (f"{address} --track-unit haprox", "haprox.service is not installed"),
+        (f"{address} --track-unit haprox", "not installed here. Did you mean haproxy.service?"),
         (f"{address} --track-unit haproxy --unit haproxy", "must run on every host"),
         (f"{address} --track-unit haproxy --sync /etc/haproxy", "needs a controller"),
         (f"{address} --track-unit haproxy --neighbour 10.97.0.254", "no other machine on the link"),

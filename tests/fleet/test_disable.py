@@ -140,7 +140,7 @@ def test_nothing_starts_while_lease_is_stopped(hosts):
         for machine in hosts.machines:
             assert "The lease is stopped" in machine.run("galera-lease disable").stdout
             assert_blocked(machine)
-        assert "does not run until galera-lease start" in first.run("galera-lease enable").stderr
+        assert ": galera-lease start --lease cmon\n" in first.run("galera-lease enable").stderr
         assert controller_pid(first) == "0"
     finally:
         first.run("galera-lease enable; galera-lease start")

@@ -1,6 +1,9 @@
 """enable converges, honours or refuses each option, and warns where two controllers may run."""
 
+import re
+
 import pytest
+import shapes
 from cmon_hosts import DROP_IN, assert_blocked, controller_pid
 from steps import track_changes, wait_for, write
 
@@ -10,6 +13,60 @@ OTHER_CA = (
     "cd /root; umask 077; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes "
     "-subj /CN=other -keyout key.pem -out cert.pem; cat key.pem cert.pem >other.pem"
 )
+
+
+def on_terminal(machine, command, typed=""):
+    return machine.run(f"printf '{typed}' | script -qec 'stty cols 80; {command}' /dev/null").stdout
+
+
+def follow_advice(machine, output, other=None, typed=""):
+    """Runs the commands after "Next,". Only HOST is replaced. Returns what the last one has printed."""
+    advice = output.split("\nNext, ")[1].replace("HOST", other.address if other else "HOST")
+    commands = re.findall(r"(?m)(?:^ +|: )((?:galera-lease|scp|ssh) (?:.*\\\n)*.*)", advice)
+    return [on_terminal(machine, command, typed) for command in commands][-1]
+
+
+def test_next_steps_of_a_second_lease_run_as_printed(hosts, install):
+    lease = install(shapes.daemon("printed", "KillMode=mixed"))
+    first, second = lease.machines
+    lease.start_by_hand()
+    lease.paths.add("etc/galera-lease/printed.key")
+    lease.write_files({"/var/lib/printed/state": "one\n"})
+    said = on_terminal(first, "galera-lease enable --unit printed --sync /var/lib/printed")
+    progress, result, _ = said.split("\n\n")
+    assert len(progress.splitlines()) <= 10 and not re.search("galera-lease init|systemctl", progress), said
+    assert result.endswith("It is the leader.")
+    other_config = second.root / "etc/galera-lease/cmon.conf"
+    before = other_config.stat().st_ctime_ns
+    assert "It follows the leader, h1.\n" in follow_advice(first, said, second)
+    assert other_config.stat().st_ctime_ns == before
+    left = on_terminal(second, "galera-lease disable --lease printed")
+    assert "Acting as leader" in follow_advice(second, left)
+
+
+@pytest.mark.full
+def test_next_steps_of_the_first_lease_run_as_printed(unconfigured_hosts):
+    first, *others = unconfigured_hosts.machines
+    first.run("systemctl start cmon")
+    said = on_terminal(first, ENABLE)
+    joined = [follow_advice(first, said, machine) for machine in others]
+    assert all("It follows the leader, h1.\n" in output for output in joined)
+    unconfigured_hosts.wait_settled()
+    pid = controller_pid(first)
+    follow_advice(others[-1], joined[-1], typed="y\n")
+    assert controller_pid(first) not in (pid, "0"), "the drill has moved the controller, and brought it back"
+
+
+def test_dry_run_says_so_first_and_last(hosts):
+    for words, end in (
+        ("disable", "leave out --dry-run."),
+        ("enable", "nothing was changed."),
+        ("enable --unit ssh --tls-ca /none", "the problem above."),
+    ):
+        said = hosts.followers()[0].run(f"galera-lease {words} --dry-run 2>&1", check=False).stdout
+        first, *_, last = said.splitlines()
+        assert first.startswith("DRY RUN") and last.startswith("DRY RUN") and last.endswith(end), said
+        assert "TWO CONTROLLERS" not in said
 
 
 def test_dry_run_and_second_run_change_nothing(hosts):
@@ -107,8 +164,9 @@ def test_enable_warns_if_standby_comes_first(unconfigured_hosts):
     assert "This host will start it" in standby.run(ENABLE).stderr
     refused = active.run(f"! {ENABLE}").stderr
     assert "cmon.service runs on this host" in refused and "TWO CONTROLLERS MAY RUN NOW" in refused
+    assert "holds the lease, so TWO CONTROLLERS" in active.run(f"! {ENABLE} --dry-run").stderr
     assert "TWO CONTROLLERS" not in third.run(f"! {ENABLE}").stderr
-    remedy = [line for line in refused.splitlines() if line.startswith("  ")]
+    remedy = re.findall(r"(?m)^    (\S.*)", refused)
     for machine in (active, third):
         machine.run(" && ".join(remedy))
     unconfigured_hosts.wait_settled()

@@ -80,7 +80,7 @@ def test_enable_refuses_an_address_that_cannot_work(hosts):
     finally:
         third.run(f"ip address delete {FLOATING}/24 dev host0")
     warned = follower.run(f"galera-lease enable --dry-run --floating-ip {leader.address_v6}/64").stderr
-    assert f"status on the leader, {leader.name}, shows that address" in warned
+    assert f"the leader, {leader.name}, shows it: galera-lease status --lease cmon\n" in warned
 
 
 @pytest.mark.full

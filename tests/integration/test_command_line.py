@@ -33,6 +33,12 @@ VERBS = {  # verb: its required arguments, except --config
 ARGUMENTS = {"replay": ("recording",)}
 
 
+def run_unframed(*args):
+    """Leaves out the first and the last line of a dry run."""
+    code, out, err = run(*args)
+    return code, out, re.sub(r"(?m)^DRY RUN: .*\n", "", err)
+
+
 def test_table_lists_every_verb():
     shown = re.findall(r"^  ([a-z]+(?: ack|-[a-z]+)?)\s", run("--help")[1], re.M)
     missing = set(shown) - set(VERBS)
@@ -84,9 +90,9 @@ def test_verb_rejects_bad_arguments(directory, verb):
         if verb == "enable":
             assert "galera-lease enable --unit NAME.service" in run(*args, *VERBS[verb])[2]
         elif verb not in ("hold", "alarm ack", "release", "status"):
-            without_config = run(*args, *VERBS[verb])
+            without_config = run_unframed(*args, *VERBS[verb])
             assert without_config[:2] == (2, "") and "no lease is set up" in without_config[2]
-        missing_config = run(*args, "--config", str(directory / "none"), *VERBS[verb])
+        missing_config = run_unframed(*args, "--config", str(directory / "none"), *VERBS[verb])
         assert missing_config == (2, "", f"{directory}/none: cannot be read\n")
         bad_lease = run(*args, "--lease", "../x", *VERBS[verb])
         assert bad_lease == (

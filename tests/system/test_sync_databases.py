@@ -27,14 +27,14 @@ def advised(member, given, reason):
     """The flags of the right command, without those that plan() adds."""
     code, output = plan(member, *given)
     assert code == 1 and reason in output and "systemctl enable" not in output, output
-    words = shlex.split(output.splitlines()[-1])
+    words = shlex.split(output.splitlines()[-2])  # the last line ends the dry run
     assert words[:6] == ["do:", "galera-lease", "enable", "--dry-run", "--lease", member.group.lease], output
     return words[6:]
 
 
 def assert_accepted(member, given):
     code, output = plan(member, *given)
-    assert code == 0 and "galera-lease check has" not in output, output
+    assert code == 0 and "To see the remedy" not in output, output
 
 
 @pytest.mark.deep

@@ -100,7 +100,7 @@ def test_plain_enable_says_that_nothing_is_stored(group):
     m = add_member(group, 1)
     group.init()
     code, output = plan(m)
-    assert code == 0 and "do: galera-lease files seed" in output and SEED not in output, output
+    assert code == 0 and ": galera-lease files seed --lease" in output and SEED not in output, output
 
 
 @pytest.mark.deep

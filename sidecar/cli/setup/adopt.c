@@ -21,18 +21,24 @@ static bool sidecar_runs(const struct config *c)
 }
 
 /* False: the sidecar has not decided yet. */
-static bool print_outcome(const struct local_status *status, const char *name)
+static bool print_outcome(const struct config *c, const struct local_status *status, const char *name)
 {
+    bool is_address = config_is_address_only(c);
+
     if (!status->adoption.asked)
-        printf("%s is not taken over: an earlier sidecar has crashed. It is stopped, unless this host still "
-               "has the lease: galera-lease status shows that\n",
-               name);
+        printf("%s is not taken over: an earlier sidecar has crashed. It is %s, unless this host still has "
+               "the lease. To see that: galera-lease status --lease %s\n",
+               name, is_address ? "removed" : "stopped", c->name);
+    else if (status->adoption.refusal[0] && is_address)
+        printf("the floating IP is not taken over: %s. It is removed now, and the leader will add it\n",
+               status->adoption.refusal);
     else if (status->adoption.refusal[0])
         printf("the controller is not taken over while it runs: %s. It is stopped now, and the leader will "
                "start it\n",
                status->adoption.refusal);
     else if (status->adoption.done)
-        printf("%s keeps running, and the lease controls it now, with epoch %lld\n", name, status->epoch);
+        printf("%s %s, and the lease controls it now, with epoch %lld\n", name,
+               is_address ? "stays here" : "keeps running", status->epoch);
     else
         return false;
     return true;
@@ -63,14 +69,15 @@ static void await_outcome(const struct config *c, const char *name)
         const struct local_status status = local_status_fresh(c);
 
         if (status.exists) {
-            if (print_outcome(&status, name))
+            if (print_outcome(c, &status, name))
                 return;
             watch_printed = watch_printed || print_watch_notice(&status);
         } else if (!service_read(c).running) {
             break;
         }
     }
-    printf("%s is not controlled by the lease yet: galera-lease status says why\n", name);
+    printf("%s is not controlled by the lease yet. To see why: galera-lease status --lease %s\n", name,
+           c->name);
 }
 
 static int enable_service(const char *service)
@@ -97,7 +104,7 @@ int adopt_and_start(const struct config *c, const char *service, const char *con
         await_outcome(c, controller_name);
     else
         output_error("the sidecar did not start, so %s is stopped or runs without a lease. Enable this host "
-                     "again before any other: journalctl -u %s says what failed",
+                     "again before any other. To see what failed: journalctl -u %s",
                      controller_name, service);
     adoption_take_request(c->run_dir); /* withdraws a request that no sidecar took */
     return r;

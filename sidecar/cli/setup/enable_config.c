@@ -135,6 +135,8 @@ static int save_config(void *context)
 
 void enable_config_plan(struct plan *plan, struct enable_config *e)
 {
-    if (e->added[0])
+    if (e->added[0]) {
         plan_call(plan, save_config, e, "add to %s: %s", e->config->file, e->added);
+        plan_set_progress(plan, "adding the options to the configuration");
+    }
 }

@@ -1,7 +1,7 @@
 /* Refuses new paths and excludes that would damage a database, and prints the command that does not. */
-#include "cli/arguments.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/enable_sync.h"
+#include "cli/setup/setup.h"
 #include "sync/disk/database.h"
 #include "util/hash.h"
 
@@ -84,17 +84,8 @@ static void on_hazard(void *userdata, const struct disk_hazard *h)
     if (refused && v->refusals++ < REASONS_SHOWN)
         output_error("%s. Nothing was changed", FILES_PRINTABLE(h->reason));
     else if (!refused && v->warnings++ < REASONS_SHOWN)
-        output_error("warning: %s. galera-lease check has the remedy", FILES_PRINTABLE(h->reason));
-}
-
-static void print_flags(const char *name, const struct config_list *list)
-{
-    for (size_t i = 0; i < list->count; i++) {
-        char text[5 * CONFIG_TEXT_MAX] = "";
-
-        arguments_append_flag(text, sizeof text, name, list->text[i]);
-        fputs(text, stderr);
-    }
+        output_error("warning: %s. To see the remedy: galera-lease check --lease %s",
+                     FILES_PRINTABLE(h->reason), v->sync->config->name);
 }
 
 static void print_remedy(const struct verdict *v)
@@ -116,11 +107,8 @@ static void print_remedy(const struct verdict *v)
     for (size_t i = 0; i < v->unwanted.count; i++)
         fprintf(stderr, "      do: first remove \"%s\" from sync_exclude in %s, on each host\n",
                 v->unwanted.text[i], s->config->file);
-    fprintf(stderr, "      do: galera-lease enable%s", s->options->other_flags);
-    print_flags("sync", &v->paths);
-    if (v->paths.count + s->old_paths > 0)
-        print_flags("sync-exclude", &v->excludes);
-    fputc('\n', stderr);
+    fputs("      do: ", stderr);
+    setup_print_command(s->options, &v->paths, v->paths.count + s->old_paths > 0 ? &v->excludes : NULL);
 }
 
 int enable_sync_check_databases(struct enable_sync *s)

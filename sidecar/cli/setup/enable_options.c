@@ -148,7 +148,7 @@ int enable_options_plan_init(struct plan *plan, struct cli_options *o, const str
     if (r != CLI_OK)
         return r;
     if (needed)
-        plan_call(plan, run_init, o, "galera-lease init");
+        plan_init_schema(plan, run_init, o);
     else
         *ret_admin = blocking_close(*ret_admin);
     return CLI_OK;

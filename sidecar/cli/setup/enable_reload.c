@@ -7,6 +7,7 @@
 
 #include "cli/files/files.h"
 #include "cli/sandbox.h"
+#include "cli/setup/setup.h"
 #include "config/running.h"
 #include "proc/pidref.h"
 #include "util/cleanup.h"
@@ -94,8 +95,10 @@ static int reload_sidecar(void *context)
 
     for (; result == CLI_OK && needs_reload(r->config); poll(NULL, 0, POLL_MS))
         if (clocks_boot_ns() >= until_ns)
-            return output_fail(CLI_FAILED, "the sidecar has not taken the new options, and runs on with the "
-                                           "old ones: galera-lease status says why");
+            return output_fail(CLI_FAILED,
+                               "the sidecar has not taken the new options, and runs on with the "
+                               "old ones. To see why: galera-lease status --lease %s",
+                               r->config->name);
     return result;
 }
 
@@ -121,13 +124,16 @@ void enable_reload_plan(struct plan *plan, struct enable_reload *r)
     }
     if (r->restarts && follows(c)) {
         plan_call(plan, restart_follower, r, "systemctl restart %s", r->service->name);
+        plan_set_progress(plan, "restarting the sidecar");
         return;
     }
     if (r->new_mark)
-        printf("the controller keeps running. The sidecar restarts in its new sandbox once another member "
-               "leads\n");
-    if (r->new_mark || needs_reload(c) || (c->sync.count > 0 && !files_worker_is_current(c)))
+        printf("%s. The sidecar restarts in its new sandbox once another member leads\n",
+               config_is_address_only(c) ? "the floating IP stays here" : "the controller keeps running");
+    if (r->new_mark || needs_reload(c) || (c->sync.count > 0 && !files_worker_is_current(c))) {
         plan_call(plan, reload_sidecar, r, "systemctl reload %s", r->service->name);
+        plan_set_progress(plan, "reloading the sidecar");
+    }
 }
 
 void enable_reload_print_note(const struct enable_reload *r, const char *added)
@@ -139,9 +145,10 @@ void enable_reload_print_note(const struct enable_reload *r, const char *added)
     const char *waiting = config_running_compare(r->config, &changes) ? changes.need_restart : added;
 
     if (waiting[0])
-        printf("Note: the sidecar keeps the old value of %s until it is restarted\n"
-               "      do: systemctl restart %s. On the leader that moves the controller\n",
-               waiting, r->service->name);
+        printf("Note: the sidecar keeps the old value of %s until it is restarted. On the leader a restart "
+               "moves %s\n"
+               "      do: systemctl restart %s\n",
+               waiting, setup_subject(r->config), r->service->name);
 }
 
 /* ---------------------------------------------------------------- as the service's reload */
@@ -164,7 +171,8 @@ static bool needs_setup(const struct config *c, const struct config_errors *erro
 
     if (!config_running_compare(c, &changes))
         output_error("warning: the sidecar runs another build, or another file, so it only gets the signal. "
-                     "For a new address, path or hook, run galera-lease enable");
+                     "For a new address, path or hook, run: galera-lease enable --lease %s",
+                     c->name);
     return !errors->comma_missing && changes.need_setup[0] &&
            !fsio_is_locked(FSIO_PATH(c->run_dir, CONFIG_RELOAD_LOCK));
 }
@@ -177,7 +185,7 @@ int enable_reload_serve(const struct cli_options *o, struct enable_reload *r, pl
     r->sidecar = (pid_t)strtol(getenv_or_empty("MAINPID"), NULL, 10);
     if (r->sidecar <= 1 || o->dry_run)
         return output_verb_fail(CLI_USAGE, "enable",
-                                "only systemd runs --reload: type systemctl reload galera-lease@NAME");
+                                "only systemd runs --reload. Type: systemctl reload galera-lease@NAME");
     /* The sidecar logs the errors. Without this file, a drop-in has given it another one. */
     if (config_load(o->config_path, NULL, &config, &errors) != 0)
         return signal_sidecar(r) ?: fsio_exists(o->config_path) ? CLI_USAGE : CLI_OK;

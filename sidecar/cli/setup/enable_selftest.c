@@ -33,14 +33,18 @@ int enable_selftest_plan(struct plan *plan, struct enable_selftest *e, struct bl
         return output_verb_fail(CLI_USAGE, "enable",
                                 "--no-selftest is refused on Percona XtraDB Cluster: no member would lead");
     if (e->required)
-        printf(
-            "Percona XtraDB Cluster is " DIALECT_PXC_LABEL ". Try a test cluster first.\n"
-            "A long schema change stops the controller there, unless you run galera-lease hold before it.\n");
+        printf("Percona XtraDB Cluster is " DIALECT_PXC_LABEL ". Try a test cluster first.\n"
+               "A long schema change %s there. Before each one, run:\n"
+               "    galera-lease hold --for TIME --reason TEXT --lease %s\n",
+               config_is_address_only(e->config) ? "removes the floating IP" : "stops the controller",
+               e->config->name);
     else if (!server->galera || version_is_tested(server->version) || sidecar_runs || e->options->no_selftest)
         return CLI_OK;
     selftest_record_read(db, &record);
     e->failed_before = record.decided.verdict == SELFTEST_FAILED;
-    if (record.decided.verdict != SELFTEST_PASSED)
+    if (record.decided.verdict != SELFTEST_PASSED) {
         plan_call(plan, run_selftest, e, "galera-lease selftest");
+        plan_set_progress(plan, "testing the cluster");
+    }
     return session_require_reads(db, "cannot read the result of the selftest, so nothing was changed");
 }

@@ -5,6 +5,7 @@
 
 struct enable_selftest {
     const struct cli_options *options;
+    const struct config *config;
     bool failed_before;
     bool required; /* only a pass lets a member lead */
 };

@@ -56,9 +56,9 @@ static int check_seed(struct enable_sync *s, struct blocking *db)
     if (membership_other_holds(s->lease, s->config))
         return output_fail(CLI_FAILED,
                            "%s holds the lease, so its files count, and not this host's. " UNCHANGED "\n"
-                           "      do: run this on %s. Then copy its configuration here, and run galera-lease "
-                           "enable",
-                           s->lease->holder, s->lease->holder);
+                           "      do: run this on %s. Then copy its configuration here, and run: "
+                           "galera-lease enable --lease %s",
+                           s->lease->holder, s->lease->holder, s->config->name);
     int r = files_require_whole(&s->files);
 
     return r == CLI_OK && s->lease->exists ? files_check_versions(s->config, db, s->service->running) : r;
@@ -89,8 +89,9 @@ static int check_adoption(struct enable_sync *s)
         return r;
     return output_fail(CLI_FAILED,
                        "the controller runs here on files that differ from the stored ones. " UNCHANGED "\n"
-                       "      do: to get the stored files, stop the controller first. To keep this host's: "
-                       "galera-lease files seed. Then enable again");
+                       "      do: to get the stored files, stop the controller and enable again. To keep "
+                       "this host's, first run: galera-lease files seed --lease %s",
+                       s->config->name);
 }
 
 /* ------------------------------------------------------------------ deciding */
@@ -126,8 +127,10 @@ static int decide_seed(struct enable_sync *s)
     if (f->head.path_count == 0 && s->options->sync.count == 0 && !s->edited)
         return CLI_OK;
     if (f->head.path_count == 0)
-        return output_fail(CLI_FAILED, "the newest snapshot of the files is damaged. " UNCHANGED "\n"
-                                       "      do: galera-lease files says how to repair it");
+        return output_fail(CLI_FAILED,
+                           "the newest snapshot of the files is damaged. " UNCHANGED "\n"
+                           "      do: see how to repair it: galera-lease files --lease %s",
+                           s->config->name);
     for (size_t i = 0; i < given->count; i++)
         s->seeds = s->seeds || !manifest_has_path(&f->head, given->text[i]);
     return CLI_OK;
@@ -225,8 +228,10 @@ void enable_sync_print_note(const struct enable_sync *s)
 
     if (c->sync.count == 0 || s->seeds || files_are_on(&s->files) || s->seed.present)
         return;
-    printf("Note: %s\n      do: galera-lease files seed, on the leader, or on the host that has the files\n",
+    printf("Note: %s\n      do: on the leader, or on the host that has the files: galera-lease files seed "
+           "--lease %s\n",
            s->files.store.stored.closed
                ? "file sync is turned off, so each member leads with its own files"
-               : "no host has stored the synced files yet, so this member cannot lead");
+               : "no host has stored the synced files yet, so this member cannot lead",
+           c->name);
 }

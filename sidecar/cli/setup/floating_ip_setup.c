@@ -92,10 +92,10 @@ static int refuse_if_in_use(const struct floating_ip_setup *s, struct blocking *
         output_error("warning: cannot ask whether another machine has %s: %s", ADDRESS_TEXT(address),
                      strerror(-r));
     if (r > 0)
-        output_error(
-            "warning: %s answers for %s. Make sure that galera-lease status on the leader, %s, shows that "
-            "address. Otherwise two hosts have it after a handover",
-            mac, ADDRESS_TEXT(address), s->lease->holder);
+        output_error("warning: %s answers for %s. Unless that is the leader, two hosts have the address "
+                     "after a handover\n"
+                     "      do: make sure that the leader, %s, shows it: galera-lease status --lease %s",
+                     mac, ADDRESS_TEXT(address), s->lease->holder, s->config->name);
     return CLI_OK;
 }
 
@@ -226,8 +226,10 @@ void floating_ip_setup_plan_takeover(struct plan *plan, struct floating_ip_setup
 
     for (size_t i = 0; i < s->taken_over.count; i++)
         wordlist_add(list, sizeof list, ADDRESS_TEXT(&s->taken_over.list[i].address));
-    if (list[0])
+    if (list[0]) {
         plan_call(plan, take_over, s, "take over the address that this host already has: %s", list);
+        plan_set_progress(plan, "taking over the address that this host already has");
+    }
 }
 
 static bool leader_lacks_address(const struct config *c)
@@ -248,7 +250,9 @@ static int await_addresses(void *context)
     while (leader_lacks_address(s->config) && clocks_boot_ns() < until_ns)
         poll(NULL, 0, POLL_MS);
     if (leader_lacks_address(s->config))
-        output_error("warning: this member leads, but lacks a floating IP: galera-lease status says why");
+        output_error(
+            "warning: this member leads, but lacks a floating IP. To see why: galera-lease status --lease %s",
+            s->config->name);
     return CLI_OK;
 }
 
@@ -277,7 +281,7 @@ static void make_permanent(const struct config *c, const struct interface_addres
     if (r == 0)
         neighbour_announce(fd, place->interface, &place->address);
     else
-        problem_set(ret, "the floating IP %s cannot be kept: %s\nadd it with ip address add",
+        problem_set(ret, "the floating IP %s cannot be kept: %s\nadd it to this host's network configuration",
                     ADDRESS_TEXT(&place->address), strerror(-r));
 }
 
@@ -308,8 +312,9 @@ int floating_ip_setup_remove(void *config)
     int r = owned_remove_from_host(c->run_dir);
 
     if (r < 0)
-        output_error("warning: a floating IP cannot be removed: %s. Remove it with ip address del",
-                     strerror(-r));
+        output_error(
+            "warning: a floating IP cannot be removed: %s. Remove it by hand. To find it: ip address show",
+            strerror(-r));
     else
         owned_forget_all(c->run_dir);
     return CLI_OK;

@@ -20,6 +20,7 @@ struct plan_step {
     plan_fn fn;
     void (*path_fn)(const char *path);
     void *context;
+    const char *progress; /* NULL: a terminal does not show the step */
 };
 
 static void step_deinit(struct plan_step *step)
@@ -75,6 +76,18 @@ void plan_call(struct plan *plan, plan_fn fn, void *context, const char *format,
 
     va_end(arguments);
     add_step(plan, (struct plan_step){STEP_CALL, line, .fn = fn, .context = context}, line != NULL);
+}
+
+void plan_set_progress(struct plan *plan, const char *text)
+{
+    if (!plan->refused) /* else that step may be missing */
+        plan->steps[plan->count - 1].progress = text;
+}
+
+void plan_init_schema(struct plan *plan, plan_fn fn, void *context)
+{
+    plan_call(plan, fn, context, "galera-lease init");
+    plan_set_progress(plan, "preparing the database");
 }
 
 void plan_call_quietly(struct plan *plan, plan_fn fn, void *context)
@@ -144,6 +157,7 @@ bool plan_write(struct plan *plan, const char *path, const char *text)
     struct plan_step step = {STEP_WRITE, join_words("write", path), strdup(path), strdup(text)};
 
     add_step(plan, step, step.line && step.path && step.text);
+    plan_set_progress(plan, "writing configuration files");
     return true;
 }
 
@@ -154,6 +168,7 @@ bool plan_remove(struct plan *plan, const char *path)
     struct plan_step step = {STEP_REMOVE, join_words("remove", path), strdup(path)};
 
     add_step(plan, step, step.line && step.path);
+    plan_set_progress(plan, "removing the files that enable wrote");
     return true;
 }
 
@@ -183,7 +198,10 @@ static int remove_now(const char *path)
 
 int plan_run_command_now(const char *line)
 {
-    int status = subprocess_run(line);
+    /* This hides systemctl's "Created symlink". Its --quiet would also hide why a start has failed. */
+    _cleanup_(freep) char *terse =
+        isatty(STDOUT_FILENO) ? join_words("env SYSTEMD_LOG_LEVEL=notice", line) : NULL;
+    int status = subprocess_run(terse ?: line);
 
     if (status < 0)
         return output_fail(CLI_FAILED, "%s cannot be run: %s", line, strerror(-status));
@@ -204,15 +222,37 @@ static int run_step(const struct plan_step *step)
     return step->fn(step->context);
 }
 
+/* Steps of one kind share a line. */
+static void print_progress(const struct plan *plan, const struct plan_step *step)
+{
+    if (!step->progress)
+        return;
+    for (const struct plan_step *earlier = plan->steps; earlier < step; earlier++)
+        if (earlier->progress && strcmp(earlier->progress, step->progress) == 0)
+            return;
+    printf("%s ...\n", step->progress);
+}
+
+void plan_begin_result(void)
+{
+    if (isatty(STDOUT_FILENO))
+        putchar('\n');
+}
+
 int plan_run(const struct plan *plan, bool dry_run)
 {
+    bool brief = !dry_run && isatty(STDOUT_FILENO);
     int r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
 
     if (plan->refused)
         r = CLI_FAILED;
-
+    fflush(stdout);
+    if (r == CLI_OK && !brief && plan_has_changes(plan))
+        fputs(dry_run ? "A real run would take these steps:\n" : "Taking these steps now:\n", stderr);
     for (size_t i = 0; r == CLI_OK && i < plan->count; i++) {
-        if (plan->steps[i].line)
+        if (brief)
+            print_progress(plan, &plan->steps[i]);
+        else if (plan->steps[i].line)
             puts(plan->steps[i].line);
         if (plan->steps[i].line && plan->lines)
             json_array_append_new(plan->lines, json_string(plan->steps[i].line));

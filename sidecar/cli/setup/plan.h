@@ -2,6 +2,8 @@
 /*
  * The changes that enable or disable will make, in their order. A verb reads the state, adds a step for each
  * difference, and then runs the plan. Nothing changes before that. A dry run prints the same lines.
+ *
+ * On a terminal, a real run prints only its progress, so that the result is easy to find.
  */
 #include <jansson.h>
 #include <stdbool.h>
@@ -28,6 +30,12 @@ void plan_deinit(struct plan *plan);
 __attribute__((format(printf, 4, 5))) void plan_call(struct plan *plan, plan_fn fn, void *context,
                                                      const char *format, ...);
 
+/* What a terminal shows for the step that was added last: "starting the sidecar". @text must be a literal. */
+void plan_set_progress(struct plan *plan, const char *text);
+
+/* The step that runs the verb init through @fn. */
+void plan_init_schema(struct plan *plan, plan_fn fn, void *context);
+
 /* A step that is not printed, and does not count as a change: a check, a wait, or a record in run_dir. */
 void plan_call_quietly(struct plan *plan, plan_fn fn, void *context);
 
@@ -46,6 +54,9 @@ bool plan_has_changes(const struct plan *plan);
 /* Prints each step, and applies it unless @dry_run. Returns CLI_OK, or the result of the step that ends it.
  */
 int plan_run(const struct plan *plan, bool dry_run);
+
+/* On a terminal, sets the result apart from the progress. */
+void plan_begin_result(void);
 
 /* For use in a step. CLI_OK, or CLI_FAILED after a line on stderr. */
 int plan_run_command_now(const char *line);

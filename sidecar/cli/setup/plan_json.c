@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include "cli/service.h"
+#include "cli/setup/plan.h"
 #include "config/running.h"
 #include "util/cleanup.h"
 #include "util/wordlist.h"
@@ -21,13 +22,31 @@ static json_t *make_report(const struct cli_options *o, const struct config *c, 
                      role[0] ? role : NULL, "needs_restart", restart);
 }
 
+/* The frame goes to stderr, so that stdout has only the plan. */
+static int run_dry(const struct cli_options *o, plan_verb_fn verb)
+{
+    json_auto_t *lines = json_array();
+    const struct config *config;
+
+    fputs("DRY RUN: nothing will be changed.\n", stderr);
+    int code = verb(o, lines, &config);
+
+    plan_begin_result();
+    fflush(stdout);
+    fprintf(stderr, "DRY RUN: nothing was changed.%s\n",
+            code != CLI_OK               ? " It has stopped at the problem above."
+            : json_array_size(lines) > 0 ? " To take these steps, leave out --dry-run."
+                                         : "");
+    return code;
+}
+
 int plan_json_run_verb(const struct cli_options *o, plan_verb_fn verb)
 {
     static struct cli_options plain; /* enable passes them on to init */
     const struct config *config;
 
     if (!o->json)
-        return verb(o, NULL, &config);
+        return o->dry_run ? run_dry(o, verb) : verb(o, NULL, &config);
     _cleanup_(closep) int out = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
     json_auto_t *lines = json_array();
 

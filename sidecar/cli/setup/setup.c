@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/admin.h"
+#include "cli/arguments.h"
 #include "cli/setup/ca_file.h"
 #include "cli/setup/config_edit.h"
 #include "cli/service.h"
@@ -56,6 +57,30 @@ void setup_derive_lease_name(const struct cli_options *o, char *buf, size_t size
     for (char *c = buf; *c; c++)
         if (!isalnum((unsigned char)*c) && !strchr("._-", *c))
             *c = '-';
+}
+
+const char *setup_subject(const struct config *c)
+{
+    return config_is_address_only(c) ? "the floating IP" : "the controller";
+}
+
+static void print_flags(const char *name, const struct config_list *list)
+{
+    for (size_t i = 0; list && i < list->count; i++) {
+        char text[5 * CONFIG_TEXT_MAX] = "";
+
+        arguments_append_flag(text, sizeof text, name, list->text[i]);
+        fputs(text, stderr);
+    }
+}
+
+void setup_print_command(const struct cli_options *o, const struct config_list *paths,
+                         const struct config_list *excludes)
+{
+    fprintf(stderr, "galera-lease enable%s", o->other_flags);
+    print_flags("sync", paths);
+    print_flags("sync-exclude", excludes);
+    fputc('\n', stderr);
 }
 
 /* /etc/galera-lease/NAME.conf */
@@ -158,12 +183,13 @@ static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const
     return CLI_OK;
 }
 
-static void warn_about_single_node(const struct setup *s)
+static void warn_about_single_node(const struct setup *s, const struct config *c)
 {
     if (s->endpoint_count == 1)
-        printf("Each host uses its own database server only: when that server is stopped, the controller "
-               "moves to another host. A long schema change stops it. To avoid this, use TLS between the "
-               "hosts (--tls-ca FILE).\n");
+        printf(
+            "Each host uses its own database server only: when that server is stopped, %s moves to another "
+            "host. A long schema change %s it. To avoid this, use TLS between the hosts (--tls-ca FILE).\n",
+            setup_subject(c), config_is_address_only(c) ? "removes" : "stops");
 }
 
 /* Two hosts were enabled at the same time, and the other one has made the account. */
@@ -177,7 +203,7 @@ static int handle_init_failure(const struct first_host *f)
         return CLI_FAILED; /* init has printed the reason */
     if (f->made_password && logins.same_password == 0)
         unlink(SETUP_PASSWORD_FILE);
-    return setup_refuse_second_host(f->db);
+    return setup_refuse_second_host(f->options, f->db);
 }
 
 static int run_init(void *context)
@@ -208,7 +234,7 @@ static int install_config(void *context)
     struct first_host *f = context;
     int r = write_config(&f->setup, f->options->config_path);
 
-    warn_about_single_node(&f->setup);
+    warn_about_single_node(&f->setup, f->config);
     return r == CLI_OK ? service_load_config(f->options, true, f->config) : r;
 }
 
@@ -279,10 +305,11 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
     }
     if (r != CLI_OK || !format_config_or_report(s, o->config_path, text))
         return CLI_FAILED;
-    plan_call(plan, run_init, f, "galera-lease init");
+    plan_init_schema(plan, run_init, f);
     if (o->dry_run)
         plan_call(plan, install_config, f, "write %s:\n%.*s", o->config_path, (int)strlen(text) - 1, text);
     else
         plan_call(plan, install_config, f, "write %s", o->config_path);
+    plan_set_progress(plan, "writing configuration files");
     return load_planned_config(f, text);
 }

@@ -18,6 +18,13 @@ void setup_extract_program(const char *command, char *buf, size_t size);
 /* The default lease name, by a unit or the command: "cmon.service" and "/usr/sbin/cmon -d" give cmon. */
 void setup_derive_lease_name(const struct cli_options *options, char *buf, size_t size);
 
+/* What the lease moves, for messages: "the controller" or "the floating IP". */
+const char *setup_subject(const struct config *config);
+
+/* Ends a line on stderr with the user's own enable command, but with these values of the sync flags. */
+void setup_print_command(const struct cli_options *options, const struct config_list *paths,
+                         const struct config_list *excludes);
+
 /* The values for a new configuration. */
 struct setup {
     const char *name, *unit, *command; /* at most one of the last two is set */
@@ -67,7 +74,7 @@ struct setup_logins {
 struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file);
 
 /* Prints how to copy the configuration of the first host. Returns CLI_FAILED. */
-int setup_refuse_second_host(struct blocking *db);
+int setup_refuse_second_host(const struct cli_options *options, struct blocking *db);
 
 /* @address as the host in a command line, or "HOST" if it is no plain name or address. Returns @ret. */
 const char *setup_format_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2]);

@@ -102,18 +102,22 @@ const char *setup_format_scp_host(const char *address, char ret[CONFIG_TEXT_MAX 
     return ret;
 }
 
-int setup_refuse_second_host(struct blocking *db)
+/* The same command joins the lease if the copy has it, and creates it otherwise. */
+int setup_refuse_second_host(const struct cli_options *o, struct blocking *db)
 {
     char address[CONFIG_TEXT_MAX] = "", host[CONFIG_TEXT_MAX + 2];
 
     query_text(db, NEWEST_MEMBER_ADDRESS_SQL, 0, address, sizeof address);
-    return output_fail(CLI_FAILED,
-                       "another host of this cluster has been enabled, and has the sidecars' password. Copy "
-                       "its configuration and enable this host with it:\n"
-                       "  scp -rp %s:/etc/galera-lease /etc/\n"
-                       "  galera-lease enable\n"
-                       "If no host uses that password any more, add --change-password here",
-                       setup_format_scp_host(address, host));
+    output_error("another host of this cluster has been enabled, and has the sidecars' password. Copy "
+                 "its configuration and enable this host with it:\n"
+                 "    scp -rp %s:/etc/galera-lease /etc/",
+                 setup_format_scp_host(address, host));
+    fputs("    ", stderr);
+    setup_print_command(o, &o->sync, &o->sync_exclude);
+    fputs("If this service has a lease with another name there, give that name with --lease. If no host uses "
+          "that password any more, add --change-password here\n",
+          stderr);
+    return CLI_FAILED;
 }
 
 /* Checks whether another host was enabled already. Then the sidecars' password exists and must be reused. */
@@ -128,7 +132,7 @@ static int check_is_first_host(const struct cli_options *o, struct blocking *db)
         fsio_exists(SETUP_PASSWORD_FILE) && (logins.same_password > 0 || logins.other_password == 0);
 
     r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
-    return r != CLI_OK || has_password ? r : setup_refuse_second_host(db);
+    return r != CLI_OK || has_password ? r : setup_refuse_second_host(o, db);
 }
 
 /* Refuses a node that was bootstrapped as a new cluster, or a restored copy. */
@@ -253,11 +257,11 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
     struct blocking *db = *ret_db;
 
     if (!blocking_facts(db)->galera)
-        return output_fail(
-            CLI_FAILED,
-            "%s is not a member of a Galera cluster. Nothing was changed. The controller's own database must "
-            "be in the cluster: name one of its nodes with --endpoint HOST:3306 --tls-ca FILE",
-            blocking_endpoint(db));
+        return output_fail(CLI_FAILED,
+                           "%s is not a member of a Galera cluster. Nothing was changed. %s must be in the "
+                           "cluster: name one of its nodes with --endpoint HOST:3306 --tls-ca FILE",
+                           blocking_endpoint(db),
+                           o->units[0] || o->command ? "The controller's own database" : "The lease");
     if (o->experimental_pxc && blocking_facts(db)->server != SERVER_PXC)
         return output_fail(
             CLI_USAGE, "%s is not Percona XtraDB Cluster: leave out --experimental-pxc. Nothing was changed",

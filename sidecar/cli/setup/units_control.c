@@ -13,8 +13,10 @@ void units_plan_enable(struct plan *plan, const struct units *units)
 
         /* systemd calls a SysV script "generated", whether it starts at boot or not. */
         if (role != UNIT_JOB && role != UNIT_SLICE &&
-            wordlist_has("disabled linked generated enabled-runtime", u->unit_file_state))
+            wordlist_has("disabled linked generated enabled-runtime", u->unit_file_state)) {
             plan_systemctl(plan, "enable %s", u->id);
+            plan_set_progress(plan, "making the controller start at boot");
+        }
     }
 }
 
@@ -40,6 +42,7 @@ void units_plan_start(struct plan *plan, const struct units *units)
         if (u->timers_calendar[0])
             plan_call_quietly(plan, stamp_timer, (void *)unit_set_find(&units->set, u->id));
         plan_systemctl(plan, "start %s", u->id);
+        plan_set_progress(plan, "starting the controller without the lease");
     }
 }
 
@@ -52,6 +55,8 @@ void units_plan_stop(struct plan *plan, const struct config *c, const struct uni
     UNIT_SET_FOREACH (u, &units->set)
         if (wordlist_has(own, u->id) && (!unit_info_inactive(u) || (may_start && unit_info_loaded(u))))
             wordlist_add(names, sizeof names, u->id);
-    if (names[0])
+    if (names[0]) {
         plan_systemctl(plan, "stop %s", names);
+        plan_set_progress(plan, "stopping the controller");
+    }
 }

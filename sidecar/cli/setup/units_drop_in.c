@@ -136,9 +136,10 @@ static bool keeps_legacy_drop_in(const struct config *c, const struct units *uni
         return true;
     }
     if (legacy_sidecar && drop_in_any_legacy(&units->set)) {
-        printf("the sidecar of the earlier version still runs, so its drop-in stays. To finish the upgrade: "
-               "systemctl restart galera-lease@%s, then enable again\n",
-               c->name);
+        printf("the sidecar of the earlier version still runs, so its drop-in stays. To finish the upgrade:\n"
+               "    systemctl restart galera-lease@%s\n"
+               "    galera-lease enable --lease %s\n",
+               c->name, c->name);
         return true;
     }
     return false;

@@ -124,8 +124,8 @@ static int upgrade_schema(void *context)
             return CLI_OK;
     }
     output_error(
-        "this is the last member, but the schema is too old to retire the lease, and cannot be upgraded%s%s. "
-        "Give an administrator's --user and --password-file, or run galera-lease init. Then disable again",
+        "this is the last member, but the schema is too old to retire the lease, and cannot be upgraded%s%s\n"
+        "      do: disable again, with an administrator's --user and --password-file",
         error.text[0] ? ": " : "", error.text);
     return r == CLI_OK ? CLI_FAILED : r;
 }
@@ -184,9 +184,12 @@ static int push_files(void *context)
     if (files_push(&d->config, LEASE_FLUSH_NS, false) == CLI_OK)
         return CLI_OK;
     return output_fail(
-        CLI_FAILED, "nothing was changed: the next leader would lack this host's changes\n"
-                    "      do: fix that. Or give them up: galera-lease step-down --force hands over with the "
-                    "last snapshot, and galera-lease files off lets each member use its own files");
+        CLI_FAILED,
+        "nothing was changed: the next leader would lack this host's changes\n"
+        "      do: fix that, or give the changes up in one of two ways\n"
+        "          Hand over with the last snapshot: galera-lease step-down --force --lease %s\n"
+        "          Let each member use its own files: galera-lease files off --lease %s",
+        d->config.name, d->config.name);
 }
 
 /* The problem may be a limit on the rate, or may be over. So a push decides. */
@@ -195,8 +198,10 @@ static void plan_push_if_failing(struct plan *plan, struct disable *d)
     const struct local_sync sync = local_status_fresh(&d->config).sync;
 
     d->had_files = d->had_files || (sync.runs && d->facts.leads);
-    if (sync.problem.reason[0] && sync.unstored && (d->facts.leads || sync.owner))
+    if (sync.problem.reason[0] && sync.unstored && (d->facts.leads || sync.owner)) {
         plan_call(plan, push_files, d, "store the files first: %s", sync.problem.reason);
+        plan_set_progress(plan, "storing the files");
+    }
 }
 
 /* The controller is going to run on this host's files. */
@@ -211,9 +216,10 @@ static int check_files_of_last_member(const struct disable *d)
 
     if (r == CLI_OK && d->facts.db_answered && files_read(&f) == CLI_OK && files_are_on(&f) &&
         !files_owned_here(&f))
-        output_error(
-            "warning: another host has stored the newest files, and this host's may be older. galera-lease "
-            "files lists the snapshots, and galera-lease files export N DIRECTORY writes one out");
+        output_error("warning: another host has stored the newest files, and this host's may be older\n"
+                     "      do: list the snapshots: galera-lease files --lease %s\n"
+                     "          Write one out: galera-lease files export N DIRECTORY --lease %s",
+                     d->config.name, d->config.name);
     files_deinit(&f);
     return r;
 }
@@ -229,16 +235,19 @@ static int report_unstored_files(const struct disable *d)
         CLI_FAILED,
         "this host is disabled, but its last changes of the synced files are not stored. The next "
         "leader starts without them\n"
-        "      do: they are still on this host: copy what is needed to the leader. galera-lease "
-        "history says why they were not stored");
+        "      do: they are still on this host: copy what is needed to the leader. To see why they were not "
+        "stored: galera-lease history --lease %s",
+        d->config.name);
 }
 
 /* ------------------------------------------------------------------ the plans */
 
 static void plan_disable_sidecar(struct plan *plan, const struct disable *d)
 {
-    if (d->facts.service_enabled)
+    if (d->facts.service_enabled) {
         plan_systemctl(plan, "disable --now %s", d->service.name);
+        plan_set_progress(plan, "stopping the sidecar");
+    }
 }
 
 /* The mark of detach_units() stays until the last step. So a second run knows that the first one did not
@@ -247,8 +256,10 @@ static void plan_leave_as_last(struct plan *plan, struct disable *d)
 {
     const struct membership *lease = &d->facts.lease;
 
-    if (d->facts.db_answered && !lease->can_retire)
+    if (d->facts.db_answered && !lease->can_retire) {
         plan_call(plan, upgrade_schema, d, "upgrade the schema");
+        plan_set_progress(plan, "upgrading the schema");
+    }
     if (lease->retired)
         plan_call_quietly(plan, retire_lease, d); /* undoes an enable that did not finish */
     else if (d->facts.db_answered)
@@ -296,19 +307,28 @@ static const char *departure_text(enum departure departure)
 {
     switch (departure) {
     case DEPARTURE_HAS_SUCCESSOR: return " Another member can run it.";
-    case DEPARTURE_LEASE_STOPPED:
-        return " The lease is stopped, so no host runs it until galera-lease start.";
+    case DEPARTURE_LEASE_STOPPED: return " The lease is stopped, so no host runs it.";
     case DEPARTURE_RETIRED_BY_OTHER: return " The last member may run it without the lease.";
-    case DEPARTURE_CANNOT_LEAD:
-        return " This host could not lead: galera-lease list shows whether another does.";
-    case DEPARTURE_OTHER_MAY_LEAD:
-        return " It is not known whether another member runs it: see galera-lease list.";
+    case DEPARTURE_CANNOT_LEAD: return " This host could not lead, and it is not known whether another does.";
+    case DEPARTURE_OTHER_MAY_LEAD: return " It is not known whether another member runs it.";
     case DEPARTURE_UNDECIDED:
     case DEPARTURE_NOT_UNDER_LEASE:
     case DEPARTURE_LAST_MEMBER:
     case DEPARTURE_ALREADY_BLOCKED: break;
     }
     return "";
+}
+
+static void print_next_step(const struct disable *d)
+{
+    const char *lease = d->config.name;
+
+    if (d->departure == DEPARTURE_LAST_MEMBER)
+        printf("\nTo use the lease again: galera-lease enable --lease %s\n", lease);
+    else if (d->departure == DEPARTURE_LEASE_STOPPED)
+        printf("\nTo let another member run it: galera-lease start --lease %s\n", lease);
+    else
+        printf("\nNext, see who leads: galera-lease list --lease %s\n", lease);
 }
 
 static void print_result(const struct disable *d, bool changed)
@@ -320,9 +340,11 @@ static void print_result(const struct disable *d, bool changed)
         printf("Nothing to change: this host does not compete for the lease %s\n", lease);
     if (changed && d->options->dry_run)
         return;
+    if (changed)
+        plan_begin_result();
     if (d->departure == DEPARTURE_LAST_MEMBER)
         printf("%s keeps running here without a lease: no other member was there to take it. No member can "
-               "lead until galera-lease enable is run on this host\n",
+               "lead until this host is enabled again\n",
                unit);
     else if (d->departure != DEPARTURE_NOT_UNDER_LEASE)
         printf("%s is stopped and blocked here: nothing can start it, also after a boot or a purge.%s\n"
@@ -335,6 +357,8 @@ static void print_result(const struct disable *d, bool changed)
                                                     : ", and its controller is stopped here");
     if (d->departure == DEPARTURE_LAST_MEMBER)
         floating_ip_setup_print_kept(&d->config);
+    if (changed && !getenv("DPKG_MAINTSCRIPT_NAME")) /* else this program is about to be removed */
+        print_next_step(d);
 }
 
 /* The administrator is needed only for an old schema. An error in these options is refused in any case. */

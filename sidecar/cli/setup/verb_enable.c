@@ -8,6 +8,7 @@
 #include "cli/setup/enable_config.h"
 #include "cli/setup/enable_options.h"
 #include "cli/setup/enable_reload.h"
+#include "cli/setup/enable_result.h"
 #include "cli/setup/enable_selftest.h"
 #include "cli/setup/enable_sync.h"
 #include "cli/setup/enable_tracking.h"
@@ -48,6 +49,7 @@ struct enable {
     struct floating_ip_setup floating_ips;
     struct config_changes edited; /* by hand, since the sidecar has read the file */
     bool is_first_host;           /* there is no configuration yet */
+    bool is_alone;                /* the database has just shown that the lease has no other member */
 };
 
 static int check_other_leases(const struct cli_options *o, const struct units *units)
@@ -137,9 +139,10 @@ static int check_retirement(const struct enable *e)
         CLI_FAILED,
         "the lease %s is retired: its last member, %s, may run the controller without it. Nothing was "
         "changed\n"
-        "      do: run galera-lease enable on that host first. If that host is gone, or you have stopped and "
-        "disabled the controller there, add --i-stopped-it here",
-        e->config.name, e->lease.retired_by);
+        "      do: on that host, first run: galera-lease enable --lease %s\n"
+        "          If that host is gone, or you have stopped and disabled the controller there, add "
+        "--i-stopped-it here",
+        e->config.name, e->lease.retired_by, e->config.name);
 }
 
 /* The sidecar would exit (R10), but only after it has stopped a controller that runs here. */
@@ -191,6 +194,7 @@ static int read_and_check_lease(struct enable *e, struct plan *plan)
 
     if (r == CLI_OK)
         r = membership_read(db, &e->config, &e->lease);
+    e->is_alone = r == CLI_OK && !e->lease.held && !e->lease.retired && !e->lease.has_other_members;
     if (r == CLI_OK)
         r = check_retirement(e);
     if (r == CLI_OK)
@@ -200,7 +204,7 @@ static int read_and_check_lease(struct enable *e, struct plan *plan)
     if (r == CLI_OK)
         r = enable_sync_check(&e->sync, db, will_adopt(e));
     if (r == CLI_OK && e->sync.needs_init && !plan_has_changes(plan)) /* else the plan has init already */
-        plan_call(plan, run_init, &e->options, "galera-lease init");
+        plan_init_schema(plan, run_init, &e->options);
     if (r != CLI_OK || e->options.reload)
         return r;
     return enable_selftest_plan(plan, &e->selftest, db, e->service.running);
@@ -256,9 +260,12 @@ static int revive_when_controlled(void *context)
     for (; clocks_boot_ns() < until; poll(NULL, 0, POLL_MS))
         if (wordlist_has("follower promoting leader", service_read_role(c, role)))
             return revive_for_all(context);
-    return output_fail(CLI_TIMEOUT,
-                       "the sidecar has neither taken over nor stopped the controller, so no other member "
-                       "may lead yet. galera-lease status says why. Then enable again");
+    return output_fail(
+        CLI_TIMEOUT,
+        "the sidecar has neither taken over nor stopped the controller, so no other member "
+        "may lead yet\n"
+        "      do: remove the cause, and enable again. To see it: galera-lease status --lease %s",
+        c->name);
 }
 
 static void plan_files(struct plan *plan, struct enable *e)
@@ -283,6 +290,7 @@ static void plan_attach(struct plan *plan, struct enable *e)
 
     if (e->service.running && unit_is_detached(c->run_dir)) { /* a disable did not finish */
         plan_systemctl(plan, "stop %s", e->service.name);
+        plan_set_progress(plan, "stopping the sidecar");
         e->service.running = false;
     }
     plan_call_with_path(plan, unit_attach, c->run_dir);
@@ -298,15 +306,21 @@ static void plan_start(struct plan *plan, struct enable *e)
         plan_call_quietly(plan, units_open_gate_for_adoption, &e->units);
     if (retired_here(e) && adopts)
         plan_call_quietly(plan, revive_for_this_member, e);
-    if (e->lease.retired && !retired_here(e))
+    if (e->lease.retired && !retired_here(e)) {
         plan_call(plan, revive_for_all, e, "revive the lease %s", c->name);
+        plan_set_progress(plan, "reviving the lease");
+    }
     if (adopts)
         plan_call(plan, adopt_controller, e, "systemctl enable --now %s", e->service.name);
     else if (!e->service.running || !e->service.enabled)
         plan_systemctl(plan, "enable --now %s", e->service.name);
+    if (!e->service.running)
+        plan_set_progress(plan, "starting the sidecar");
     plan_call_quietly(plan, await_start, e);
-    if (retired_here(e))
+    if (retired_here(e)) {
         plan_call(plan, revive_when_controlled, e, "revive the lease %s", c->name);
+        plan_set_progress(plan, "reviving the lease");
+    }
 }
 
 /* A reload takes the same steps, but it neither starts the sidecar nor joins a lease. */
@@ -329,18 +343,36 @@ static void plan_host(struct plan *plan, struct enable *e)
 static void warn_about_side_effects(const struct enable *e)
 {
     const struct config *c = &e->config;
-    const char *controller = c->controller_unit[0] ? e->units.set.units[0].id : "the controller";
+    const char *controller = c->controller_unit[0] ? e->units.set.units[0].id : setup_subject(c);
 
     if (e->service.running)
         return;
     if (e->lease.stopped)
-        output_error("warning: the lease %s is stopped, so %s %s until galera-lease start", c->name,
-                     controller, units_any_active(&e->units) ? "is stopped here, too," : "does not run");
+        output_error("warning: the lease %s is stopped, so %s %s\n"
+                     "      do: to end the stop: galera-lease start --lease %s",
+                     c->name, controller,
+                     config_is_address_only(c)     ? "is on no host"
+                     : units_any_active(&e->units) ? "is stopped here, too"
+                                                   : "does not run",
+                     c->name);
     else if (!e->lease.held && !e->lease.has_other_members && !config_is_address_only(c) &&
              !units_any_active(&e->units) && c->priority > 0)
         output_error("warning: %s does not run here, and no other host is enabled. This host will start it. "
                      "If it runs on another host, two run until you enable that host, too",
                      controller);
+}
+
+/* A host without a configuration can be refused before it has read the lease. */
+static bool other_member_holds(const struct enable *e)
+{
+    static struct config named;
+    struct blocking *db = e->first_host.db;
+    struct membership lease;
+
+    if (e->config.name[0] || !db || !blocking_endpoint(db)[0])
+        return membership_other_holds(&e->lease, &e->config);
+    strcpy(named.name, e->first_host.name);
+    return membership_read(db, &named, &lease) == CLI_OK && lease.held;
 }
 
 /* @units: as they were before the plan. */
@@ -354,10 +386,16 @@ static void warn_about_two_controllers(const struct enable *e, const struct unit
          (service_read_role(&e->config, role)[0] || status_file_is_unreadable(&e->config))) ||
         units_read(&e->options, units->names, &now) != CLI_OK || !units_any_active(&now))
         return;
+    bool other_holds = other_member_holds(e);
+
+    /* A real run may be one of many that a playbook has started. So it also warns if it cannot know. */
+    if (!other_holds && (e->options.dry_run || e->is_alone))
+        return;
     output_error(
-        "WARNING: %s runs on this host, and the lease does not control it. If another host is enabled, TWO "
-        "CONTROLLERS MAY RUN NOW. Fix the above and enable again at once, or: systemctl stop %s",
-        now.set.units[0].id, now.names);
+        "WARNING: %s runs on this host, and the lease does not control it. %s TWO CONTROLLERS MAY RUN NOW\n"
+        "      do: fix the above and enable again at once, or: systemctl stop %s",
+        now.set.units[0].id, other_holds ? "Another host holds the lease, so" : "If another host is enabled,",
+        now.names);
 }
 
 /* Prints what `check` would report about write stalls. */
@@ -388,51 +426,27 @@ static void warn_about_stalls(const struct config *c)
     }
 }
 
-static void print_next_steps(const struct enable *e)
+static void print_result(const struct enable *e, bool changed)
 {
-    const struct config *c = &e->config;
-    const char *key = e->sync.files.settings.key_file;
     bool new_paths = e->sync.seeds && (e->options.sync.count > 0 || !e->sync.was_seeded);
+    const struct enable_result result = {.config = &e->config,
+                                         .lease = &e->lease,
+                                         .key_file =
+                                             new_paths || (e->is_first_host && e->config.sync.count > 0)
+                                                 ? e->sync.files.settings.key_file
+                                                 : NULL,
+                                         .added = e->edit.added,
+                                         .is_first_host = e->is_first_host,
+                                         .started_sidecar = !e->service.running};
 
-    printf("This host competes for the lease %s from now on, and after each boot. Who leads: galera-lease "
-           "list --lease %s\n",
-           c->name, c->name);
-    if (e->is_first_host && config_is_address_only(c))
-        printf("\n"
-               "Next, for each other host that runs %s:\n"
-               "  1. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
-               "  2. There: galera-lease enable --lease %s\n"
-               "Note: while Galera has no quorum, no host has the address\n",
-               c->track_unit, c->name);
-    else if (e->is_first_host)
-        printf("\n"
-               "Next, on each other host that may run the controller:\n"
-               "  1. Stop it there, and switch off its own high availability, if it has one.\n"
-               "  2. %s\n"
-               "  3. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
-               "  4. There: galera-lease enable\n",
-               c->sync.count > 0 ? "Copy the files that it needs, if any are outside the synced paths."
-                                 : "Copy its files and keys, if it needs any. Or let them move with the "
-                                   "lease: enable --sync PATH");
-    else if (new_paths)
-        printf("\n"
-               "Next, for each other member. Until then it cannot take over:\n"
-               "  1. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
-               "     If that host has a configuration of its own, copy only %s.\n"
-               "  2. There: galera-lease enable\n"
-               "     If it has kept its own configuration, add the same --sync and --sync-exclude.\n",
-               key);
-    else if (e->edit.added[0] && e->lease.has_other_members && !membership_other_holds(&e->lease, c))
-        printf("\n"
-               "Next, for each other member. Until then it takes over without %s:\n"
-               "  1. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
-               "  2. There: galera-lease enable\n",
-               e->edit.added);
-    else if (membership_other_holds(&e->lease, c) && c->priority > 0)
-        printf("Once all hosts have joined, prove that each can take over: galera-lease drill --lease %s\n",
-               c->name);
-    if (new_paths && !starts_with(key, SERVICE_CONFIG_DIR))
-        printf("Each host also needs the key: scp -p %s HOST:%s\n", key, key);
+    if (!(e->is_first_host && e->options.dry_run))
+        warn_about_stalls(&e->config);
+    if (!changed)
+        enable_result_print_unchanged(&e->config);
+    enable_sync_print_note(&e->sync);
+    enable_reload_print_note(&e->reload, e->edit.added);
+    if (changed && !e->options.dry_run)
+        enable_result_print(&result);
 }
 
 static int plan_and_run(struct enable *e, json_t *lines)
@@ -451,19 +465,10 @@ static int plan_and_run(struct enable *e, json_t *lines)
     plan_host(&plan, e);
     if (!plan.refused && !unreadable_any())
         warn_about_side_effects(e);
+    e->is_alone = false; /* another host may be enabled while the plan runs */
     r = plan_run(&plan, o->dry_run);
-    if (o->reload)
-        return r;
-    if (r == CLI_OK && !(e->is_first_host && o->dry_run))
-        warn_about_stalls(&e->config);
-    if (r == CLI_OK && !plan_has_changes(&plan))
-        printf("Nothing to change: this host competes for the lease %s\n", e->config.name);
-    else if (r == CLI_OK && !o->dry_run)
-        print_next_steps(e);
-    if (r == CLI_OK) {
-        enable_sync_print_note(&e->sync);
-        enable_reload_print_note(&e->reload, e->edit.added);
-    }
+    if (r == CLI_OK && !o->reload)
+        print_result(e, plan_has_changes(&plan));
     return r;
 }
 
@@ -484,7 +489,7 @@ static int enable(const struct cli_options *given, json_t *lines, const struct c
         .first_host = {.options = &e.options, .config = &e.config},
         .edit = {.options = &e.options, .config = &e.config},
         .floating_ips = {.config = &e.config, .lease = &e.lease, .service = &e.service},
-        .selftest = {.options = &e.options},
+        .selftest = {.options = &e.options, .config = &e.config},
         .reload = {.config = &e.config, .service = &e.service},
         .sync = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service}};
     int r = given->reload ? enable_reload_serve(given, &e.reload, prepare_reload, &e) : choose_config(&e);
