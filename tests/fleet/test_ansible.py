@@ -19,7 +19,9 @@ ROLES, PLAYBOOK = "usr/share/ansible/roles", "usr/share/doc/galera-lease/example
 
 
 class Ansible:
-    """Its control node shares the network of the third machine."""
+    """Its control node shares the network of the third machine.
+
+    The hosts have no sudo. Ansible is not told that ssh logs in as root, so `become` would try sudo."""
 
     def __init__(self, hosts, package, directory):
         self.hosts, self.dir, self.output = hosts, directory, ""
@@ -40,10 +42,9 @@ class Ansible:
             "HOME": str(self.dir),
             "ANSIBLE_ROLES_PATH": str(self.dir / ROLES),
             "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3",
-            "ANSIBLE_REMOTE_USER": "root",
             "ANSIBLE_PIPELINING": "yes",
             "ANSIBLE_SSH_ARGS": f"-F none -i {ssh}/id_ed25519 -o UserKnownHostsFile={ssh}/known_hosts "
-            f"-o ControlMaster=auto -o ControlPersist=10s -o ControlPath=/run/ssh-{os.getpid()}-%h",
+            f"-o ControlMaster=auto -o ControlPersist=10s -o ControlPath=/run/ssh-{os.getpid()}-%h-%r",
         }
         extra = json.dumps({f"galera_lease_{name}": value for name, value in variables.items()})
         command = ["ansible-playbook", "-v", "--diff", "-i", "inventory", "-e", extra, *flags, "playbook.yml"]
@@ -128,6 +129,19 @@ def test_role_checks_refuses_and_applies_settings(ansible, hosts):
     assert ansible.play(**plain) == ["h2"] and len(starts(hosts)) == 2
     assert first.run("mariadb -Ne 'SELECT ttl_ms FROM galera_lease.lease'").stdout == "12000\n"
     assert ansible.play("--check", **plain) == []
+
+
+@pytest.mark.full
+def test_role_becomes_root_or_explains_why_not(hosts, package, tmp_path):
+    ansible = Ansible(hosts, package, tmp_path)
+    hosts.on_all(lambda m: m.run("install -Dm644 -t ~worker/.ssh /root/.ssh/authorized_keys"))
+    try:
+        assert ansible.play("--user=worker", fails=True) == []
+        assert re.search("h1 cannot become root. Log in as root .* sudo: not found", ansible.output)
+        hosts.on_all(lambda m: m.run("sed -i '1i auth sufficient pam_permit.so' /etc/pam.d/su"))
+        ansible.play("--user=worker", "--become-method=su", "--check", package="", sync=[], settings={})
+    finally:
+        hosts.on_all(lambda m: m.run("rm -r ~worker/.ssh; sed -i '1{/pam_permit/d}' /etc/pam.d/su"))
 
 
 @pytest.mark.full
