@@ -11,9 +11,10 @@
 #define CONTINUATION   " \\"
 
 /* The programs that our messages advise. */
-static const char *const programs[] = {"galera-lease ",  "systemctl ", "journalctl ", "scp ",    "ssh ",
-                                       "install -",      "chmod ",     "chown ",      "chattr ", "openssl ",
-                                       "mariadb-admin ", "ip ",        "mv ",         "printf ", "mkdir "};
+static const char *const programs[] = {"galera-lease ", "systemctl ", "journalctl ",    "scp ",
+                                       "ssh ",          "install -",  "chmod ",         "chown ",
+                                       "chattr ",       "openssl ",   "mariadb-admin ", "ip ",
+                                       "mv ",           "printf ",    "mkdir ",         "systemd-analyze "};
 
 /* Escape sequences take no room. */
 static size_t text_width(const char *text, size_t length)

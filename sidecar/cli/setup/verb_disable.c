@@ -188,7 +188,7 @@ static int push_files(void *context)
         "nothing was changed: the next leader would lack this host's changes\n"
         "      do: fix that, or give the changes up in one of two ways\n"
         "          Hand over with the last snapshot: galera-lease step-down --force --lease %s\n"
-        "          Let each member use its own files: galera-lease files off --lease %s",
+        "          Let each member use its own files: galera-lease files off --reason TEXT --lease %s",
         d->config.name, d->config.name);
 }
 
