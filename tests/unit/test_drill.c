@@ -241,6 +241,23 @@ static void test_restart_in_place_is_not_repeated(void **state)
     expect_end("puu", "a", "the switchover to b failed: refused: files");
 }
 
+static void test_new_epoch_fails_only_a_host_that_has_started(void **state)
+{
+    (void)state;
+    expect_move(B);
+    strcpy(members[B].role, "acquiring");
+    run(2);
+    start_on(B);
+    expect_move(C);
+    strcpy(members[C].role, "promoting");
+    run(2);
+    strcpy(members[C].role, "acquiring");
+    run(2);
+    start_on(C);
+    expect_move(A);
+    expect_end("ppf", "a", "");
+}
+
 static void test_lost_first_host_ends_the_drill(void **state)
 {
     (void)state;
@@ -288,6 +305,7 @@ int main(void)
         cmocka_unit_test_setup(test_interrupted_watch_is_no_downtime, set_up),
         cmocka_unit_test_setup(test_late_request_blames_no_third_host, set_up),
         cmocka_unit_test_setup(test_restart_in_place_is_not_repeated, set_up),
+        cmocka_unit_test_setup(test_new_epoch_fails_only_a_host_that_has_started, set_up),
         cmocka_unit_test_setup(test_lost_first_host_ends_the_drill, set_up),
         cmocka_unit_test_setup(test_hold_ends_the_drill_in_place, set_up),
     };

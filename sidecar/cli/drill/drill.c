@@ -285,7 +285,14 @@ static void follow_holder(struct drill *d, const struct drill_view *v)
 
     if (holder == d->start.host && v->row->version.epoch == d->start.epoch)
         return;
-    if (!d->start.told_to_end && v->facts.request_epoch != d->start.epoch)
+    bool requested = d->start.told_to_end || v->facts.request_epoch == d->start.epoch;
+
+    /* After a claim with an unknown result (R3), the holder may take another epoch before it starts. */
+    if (holder && holder == d->start.host && !d->start.begun && !d->start.proven && !requested) {
+        d->start.epoch = v->row->version.epoch;
+        return;
+    }
+    if (!requested)
         fail_host(d, d->start.host, SOURCE_DRILL,
                   "Its controller did not stay up. See galera-lease history.");
     d->start = (struct drill_start){.host = holder, .epoch = v->row->version.epoch, .since_ns = d->now_ns};
@@ -324,6 +331,8 @@ static void judge_start(struct drill *d, const struct drill_view *v)
 {
     struct drill_start *s = &d->start;
 
+    if (holder_has_role(v, "promoting") || holder_has_role(v, "leader"))
+        s->begun = true;
     if (!is_up(v))
         s->up_ns = 0;
     else if (s->up_ns == 0)

@@ -51,6 +51,7 @@ struct drill_start {
     uint64_t epoch, since_ns;
     uint64_t up_ns;      /* since when it is up; 0: it is not */
     uint64_t watched_ns; /* ... and was watched without a gap */
+    bool begun;          /* the holder was seen to start its controller */
     bool proven;
     bool serves;      /* its time is no downtime: it is proven, or the drill leaves it while it is up */
     bool told_to_end; /* by a request that is not the drill's */
