@@ -84,11 +84,11 @@ SELECT l.at, l.lease, l.epoch, l.member AS to_member, l.reason AS start_reason,
        up.what IN ('leading', 'started') AS got_healthy
 FROM galera_lease.event l
 LEFT JOIN galera_lease.event p ON p.id = galera_lease.previous_leader_event(l.lease, GREATEST(l.epoch, 1) - 1)
-LEFT JOIN galera_lease.event d ON d.id = galera_lease.stop_event(l.lease, p.member, p.epoch, p.epoch)
-    AND (l.reason <> 'expired'
-         OR d.at <= l.at + INTERVAL (l.clock_offset_ms - d.clock_offset_ms) * 1000 MICROSECOND)
 LEFT JOIN galera_lease.event seen
     ON seen.id = galera_lease.first_event(l.lease, 'last-seen', p.member, p.epoch, p.epoch)
+LEFT JOIN galera_lease.event d ON d.id = galera_lease.stop_event(l.lease, p.member, p.epoch, p.epoch)
+    AND (l.reason <> 'expired' AND seen.id IS NULL
+         OR d.at <= l.at + INTERVAL (l.clock_offset_ms - d.clock_offset_ms) * 1000 MICROSECOND)
 LEFT JOIN galera_lease.event up
     ON up.id = IF(galera_lease.first_event(l.lease, 'starting', l.member, l.epoch, l.epoch) IS NULL, l.id,
                   COALESCE(galera_lease.first_event(l.lease, 'started', l.member, l.epoch, l.epoch),

@@ -52,8 +52,7 @@ void history_add_lost_leader(struct node *n, enum lease_reason acquired_for)
 {
     const struct last_leader *last = &n->history.last_leader;
     uint64_t age_ms = last->age_ms + (clocks_boot_ns() - last->read_ns) / LEASE_NS_PER_MS;
-    bool lost = acquired_for == LEASE_REASON_EXPIRED ||
-                (acquired_for == LEASE_REASON_FREE && last->silent && last->epoch + 1 == n->lease.own.epoch);
+    bool lost = acquired_for == LEASE_REASON_EXPIRED || (acquired_for == LEASE_REASON_FREE && last->silent);
     struct statement_event event = {
         .at_ms = sub_u64(clocks_wall_ms(), age_ms),
         .epoch = last->epoch,
@@ -62,8 +61,10 @@ void history_add_lost_leader(struct node *n, enum lease_reason acquired_for)
         .reason =
             FORMAT(ROWS_TEXT_MAX, "its last sign of life as the leader, as seen by %s", n->config->member)};
 
-    if (lost && last->epoch != 0)
-        history_add(n, &event);
+    if (!lost || last->epoch == n->history.lost_epoch)
+        return;
+    n->history.lost_epoch = last->epoch;
+    history_add(n, &event);
 }
 
 void history_log_if_refused(struct node *n, const struct client_answer *a)

@@ -20,6 +20,7 @@ struct history {
     unsigned prune_ticks; /* counts while this member leads */
     struct dashboard_events recent;
     struct last_leader last_leader;
+    uint64_t lost_epoch; /* of the last leader that this sidecar has recorded as lost */
 };
 
 void history_add(struct node *node, struct statement_event *event); /* sets its number */

@@ -189,7 +189,7 @@ void report_note(struct node *n, const struct lease_command *c)
     log_note(n, c);
     counters_count_note(&n->counters, c->note.note, c->note.role, event.alarm);
     format_reason(n, c, reason, sizeof reason);
-    if (c->note.note == LEASE_NOTE_ACQUIRED)
+    if (role && c->note.role == LEASE_PROMOTING) /* a claim whose answer was lost has no note "acquired" */
         history_add_lost_leader(n, c->note.reason);
     history_add(n, &event);
     notifications_queue_note(n, c, &event);

@@ -62,6 +62,10 @@ HISTORIES = {
     "lost": (IS_LOST, "a b expired ~10 recent ~13"),
     "taken over by an older sidecar": (LEADS + "20 b 2 leading expired", "a b expired - recent ~-"),
     "frozen": (IS_LOST + "90 a 1 fenced deadline", "a b expired ~10 recent ~13"),
+    "frozen, late claim": (
+        LEADS + "10 a 1 last-seen x; 20 b 3 leading free; 90 a 1 fenced deadline",
+        "a b expired ~10 recent ~13",
+    ),
     "cut off": (IS_LOST + "15 a 1 demoting deadline", "a b deadline 5 recent ~8"),
     "rebooted": (IS_LOST + "15 a 1 demoting start", "a b expired ~10 recent ~13"),
     "lost in its stop": (IS_LOST + "11 a 1 demoting shutdown", "a b shutdown 9 recent ~12"),
