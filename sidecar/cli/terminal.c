@@ -29,10 +29,10 @@ static struct {
 
 static const struct {
     const char *start, *colour;
-} levels[] = {{"OK ", "32"},          {"NOTE ", "36"},         {"SKIP ", "36"},
-              {"WARN ", "1;33"},      {"FAIL ", "1;31"},       {"ALARM ", "1;31"},
-              {"LEASE OK ", "1;32"},  {"LEASE WARN ", "1;33"}, {"LEASE UNKNOWN ", "1;33"},
-              {"LEASE FAIL ", "1;31"}};
+} levels[] = {{"OK", "32"},          {"NOTE", "36"},         {"SKIP", "36"},
+              {"WARN", "1;33"},      {"FAIL", "1;31"},       {"ALARM", "1;31"},
+              {"LEASE OK", "1;32"},  {"LEASE WARN", "1;33"}, {"LEASE UNKNOWN", "1;33"},
+              {"LEASE FAIL", "1;31"}};
 
 static bool wants_colour(void)
 {
@@ -56,9 +56,9 @@ static size_t current_width(const struct stream *s)
 static const char *put_level(FILE *f, const char *line)
 {
     for (size_t i = 0; i < ARRAY_SIZE(levels); i++) {
-        int length = (int)strlen(levels[i].start) - 1;
+        int length = (int)strlen(levels[i].start);
 
-        if (starts_with(line, levels[i].start)) {
+        if (starts_with(line, levels[i].start) && (line[length] == ' ' || line[length] == ':')) {
             fprintf(f, "\033[%sm%.*s\033[0m", levels[i].colour, length, line);
             return line + length;
         }

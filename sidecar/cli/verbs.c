@@ -35,7 +35,7 @@ static const struct cli_verb verbs[] = {
          FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS | FLAG_EXPERIMENTAL_PXC |
          FLAG_TLS_FINGERPRINT | FLAG_NO_SELFTEST | FLAG_TRACK_UNIT | FLAG_NEIGHBOUR | FLAG_RELOAD | FLAG_JSON,
      30, verb_enable, "put a service under the lease, or add this host to it", .group = "Set up",
-     .example = "--unit app --sync /var/lib/app --floating-ip 10.0.0.100/24"},
+     .example = "--unit app --sync /srv/app --floating-ip 10.0.0.100/24"},
     {"disable", CONFIG_FLAGS | ADMIN_FLAGS | FLAG_DRY_RUN | FLAG_JSON, 10, verb_disable,
      "undo enable: the controller moves to another member", .example = "--dry-run"},
     {"init", QUERY_FLAGS | INIT_FLAGS | FLAG_RESTORED | FLAG_PRINT_SQL | FLAG_DIALECT, 60, verb_init,
