@@ -187,7 +187,7 @@ static int check_stopped(const struct bar_job *job, bool holder_alive)
     if (holder_alive)
         return output_verb_fail(CLI_TIMEOUT, "stop",
                                 "%s has not confirmed the stop within the time limit, so its controller may "
-                                "still run. Repeat this to wait longer, or run galera-lease status there",
+                                "still run. Repeat this to wait longer, or run there: galera-lease status",
                                 row->holder);
     return output_verb_fail(CLI_FAILED, "stop",
                             "%s holds the lease and is silent, so it cannot confirm that its controller has "

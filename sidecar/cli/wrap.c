@@ -111,7 +111,7 @@ static void make_room(struct cursor *c, size_t gap, size_t needed, const char *l
     if (c->column + gap + needed > c->width && c->column + gap > c->indent && c->column > 0) {
         fprintf(c->file, "%s\n", line_end);
         c->column = 0;
-        gap = c->indent;
+        gap = c->indent + strlen(line_end); /* the rest of a command stands further in */
     }
     fprintf(c->file, "%*s", (int)gap, "");
     c->column += gap;

@@ -109,7 +109,7 @@ static void check_seen(const struct lease_facts *f, const struct rows_member *m,
                                     "galera-lease forget --member %s",
                                     m->member.name)
                            : "start its sidecar, or check that host. If the sidecar runs, its database node "
-                             "may be a donor or behind: galera-lease status there",
+                             "may be a donor or behind. Run there: galera-lease status",
                "not seen since %s (UTC)", m->seen_at);
 }
 

@@ -1,6 +1,8 @@
 """The view handovers: one row for each change of leader, with its cause, its downtime and its files."""
 
 import json
+import os
+import signal
 import socket
 
 import pytest
@@ -8,7 +10,7 @@ import pytest
 from member_http import HTTP_PORT, read_dashboard
 from observer import spans, wait_watched
 from sidecars import wait_for, wait_value
-from synced import add_member, start_synced, switch_to, wait_ready, write
+from synced import add_member, start_synced, switch_to, wait_ready, worker_pid, write
 
 pytestmark = pytest.mark.any_server
 
@@ -28,6 +30,8 @@ def test_switchover_and_failover_are_explained(group, monkeypatch):
     switch_to(second)
     wait_ready(first)
     wait_watched(group)
+    os.kill(worker_pid(second), signal.SIGSTOP)
+    write(second, "etc/unstored", "2\n")
     second.kill()
     group.wait_leader(30, other_than=second)
     began, planned, lost = wait_value("three rows", lambda: handovers(first), lambda rows: len(rows) == 3, 10)
@@ -45,6 +49,9 @@ def test_switchover_and_failover_are_explained(group, monkeypatch):
     text = first.cli("history", "--handovers").stdout.splitlines()[-1]
     assert "  about " in text and "m2 was lost" in text and "on m2 may be missing" in text
     wait_for("the dashboard", lambda: read_dashboard(first)["handovers"] == [lost, planned, began], 10)
+
+    second.start()
+    wait_for("the missing file", lambda: "etc/unstored" in handovers(first)[-1]["text"]["files"], 20)
 
     for words in ("stop", "--reason", "migration"), ("start",):
         assert first.cli(*words).returncode == 0

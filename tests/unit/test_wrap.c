@@ -35,7 +35,7 @@ static void test_lines_of_forty_columns(void **state)
         {"      do: then run galera-lease files seed",
          "      do: then run\n          galera-lease files seed"},
         {"do: galera-lease hold --for 30m --reason 'it'\\''s new: a disk' --no-wait",
-         "do: galera-lease hold --for 30m \\\n    --reason 'it'\\''s new: a disk' \\\n    --no-wait"},
+         "do: galera-lease hold --for 30m \\\n      --reason 'it'\\''s new: a disk' \\\n      --no-wait"},
         {"galera-lease list shows who leads, and prose gets no backslash",
          "galera-lease list shows who leads, and\n  prose gets no backslash"},
         {"see /a/path/that/is/longer/than/the/whole/line now",
