@@ -162,7 +162,7 @@ ALTER TABLE galera_lease.event ADD COLUMN IF NOT EXISTS (
     files_age_ms BIGINT UNSIGNED NULL COMMENT 'of files-old: the age of the oldest change that is missing',
     login VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'user@host, as the verb has said it'
 );
-CREATE INDEX IF NOT EXISTS event_kind ON galera_lease.event (lease, what, epoch);
+ALTER TABLE galera_lease.event ADD INDEX IF NOT EXISTS event_kind (lease, what, epoch);
 
 CREATE TABLE IF NOT EXISTS galera_lease.member (
     lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
@@ -300,9 +300,9 @@ ALTER TABLE galera_lease.request ADD COLUMN IF NOT EXISTS (
     login       VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'user@host, as the verb has said it'
 );
 -- Each renewal checks for an open request. The table of the first release lacks these two indexes.
-CREATE INDEX IF NOT EXISTS request_unanswered ON galera_lease.request (lease, outcome(1));
-CREATE INDEX IF NOT EXISTS request_age ON galera_lease.request (lease, asked_at);
-CREATE INDEX IF NOT EXISTS request_epoch ON galera_lease.request (lease, epoch);
+ALTER TABLE galera_lease.request ADD INDEX IF NOT EXISTS request_unanswered (lease, outcome(1));
+ALTER TABLE galera_lease.request ADD INDEX IF NOT EXISTS request_age (lease, asked_at);
+ALTER TABLE galera_lease.request ADD INDEX IF NOT EXISTS request_epoch (lease, epoch);
 
 -- File sync (R18): the newest snapshot of each lease. Members trust only sealed columns, which are encrypted
 -- and authenticated with a key that the database does not have. The others are for display.

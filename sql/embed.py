@@ -20,9 +20,9 @@ FORMS = [
     ("SESSION", r"SET SESSION (\S+)", r"\1"),
     ("DATABASE", r"CREATE DATABASE IF NOT EXISTS (\w+)", r"DATABASE \1"),
     ("TABLE", r"CREATE TABLE IF NOT EXISTS galera_lease\.(\w+)", r"TABLE \1"),
+    ("INDEX", r"ALTER TABLE \S+ ADD INDEX IF NOT EXISTS (\w+)", r"INDEX \1"),
     ("COLUMNS", r"(?:IF .* THEN )?ALTER TABLE galera_lease\.(\w+)", r"COLUMNS \1"),
     ("CODE", r"CREATE OR REPLACE [^.]* (VIEW|PROCEDURE|FUNCTION|TRIGGER) galera_lease\.(\w+)", r"\1 \2"),
-    ("INDEX", r"CREATE INDEX IF NOT EXISTS (\w+)", r"INDEX \1"),
     ("ACCOUNT", r"CREATE (USER|ROLE) IF NOT EXISTS (\S+)", r"\1 \2"),
     ("GRANT", r"GRANT ([^(]*)(?:\([^)]*\) )?(.*)", r"\1\2"),  # without the list of columns
     ("ROWS", r"(?:INSERT IGNORE|REPLACE) INTO galera_lease\.(\w+)", r"ROWS \1"),

@@ -85,6 +85,12 @@ def test_galera_orders_the_ddl_of_an_upgrade(group, lab, member):
         assert results == ["replayed", "refused", "refused"], table
 
 
+def test_galera_orders_a_new_index(group, lab, member):
+    """MariaDB 10.5 does not order every kind of DDL by the foreign keys."""
+    lab.nodes[0].query("ALTER TABLE galera_lease.request DROP INDEX request_epoch")
+    assert renewal_after(group, lambda: run_init(member)) == "refused"
+
+
 @releases.each(in_ci=[releases.LATEST])
 def test_upgrade_adds_the_links_first(lab, mixed_members):
     old, new = mixed_members
