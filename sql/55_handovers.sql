@@ -62,7 +62,7 @@ BEGIN
     DECLARE led BIGINT UNSIGNED;
 
     SELECT MAX(epoch) INTO led FROM galera_lease.event
-        WHERE lease = lease_key AND what = 'leading' AND epoch <= last_epoch;
+        WHERE lease = lease_key AND what = 'leading' AND epoch BETWEEN 1 AND last_epoch;
     RETURN COALESCE(galera_lease.first_event(lease_key, 'leading', NULL, led, led),
                     galera_lease.first_event(lease_key, 'last-seen', NULL, 1, last_epoch),
                     galera_lease.stop_event(lease_key, NULL, 1, last_epoch));
@@ -81,7 +81,10 @@ SELECT l.at, l.lease, l.epoch, l.member AS to_member, l.reason AS start_reason,
        COALESCE(d.at + INTERVAL d.clock_offset_ms * 1000 MICROSECOND,
                 seen.at + INTERVAL seen.clock_offset_ms * 1000 MICROSECOND) AS down_at,
        up.at + INTERVAL up.clock_offset_ms * 1000 MICROSECOND AS up_at,
-       up.what IN ('leading', 'started') AS got_healthy
+       up.id = l.id AND early.id IS NULL AS began_well,
+       galera_lease.first_event(l.lease, 'starting', p.member, p.epoch, p.epoch) IS NULL
+           OR galera_lease.first_event(l.lease, 'started', p.member, p.epoch, p.epoch) IS NOT NULL
+           AS ran_well
 FROM galera_lease.event l
 LEFT JOIN galera_lease.event p ON p.id = galera_lease.previous_leader_event(l.lease, GREATEST(l.epoch, 1) - 1)
 LEFT JOIN galera_lease.event seen
@@ -93,12 +96,14 @@ LEFT JOIN galera_lease.event up
     ON up.id = IF(galera_lease.first_event(l.lease, 'starting', l.member, l.epoch, l.epoch) IS NULL, l.id,
                   COALESCE(galera_lease.first_event(l.lease, 'started', l.member, l.epoch, l.epoch),
                            galera_lease.stop_event(l.lease, l.member, l.epoch, l.epoch)))
+LEFT JOIN galera_lease.event early ON early.id = galera_lease.stop_event(l.lease, l.member, l.epoch, l.epoch)
+    AND early.reason = 'unhealthy' AND early.at < l.at + INTERVAL 1 MINUTE
 WHERE l.what = 'leading' AND l.epoch > 0
     AND l.id = galera_lease.first_event(l.lease, 'leading', l.member, l.epoch, l.epoch)
     AND (l.reason IN ('free', 'expired', 'adopt') OR p.member <> l.member);
 
 -- Internal: the same, with what is known about the synced files. Only a planned stop waits for its last push,
--- and raises an alarm if that fails (R18.13).
+-- and raises an alarm if that fails (R18.13). A fence ends that wait.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.handover_files AS
 SELECT h.*, GREATEST(0, TIMESTAMPDIFF(MICROSECOND, h.down_at, h.up_at)) / 1000000 AS down_s,
@@ -106,12 +111,16 @@ SELECT h.*, GREATEST(0, TIMESTAMPDIFF(MICROSECOND, h.down_at, h.up_at)) / 100000
             WHEN torn.id IS NOT NULL THEN 'torn'
             WHEN galera_lease.first_event(h.lease, 'files-restored', NULL, h.from_epoch + 1, h.epoch) > 0
                 THEN 'restored'
+            WHEN galera_lease.first_event(h.lease, 'files-corrected', NULL, h.epoch, h.epoch) > 0
+                THEN 'corrected'
             WHEN h.from_member IS NULL
                 OR galera_lease.first_event(h.lease, 'files-applied', NULL, h.epoch, h.epoch) IS NULL
                 AND (l.sync <> 1 OR galera_lease.first_event(h.lease, 'files-seeded', NULL, h.epoch, ~0) > 0)
                 THEN NULL
             WHEN kept.id IS NULL AND (h.from_member = h.to_member AND h.epoch = h.from_epoch + 1
                 OR h.stop_reason IN ('switchover', 'step-down', 'shutdown', 'address', 'tracked-unit')
+                AND galera_lease.first_event(h.lease, 'fenced', h.from_member, h.from_epoch, h.from_epoch)
+                    IS NULL
                 AND galera_lease.first_event(h.lease, 'released', h.from_member, h.from_epoch, h.epoch) > 0)
                 THEN 'complete'
             ELSE 'recent' END AS files,
@@ -125,14 +134,14 @@ LEFT JOIN galera_lease.event torn
     ON torn.id = galera_lease.first_event(h.lease, 'files-torn', NULL, h.epoch, h.epoch)
 LEFT JOIN galera_lease.event unstored ON unstored.id = (
     SELECT MAX(e.id) FROM galera_lease.event e FORCE INDEX (event_kind)
-    WHERE e.lease = h.lease AND e.what = 'files-unstored' AND e.epoch = h.from_epoch
+    WHERE e.lease = h.lease AND e.what = 'files-unstored' AND e.epoch >= h.from_epoch AND e.epoch < h.epoch
     AND e.member <> h.to_member AND e.at + INTERVAL e.clock_offset_ms * 1000 MICROSECOND >= h.down_at)
 LEFT JOIN galera_lease.event kept
     ON kept.id = galera_lease.first_event(h.lease, 'files-kept', h.from_member, h.epoch, h.epoch)
     AND kept.alarm;
 
--- The downtime is an estimate unless the old leader began the stop itself, and the new one got healthy.
--- Recent files were stored at most 3 s before the old controller ended (R18.26).
+-- The downtime is an estimate unless the old leader stopped a healthy controller, and the new one was
+-- healthy at once. Recent files were stored at most 3 s before the old controller ended (R18.26).
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.handovers AS
 SELECT h.at AS at, h.lease AS lease, h.epoch AS epoch, h.from_member AS from_member, h.to_member AS to_member,
@@ -145,7 +154,7 @@ SELECT h.at AS at, h.lease AS lease, h.epoch AS epoch, h.from_member AS from_mem
        COALESCE(r.who, '') AS who,
        COALESCE(CONVERT(barred.login USING utf8mb4), CONVERT(r.login USING utf8mb4), '') AS login,
        CAST(h.down_s AS DECIMAL(14,2)) AS downtime_s,
-       h.down_s IS NOT NULL AND NOT (h.stop_kind <=> 'demoting' AND h.got_healthy
+       h.down_s IS NOT NULL AND NOT (h.stop_kind <=> 'demoting' AND h.ran_well AND h.began_well
            AND h.stop_reason NOT IN ('unhealthy', 'address', 'tracked-unit')) AS downtime_estimated,
        h.files AS files,
        CAST(CASE h.files WHEN 'complete' THEN 0 WHEN 'old' THEN h.files_age_ms / 1000

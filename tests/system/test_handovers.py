@@ -89,8 +89,18 @@ HISTORIES = {
     ),
     "slow start": (
         STEPS_DOWN + "12 b 2 leading free; 13 b 2 starting free; 50 b 2 started free",
-        "a b shutdown 40 complete 0",
+        "a b shutdown ~40 complete 0",
     ),
+    "early crash": (
+        STEPS_DOWN + "12 b 2 leading free; 13 b 2 demoting unhealthy",
+        "a b shutdown ~2 complete 0",
+    ),
+    "never healthy": (STEPS_DOWN + "1 a 1 starting free; 12 b 2 leading free", "a b shutdown ~2 complete 0"),
+    "fenced in its stop": (
+        STEPS_DOWN + "11 a 1 fenced guardian; 12 b 2 leading free",
+        "a b shutdown 2 recent ~5",
+    ),
+    "corrected files": (IS_LOST + "19 b 2 files-corrected x", "a b expired ~10 corrected -"),
     "still starting": (STEPS_DOWN + "12 b 2 leading free; 13 b 2 starting free", "a b shutdown - complete 0"),
     "pruned start": (STEPS_DOWN.replace(LEADS, "") + "12 b 2 leading free", "a b shutdown 2 complete 0"),
     "pruned start, lost": (IS_LOST.replace(LEADS, ""), "a b expired ~10 recent ~13"),
