@@ -82,12 +82,23 @@ static void print_summary(const struct run *runs, size_t count, int code)
         printf(" %s: %s%s", runs[i].lease, check_exit_name(runs[i].code), i + 1 < count ? "," : "\n\n");
 }
 
+static bool has_output(const struct run *run)
+{
+    char first;
+
+    return pread(run->out_fd, &first, 1, 0) == 1;
+}
+
 static void print_text(const struct cli_verb *v, const struct run *runs, size_t count, int code)
 {
     if (is_check(v))
         print_summary(runs, count, code);
     for (size_t i = 0; i < count; i++) {
-        printf("%sLease: %s\n", i > 0 ? "\n" : "", runs[i].lease);
+        if (i > 0)
+            putchar('\n');
+        if (!terminal_is_stdout() ||
+            !has_output(&runs[i])) /* on a terminal, both verbs begin with the name */
+            printf("Lease: %s\n", runs[i].lease);
         terminal_copy(runs[i].out_fd, STDOUT_FILENO);
         terminal_copy(runs[i].error_fd, STDERR_FILENO);
     }

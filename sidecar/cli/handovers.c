@@ -65,6 +65,7 @@ int handovers_print(const struct cli_options *o, struct blocking *db, const char
         return session_report_error("cannot read the changes of leader", r, &error);
     size_t rows = min_u64(t->rows, (size_t)limit);
 
+    terminal_quote(true);
     if (o->json)
         r = print_json(t, rows);
     else

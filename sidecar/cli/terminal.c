@@ -25,6 +25,7 @@ static struct stream {
 static struct {
     size_t (*verb_length)(const char *text);
     char flag[5 * CONFIG_PATH_MAX]; /* " --lease NAME" or " --config FILE"; empty: none is needed */
+    bool quoting;
 } advice;
 
 static const struct {
@@ -92,12 +93,13 @@ static const char *put_command(FILE *f, const char *command)
     return rest[-1] == '.' ? rest - 1 : rest;
 }
 
-/* At the start of a line, "galera-lease VERB" names the source of an error. */
+/* At the start of a line, "galera-lease VERB" names the source of an error. After a slash or an
+ * equals sign, it is quoted from a unit. */
 static void put_advice(FILE *f, const char *line)
 {
     for (const char *command; line[0] && (command = strstr(line + 1, PROGRAM));) {
         fwrite(line, 1, (size_t)(command - line), f);
-        line = put_command(f, command);
+        line = strchr("/=", command[-1]) ? command : put_command(f, command);
     }
     fputs(line, f);
 }
@@ -120,7 +122,7 @@ static bool filter_line(const struct stream *s, const char *data, size_t length)
         return false;
     const char *rest = s->is_terminal && wants_colour() ? put_level(f, line) : line;
 
-    if (completes_advice(s))
+    if (completes_advice(s) && !advice.quoting)
         put_advice(f, rest);
     else
         fputs(rest, f);
@@ -179,6 +181,11 @@ void terminal_set_config(const char *path)
         arguments_append_flag(advice.flag, sizeof advice.flag, "lease", lease);
     install_filter(&out, &stdout);
     install_filter(&err, &stderr);
+}
+
+void terminal_quote(bool quoting)
+{
+    advice.quoting = quoting;
 }
 
 void terminal_pass_stdout(void)

@@ -15,6 +15,9 @@ void terminal_init(size_t (*verb_length)(const char *text));
 /* The configuration that advised commands must use. */
 void terminal_set_config(const char *path);
 
+/* While @quoting, the lines have texts of users. A command in them is no advice, and stays as it is. */
+void terminal_quote(bool quoting);
+
 /* From now on stdout has data, such as JSON, SQL or a diff. It passes unchanged. */
 void terminal_pass_stdout(void);
 

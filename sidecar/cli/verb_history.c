@@ -153,6 +153,7 @@ static void print_for_terminal(const struct table *t)
         print_reason(t, i);
         putchar('\n');
     }
+    terminal_quote(false);
     printf("\nFor the changes of leader: galera-lease history --handovers\n");
 }
 
@@ -212,6 +213,7 @@ static int print_events(const struct cli_options *o, struct blocking *db, const 
 
     if (r != CLI_OK || !t)
         return r != CLI_OK ? r : CLI_FAILED;
+    terminal_quote(true);
     if (!o->json && terminal_is_stdout())
         print_for_terminal(t);
     else if ((o->json ? print_json(t) : print_table(t)) != 0)
@@ -231,8 +233,6 @@ int verb_history(const struct cli_options *o)
     char text[FRESHNESS_TEXT_SIZE];
     int r = session_load_config(o, false, &config);
 
-    if (!terminal_is_stdout())
-        terminal_pass_stdout(); /* a reason may have a command, and a column follows it */
     if (r == CLI_OK)
         r = read_current_rows(o, &config, &rows);
     if (r == CLI_OK)

@@ -9,7 +9,7 @@ from own_etc import SCRIPT
 from sidecars import BINARY, wait_for
 from terminal import run_on_terminal, too_wide, unwrapped
 
-REASON = "replace the mainboard, and then the second power supply, which the vendor has recalled"
+REASON = "replace the mainboard, and then the second power supply, as galera-lease check advises"
 
 
 def test_output_fits_and_its_advice_runs_as_printed(group):
@@ -57,7 +57,8 @@ def test_output_fits_and_its_advice_runs_as_printed(group):
     typed(advice(verb("check", None), "check"), None)
     overview = typed("galera-lease list --all", 2)
     assert re.search(rf"(?m)^WARN +{group.lease} +m2 ", overview) and re.search(r"FAIL +other +\?", overview)
-    assert "S VERSION" in typed("galera-lease list --all --long", 2)
+    whole = typed("galera-lease list --all --long", 2)
+    assert "S VERSION" in whole and whole.count("Lease:") == 2
     verb("stop --reason test")
     typed(advice(verb("list", 3), "start"))
     assert group.wait_leader() is second
