@@ -111,12 +111,11 @@ static bool completes_advice(const struct stream *s)
 }
 
 /* False: no memory, and nothing was written. */
-static bool filter_line(const struct stream *s, const char *data, size_t length)
+static bool filter_line(const struct stream *s, const char *line)
 {
-    _cleanup_(freep) char *line = strndup(data, length);
     _cleanup_(freep) char *changed = NULL;
     size_t size;
-    FILE *f = line ? open_memstream(&changed, &size) : NULL;
+    FILE *f = open_memstream(&changed, &size);
 
     if (!f)
         return false;
@@ -139,7 +138,11 @@ static ssize_t filter_write(void *cookie, const char *data, size_t size)
     const char *end = data + size;
 
     for (const char *newline; (newline = memchr(data, '\n', (size_t)(end - data))); data = newline + 1) {
-        if (s->has_data || !filter_line(s, data, (size_t)(newline - data)))
+        char *line = s->has_data ? NULL : strndup(data, (size_t)(newline - data));
+        bool written = line && filter_line(s, line);
+
+        free(line);
+        if (!written)
             break;
         putc('\n', s->real);
     }

@@ -79,8 +79,8 @@ static void print_text(const char *lease, const struct findings *f, int code)
 static bool begins_passed_topic(const struct findings *f, size_t index)
 {
     for (size_t i = 0; i < f->count; i++)
-        if (strcmp(f->list[i].topic, f->list[index].topic) == 0 &&
-            (i < index || f->list[i].level != FINDING_OK))
+        if ((i < index || f->list[i].level != FINDING_OK) &&
+            strcmp(f->list[i].topic, f->list[index].topic) == 0)
             return false;
     return true;
 }

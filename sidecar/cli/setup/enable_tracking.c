@@ -27,7 +27,7 @@ static int refuse_unloaded(const struct unit_info *u)
         CLI_FAILED,
         "%s is not installed here%s Nothing was changed\n"
         "      do: correct --track-unit, or install that unit",
-        u->id, misspelt ? FORMAT(2 * UNIT_NAME_SIZE, ". Did you mean %s?", similar) : ", or is masked.");
+        u->id, misspelt ? FORMAT(UNIT_NAME_SIZE + 32, ". Did you mean %s?", similar) : ", or is masked.");
 }
 
 int enable_tracking_check(const struct cli_options *o, const struct config *c, bool is_first_host)
