@@ -108,6 +108,7 @@ class Lease:
                 f"systemctl reset-failed {units} {self.sidecar}",
                 check=False,
             )
+            machine.run(f"rm -rf /var/lib/galera-lease/{self.name}/files")
             for path in self.paths:
                 (machine.root / path).unlink(missing_ok=True)
             for unit in self.shape.units:
