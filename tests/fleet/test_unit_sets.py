@@ -239,5 +239,6 @@ def test_disable_blocks_first_host_and_frees_units_of_last(install, shape):
     for log in lease.second.root.glob(f"var/log/work/{lease.name}.*"):
         log.unlink()  # the work exits
     lease.second.run(f"systemctl stop {lease.units}")
-    lease.first.run(f"rm {output.split()[-1]}; systemctl start {shape.units[0]}")  # one file lifts all blocks
+    block = [word for word in output.split() if word.endswith(".conf")][-1]  # one file lifts all blocks
+    lease.first.run(f"rm {block} && systemctl start {shape.units[0]}")
     lease.wait_work(lease.first)
