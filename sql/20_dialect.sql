@@ -77,29 +77,6 @@ BEGIN
 -- end only
 END$$
 
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-PROCEDURE galera_lease.read_table_times(
-        IN wanted VARCHAR(64) CHARACTER SET ascii, OUT created DATETIME(3), OUT updated DATETIME(3))
-    READS SQL DATA
-    SQL SECURITY DEFINER
-    COMMENT 'for shared_now: when this node created and last changed a table, in UTC'
-BEGIN
--- only: mariadb
-    SET STATEMENT time_zone = '+00:00' FOR
-    SELECT MAX(create_time), MAX(update_time) INTO created, updated FROM information_schema.tables
-        WHERE table_schema = 'galera_lease' AND table_name = wanted;
--- only: mysql pxc
-    DECLARE old_zone TEXT DEFAULT @@time_zone;
-    DECLARE old_expiry INT DEFAULT @@information_schema_stats_expiry; -- by default a day
-    DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; -- the settings must be restored
-
-    SET SESSION time_zone = '+00:00', SESSION information_schema_stats_expiry = 0;
-    SELECT MAX(create_time), MAX(update_time) INTO created, updated FROM information_schema.tables
-        WHERE table_schema = 'galera_lease' AND table_name = wanted;
-    SET SESSION time_zone = old_zone, SESSION information_schema_stats_expiry = old_expiry;
--- end only
-END$$
-
 -- only: pxc
 -- R21: with a filter, a write can get a GTID and still be missing on a node. Renewals need these two, so
 -- init never drops them: a new body needs a new name.

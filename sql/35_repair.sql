@@ -5,7 +5,7 @@
 -- Each lease whose row needs a repair, and the columns at fault. The epoch table counts as "epoch".
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.damaged_leases AS
-SELECT f.lease AS lease, f.epoch AS epoch, f.bad_columns AS bad_columns
+SELECT f.lease AS lease, f.epoch AS epoch, CONVERT(f.bad_columns USING utf8mb4) AS bad_columns
 FROM (SELECT l.name AS lease, l.epoch AS epoch, CONCAT_WS(',',
           IF(GREATEST(l.epoch, (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e
                                 WHERE e.name = l.name)) > (1 << 62) - 1 + LEAST(l.counter, 1 << 48),

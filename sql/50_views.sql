@@ -1,9 +1,82 @@
 -- galera-lease, schema version 1: views for operators. All times are UTC.
+-- Every view in this schema must leave the user's dumps whole, and work in every session (R29):
+-- - It calls no stored function. A backup account may not execute one, and a dump may lack it.
+-- - It reads only tables and INVOKER views. A server that loads a dump may not know our definer yet. An
+--   INVOKER view is internal: below a DEFINER view, it runs with the privileges of that definer.
+-- - A text column that consists only of literals gets a CONVERT. Otherwise its collation conflicts with that
+--   of a literal from another session (error 1267).
+
+-- Internal: how many write sets wait on this node; flow control counts as one.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+VIEW galera_lease.node_backlog AS
+-- only: mysql
+SELECT 0 AS write_sets;
+-- only: mariadb pxc
+SELECT COALESCE(SUM(IF(variable_name LIKE '%queue', variable_value, variable_value = 'true')), 0)
+           AS write_sets
+-- only: mariadb
+FROM information_schema.global_status
+-- only: pxc
+FROM performance_schema.global_status
+-- only: mariadb pxc
+WHERE variable_name IN ('wsrep_local_recv_queue', 'wsrep_local_send_queue', 'wsrep_flow_control_active');
+-- end only
+
+-- only: mariadb
+-- Internal: the shared time (sidecar/db/sql/shared_time.h), in one row. It is the newest heartbeat, plus the
+-- time since this node applied it. InnoDB gives that time in whole seconds. So the node's own clock is used,
+-- unless it disagrees. The cases, in order:
+-- 1. There is no heartbeat.
+-- 2. There was no write since the server or the table began; a minute shows that enough.
+-- 3. The node's clock is right, or behind.
+-- 4. The last write was no new heartbeat: it was a restore, a forget_member, or a heartbeat that has waited
+--    in a long queue. After half a minute every member is silent anyway.
+-- 5. The node's clock is ahead.
+-- update_time is in the session's time zone. local_us is wrong across a change of daylight saving time, and
+-- unix_us in the hour that is repeated. The wrong one is negative, or the larger one.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+VIEW galera_lease.shared_clock AS
+SELECT CAST(CASE
+    WHEN a.newest IS NULL THEN UTC_TIMESTAMP(3)
+    WHEN a.updated IS NULL THEN GREATEST(UTC_TIMESTAMP(3), a.newest + INTERVAL LEAST(
+        (SELECT CAST(MAX(variable_value) AS SIGNED) FROM information_schema.global_status
+         WHERE variable_name = 'Uptime'), COALESCE(TIMESTAMPDIFF(SECOND, a.created, NOW()), 0), 60) - 1 SECOND)
+    WHEN UTC_TIMESTAMP(3) <= a.newest + INTERVAL a.idle_us + 250000 MICROSECOND
+        THEN GREATEST(UTC_TIMESTAMP(3), a.newest + INTERVAL GREATEST(0, a.idle_us - 1000000) MICROSECOND)
+    WHEN a.updated <= a.created + INTERVAL 1 SECOND OR a.idle_us > 30000000
+        OR (SELECT what FROM galera_lease.event ORDER BY id DESC LIMIT 1) = 'forgotten'
+            AND (SELECT MAX(update_time) FROM information_schema.tables
+                 WHERE table_schema = 'galera_lease' AND table_name = 'event') >= a.updated
+        OR (SELECT write_sets FROM galera_lease.node_backlog) > 100 THEN UTC_TIMESTAMP(3)
+    ELSE a.newest + INTERVAL GREATEST(0, a.idle_us - 1000000) MICROSECOND END AS DATETIME(3)) AS now
+FROM (SELECT m.newest, t.created, t.updated,
+             IF(LEAST(t.local_us, t.unix_us) > -60000000,
+                LEAST(t.local_us, t.unix_us), GREATEST(t.local_us, t.unix_us)) AS idle_us
+      FROM (SELECT MAX(create_time) AS created, MAX(update_time) AS updated,
+                   TIMESTAMPDIFF(MICROSECOND, MAX(update_time), NOW(3)) AS local_us,
+                   TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3))
+                       - UNIX_TIMESTAMP(MAX(update_time)) * 1000000 AS unix_us
+            FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = 'member') t
+      JOIN (SELECT MAX(seen_at + INTERVAL COALESCE(clock_offset_ms, 0) * 1000 MICROSECOND) AS newest
+            FROM galera_lease.member WHERE seen_at < UTC_TIMESTAMP(3) + INTERVAL 100 YEAR) m) a
+LIMIT 1;
+-- only: mysql pxc
+-- Internal: the shared time (sidecar/db/sql/shared_time.h), in one row. MySQL shows a table's times as they
+-- were up to a day ago. So this is the node's clock, plus the smallest offset of the newest heartbeats.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+VIEW galera_lease.shared_clock AS
+SELECT CAST(COALESCE(GREATEST(MAX(n.newest),
+                              UTC_TIMESTAMP(3) + INTERVAL MIN(m.clock_offset_ms) * 1000 MICROSECOND),
+                     UTC_TIMESTAMP(3)) AS DATETIME(3)) AS now
+FROM (SELECT MAX(seen_at + INTERVAL clock_offset_ms * 1000 MICROSECOND) AS newest
+      FROM galera_lease.member WHERE seen_at < UTC_TIMESTAMP(3) + INTERVAL 100 YEAR) n
+JOIN galera_lease.member m
+    ON m.seen_at + INTERVAL m.clock_offset_ms * 1000 MICROSECOND > n.newest - INTERVAL 10 SECOND;
+-- end only
 
 -- Internal: each member with the age of its heartbeat. A sidecar before 0.3.0 does not measure its offset, so
--- the clock of this node has to do. With LIMIT, shared_now() runs only once. A sidecar before 0.4.0
--- publishes no code for its reason.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+-- the clock of this node has to do. A sidecar before 0.4.0 publishes no code for its reason.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.member_ages AS
 SELECT m.*, COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, c.now) / 1000 - m.clock_offset_ms,
                      TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) / 1000) AS age_ms,
@@ -11,47 +84,86 @@ SELECT m.*, COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, c.now) / 1000 - m.clo
           CASE m.why_not WHEN 'Another member holds the lease.' THEN 'held'
                          WHEN 'Its controller is starting.' THEN 'starting' ELSE 'other' END,
           m.reason_code) AS reason
-FROM galera_lease.member m JOIN (SELECT galera_lease.shared_now() AS now FROM galera_lease.lease LIMIT 1) c;
+FROM galera_lease.member m JOIN galera_lease.shared_clock c;
 
--- One row for each lease whose writes do not arrive on this node. The same rules as
--- sidecar/db/report/freshness.c.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
-VIEW galera_lease.write_stalls AS
+-- Internal: one row for each lease whose writes do not arrive on this node. The same rules as
+-- sidecar/db/report/freshness.c. A pulse (R15) from the future means that the clock was set back since. LIKE
+-- keeps the server from opening the other tables.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+VIEW galera_lease.stalled_leases AS
 SELECT p.lease AS lease, CAST(IF(p.pulsing, p.renewal_ms, p.newest_ms) / 1000 AS DECIMAL(12,1)) AS age_s,
        IF(p.pulsing, p.holder, NULL) AS leader,
        IF(p.pulsing, CONCAT('Writes are stalled; ', p.holder, ' keeps leading.'),
           'Writes are stalled, or this database node is behind.') AS comment
 FROM (SELECT a.*, LEAST(COALESCE(a.renewal_ms, a.heartbeat_ms), a.heartbeat_ms) AS newest_ms,
              IF(a.state = 'held' AND a.renewal_ms > a.silence_ms / 2,
-                galera_lease.pulse_age_ms(a.lease) < LEAST(a.silence_ms, a.renewal_ms), FALSE) AS pulsing
+                a.pulse_ms >= -1000 AND a.pulse_ms < LEAST(a.silence_ms, a.renewal_ms), FALSE) AS pulsing
       FROM (SELECT l.name AS lease, l.holder AS holder, l.state AS state,
                    IF(l.hold_until IS NULL, l.ttl_ms, LEAST(l.ttl_ms, 60000)) * 2 / 5 + 1000 AS silence_ms,
-                   COALESCE(TIMESTAMPDIFF(MICROSECOND, l.renewed_at, h.seen_at) / 1000 + h.age_ms,
+                   COALESCE(m.renewal_ms,
                             TIMESTAMPDIFF(MICROSECOND, l.renewed_at, UTC_TIMESTAMP(3)) / 1000) AS renewal_ms,
-                   m.heartbeat_ms AS heartbeat_ms
+                   m.heartbeat_ms AS heartbeat_ms,
+-- only: mysql pxc
+                   NULL AS pulse_ms
             FROM galera_lease.lease l
-            LEFT JOIN (SELECT lease, MIN(age_ms) AS heartbeat_ms FROM galera_lease.member_ages
-                       GROUP BY lease) m ON m.lease = l.name
-            LEFT JOIN galera_lease.member_ages h ON h.lease = l.name AND h.name = l.holder) a) p
-WHERE p.pulsing OR IF(p.newest_ms > p.silence_ms / 2, galera_lease.backlog() > 0, FALSE);
+-- only: mariadb
+                   TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) / 1000 - t.at_ms AS pulse_ms
+            FROM galera_lease.lease l
+            LEFT JOIN (SELECT table_name AS name, MAX(auto_increment) / 1000 AS at_ms
+                       FROM information_schema.tables WHERE table_schema = 'galera_lease'
+                       AND table_name LIKE 'pulse%' GROUP BY table_name) t
+                ON UNHEX(SUBSTRING(t.name, 7)) = UNHEX(MD5(l.name))
+-- end only
+            LEFT JOIN (SELECT g.lease, MIN(g.age_ms) AS heartbeat_ms,
+                              MIN(TIMESTAMPDIFF(MICROSECOND, held.renewed_at, g.seen_at) / 1000 + g.age_ms)
+                                  AS renewal_ms
+                       FROM galera_lease.member_ages g
+                       LEFT JOIN galera_lease.lease held ON held.name = g.lease AND held.holder = g.name
+                       GROUP BY g.lease) m ON m.lease = l.name) a) p
+WHERE p.pulsing
+    OR IF(p.newest_ms > p.silence_ms / 2, (SELECT write_sets FROM galera_lease.node_backlog) > 0, FALSE);
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.write_stalls AS
+SELECT lease, age_s, leader, comment FROM galera_lease.stalled_leases;
 
 -- Internal: the details that count. After a downgrade, a member's row is that of another version.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.current_details AS
 SELECT d.* FROM galera_lease.member_detail d
 JOIN galera_lease.member m ON m.lease = d.lease AND m.name = d.member AND HEX(m.sidecar) = HEX(d.sidecar);
 
+-- Internal: each member with its standing.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+VIEW galera_lease.member_standings AS
+SELECT m.*, l.holder AS holder, l.state <> 'free' AND l.holder = m.name AS holds, w.comment AS stall,
+       IF(l.state <> 'free' AND l.holder = m.name, l.epoch, m.epoch_seen) AS epoch,
+       CASE WHEN m.role = 'ended' THEN 'ended'
+            WHEN w.leader = m.name AND m.role NOT IN ('demoting', 'fenced') THEN 'leader'
+            WHEN m.age_ms - COALESCE(w.age_s, 0) * 1000 > l.silence_ms THEN 'not seen'
+            WHEN m.age_ms > l.silence_ms THEN 'unclear'
+            WHEN m.role = 'leader' AND NOT (l.state <> 'free' AND l.holder = m.name) THEN 'unclear'
+            ELSE m.role END AS standing
+FROM galera_lease.member_ages m
+JOIN (SELECT name, state, holder, epoch,
+             IF(hold_until IS NULL, ttl_ms, LEAST(ttl_ms, 60000)) * 2 / 5 + 1000 AS silence_ms
+      FROM galera_lease.lease) l ON l.name = m.lease
+LEFT JOIN galera_lease.stalled_leases w ON w.lease = m.lease;
+
+-- The function file_drift names the files that differ. A digest with '~' leaves out synced paths, so it is
+-- compared only with another such digest.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.controllers AS
 SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS version,
-       s.address AS address, s.port AS port, s.epoch AS epoch, s.seen_s AS seen_s, s.priority AS priority,
+       s.address AS address, s.port AS port, s.epoch AS epoch,
+       CAST(GREATEST(0, s.age_ms) / 1000 AS DECIMAL(12,1)) AS seen_s, s.priority AS priority,
        CASE WHEN s.stall IS NOT NULL AND s.standing IN ('leader', 'unclear') THEN s.stall
             WHEN s.standing = 'leader' THEN 'Acting as leader.'
             WHEN s.standing = 'ended' THEN CONCAT('Ended at ', s.seen_at, '.')
             WHEN s.standing = 'not seen'
                 THEN CONCAT('Not seen since ', s.seen_at, '.', IF(s.holds, ' It holds the lease.', ''))
             ELSE CONCAT(IF(s.reason = 'held', 'Accepting heartbeats.', s.why_not),
-                        IF(s.standing = 'follower' AND s.drift <> '', CONCAT(' ', s.drift), ''),
+                        IF(s.standing = 'follower', s.drift, ''),
                         IF(s.standing = 'follower' AND s.differs <> '',
                            CONCAT(' It differs from the leader in: ', s.differs, '.'), ''),
                         IF(s.standing = 'follower' AND s.last_start = 'failed',
@@ -60,39 +172,30 @@ SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS ve
        IF(s.standing = 'follower' AND s.ready_at >= s.seen_at,
           CAST(TIMESTAMPDIFF(MICROSECOND, s.seen_at, s.ready_at) / 1000000 AS DECIMAL(12,1)),
           NULL) AS takeover_s,
-       s.differs AS differs, s.last_start AS last_start, s.start_at AS last_start_at,
+       CONVERT(s.differs USING utf8mb4) AS differs, s.last_start AS last_start, s.start_at AS last_start_at,
        NULLIF(s.start_cause, '') AS last_start_cause
-FROM (SELECT m.*, l.state <> 'free' AND l.holder = m.name AS holds, w.comment AS stall,
-             IF(l.state <> 'free' AND l.holder = m.name, l.epoch, m.epoch_seen) AS epoch,
-             CAST(GREATEST(0, m.age_ms) / 1000 AS DECIMAL(12,1)) AS seen_s,
-             CASE WHEN m.role = 'ended' THEN 'ended'
-                  WHEN w.leader = m.name AND m.role NOT IN ('demoting', 'fenced') THEN 'leader'
-                  WHEN m.age_ms - COALESCE(w.age_s, 0) * 1000 > l.silence_ms THEN 'not seen'
-                  WHEN m.age_ms > l.silence_ms THEN 'unclear'
-                  WHEN m.role = 'leader' AND NOT (l.state <> 'free' AND l.holder = m.name) THEN 'unclear'
-                  ELSE m.role END AS standing,
-             COALESCE(galera_lease.file_drift(m.digest, h.digest), '') AS drift,
+FROM (SELECT m.*,
+             CASE WHEN m.digest IN ('', h.digest) OR COALESCE(h.digest, '') IN ('', '?') THEN ''
+                  WHEN m.digest = '?' THEN ' Its files have not been read yet.'
+                  WHEN (m.digest LIKE '%:~%') = (h.digest LIKE '%:~%')
+                      THEN ' Its files differ from those of the leader.' ELSE '' END AS drift,
              CONCAT_WS(', ', IF(HEX(d.controller) <> HEX(hd.controller), 'controller', NULL),
                        IF(HEX(d.addresses) <> HEX(hd.addresses), 'floating_ip', NULL),
                        IF(HEX(d.sync_paths) <> HEX(hd.sync_paths), 'sync', NULL),
                        IF(HEX(d.extra_hooks) <> HEX(hd.extra_hooks), 'extra_hooks', NULL)) AS differs,
              IF(d.acked_start_at = d.start_at, 'acknowledged', d.start_result) AS last_start,
              d.start_at, d.start_cause
-      FROM galera_lease.member_ages m
-      JOIN (SELECT name, state, holder, epoch,
-                   IF(hold_until IS NULL, ttl_ms, LEAST(ttl_ms, 60000)) * 2 / 5 + 1000 AS silence_ms
-            FROM galera_lease.lease) l ON l.name = m.lease
-      LEFT JOIN galera_lease.write_stalls w ON w.lease = m.lease
+      FROM galera_lease.member_standings m
       LEFT JOIN galera_lease.current_details d ON d.lease = m.lease AND d.member = m.name
-      LEFT JOIN galera_lease.current_details hd ON hd.lease = m.lease AND hd.member = l.holder
-      LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder) s
+      LEFT JOIN galera_lease.current_details hd ON hd.lease = m.lease AND hd.member = m.holder
+      LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = m.holder) s
 ORDER BY s.lease, s.name;
 
 -- One row for each lease that has been without a working controller for longer than its promised time. The
 -- same rules as sidecar/report/rules_leader.c. h is the last holder, and f the member of the newest start.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.outages AS
-SELECT o.lease AS lease, o.kind AS kind,
+SELECT o.lease AS lease, CONVERT(o.kind USING utf8mb4) AS kind,
        CAST(CASE o.kind WHEN 'idle' THEN o.unrenewed_ms WHEN 'start' THEN GREATEST(o.start_ms, o.unrenewed_ms)
             ELSE o.stop_ms END / 1000 AS DECIMAL(14,1)) AS down_s,
        CASE o.kind WHEN 'idle' THEN NULL WHEN 'start' THEN o.starter ELSE o.holder END AS member,
@@ -106,8 +209,8 @@ FROM (SELECT a.*,
                   WHEN a.start_repeated AND a.start_ms > a.bound_ms THEN 'start'
                   WHEN a.unrenewed_ms > a.bound_ms AND NOT a.leads
                       THEN IF(a.start_epoch = a.epoch, 'start', 'idle') END AS kind
-      FROM (SELECT l.name AS lease, l.epoch, l.holder, h.reason, h.why_not, c.standing <=> 'leader' AS leads,
-                   l.state <> 'free' AND c.standing <> 'not seen' AS holds,
+      FROM (SELECT l.name AS lease, l.epoch, l.holder, h.reason, h.why_not, h.standing <=> 'leader' AS leads,
+                   l.state <> 'free' AND h.standing <> 'not seen' AS holds,
                    COALESCE(hd.failover_ms, l.ttl_ms * 1.1 + 2500) AS bound_ms,
                    COALESCE(TIMESTAMPDIFF(MICROSECOND, l.renewed_at, h.seen_at) / 1000 + h.age_ms,
                             TIMESTAMPDIFF(MICROSECOND, COALESCE(l.renewed_at, l.created_at),
@@ -116,16 +219,15 @@ FROM (SELECT a.*,
                    COALESCE(TIMESTAMPDIFF(MICROSECOND, f.down_since, t.now) / 1000, 0) AS start_ms,
                    f.member AS starter, f.start_epoch, f.start_repeated, f.start_cause, f.start_log
             FROM galera_lease.lease l
-            JOIN (SELECT galera_lease.shared_now() AS now FROM galera_lease.lease LIMIT 1) t
-            LEFT JOIN galera_lease.member_ages h ON h.lease = l.name AND h.name = l.holder
-            LEFT JOIN galera_lease.controllers c ON c.lease = l.name AND c.name = l.holder
+            JOIN galera_lease.shared_clock t
+            LEFT JOIN galera_lease.member_standings h ON h.lease = l.name AND h.name = l.holder
             LEFT JOIN galera_lease.current_details hd ON hd.lease = l.name AND hd.member = l.holder
             LEFT JOIN (SELECT lease, MAX(start_epoch) AS epoch FROM galera_lease.current_details
                        GROUP BY lease) newest ON newest.lease = l.name
             LEFT JOIN galera_lease.current_details f ON f.lease = l.name AND f.start_epoch = newest.epoch
                 AND f.start_result = 'failed'
                 AND f.start_epoch + (l.state <> 'free' AND hd.member IS NOT NULL) >= l.epoch
-            LEFT JOIN galera_lease.write_stalls w ON w.lease = l.name
+            LEFT JOIN galera_lease.stalled_leases w ON w.lease = l.name
             WHERE l.stopped_at IS NULL AND l.retired_at IS NULL AND w.lease IS NULL) a) o
 WHERE o.kind IS NOT NULL
 ORDER BY o.lease;
@@ -142,7 +244,7 @@ ORDER BY l.name;
 
 -- Internal: the table request with its restarts decoded (see write_request). The same rules as
 -- sidecar/db/sql/action.h.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.decoded_requests AS
 SELECT id, lease, IF(action = 'step_down' AND epoch >> 63, 'restart', action) AS action, target, hold_ms,
        IF(action = 'step_down', epoch << 1 >> 1, epoch) AS epoch, who, why, asked_at, claimed_by,
@@ -154,11 +256,11 @@ FROM galera_lease.request;
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.requests AS
 SELECT id, asked_at AS at, lease, action, target, hold_ms DIV 1000 AS hold_s, who, why AS reason,
-       CASE WHEN outcome LIKE 'done%' THEN 'done'
-            WHEN outcome LIKE 'unknown%' THEN 'unknown'
-            WHEN outcome <> '' THEN 'refused'
-            WHEN claimed_by <> '' THEN 'claimed'
-            ELSE 'open' END AS standing,
+       CONVERT(CASE WHEN outcome LIKE 'done%' THEN 'done'
+                    WHEN outcome LIKE 'unknown%' THEN 'unknown'
+                    WHEN outcome <> '' THEN 'refused'
+                    WHEN claimed_by <> '' THEN 'claimed'
+                    ELSE 'open' END USING utf8mb4) AS standing,
        claimed_by AS member, outcome, finished_at, login
 FROM galera_lease.decoded_requests
 ORDER BY id;

@@ -234,7 +234,8 @@ DELIMITER ;
 --   rate_percent:  100 is a whole burst at once, or 128 KB/s for a long time.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.files AS
-SELECT l.name AS lease, IF(l.sync = 2, 'off', 'on') AS sync, h.snapshot, h.owner, s.stored_at,
+SELECT l.name AS lease, CONVERT(IF(l.sync = 2, 'off', 'on') USING utf8mb4) AS sync,
+       h.snapshot, h.owner, s.stored_at,
        GREATEST(0, TIMESTAMPDIFF(SECOND, s.stored_at, UTC_TIMESTAMP(3))) AS age_s, s.files, s.bytes, s.torn,
        NULLIF(h.proven, 0) AS proven, h.restore IS NOT NULL AS restore_asked, h.chunk_bytes AS table_bytes,
        GREATEST(0, TIMESTAMPDIFF(SECOND, m.unstored_at, UTC_TIMESTAMP(3))) AS unstored_s,

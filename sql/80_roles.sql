@@ -36,7 +36,7 @@ GRANT SELECT ON galera_lease.file_member TO galera_lease_reader;
 GRANT SELECT ON galera_lease.selftest TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
--- For the view handovers: MariaDB checks a function in a join against the reader of the view.
+-- As released: see 75_compat.sql.
 GRANT EXECUTE ON FUNCTION galera_lease.first_event TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.stop_event TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.previous_leader_event TO galera_lease_reader;

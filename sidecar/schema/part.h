@@ -19,6 +19,7 @@ enum schema_file {
     SCHEMA_FILE_SELFTEST,
     SCHEMA_FILE_STOP,
     SCHEMA_FILE_SYNC,
+    SCHEMA_FILE_COMPAT,
     SCHEMA_FILE_ROLES,
     SCHEMA_FILE_CLUSTER,
     SCHEMA_FILE_LOG, /* the last one; optional */

@@ -2,7 +2,7 @@
 /*
  * How current a node's rows are. In a write stall, and on a node that is behind, live members have old
  * heartbeats. The ages come from db/report/sightings.h. This serves displays and refusals, never the lease.
- * The view write_stalls does the same in SQL, with db/sql/shared_time.h.
+ * The view stalled_leases does the same in SQL, with db/sql/shared_time.h.
  *
  * Pure. Thread: any.
  */

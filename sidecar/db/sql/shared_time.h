@@ -7,7 +7,7 @@
  * node does not change it. It begins with its node's time, and moves forward to any heartbeat from its
  * future. So all members agree to within one heartbeat.
  *
- * The SQL function shared_now() gives the shared time on the node that answers. This serves the views and
+ * The view shared_clock gives the shared time on the node that answers. This serves the views and
  * warnings, never the lease. Pure. Thread: any.
  */
 #include <stdint.h>

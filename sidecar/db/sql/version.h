@@ -8,7 +8,7 @@
  */
 #define SCHEMA_VERSION 1
 /* Rises with every change of sql/ (tests/lint/check-schema): init replaces no text of a later revision. */
-#define SCHEMA_REVISION    15
+#define SCHEMA_REVISION    16
 #define SCHEMA_VERSION_SQL "SELECT MAX(version) FROM galera_lease.schema_version"
 
 #define VERSION_MINIMUM "10.5.28" /* for the oldest supported series */
@@ -31,6 +31,7 @@ enum version_result version_check(const char *text, const char **ret_wanted);
 #define SCHEMA_REVISION_FOR_SELFTEST 11
 #define SCHEMA_REVISION_FOR_DETAILS  12
 #define SCHEMA_REVISION_FOR_DRILL    12
+#define SCHEMA_REVISION_FOR_DUMPS    16
 
 /* From 12.3 on, SET PATH is a statement. Before this revision, file_drift() set a variable of that name. */
 #define SCHEMA_REVISION_FOR_SET_PATH 8
