@@ -30,7 +30,7 @@ def new_lease(lab, directory, root, add):
     lab.repair()
     directory.mkdir()
     group = Group(lab, directory, f"{directory.name}.{lab.tag}")
-    group.marks_row = root != RELEASE.tree() or "pulse" in RELEASE.source("sql/001_tables.sql")
+    group.marks_row = root != RELEASE.tree() or b"pulse" in RELEASE.git("archive", RELEASE.commit, "sql")
     with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:  # for run_dir, as /run is on a host
         for index in (1, 2, 3):
             member = add(group, index, ttl=f"{TTL_S}s", restarts=3, libexec_dir=str(root / PREFIX))

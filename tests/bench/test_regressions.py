@@ -20,17 +20,16 @@ from sidecars import boottime_ns, wait_for
 pytestmark = pytest.mark.alone
 
 CPU, MEMORY, COUNT, MILLISECONDS = Tolerance(1.2), Tolerance(1.1), Tolerance(1.05), Tolerance(1.25, 5)
-BYTES = Tolerance(1.05, 64)  # 0.3.0 lacks the foreign keys to the table lease, which enlarge each renewal
 
 SIDECAR_CPU = Figure("at rest: CPU of a member, with its hooks", "% of a core", CPU, 0.2)
 SERVER_CPU = Figure("at rest: CPU that the members add to a node", "% of a core", CPU)
 STATEMENTS = Figure("at rest: statements of all three members", "/s", COUNT, 12)
-REPLICATED = Figure("at rest: replicated by all three members", "bytes/s", BYTES, 2000)
+REPLICATED = Figure("at rest: replicated by all three members", "bytes/s", COUNT, 2000)
 RESIDENT = Figure("at rest: RSS of a member, with its guardian", "MB", MEMORY)
 PRIVATE = Figure("at rest: its private part", "MB", MEMORY, 3)
 
 SYNC_STATEMENTS = Figure("at rest with files: statements of all three members", "/s", COUNT)
-SYNC_REPLICATED = Figure("at rest with files: replicated by all three members", "bytes/s", BYTES)
+SYNC_REPLICATED = Figure("at rest with files: replicated by all three members", "bytes/s", COUNT)
 SYNC_CPU, SYNC_PRIVATE = (
     [Figure(f"at rest with files: {what} of {who}", unit, tolerance) for who in ("the leader", "a follower")]
     for what, unit, tolerance in (("CPU", "% of a core", CPU), ("private memory", "MB", MEMORY))

@@ -156,7 +156,7 @@ def test_role_moves_only_an_address(hosts, package, tmp_path, proxies):
     proxies.wait_served(proxies.first)
 
 
-@releases.each((releases.THIRD, releases.LATEST), in_ci=())
+@releases.each((releases.THIRD, releases.FOURTH, releases.LATEST), in_ci=())
 def test_role_upgrades_a_release_with_one_handover(ansible, hosts, release):
     """The same run adds synced files and a floating IP, which 0.2.0 does not know."""
     first, second, third = hosts.machines

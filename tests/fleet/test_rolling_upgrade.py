@@ -12,7 +12,7 @@ from steps import switch_over, wait_for
 
 PROCESSES = "systemctl show -p MainPID --value cmon galera-lease@cmon; pgrep -f 'guardian [0-9]'"
 INSTALL = "apt install -qy /root/build-deb/galera-lease_*.deb"
-pytestmark = releases.each((releases.SECOND, releases.THIRD, releases.LATEST), in_ci=[releases.LATEST])
+pytestmark = releases.each(releases.WITH_PACKAGE, in_ci=[releases.LATEST])
 
 
 @pytest.fixture

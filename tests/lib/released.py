@@ -61,22 +61,27 @@ class Release:
         return directory
 
     def tree(self):
-        """Its installed files: a directory that contains usr/local."""
+        """Its installed files: a directory that contains usr/local. The bench's release has the options and
+        paths of our own build, so ccache has the unchanged files. The others only need to compile soon."""
+        kind, options = ("quick", "--buildtype=plain -Dwerror=false") if self in ALL[:-1] else ("tree", "")
         command = (
-            "meson setup -Dtests=false -Ddebug=false build src; "
-            'meson install -C build --destdir "$PWD/root"'
+            f"meson setup -Dtests=false {options} src/build src; "
+            'meson install -C src/build --destdir "$PWD/root"'
         )
-        return self.build("tree", command) / "root"
+        return self.build(kind, command) / "root"
 
     def package(self):
         """Its Debian package. The first release has none."""
         return next(self.build("package", 'src/packaging/deb "$PWD"').glob("galera-lease_*.deb"))
 
 
-# 0.1.0 twice, 0.2.0 and 0.3.0
-FIRST, SECOND, THIRD, LATEST = ALL = tuple(map(Release, ("d2c9214", "d48e6b8", "6e31971", "d3563bd5")))
+# 0.1.0 twice, 0.2.0, 0.3.0 and 0.4.0
+ALL = tuple(map(Release, ("d2c9214", "d48e6b8", "6e31971", "d3563bd5", "66e4f86e")))
+FIRST, SECOND, THIRD, FOURTH, LATEST = ALL
+WITH_PACKAGE = ALL[1:]
 WITHOUT_PULSES = FIRST, SECOND  # they neither mark the row nor take a marked one (R15)
 WITHOUT_RESTART = WITHOUT_SYNC = FIRST, SECOND, THIRD
+WITHOUT_LINKS = FIRST, SECOND, THIRD, FOURTH  # no foreign key names the table lease
 WITH_SYNC = tuple(release for release in ALL if release not in WITHOUT_SYNC)
 
 

@@ -288,7 +288,7 @@ def test_upgrade_the_servers(site):
 
 
 @drill("upgrade.md: Downgrade")
-@released.each((released.SECOND, released.THIRD, released.LATEST))
+@released.each(released.WITH_PACKAGE)
 def test_downgrade(site, release):
     """The released build reads the state files of this one."""
     for member in site.members:

@@ -12,7 +12,9 @@ from mixed_versions import drop_schema, install, run_init, run_verb
 from sidecars import wait_for
 from synced import add_member, head, tree, wait_ready, wait_state, write, write_and_store
 
-pytestmark = [pytest.mark.deep, released.each(released.WITH_SYNC, in_ci=[released.LATEST])]
+pytestmark = pytest.mark.deep
+with_sync = released.each(released.WITH_SYNC, in_ci=[released.LATEST])
+without_acls = released.each([released.FOURTH], in_ci=())
 
 
 def write_each_kind_of_entry(member):
@@ -74,6 +76,7 @@ def pair(group, release):
     return first, second
 
 
+@released.each(released.WITH_SYNC)
 def test_all_that_a_release_has_stored_opens(group, pair):
     first, second = pair
     oldest = head(first)["snapshot"]
@@ -112,6 +115,7 @@ def test_all_that_a_release_has_stored_opens(group, pair):
     assert kept.items() < backups(second).items() and b"edited on a follower\n" in contents(backups(second))
 
 
+@with_sync
 def test_files_move_between_versions(group, pair, release):
     """First on the release's schema, then on ours. At last the release opens this build's record."""
     old, new = pair
@@ -160,6 +164,7 @@ def stored_acl(member):
     return acl_of(directory / member.group.root.relative_to("/") / "etc/key")
 
 
+@without_acls
 def test_acls_are_stored_once_all_members_can_read_them(group, pair, release):
     old, new = pair
     closed = ["user::rw-", "group::---", "other::---"]
@@ -189,7 +194,7 @@ def test_acls_are_stored_once_all_members_can_read_them(group, pair, release):
     assert group.wait_leader() is old and acl_of(old.root / "etc/key") == closed
 
 
-@pytest.mark.full
+@without_acls
 def test_downgraded_owner_stores_and_prunes(group, pair, release):
     owner, _ = pair
     acl = write_key(owner, "secret")

@@ -1,4 +1,4 @@
-"""What users wrote against the latest release keeps working. Both builds show their names in the same state,
+"""What users wrote against a release keeps working. Both builds show their names in the same state,
 and this build may only add some."""
 
 import json
@@ -14,7 +14,7 @@ from mixed_versions import drop_schema, install, run_init, run_verb
 from sidecars import BINARY, wait_for
 from synced import add_member, mark_as_seed, wait_ready, wait_state, write
 
-pytestmark = [pytest.mark.deep, released.each([released.LATEST])]
+pytestmark = [pytest.mark.deep, released.each(released.WITH_SYNC, in_ci=[released.LATEST])]
 
 JSON_VERBS = "list", "status", "check", "history", "files", "files show 1", "run --print-config"
 SCHEMA_QUERIES = (

@@ -7,7 +7,7 @@ import pytest
 
 from member_steps import hook_script, start_follower, start_leader
 from mixed_versions import drop_schema, install_tree, run_init, run_verb
-from released import Release
+from released import FOURTH
 from sidecars import wait_for
 from stall_steps import start_members
 
@@ -23,7 +23,7 @@ def run_printed_sql(member):
 
 
 def use_release(member):
-    install_tree(member, Release("d3563bd5").tree())
+    install_tree(member, FOURTH.tree())
     member.options["libexec_dir"] = str(member.dir / "libexec")
     member.hook = dict.fromkeys(member.hook, str(member.dir / "libexec/hooks/process"))
     member.write_config()

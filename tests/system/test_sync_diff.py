@@ -221,7 +221,7 @@ def test_partial_restore_ends_if_the_rest_cannot_be_stored(synced_pair):
 
 
 @pytest.mark.deep
-@released.each([released.LATEST])
+@released.each([released.FOURTH])
 def test_released_sidecar_does_not_take_a_part_for_the_whole(group, release):
     """The request is made while that member is not listed."""
     new, old = add_member(group, 1), add_member(group, 2)

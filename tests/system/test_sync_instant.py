@@ -115,7 +115,7 @@ def test_snapshots_of_a_steady_writer_are_sound(group, kind, count):
 @pytest.mark.parametrize("kind", ["journal", "pair"])
 def test_the_same_writers_damage_snapshots_of_0_3_0(group, kind):
     m = add_writer(group, 1, kind)
-    install(m, released.WITH_SYNC[0])
+    install(m, released.FOURTH)
     start_writer(m)
     damage = next(((n, v) for n, v in enumerate(judge_snapshots(m, 334), 1) if v != "ok"), None)
     print(f"{kind}: the first damaged snapshot: {damage}")

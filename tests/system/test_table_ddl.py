@@ -91,7 +91,7 @@ def test_galera_orders_a_new_index(group, lab, member):
     assert renewal_after(group, lambda: run_init(member)) == "refused"
 
 
-@releases.each(in_ci=[releases.LATEST])
+@releases.each(releases.WITHOUT_LINKS, in_ci=[releases.FOURTH])
 def test_upgrade_adds_the_links_first(lab, mixed_members):
     old, new = mixed_members
     run_init(old)
