@@ -40,7 +40,8 @@ SELECT CAST(CASE
     WHEN a.newest IS NULL THEN UTC_TIMESTAMP(3)
     WHEN a.updated IS NULL THEN GREATEST(UTC_TIMESTAMP(3), a.newest + INTERVAL LEAST(
         (SELECT CAST(MAX(variable_value) AS SIGNED) FROM information_schema.global_status
-         WHERE variable_name = 'Uptime'), COALESCE(TIMESTAMPDIFF(SECOND, a.created, NOW()), 0), 60) - 1 SECOND)
+         WHERE variable_name = 'Uptime'),
+        COALESCE(TIMESTAMPDIFF(SECOND, a.created, NOW()), 0), 60) - 1 SECOND)
     WHEN UTC_TIMESTAMP(3) <= a.newest + INTERVAL a.idle_us + 250000 MICROSECOND
         THEN GREATEST(UTC_TIMESTAMP(3), a.newest + INTERVAL GREATEST(0, a.idle_us - 1000000) MICROSECOND)
     WHEN a.updated <= a.created + INTERVAL 1 SECOND OR a.idle_us > 30000000
@@ -265,11 +266,11 @@ SELECT id, asked_at AS at, lease, action, target, hold_ms DIV 1000 AS hold_s, wh
 FROM galera_lease.decoded_requests
 ORDER BY id;
 
--- Events and requests, in order of time.
+-- Events and requests, in order of time. LEFT gives an empty text the collation of a column.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.history AS
 SELECT at, lease, epoch, member, IF(alarm, CONCAT('ALARM: ', what), what) AS what, reason,
-       '' AS who, COALESCE(number, 0) AS number, login
+       LEFT(reason, 0) AS who, COALESCE(number, 0) AS number, login
 FROM galera_lease.event
 UNION ALL
 SELECT asked_at, lease, epoch, target,

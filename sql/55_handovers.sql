@@ -35,7 +35,7 @@ STRAIGHT_JOIN (SELECT 0 AS n UNION ALL SELECT 1) later;
 -- If that member led for longer than history_days, only its end is left.
 -- A history can have very many restarts, so the CASE drops them before any join. A restart is a change only
 -- if it interrupted a new leader's first start. Then a claim is near, and the epoch before it has no start.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+CREATE OR REPLACE ALGORITHM = MERGE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.handover_facts AS
 SELECT l.at, l.lease, l.epoch, l.member AS to_member, l.reason AS start_reason,
        p.epoch AS from_epoch, p.member AS from_member,
@@ -49,7 +49,7 @@ SELECT l.at, l.lease, l.epoch, l.member AS to_member, l.reason AS start_reason,
         WHERE e.lease = l.lease AND e.what = 'starting' AND e.epoch = p.epoch AND e.member = p.member) = 0
            OR (SELECT COUNT(*) FROM galera_lease.events_by_kind e WHERE e.lease = l.lease
                AND e.what = 'started' AND e.epoch = p.epoch AND e.member = p.member) > 0 AS ran_well
-FROM galera_lease.event l
+FROM galera_lease.event l FORCE INDEX (event_kind)
 LEFT JOIN galera_lease.event p ON p.id = IF(l.epoch = 1, NULL, COALESCE(
     (SELECT e.id FROM (SELECT 1 AS n UNION ALL SELECT 2 UNION ALL SELECT 3 UNION ALL SELECT 4) back
      STRAIGHT_JOIN galera_lease.event e FORCE INDEX (event_kind)
@@ -94,7 +94,7 @@ WHERE l.what = 'leading' AND l.epoch > 0
 
 -- Internal: the same, with what is known about the synced files. Only a planned stop waits for its last push,
 -- and raises an alarm if that fails (R18.13). A fence ends that wait.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+CREATE OR REPLACE ALGORITHM = MERGE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.handover_files AS
 SELECT h.*, GREATEST(0, TIMESTAMPDIFF(MICROSECOND, h.down_at, h.up_at)) / 1000000 AS down_s,
        CONVERT(CASE
@@ -140,12 +140,12 @@ LEFT JOIN galera_lease.event unstored ON unstored.id = (
     AND e.member <> h.to_member AND e.at + INTERVAL e.clock_offset_ms * 1000 MICROSECOND >= h.down_at)
 LEFT JOIN galera_lease.event kept ON kept.alarm AND kept.id = (
     SELECT e.id FROM galera_lease.events_by_kind e
-    WHERE e.lease = h.lease AND e.what = 'files-kept' AND e.epoch = h.epoch AND e.member = h.from_member
-    ORDER BY e.at LIMIT 1);
+    WHERE e.lease = h.lease AND e.what = 'files-kept' AND e.epoch = h.epoch
+    AND e.member = COALESCE(h.from_member, e.member) ORDER BY e.at LIMIT 1);
 
 -- The downtime is an estimate unless the old leader stopped a healthy controller, and the new one was
 -- healthy at once. Recent files were stored at most 3 s before the old controller ended (R18.26).
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+CREATE OR REPLACE ALGORITHM = MERGE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.handovers AS
 SELECT h.at AS at, h.lease AS lease, h.epoch AS epoch, h.from_member AS from_member, h.to_member AS to_member,
        CASE WHEN r.origin IN ('stop', 'failback', 'drill') THEN CONVERT(r.origin USING utf8mb4)

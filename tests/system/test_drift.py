@@ -60,7 +60,7 @@ def test_drifted_member_is_reported_and_ranked_last(group):
     expected = "Accepting heartbeats. cmon.cnf differs from the leader's."
     wait_for("the list", lambda: list_comment(third, second).endswith(expected), 10)
     assert (
-        view_comment(third, second) == expected
+        view_comment(third, second) == "Accepting heartbeats. Its files differ from those of the leader."
         and "differs" not in list_comment(first, third)
         and "differs" not in list_comment(second, first)
     )

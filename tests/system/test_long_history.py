@@ -4,6 +4,7 @@ import time
 
 import pytest
 from extra_servers import run_ok
+from long_history import insert_starts
 from member_http import HTTP_PORT, wait_dashboard
 from sidecars import wait_for
 
@@ -102,6 +103,17 @@ def test_handovers_read_few_rows_of_long_history(initialized_cluster, group):
     assert rows_read(server) - before < MAX_ROWS_READ
     assert len(server.query("SELECT * FROM galera_lease.handovers")) == changes
     assert rows_read(server) - before < 200 * changes
+
+
+@pytest.mark.deep
+def test_handovers_pass_restarts_without_a_join(initialized_cluster, group):
+    """Each restart costs its own row, and one lookup in memory."""
+    server, member = initialized_cluster
+    restarts = 10_000
+    insert_starts(server, group.lease, 25, restarts)
+    before = rows_read(server)
+    assert run_ok(member, "history --handovers").count("why: switchover") == 20
+    assert rows_read(server) - before < 3 * restarts
 
 
 @pytest.mark.deep

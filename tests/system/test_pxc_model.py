@@ -56,6 +56,13 @@ def member(group, pxc):
     return member
 
 
+def test_owner_may_read_all_views(member):
+    """The views of this dialect also read the server's status."""
+    views = member.node.query("SHOW FULL TABLES FROM galera_lease WHERE table_type = 'VIEW'")
+    results = {view: Session(member.node)(f"SELECT * FROM galera_lease.{view} LIMIT 0") for view, _ in views}
+    assert set(results.values()) == {()}, results
+
+
 def record(member, result, cluster=CLUSTER):
     member.node.query("CALL galera_lease.selftest_record(%s, %s, 'by the test')", (result, cluster))
 

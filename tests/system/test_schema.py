@@ -141,8 +141,7 @@ def test_init_restores_rights_on_protected_tables(initialized_member, group, lab
 
 
 def test_init_completes_dump_without_routines(group, lab):
-    """By default, mariadb-dump omits routines. The restore then stops at the first view that calls a
-    function."""
+    """By default, mariadb-dump omits routines."""
     member = group.add(1)
     group.init()
     node = lab.nodes[0]
@@ -153,12 +152,8 @@ def test_init_completes_dump_without_routines(group, lab):
         check=True,
     ).stdout
     node.query_retry("DROP DATABASE galera_lease")
-    restored = subprocess.run([lab.client, *client], input=dump, capture_output=True)
-    assert restored.returncode == 1 and b"file_drift does not exist" in restored.stderr
-    repairs = init(member)
-    assert {"added FUNCTION file_drift", "added VIEW controllers", "added PROCEDURE switchover"} <= set(
-        repairs
-    ), repairs
+    subprocess.run([lab.client, *client], input=dump, check=True)
+    assert {"added FUNCTION file_drift", "added PROCEDURE switchover"} <= set(init(member))
     assert init(member) == []
     member.start()
     group.wait_leader(20)

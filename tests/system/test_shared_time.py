@@ -87,7 +87,7 @@ def test_move_to_another_node_does_not_shift_the_time(group, skewed_node):
     members = [group.add(index) for index in (1, 3)]
     group.init().start()
     wait_leader_and_followers(group)
-    sql = "SELECT galera_lease.shared_now()"
+    sql = "SELECT now FROM galera_lease.shared_clock"
     before = skewed_node.query(sql)[0][0]
     for member in members:
         with global_variable(member.node, "wsrep_reject_queries", "ALL"):

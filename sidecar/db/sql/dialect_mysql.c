@@ -1,11 +1,15 @@
 /* MySQL 8.4, and Percona XtraDB Cluster 8.4, which is built from it. */
 #include "db/sql/dialect.h"
 
-/* The columns of the data dictionary have several collations, so they are joined as bytes. */
+/*
+ * The columns of the data dictionary have several collations, so they are joined as bytes. A view that was
+ * loaded without its definer stays marked as invalid, and stops each dump. So it counts as edited.
+ */
 static const struct dialect_schema schema = {
     .digests = "SELECT CONCAT('VIEW ', CAST(table_name AS BINARY)) AS object, MD5(JSON_ARRAY(definer, "
-               "security_type, view_definition)) AS shown FROM information_schema.views WHERE table_schema = "
-               "'galera_lease' "
+               "security_type, IF(table_comment = 'VIEW', view_definition, NULL))) AS shown FROM "
+               "information_schema.views JOIN information_schema.tables USING (table_schema, table_name) "
+               "WHERE table_schema = 'galera_lease' "
                "UNION ALL SELECT CONCAT('TRIGGER ', trigger_name), MD5(JSON_ARRAY(definer, sql_mode, "
                "action_timing, event_manipulation, event_object_table, action_statement)) FROM "
                "information_schema.triggers WHERE trigger_schema = 'galera_lease' "

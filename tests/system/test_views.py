@@ -1,0 +1,194 @@
+"""R29: every view works for every reader, and in every session. The tests find the views themselves."""
+
+import random
+import re
+import subprocess
+
+import pytest
+
+import released
+from backups import BACKUP_ACCOUNT, LOGINS
+from mixed_versions import drop_schema, install, run_init
+from sql_session import Session
+
+pytestmark = pytest.mark.any_server
+
+# Gives each view a row, except those about stalls.
+ROWS = (
+    "UPDATE lease SET sync = 1, renewed_at = '2020-01-01', holder = 'a' WHERE name = '{0}'",
+    "INSERT INTO lease (name, ttl_ms, stopped_at) VALUES ('{0}.', 100, NOW())",
+    "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at, clock_offset_ms) "
+    "VALUES ('{0}', 'a', '', 1, 1, 'ended', UTC_TIMESTAMP(3), 0)",
+    "INSERT INTO member_detail (lease, member, sidecar) VALUES ('{0}', 'a', '')",
+    "INSERT INTO request (lease, action, epoch, who, asked_at) VALUES ('{0}', 'release', 1, 'x', NOW())",
+    "INSERT INTO event (lease, epoch, member, what, reason, at, alarm) VALUES "
+    "('{0}', 1, 'a', 'leading', 'free', NOW(), 0), ('{0}', 1, 'a', 'demoting', 'shutdown', NOW(), 1), "
+    "('{0}', 2, 'b', 'acquired', 'free', NOW(), 0), ('{0}', 3, 'b', 'leading', 'restart', NOW(), 0)",
+    "INSERT INTO file_head (lease, token, sealed, snapshot) VALUES ('{0}', 1, 'x', 1)",
+    "INSERT INTO file_snapshot VALUES ('{0}', 1, 1, 'a', NOW(), 1, 1, 0, 'x')",
+)
+COLLATIONS = (
+    "utf8mb4_uca1400_ai_ci",  # the default of MariaDB 11.8
+    "utf8mb4_0900_ai_ci",  # that of MySQL
+    "utf8mb4_unicode_ci",
+    "utf8mb4_bin",
+    "utf8_unicode_ci",
+    "latin1_swedish_ci",
+    "ascii_general_ci",
+    "utf16_general_ci",
+)
+UNKNOWN_COLLATION = 1273
+
+
+@pytest.fixture
+def root(group, lab):
+    group.add(1)
+    group.init()
+    session = Session(lab.nodes[0])
+    assert session("USE galera_lease", *(sql.format(group.lease) for sql in ROWS)) == ()
+    yield session
+    lab.nodes[0].query("DELETE FROM galera_lease.lease WHERE name = %s", (group.lease + ".",))
+
+
+def catalog(root, columns, table, condition="TRUE"):
+    schema = "routine_schema" if table == "routines" else "table_schema"
+    rows = root(
+        f"SELECT {columns} FROM information_schema.{table} WHERE {schema} = DATABASE() AND {condition}"
+    )
+    assert len(rows) > 0
+    return rows
+
+
+def public_views(root):
+    return [name for (name,) in catalog(root, "table_name", "views", "security_type = 'DEFINER'")]
+
+
+def test_no_view_needs_a_function_or_a_definer(root):
+    names = [f"`{name}`(" for (name,) in catalog(root, "routine_name", "routines")]
+    names += [f"`galera_lease`.`{name}`" for name in public_views(root)]
+    views = catalog(root, "table_name, view_definition", "views", "view_definition <> ''")
+    assert [(view, name) for view, text in views for name in names if name in text] == []
+
+
+def test_select_on_one_view_is_enough(root, group, lab):
+    """The server has refused the second run of a prepared statement on a view with a correlated subquery."""
+    for view in public_views(root):
+        key = "name" if view == "lease_and_epoch" else "lease"
+        sql = f"SELECT * FROM galera_lease.{view} WHERE {key} IN ('{group.lease}', '{group.lease}.')"
+        assert root("CREATE OR REPLACE USER graphs", f"GRANT SELECT ON {view} TO graphs") == ()
+        reader = Session(lab.nodes[0], "graphs")
+        rows = reader(sql, f'PREPARE q FROM "{sql}"', "EXECUTE q", "EXECUTE q")
+        assert isinstance(rows, tuple) and (view == "write_stalls" or len(rows) == len(root(sql)) > 0), view
+    root("DROP USER graphs")
+
+
+def test_filters_work_in_every_session(root):
+    views = {name: ["TRUE"] for (name,) in catalog(root, "table_name", "views")}
+    for view, column in catalog(root, "table_name, column_name", "columns", "collation_name IS NOT NULL"):
+        views.get(view, []).append(
+            f"(`{column}` = 'x' OR `{column}` NOT IN ('y', 'z') OR `{column}` LIKE 'w%')"
+        )
+    queries = {view: f"SELECT * FROM {view} WHERE {' AND '.join(tests)}" for view, tests in views.items()}
+    settings = ["sql_mode = 'ANSI,TRADITIONAL,ONLY_FULL_GROUP_BY'", "sql_mode = DEFAULT"]
+    settings += [f"collation_connection = {name}" for name in COLLATIONS]
+    errors = {}
+    for setting in settings:
+        assert root(f"SET {setting}") in ((), UNKNOWN_COLLATION)
+        errors |= {(setting, v): e for v, sql in queries.items() if isinstance(e := root(sql), int)}
+    assert errors == {}
+
+
+@pytest.mark.mysql_only
+def test_backup_account_dumps_the_views_before_and_after_a_restore(root, group, lab):
+    """test_backups.py has MariaDB."""
+    assert root(*BACKUP_ACCOUNT) == ()
+    client = "--no-defaults", f"--socket={lab.nodes[0].socket}"
+    command = lab.dump, *client, *LOGINS["backup"], "--databases", "galera_lease"
+    dump = subprocess.check_output(command)
+    drop_schema(lab.nodes[0])
+    subprocess.run([lab.client, *client, "--user=root"], input=dump, check=True)
+    group.init()
+    assert b"Dump completed" in subprocess.check_output([*command, "--single-transaction"])
+
+
+@pytest.mark.mariadb_only("InnoDB's time of the last write")
+@pytest.mark.parametrize("shift_s", [3600, -3600])
+@pytest.mark.parametrize("change_in_s", [-600, 5, 600])
+def test_daylight_saving_time_ages_no_heartbeat(root, group, shift_s, change_in_s):
+    """The session reads 10 s after the heartbeat, and its time zone changes before, between or after them."""
+    zone, now = random.randrange(10**6, 10**9), root("SELECT UNIX_TIMESTAMP()")[0][0]
+    sql = f"SELECT seen_s FROM controllers WHERE lease = '{group.lease}'"
+    in_utc = root(f"SET timestamp = {now + 10}, time_zone = '+00:00'", sql)
+    in_zone = root(
+        "SET wsrep_on = 0",
+        f"INSERT INTO mysql.time_zone VALUES ({zone}, 'N')",
+        f"INSERT INTO mysql.time_zone_name VALUES ('z{zone}', {zone})",
+        f"INSERT INTO mysql.time_zone_transition_type VALUES ({zone}, 0, 7200, 0, 'A'), "
+        f"({zone}, 1, {7200 + shift_s}, 1, 'B')",
+        f"INSERT INTO mysql.time_zone_transition VALUES ({zone}, 1, 0), ({zone}, {now + change_in_s}, 1)",
+        f"SET time_zone = 'z{zone}'",
+        sql,
+    )
+    assert in_zone == in_utc and in_utc[0][0] >= 8
+
+
+STOPS = "switchover", "shutdown", "unhealthy", "deadline", "lost", "start", "rogue"
+OTHER_EVENTS = (
+    "starting started fenced released last-seen lease_stopped files-old files-torn files-unstored files-kept "
+    "files-restored files-corrected files-applied"
+).split()
+
+
+def random_history(rng):
+    """(epoch, member, what, reason). Starts fail or are interrupted, epochs jump, and the oldest part is
+    pruned."""
+    events, epoch = [], 0
+    for _ in range(15):
+        epoch += rng.choice([0, 0, 0, 1, 5, 1000])
+        member, reason = rng.choice("abc"), rng.choice(["free", "expired", "adopt", "resume"])
+        events.append((epoch + 1, member, "acquired", reason))
+        for _ in range(rng.choice([1, 1, 1, 2, 3, 40])):
+            epoch += 1
+            events += rng.choice([0, 1, 1, 1, 1, 2]) * [(epoch, member, "leading", reason)]
+            kinds = rng.sample(OTHER_EVENTS + 5 * ["demoting", "released"], rng.randrange(5))
+            events += [(epoch, rng.choice(5 * member + "abc"), kind, rng.choice(STOPS)) for kind in kinds]
+            reason = rng.choice(["restart", "unhealthy", "files", "higher-epoch"])
+    events.insert(rng.randrange(len(events)), (rng.choice(events)[0], "a", "files-seeded", ""))
+    return events[rng.randrange(5) :]
+
+
+@pytest.mark.deep
+def test_upgrade_keeps_rows_and_privileges(group, lab):
+    member = group.add(1)
+    drop_schema(member.node)
+    install(member, released.LATEST)
+    member.write_config()
+    run_init(member)
+    root = Session(member.node)
+    assert root("USE galera_lease", *(sql.format(group.lease) for sql in ROWS)) == ()
+    for seed in range(20):
+        history = enumerate(random_history(random.Random(seed)))
+        rows = ", ".join(
+            f"('h{seed}', {str(e)[1:-1]}, NOW() - INTERVAL {9999 - 7 * i} SECOND, 1)" for i, e in history
+        )
+        assert root(f"INSERT INTO lease (name, ttl_ms, sync) VALUES ('h{seed}', 1000, {seed % 4 > 0})") == ()
+        assert root(f"INSERT INTO event (lease, epoch, member, what, reason, at, alarm) VALUES {rows}") == ()
+    views = re.findall(r"GRANT SELECT ON galera_lease\.(\w+)", released.LATEST.source("sql/80_roles.sql"))
+    views = set(views) & set(public_views(root))
+    roles = "owner@localhost", "reader", "operator", "sidecar", "controller"
+    root("SET timestamp = UNIX_TIMESTAMP() + 100")
+
+    def state():
+        found = {view: sorted(map(str, root(f"SELECT * FROM {view}"))) for view in views}
+        found |= {role: set(root(f"SHOW GRANTS FOR galera_lease_{role}")) for role in roles}
+        tables = catalog(root, "table_name", "tables", "table_type = 'BASE TABLE'")
+        return found | {name: root(f"SHOW CREATE TABLE {name}") for (name,) in tables}
+
+    run_init(member)  # it takes the old renewal for a restore, once
+    before = state()
+    group.init()
+    after = state()
+    drop_schema(member.node)
+    assert len(before["handovers"]) > 200
+    for name, rows in before.items():
+        assert sorted(set(after[name]) ^ set(rows)) == [] and len(after[name]) == len(rows), name
