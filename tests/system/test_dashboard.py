@@ -16,6 +16,7 @@ from member_http import (
     wait_dashboard,
 )
 from sidecars import wait_for, wait_value
+from sql_session import Session
 
 TTL = 6.0
 HOSTILE_HTML = "<script>alert(1)</script><img src=x onerror=\"alert('x')\">"
@@ -189,3 +190,35 @@ def test_history_is_read_only_while_viewed(group):
         node.query("TRUNCATE mysql.general_log")
     # At most one read every 2 s, however many requests arrive.
     assert unviewed == 0 and 1 <= viewed <= 4
+
+
+@pytest.mark.deep
+def test_slow_read_delays_no_heartbeat(group):
+    """The page's read hangs. Afterwards the page works, and its connection ends when the viewer has left."""
+    m = add_http_member(group, 1)
+    group.init().start().wait_leader(10)
+    reads = (
+        "SELECT id FROM information_schema.processlist WHERE user = 'sidecar' AND info LIKE '%.handovers %'"
+    )
+    beat = f"SELECT heartbeat FROM galera_lease.member WHERE lease = '{group.lease}'"
+    blocker = Session(m.node)
+    assert (
+        blocker("RENAME TABLE galera_lease.handovers TO galera_lease.quick", "DO GET_LOCK('slow', 1)") == ()
+    )
+    try:
+        m.node.query(
+            "CREATE VIEW galera_lease.handovers AS "
+            "SELECT quick.* FROM galera_lease.quick JOIN (SELECT GET_LOCK('slow', 60) AS got) s WHERE got"
+        )
+        ((thread,),) = wait_for("the read", lambda: read_dashboard(m) and m.node.query(reads), 10)
+        first = m.node.query(beat)[0][0]
+        wait_for("heartbeats", lambda: read_dashboard(m) and m.node.query(beat)[0][0] >= first + 3, 10)
+        assert m.node.query(reads) == ((thread,),) and "no answer in time" not in m.log_text()
+        blocker.connection.close()
+        wait_dashboard(m)
+    finally:
+        m.node.query("DROP VIEW IF EXISTS galera_lease.handovers")
+        m.node.query("RENAME TABLE galera_lease.quick TO galera_lease.handovers")
+    is_open = f"SELECT 1 FROM information_schema.processlist WHERE id = {thread}"
+    assert m.node.query(is_open)
+    wait_for("the end of its connection", lambda: not m.node.query(is_open), 15)

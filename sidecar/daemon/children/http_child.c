@@ -83,8 +83,7 @@ static void read_history_if_due(struct node *n)
     if (n->exiting || now - n->http_child.history_read_ns < HISTORY_EVERY_NS)
         return;
     n->http_child.history_read_ns = now;
-    client_read_handovers(n->client);
-    client_read_history(n->client); /* a read that is already running is enough */
+    client_read_for_dashboard(n->client);
 }
 
 /* False: the report is invalid, or exceeds a rate limit. */

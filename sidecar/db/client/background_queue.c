@@ -50,8 +50,7 @@ static void insert(struct background_queue *queue, const struct background_queue
 static bool is_read(enum client_kind kind)
 {
     return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_UNFINISHED_REQUESTS ||
-           kind == CLIENT_HISTORY || kind == CLIENT_HANDOVERS || kind == CLIENT_CRASH_LOOP ||
-           kind == CLIENT_ALARMS || kind == CLIENT_FAILBACK_FACTS;
+           kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS || kind == CLIENT_FAILBACK_FACTS;
 }
 
 static bool is_queued_only_once(enum client_kind kind)
@@ -80,8 +79,7 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
         .request = request,
         .causal = causal,
         .low_priority = kind == CLIENT_EVENT || kind == CLIENT_PRUNE || kind == CLIENT_ABANDON_REQUESTS ||
-                        kind == CLIENT_HISTORY || kind == CLIENT_HANDOVERS || kind == CLIENT_CRASH_LOOP ||
-                        kind == CLIENT_ALARMS};
+                        kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS};
 
     for (size_t i = 0; is_queued_only_once(kind) && i < queue->count; i++) {
         if (queue->entries[i].kind != kind)

@@ -253,6 +253,8 @@ int client_dispatch(struct client *client)
         if (role == CLIENT_BACKGROUND) {
             controller_node_record_background_result(&client->controller_node, &client->route, &result);
             background_queue_on_result(&client->background, &result);
+        } else if (role == CLIENT_DASHBOARD) {
+            dashboard_reads_on_result(&client->dashboard_reads, &result);
         } else if (role == CLIENT_FAILBACK) {
             route_on_failback_result(&client->route, &result);
         } else if (role == CLIENT_SPARE) {
@@ -279,6 +281,7 @@ int client_tick(struct client *client, uint64_t now_ns)
     controller_node_tick(&client->controller_node, &client->route,
                          client->op.active && client->op.role == CLIENT_CONTROLLER);
     background_queue_tick(&client->background);
+    dashboard_reads_tick(&client->dashboard_reads);
     pulse_sender_tick(&client->pulse_sender);
     return 0;
 }
@@ -314,6 +317,8 @@ int client_new(const struct client_config *config, client_callback callback, voi
     }
     route_init(&client->route, &client->config, client->epoll_fd, has_requests);
     background_queue_init(&client->background, &client->route, callback, userdata);
+    client->dashboard_reads =
+        (struct dashboard_reads){.route = &client->route, .callback = callback, .userdata = userdata};
     client->pulse_sender =
         (struct pulse_sender){.route = &client->route, .callback = callback, .userdata = userdata};
     *ret_client = client;
@@ -442,6 +447,12 @@ int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const s
     if (nonce && pulse_mark_locked_out(&client->pulse_mark, client->route.now_ns, client->config.silence_ns))
         return -EACCES;
     return pulse_sender_send(&client->pulse_sender, id, endpoints, nonce);
+}
+
+void client_read_for_dashboard(struct client *client)
+{
+    /* The table of the details came with the view handovers, in 0.4.0. */
+    dashboard_reads_start(&client->dashboard_reads, client->background.has_details);
 }
 
 /*

@@ -4,7 +4,7 @@
  *
  * There is one connection for the lease row, a connected spare on the next endpoint, one connection for the
  * background queue (members, requests, events), and one to the controller's endpoint (controller_node.h).
- * Surveys and rounds have their own connections (pulse_sender.h).
+ * Surveys and rounds have their own connections (pulse_sender.h), and so has the dashboard.
  *
  * Endpoints are in order of preference. After an endpoint error, an UNKNOWN or a cancel, the next lease
  * statement goes to another endpoint at once. Two endpoints are tried, including the spare's, and the first
@@ -125,6 +125,7 @@ enum client_connection_role {
     CLIENT_BACKGROUND,
     CLIENT_CONTROLLER,
     CLIENT_FAILBACK, /* tests the first endpoint before the lease connection returns to it */
+    CLIENT_DASHBOARD,
     CLIENT_CONNECTIONS
 };
 
@@ -216,12 +217,13 @@ int client_abandon_requests(struct client *client, const uint64_t *requests, siz
                             const char *outcome);
 int client_send_event(struct client *client, const struct statement_event *event);
 int client_prune_events(struct client *client, uint32_t days); /* deletes some older events; leaders only */
-int client_read_handovers(struct client *client);              /* for display: see db/sql/handover_sql.h */
-int client_read_history(struct client *client);                /* for display: see statement_read_history() */
 int client_read_crash_loop(struct client *client, struct crash_loop_window window);
 int client_read_alarms(struct client *client);         /* for open_alarms_decode() */
 int client_read_failback_facts(struct client *client); /* see db/sql/failback.h */
 int client_request_failback(struct client *client, bool has_procedure);
+
+/* Asks for the answers CLIENT_HANDOVERS and CLIENT_HISTORY. Either may be left out: see dashboard_reads.h. */
+void client_read_for_dashboard(struct client *client);
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_queue_is_empty(const struct client *client);

@@ -4,7 +4,6 @@
 
 #include "db/client/client_internal.h"
 #include "db/sql/failback.h"
-#include "db/sql/handover_sql.h"
 #include "db/sql/statement.h"
 #include "util/build_version.h"
 #include "util/clocks.h"
@@ -129,24 +128,6 @@ int client_prune_events(struct client *client, uint32_t days)
     char sql[WORKER_SQL_MAX];
     int r = statement_prune_events(sql, sizeof(sql), client->server, client->config.lease, days);
     return r < 0 ? r : enqueue(client, CLIENT_PRUNE, 0, false, sql);
-}
-
-int client_read_history(struct client *client)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_read_history(sql, sizeof(sql), client->config.lease);
-    return r < 0 ? r : enqueue(client, CLIENT_HISTORY, 0, false, sql);
-}
-
-int client_read_handovers(struct client *client)
-{
-    char sql[WORKER_SQL_MAX];
-
-    if (!client->background.has_details) /* that table came with the view, in 0.4.0 */
-        return -ENOTSUP;
-    int r =
-        statement_format(sql, sizeof(sql), HANDOVERS_SQL, client->config.lease, "", STATEMENT_HANDOVERS_MAX);
-    return r < 0 ? r : enqueue(client, CLIENT_HANDOVERS, 0, false, sql);
 }
 
 int client_read_crash_loop(struct client *client, struct crash_loop_window window)

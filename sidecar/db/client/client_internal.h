@@ -6,6 +6,7 @@
 #include "db/client/pulse_mark.h"
 #include "db/client/pulse_sender.h"
 #include "db/client/controller_node.h"
+#include "db/client/dashboard_reads.h"
 #include "db/client/route.h"
 
 /* The lease statement under way. */
@@ -30,6 +31,7 @@ struct client {
     struct client_lease_op op;
     bool outcome_unknown; /* the outcome of the last lease statement is unknown */
     struct background_queue background;
+    struct dashboard_reads dashboard_reads;
     struct pulse_sender pulse_sender;
     struct pulse_mark pulse_mark;
     enum server server;  /* of the last answer */

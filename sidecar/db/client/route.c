@@ -47,7 +47,7 @@ static int open_connection(struct route *route, struct route_connection *c, enum
                                    .for_background_queue = role == CLIENT_BACKGROUND,
                                    .standalone = route->config->standalone,
                                    .experimental_pxc = route->config->experimental_pxc};
-    bool for_lease = role != CLIENT_BACKGROUND && role != CLIENT_CONTROLLER;
+    bool for_lease = role != CLIENT_BACKGROUND && role != CLIENT_CONTROLLER && role != CLIENT_DASHBOARD;
     struct epoll_event event = {.events = EPOLLIN};
     uint64_t limit_s = (route_slow_timeout_ns(route) + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S;
 

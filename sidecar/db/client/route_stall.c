@@ -3,7 +3,7 @@
 #define STALL_CONNECTIONS_MAX 2
 
 static const enum client_connection_role roles_by_priority[CLIENT_CONNECTIONS] = {
-    CLIENT_LEASE, CLIENT_BACKGROUND, CLIENT_CONTROLLER, CLIENT_SPARE, CLIENT_FAILBACK};
+    CLIENT_LEASE, CLIENT_BACKGROUND, CLIENT_CONTROLLER, CLIENT_SPARE, CLIENT_FAILBACK, CLIENT_DASHBOARD};
 
 /* Longer than the time between two refusals of one connection, which includes a tick. */
 static bool is_recent(const struct route *route, uint64_t at_ns)
