@@ -85,6 +85,17 @@ static void check_schema_parses(const struct doctor_facts *facts, struct finding
                      "MariaDB 12.3 and later cannot parse the function file_drift of this schema");
 }
 
+/* R29. The lease works with those views, but the user's backups do not. */
+static void check_dumps(const struct schema_report *r, struct findings *f)
+{
+    if (schema_report_is_before(r, SCHEMA_REVISION_FOR_DUMPS))
+        findings_add(f, FINDING_WARN, "schema", NULL,
+                     "run galera-lease init, and make a new backup. Then check the backups since enable",
+                     "the views of a schema before 0.5.0 break backups: a dump by an account without EXECUTE "
+                     "stops at them and lacks the later databases, and a full dump may not load into a new "
+                     "server");
+}
+
 /* No warning: a schema of an earlier version has no such row, and all works. */
 static void check_cluster_recorded(const struct doctor_facts *facts, struct findings *f)
 {
@@ -169,6 +180,7 @@ void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)
     if (doctor_knows(facts, DOCTOR_PART_SCHEMA)) {
         check_tables(&facts->database, f);
         check_schema_parses(facts, f);
+        check_dumps(&facts->database.schema, f);
     }
     if (doctor_knows(facts, DOCTOR_PART_CLUSTER))
         check_cluster_recorded(facts, f);

@@ -469,7 +469,6 @@ def test_restore_into_a_new_cluster(site):
     drop_schema(site.lab.nodes[0])
     site.stop_cluster()
     site.bootstrap_new_cluster()
-    site.init(leader)
     site.sql_client("mariadb", input=dump)
     site.init(leader, "--restored", "--accept-cluster")
     leader.start()

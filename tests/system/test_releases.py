@@ -70,14 +70,17 @@ def assert_mark_suits(group, release):
         wait_marked(group)
 
 
-def wait_check_passes(member):
-    """Returns the output of check, once it passes. A member that has handed over backs off for a while."""
+def wait_check_passes(member, warning=None):
+    """Returns the output of check, once it passes. A member that has handed over backs off for a while.
+    With WARNING, check must end with exit code 1, and name that warning first."""
 
     def passed():
         done = subprocess.run(
             [member.binary, "check", "--config", member.config], stdout=subprocess.PIPE, text=True, timeout=60
         )
         print(done.stdout)
+        if warning:
+            return done.returncode == 1 and warning in done.stdout.splitlines()[0] and done.stdout
         return done.returncode == 0 and done.stdout
 
     return wait_for("a check that passes", passed, 30)
@@ -136,7 +139,7 @@ def test_lease_survives_rolling_upgrade(group, release, mixed_members, released_
     if release in releases.WITHOUT_PULSES:
         warning = "event=schema .*run galera-lease init once"
         wait_for("its warning", lambda: re.search(warning, new.log_text()), 10)
-    outdated = re.search("WARN  schema: .* from an earlier version", wait_check_passes(new))
+    outdated = re.search("WARN  schema: .* from an earlier version", wait_check_passes(new, "break backups"))
     assert bool(outdated) == release.has_older_schema()
     starts = len(group.observer.spans())
     changes = run_init(new)

@@ -190,6 +190,7 @@ FAULT(unparsable_function, facts.database.schema.older_revision = true; facts.da
       strcpy(facts.nodes[1].server.version, "12.3.2-MariaDB-log"))
 FAULT(function_for_older_servers, facts.database.schema.older_revision = true;
       facts.database.schema.revision = 7)
+FAULT(views_with_functions, facts.database.schema.older_revision = true; facts.database.schema.revision = 15)
 FAULT(epochs_differ, facts.database.row.epoch_table = 43)
 FAULT(other_ttl, facts.database.row.ttl_ms = 6000)
 FAULT(on_hold, facts.database.row.ttl_ms = 600000; strcpy(facts.database.summary.hold.until, "2026-01-02"))

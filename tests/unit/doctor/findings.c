@@ -131,6 +131,8 @@ static const struct {
      "run galera-lease init"},
     {CASE(function_for_older_servers), FINDING_WARN_EXIT_0, "schema", "12.3 and later cannot parse",
      "before you upgrade"},
+    {CASE(views_with_functions), FINDING_WARN, "schema", "break backups", "make a new backup"},
+    {CASE(old_schema), FINDING_WARN, "schema", "break backups", "make a new backup"},
     {CASE(epochs_differ), FINDING_FAIL, "lease", "epoch 42, the epoch table 43", "edited"},
     {CASE(other_ttl), FINDING_WARN, "lease", "the leader's ttl is 6000 ms", "same ttl"},
     {CASE(alarms), FINDING_WARN, "lease", "2 alarm(s)", "alarm ack"},
@@ -314,12 +316,13 @@ static void test_each_fault_has_its_finding_and_remedy(void **state)
     }
 }
 
-/* Everything works after an upgrade of only the package, so monitoring must not raise an alert. */
+/* If everything works after an upgrade of only the package, monitoring must not raise an alert. */
 static void test_older_schema_is_only_a_notice(void **state)
 {
     (void)state;
     fixture_reset();
-    old_schema();
+    part_outdated();
+    facts.database.schema.revision = SCHEMA_REVISION_FOR_DUMPS;
     doctor_check_all(&facts, &findings);
     assert_int_equal(findings_worst_level(&findings), FINDING_WARN_EXIT_0);
     assert_string_equal(findings_first_worst(&findings)->topic, "schema");

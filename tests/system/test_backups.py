@@ -1,0 +1,213 @@
+"""R29: a DBA's backups and restores give the same results with galera-lease as without it.
+test_replicas.py does the same for replicas."""
+
+import contextlib
+import itertools
+import threading
+
+import pytest
+
+import released
+from backups import (
+    BACKUP_ACCOUNT,
+    Automysqlbackup,
+    MariadbBackup,
+    MariadbDump,
+    Mydumper,
+    bootstrap,
+    new_server,
+)
+from extra_servers import run_ok
+from member_steps import start_follower, start_leader
+from mixed_versions import drop_schema, install, run_init
+from sidecars import wait_for
+from sql_session import Session
+from synced import add_member, mark_as_seed, wait_ready, wait_state, write
+
+pytestmark = pytest.mark.deep
+
+# One database sorts before ours, and one after it. A load that stops early leaves a view that says 1.
+USER_DATABASES = "billing", "shop"
+USER_DATA = (
+    "CREATE DATABASE {}",
+    "CREATE TABLE {}.orders (id INT PRIMARY KEY, price INT)",
+    "CREATE TABLE {}.jobs (id BIGINT AUTO_INCREMENT PRIMARY KEY)",
+    "INSERT INTO {}.orders VALUES (1, 300), (2, 400)",
+    "CREATE VIEW {0}.revenue AS SELECT SUM(price) AS total FROM {0}.orders",
+)
+JOBS = {
+    "dump": [
+        MariadbDump(user, *routines, *transaction)
+        for routines in ((), ("--routines", "--events"))
+        for user, transaction in itertools.product(("root", "backup"), ((), ("--single-transaction",)))
+    ],
+    "mydumper": [Mydumper("root"), Mydumper("backup", "--routines", "--triggers", "--events")],
+    "automysqlbackup": [Automysqlbackup("root"), Automysqlbackup("backup")],
+    "mariadb_backup": [MariadbBackup("root")],
+}
+NIGHTLY = MariadbDump("backup", "--single-transaction")
+WHOLE = 2 * [((1, 300, 700), (2, 400, 700))]
+
+
+def drop_user_databases(node):
+    for (name,) in node.query("SHOW DATABASES"):
+        if name not in ("mysql", "sys", "information_schema", "performance_schema", "galera_lease"):
+            node.query_retry(f"DROP DATABASE `{name}`")
+
+
+@pytest.fixture
+def node(group, lab):
+    """The node for the backups. Its cluster has only the user's data."""
+    node = lab.nodes[2]
+    drop_schema(node)
+    drop_user_databases(node)
+    for sql in *BACKUP_ACCOUNT, *(sql.format(name) for name in USER_DATABASES for sql in USER_DATA):
+        node.query(sql)
+    lab.nodes[0].causal("SELECT 1 FROM shop.revenue")
+    yield node
+    drop_user_databases(node)
+
+
+def user_data(server):
+    session = Session(server)
+    return [session(f"SELECT * FROM {name}.orders, {name}.revenue ORDER BY id") for name in USER_DATABASES]
+
+
+def guard_sql(leader):
+    return f"CALL galera_lease.guard('{leader.group.lease}', {leader.status()['epoch']})"
+
+
+@contextlib.contextmanager
+def application(node, *guard):
+    """Commits 20 times a second."""
+    session, done, results = Session(node), threading.Event(), []
+
+    def work():
+        while not done.wait(0.05):
+            results.append(session("BEGIN", *guard, "INSERT INTO shop.jobs VALUES ()", "COMMIT"))
+
+    thread = threading.Thread(target=work)
+    thread.start()
+    try:
+        wait_for("its first commit", lambda: results, 10)
+        yield
+    finally:
+        done.set()
+        thread.join()
+    assert set(results) == {()}
+
+
+def save(job, node, directory):
+    directory.mkdir(parents=True)
+    return job.save(node, directory)
+
+
+def start_lease(group, release):
+    """Three members with synced files. With RELEASE, the schema is upgraded while that version leads."""
+    members = leader, *followers = [add_member(group, index, ttl="8s") for index in (1, 2, 3)]
+    for member in members:
+        install(member, release if member is leader else None)
+        member.write_config()
+    write(leader, "etc/a.cnf", "a=1\n")
+    mark_as_seed(leader)
+    run_init(leader)
+    start_leader(leader)
+    wait_state(leader, "stored")
+    run_init(followers[0])
+    for member in followers:
+        start_follower(member)
+    return members
+
+
+def bring_lease_back(server, leader, follower):
+    """The steps of restore-the-database.md for a new cluster. Then the lease must do its whole job."""
+    old_epoch = max(epoch for m in (leader, follower) for _, epoch, *_ in m.starts())
+    (follower.root / "etc/a.cnf").unlink(missing_ok=True)
+    for member in leader, follower:
+        install(member)
+        member.endpoints = [f"unix:{server.socket}"]
+        member.write_config()
+    if not server.ready():
+        server.stop()
+        bootstrap(server)
+    run_ok(leader, "init", "--socket", str(server.socket), "--restored", "--accept-cluster")
+    leader.start()
+    assert leader.group.wait_leader(20) is leader and leader.status()["epoch"] > old_epoch
+    stale_guard = guard_sql(leader)
+    follower.start()
+    wait_state(follower, "ready")
+    wait_for("a switchover", lambda: leader.cli("switchover", "--to", follower.name).returncode == 0, 20)
+    assert leader.group.wait_leader(10, other_than=leader) is follower
+    assert (follower.root / "etc/a.cnf").read_text() == "a=1\n"
+    assert Session(server)("BEGIN", guard_sql(follower), "COMMIT") == ()
+    assert Session(server)("BEGIN", stale_guard, "COMMIT") == 1452
+    assert f"{leader.name}  " in run_ok(leader, "history --handovers")
+    for member in leader, follower:
+        assert member.terminate() == 0
+
+
+@pytest.mark.parametrize(
+    "release",
+    [pytest.param(None, id="new"), pytest.param(released.LATEST, id="upgraded", marks=pytest.mark.full)],
+)
+@pytest.mark.parametrize(
+    "tool", [pytest.param(tool, marks=() if tool == "dump" else pytest.mark.full) for tool in JOBS]
+)
+def test_backups_work_as_without_us(group, lab, node, tool, release):
+    jobs, results = JOBS[tool], {}
+    with application(lab.nodes[0]):
+        results["without"] = [[save(job, node, group.dir / f"without/{i}")] for i, job in enumerate(jobs)]
+    leader, *followers = start_lease(group, release)
+    wait_ready(followers[1])
+    with application(lab.nodes[0], guard_sql(leader)):
+        results["with"] = [[save(job, node, group.dir / f"with/{i}")] for i, job in enumerate(jobs)]
+    assert len(group.observer.spans()) == 1, "the controller was disturbed"
+    for member in *followers, leader:
+        assert member.terminate() == 0
+
+    for phase, (i, job) in itertools.product(results, enumerate(jobs)):
+        with new_server(lab) as server:
+            results[phase][i] += job.load(group.dir / f"{phase}/{i}", server), user_data(server)
+            assert results[phase][i] == [0, 0, WHOLE], f"{job}, {phase} galera-lease"
+            if phase == "with" and job in (jobs[0], jobs[-1]):  # without routines, and with them
+                follower = followers.pop()
+                bring_lease_back(server, leader, follower)
+                leader = follower
+
+
+@released.each(in_ci=[released.LATEST])
+def test_check_warns_until_init_has_repaired_the_dumps(group, lab, node, release):
+    member = group.add(3)
+    install(member, release)
+    member.write_config()
+    run_init(member)
+    assert save(NIGHTLY, node, group.dir / "before") == 2
+    assert "break backups" in member.cli("check").stdout
+    group.init()
+    assert "break backups" not in member.cli("check").stdout
+    run_init(member)  # that of the release must not bring its views back
+    assert save(NIGHTLY, node, group.dir / "after") == 0
+    with new_server(lab) as server:
+        assert NIGHTLY.load(group.dir / "after", server) == 0 and user_data(server) == WHOLE
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("options", [(), ("--routines",)], ids=["plain", "routines"])
+@released.each(released.WITH_SYNC)
+def test_dump_of_a_release_loads_by_the_guide(group, lab, node, release, options):
+    leader, follower = (add_member(group, index) for index in (1, 2))
+    install(leader, release)
+    leader.write_config()
+    write(leader, "etc/a.cnf", "a=1\n")
+    mark_as_seed(leader)
+    run_init(leader)
+    start_leader(leader)
+    wait_state(leader, "stored")
+    job = MariadbDump("root", "--single-transaction", *options)
+    assert save(job, leader.node, group.dir / "old") == 0 and leader.terminate() == 0
+    assert (group.dir / "old/all.sql").read_bytes().splitlines()[-1].startswith(b"-- Dump completed")
+    with new_server(lab) as server:
+        job.load(group.dir / "old", server, "--force")
+        assert user_data(server) == WHOLE
+        bring_lease_back(server, leader, follower)
+        assert save(NIGHTLY, server, group.dir / "new") == 0

@@ -1,0 +1,111 @@
+"""init upgrades the schema of the last release while that release works, on nodes with several appliers."""
+
+import collections
+import concurrent.futures
+import contextlib
+import itertools
+import os
+import subprocess
+import threading
+
+import pytest
+
+import released
+from db_faults import global_variable
+from member_steps import start_follower, start_leader
+from mixed_versions import drop_schema, install, run_init
+from sidecars import wait_for
+from sql_session import DEADLOCK, SIGNAL, Session
+from synced import add_member, mark_as_seed, wait_state, write, write_and_store
+
+pytestmark = [pytest.mark.deep, pytest.mark.full]
+
+ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))
+VIEWS = "leader controllers outages write_stalls handovers history requests files damaged_leases".split()
+VERBS = "list", "history --handovers", "hold --for 1m --reason x", "unhold", "files"
+INTERRUPTED = 1317  # Galera aborts a statement that is in the way of DDL, with this error or a deadlock
+
+
+def statements(node, *steps):
+    session, steps = Session(node), itertools.cycle(steps)
+    return lambda: result if isinstance(result := session(*next(steps)), int) else "ok"
+
+
+def verbs(member):
+    words = itertools.cycle(VERBS)
+
+    def step():
+        command = *member.prefix, member.binary, *next(words).split(), "--config", member.config
+        done = subprocess.run(command, capture_output=True, text=True, timeout=90)
+        return done.stderr if done.returncode else "ok"
+
+    return step
+
+
+@contextlib.contextmanager
+def repeated(steps, results):
+    done, begun = threading.Event(), set()
+
+    def repeat(name):
+        while not done.wait(0.01):
+            results[name][steps[name]()] += 1
+            begun.add(name)
+
+    with concurrent.futures.ThreadPoolExecutor(len(steps)) as pool:
+        futures = [pool.submit(repeat, name) for name in steps]
+        try:
+            wait_for("the load", lambda: begun == set(steps), 20)
+            yield
+        finally:
+            done.set()
+        for future in futures:
+            future.result()
+
+
+def restore_released_schema(member, revision, views):
+    member.node.causal("DELETE FROM galera_lease.schema_code WHERE revision > %s", (revision,))
+    run_init(member)
+    for name, _ in set(member.node.query("SHOW FULL TABLES FROM galera_lease")) - views:
+        member.node.query(f"DROP VIEW galera_lease.{name}")
+
+
+def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab):
+    members = leader, *followers = [add_member(group, index, ttl="10s") for index in (1, 2, 3)]
+    for member in members:
+        install(member, released.LATEST)
+        member.write_config()
+    drop_schema(leader.node)
+    write(leader, "etc/a.cnf", "a=1\n")
+    mark_as_seed(leader)
+    run_init(leader)
+    start_leader(leader)
+    wait_state(leader, "stored")
+    for member in followers:
+        start_follower(member)
+    views = set(leader.node.query("SHOW FULL TABLES FROM galera_lease"))
+    revision = leader.node.query("SELECT MAX(revision) FROM galera_lease.schema_code")[0][0]
+    guard = f"CALL galera_lease.guard('{group.lease}', {leader.status()['epoch']})"
+    calls = "switchover('{}', 'absent', '')", "forget_member('{}', 'absent', '')", "request_outcome(1)"
+    steps = {"guard": statements(leader.node, ("BEGIN", guard, "COMMIT")), "verbs": verbs(followers[0])}
+    steps["files"] = lambda: write(leader, "etc/a.cnf", os.urandom(100)) and "ok"
+    for node in lab.nodes:
+        steps[f"views {node.name}"] = statements(node, *([f"SELECT * FROM galera_lease.{v}"] for v in VIEWS))
+        steps[f"calls {node.name}"] = statements(
+            node, *([f"CALL galera_lease.{call.format(group.lease)}"] for call in calls)
+        )
+    results = collections.defaultdict(collections.Counter)
+    with contextlib.ExitStack() as stack:
+        for node in lab.nodes:
+            stack.enter_context(global_variable(node, "wsrep_slave_threads", 4))
+        for number, node in zip(range(ROUNDS), itertools.cycle(lab.nodes)):
+            restore_released_schema(leader, revision, views)
+            node.causal("SELECT 1 FROM galera_lease.lease")
+            with repeated(steps, results):
+                done = leader.cli("init", "--socket", str(node.socket), timeout=120)
+            print(number, {name: dict(counts) for name, counts in results.items()})
+            assert done.returncode == 0 and "replaced VIEW" in done.stdout, done.stderr
+            assert lab.is_complete()
+    write_and_store(leader, "etc/b.cnf", "b=1\n")
+    assert len(group.observer.spans()) == 1 and set(results.pop("guard")) == {"ok"}
+    assert all("(error 1213)" in text or text == "ok" for text in results.pop("verbs"))
+    assert set().union(*results.values()) <= {"ok", DEADLOCK, INTERRUPTED, SIGNAL}
