@@ -5,6 +5,7 @@ Their data directories are copies of a template that is made once for each build
 namespaces, so queries need no nsenter. The host's own MariaDB is never touched."""
 
 import contextlib
+import ctypes
 import os
 import pathlib
 import re
@@ -22,6 +23,7 @@ from freezer import freeze
 BUILD = pathlib.Path(
     os.environ.get("GALERA_LEASE_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build")
 )
+CLONE_NEWNET = 0x40000000
 NO_UUID = "00000000-0000-0000-0000-000000000000"
 MIN_UPTIME_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
 SYNC_WAIT = "SET SESSION wsrep_sync_wait = 1"
@@ -46,6 +48,14 @@ def sh(*args, check=True):
     if check and done.returncode != 0:
         raise RuntimeError(f"{' '.join(map(str, args))}: exit {done.returncode}: {done.stdout[-2000:]}")
     return done.stdout
+
+
+def leave_host_network():
+    """A verb that runs outside a node's namespace also tries the nodes' addresses. On the host's network,
+    that login would go to its default route."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
+        raise OSError(ctypes.get_errno(), "cannot create a network namespace")
+    sh("ip", "link", "set", "lo", "up")
 
 
 class Node:
@@ -307,6 +317,7 @@ class Lab:
         sh("nsenter", f"--net=/run/netns/{self.switch}", "ip", *words.split())
 
     def _make_network(self):
+        leave_host_network()
         sh("ip", "netns", "add", self.switch)
         self._switch_ip("link add br0 up type bridge")
         for node in self.nodes:

@@ -115,7 +115,7 @@ def test_check_does_not_fail_at_once_without_a_leader(group, skewed_node):
     wait_standings(group, {"m1": "leader", "m3": "follower"})
     assert leader.terminate() == 0
     wait_standings(group, {"m1": "ended", "m3": "follower"})
-    report = CheckReport(idle, inside=True)  # outside, it would wait for two endpoints until the bound
+    report = CheckReport(idle, inside=True)
     assert report.has_finding("WARN", "members", "no member holds"), report.text
 
 
