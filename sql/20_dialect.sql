@@ -79,6 +79,30 @@ BEGIN
 -- end only
 END$$
 
+-- The only way for a routine to read a view (R29). The server keeps a routine's statements for the next call.
+-- If DDL has aborted one that reads a view, that next call can crash the server (measured). This query is
+-- parsed anew each time. With INVOKER, the procedure gives its caller no privilege.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.read_view(
+        IN query_text TEXT, IN query_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
+    READS SQL DATA
+    SQL SECURITY INVOKER
+    COMMENT 'for the other procedures: runs a query with one parameter'
+BEGIN
+-- only: mariadb
+    -- Galera's abort comes out of a prepared statement as 1317. No handler runs after a real KILL.
+    DECLARE EXIT HANDLER FOR 1317 SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213, MESSAGE_TEXT =
+        'galera_lease: a conflict with another write has rolled back the transaction: try again';
+
+    EXECUTE IMMEDIATE query_text USING query_key;
+-- only: mysql pxc
+    SET @galera_lease_query = query_text, @galera_lease_key = query_key;
+    PREPARE galera_lease_query FROM @galera_lease_query;
+    EXECUTE galera_lease_query USING @galera_lease_key;
+    DEALLOCATE PREPARE galera_lease_query;
+-- end only
+END$$
+
 -- only: pxc
 -- R21: with a filter, a write can get a GTID and still be missing on a node. Renewals need these two, so
 -- init never drops them: a new body needs a new name.

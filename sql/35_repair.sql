@@ -2,26 +2,6 @@
 -- UPDATE. The limits are those of sidecar/core/message.h: an epoch may exceed 2^62 - 1 by no more than the
 -- counter, and by no more than 2^48.
 
--- Each lease whose row needs a repair, and the columns at fault. The epoch table counts as "epoch".
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
-VIEW galera_lease.damaged_leases AS
-SELECT f.lease AS lease, f.epoch AS epoch, CONVERT(f.bad_columns USING utf8mb4) AS bad_columns
-FROM (SELECT l.name AS lease, l.epoch AS epoch, CONCAT_WS(',',
-          IF(GREATEST(l.epoch, (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e
-                                WHERE e.name = l.name)) > (1 << 62) - 1 + LEAST(l.counter, 1 << 48),
-             'epoch', NULL),
-          IF(l.counter > 1 << 61, 'counter', NULL),
-          IF(l.state + 0 = 0 OR (l.state = 'free') <> (l.nonce = UNHEX(REPEAT('0', 32))), 'state', NULL),
-          IF(CONVERT(l.holder USING utf8mb4) COLLATE utf8mb4_bin
-             REGEXP '[^A-Za-z0-9._-]|^[.-]', 'holder', NULL),
-          IF(CONVERT(l.target USING utf8mb4) COLLATE utf8mb4_bin
-             REGEXP '[^A-Za-z0-9._-]|^[.-]', 'target', NULL),
-          IF(l.ttl_ms < 1000 OR (l.ttl_ms > 3600000 AND (l.state = 'free' OR l.hold_until IS NULL)),
-             'ttl_ms', NULL),
-          IF(l.mark IS NOT NULL AND (l.state = 'free' OR l.mark <> l.nonce), 'mark', NULL)) AS bad_columns
-      FROM galera_lease.lease l) f
-WHERE f.bad_columns <> '';
-
 DELIMITER $$
 
 -- Refuses what no repair could undo. An epoch that a controller has used must never go back (R8), and a
@@ -105,8 +85,9 @@ BEGIN
         IF own_transaction THEN START TRANSACTION; END IF;
         SELECT COUNT(*), MAX(state <> 'free') INTO matches, is_held FROM galera_lease.lease
             WHERE name = lease_key AND epoch = stopped_epoch FOR UPDATE;
-        SELECT COALESCE(MAX(d.bad_columns), '') INTO bad_columns FROM galera_lease.damaged_leases d
-            WHERE d.lease = lease_key;
+        CALL galera_lease.read_view('SELECT MAX(bad_columns) INTO @galera_lease_read
+            FROM galera_lease.damaged_leases WHERE lease = ?', lease_key);
+        SET bad_columns = COALESCE(@galera_lease_read, '');
         SET matches = matches AND (is_held OR bad_columns <> '');
         IF matches THEN
             UPDATE galera_lease.lease SET state = 'free', nonce = '', target = '', hold_until = NULL,

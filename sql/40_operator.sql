@@ -23,7 +23,8 @@ BEGIN
     DECLARE member_reason VARCHAR(255) DEFAULT '';
     DECLARE member_role VARCHAR(63) DEFAULT '';
     DECLARE member_seen DATETIME DEFAULT NULL;
-    DECLARE backs_off BOOLEAN DEFAULT FALSE;
+    DECLARE backs_off, is_damaged BOOLEAN DEFAULT FALSE;
+    DECLARE able_members TEXT;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 
     -- The checks that need no query.
@@ -56,14 +57,21 @@ BEGIN
         SELECT priority, why_not, role, seen_at, COALESCE(priority = 0 AND ready_at >= seen_at, FALSE)
             INTO member_priority, member_reason, member_role, member_seen, backs_off
             FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
+        IF action_name = 'release' THEN
+            CALL galera_lease.read_view('SELECT COUNT(*) INTO @galera_lease_read
+                FROM galera_lease.damaged_leases WHERE lease = ?', lease_key);
+            SET is_damaged = @galera_lease_read;
+        ELSEIF member_role = 'ended' THEN
+            CALL galera_lease.read_view('SELECT GROUP_CONCAT(name ORDER BY name SEPARATOR ", ")
+                INTO @galera_lease_read FROM galera_lease.controllers
+                WHERE lease = ? AND standing = "follower" AND priority > 0', lease_key);
+            SET able_members = @galera_lease_read;
+        END IF;
         SELECT CASE
             WHEN lease_state IS NULL
                 THEN CONCAT('there is no such lease as ', lease_key,
                     '; SELECT lease FROM galera_lease.leader lists them')
-            -- Not IN: MySQL 8.4.2 then ignores the condition of the view.
-            WHEN action_name = 'release'
-                AND (SELECT COUNT(*) FROM galera_lease.damaged_leases WHERE lease = lease_key) > 0
-                THEN NULL
+            WHEN is_damaged THEN NULL
             WHEN action_name = 'switchover' AND backs_off
                 AND (lease_state = 'free' OR lease_holder <> member_key)
                 THEN NULL
@@ -77,9 +85,7 @@ BEGIN
             -- Only the leader can tell whether a silent member is alive: clocks may differ here.
             WHEN action_name = 'switchover' AND member_role = 'ended'
                 THEN CONCAT(member_key, ' is not alive: its sidecar ended at ', member_seen,
-                    ' (UTC). Alive and able to lead: ', COALESCE(
-                    (SELECT GROUP_CONCAT(name ORDER BY name SEPARATOR ', ') FROM galera_lease.controllers
-                     WHERE lease = lease_key AND standing = 'follower' AND priority > 0), 'none'))
+                    ' (UTC). Alive and able to lead: ', COALESCE(able_members, 'none'))
             WHEN action_name = 'switchover' AND member_priority = 0
                 THEN CONCAT(member_key, ' cannot take the lease now: ',
                     IF(member_reason IN ('', 'Another member holds the lease.'), 'Its priority is 0',
@@ -362,8 +368,10 @@ BEGIN
     DECLARE samples, stalled INT UNSIGNED DEFAULT 0;
     REPEAT
         DO SLEEP(IF(stalled, 0.1, 0));
-        SELECT COUNT(*), samples + 1 INTO stalled, samples FROM galera_lease.write_stalls
-            WHERE lease = lease_key;
+        CALL galera_lease.read_view(
+            'SELECT COUNT(*) INTO @galera_lease_read FROM galera_lease.write_stalls WHERE lease = ?',
+            lease_key);
+        SET stalled = @galera_lease_read, samples = samples + 1;
     UNTIL NOT stalled OR samples = 10 END REPEAT;
     IF stalled THEN
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
@@ -477,7 +485,7 @@ BEGIN
             'galera_lease.request_outcome: there is no such request; '
             'SELECT * FROM galera_lease.requests lists them';
     END IF;
-    SELECT * FROM galera_lease.requests WHERE id = request;
+    CALL galera_lease.read_view('SELECT * FROM galera_lease.requests WHERE id = ?', request);
 END$$
 
 DELIMITER ;

@@ -5,6 +5,9 @@
 --   INVOKER view is internal: below a DEFINER view, it runs with the privileges of that definer.
 -- - A text column that consists only of literals gets a CONVERT. Otherwise its collation conflicts with that
 --   of a literal from another session (error 1267).
+-- - It groups by an expression, never by a column. MariaDB plans such a subquery again for each join, and can
+--   crash if the statement is aborted meanwhile (measured).
+-- A view comes after the procedures that read it: those of 0.4.0 can crash the server when it is replaced.
 
 -- Internal: how many write sets wait on this node; flow control counts as one.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
@@ -110,17 +113,17 @@ FROM (SELECT a.*, LEAST(COALESCE(a.renewal_ms, a.heartbeat_ms), a.heartbeat_ms) 
 -- only: mariadb
                    TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) / 1000 - t.at_ms AS pulse_ms
             FROM galera_lease.lease l
-            LEFT JOIN (SELECT table_name AS name, MAX(auto_increment) / 1000 AS at_ms
+            LEFT JOIN (SELECT MIN(table_name) AS name, MAX(auto_increment) / 1000 AS at_ms
                        FROM information_schema.tables WHERE table_schema = 'galera_lease'
-                       AND table_name LIKE 'pulse%' GROUP BY table_name) t
+                       AND table_name LIKE 'pulse%' GROUP BY HEX(table_name)) t
                 ON UNHEX(SUBSTRING(t.name, 7)) = UNHEX(MD5(l.name))
 -- end only
-            LEFT JOIN (SELECT g.lease, MIN(g.age_ms) AS heartbeat_ms,
+            LEFT JOIN (SELECT MIN(g.lease) AS lease, MIN(g.age_ms) AS heartbeat_ms,
                               MIN(TIMESTAMPDIFF(MICROSECOND, held.renewed_at, g.seen_at) / 1000 + g.age_ms)
                                   AS renewal_ms
                        FROM galera_lease.member_ages g
                        LEFT JOIN galera_lease.lease held ON held.name = g.lease AND held.holder = g.name
-                       GROUP BY g.lease) m ON m.lease = l.name) a) p
+                       GROUP BY HEX(g.lease)) m ON m.lease = l.name) a) p
 WHERE p.pulsing
     OR IF(p.newest_ms > p.silence_ms / 2, (SELECT write_sets FROM galera_lease.node_backlog) > 0, FALSE);
 
@@ -223,8 +226,9 @@ FROM (SELECT a.*,
             JOIN galera_lease.shared_clock t
             LEFT JOIN galera_lease.member_standings h ON h.lease = l.name AND h.name = l.holder
             LEFT JOIN galera_lease.current_details hd ON hd.lease = l.name AND hd.member = l.holder
-            LEFT JOIN (SELECT lease, MAX(start_epoch) AS epoch FROM galera_lease.current_details
-                       GROUP BY lease) newest ON newest.lease = l.name
+            LEFT JOIN (SELECT MIN(d.lease) AS lease, MAX(d.start_epoch) AS epoch
+                       FROM galera_lease.current_details d
+                       GROUP BY HEX(d.lease)) newest ON newest.lease = l.name
             LEFT JOIN galera_lease.current_details f ON f.lease = l.name AND f.start_epoch = newest.epoch
                 AND f.start_result = 'failed'
                 AND f.start_epoch + (l.state <> 'free' AND hd.member IS NOT NULL) >= l.epoch
@@ -287,6 +291,27 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.alarms AS
 SELECT at, lease, epoch, member, what, reason
 FROM galera_lease.event WHERE alarm = 1 AND acked_at IS NULL ORDER BY at;
+
+-- Each lease whose row needs a repair (35_repair.sql), and the columns at fault. The epoch table counts as
+-- "epoch".
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.damaged_leases AS
+SELECT f.lease AS lease, f.epoch AS epoch, CONVERT(f.bad_columns USING utf8mb4) AS bad_columns
+FROM (SELECT l.name AS lease, l.epoch AS epoch, CONCAT_WS(',',
+          IF(GREATEST(l.epoch, (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e
+                                WHERE e.name = l.name)) > (1 << 62) - 1 + LEAST(l.counter, 1 << 48),
+             'epoch', NULL),
+          IF(l.counter > 1 << 61, 'counter', NULL),
+          IF(l.state + 0 = 0 OR (l.state = 'free') <> (l.nonce = UNHEX(REPEAT('0', 32))), 'state', NULL),
+          IF(CONVERT(l.holder USING utf8mb4) COLLATE utf8mb4_bin
+             REGEXP '[^A-Za-z0-9._-]|^[.-]', 'holder', NULL),
+          IF(CONVERT(l.target USING utf8mb4) COLLATE utf8mb4_bin
+             REGEXP '[^A-Za-z0-9._-]|^[.-]', 'target', NULL),
+          IF(l.ttl_ms < 1000 OR (l.ttl_ms > 3600000 AND (l.state = 'free' OR l.hold_until IS NULL)),
+             'ttl_ms', NULL),
+          IF(l.mark IS NOT NULL AND (l.state = 'free' OR l.mark <> l.nonce), 'mark', NULL)) AS bad_columns
+      FROM galera_lease.lease l) f
+WHERE f.bad_columns <> '';
 
 -- The lease row as the sidecar reads it, so that it needs no privilege on the epoch table.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER

@@ -182,9 +182,9 @@ def test_check_warns_until_init_has_repaired_the_dumps(group, lab, node, release
     member.write_config()
     run_init(member)
     assert save(NIGHTLY, node, group.dir / "before") == 2
-    assert "break backups" in member.cli("check").stdout
+    assert "break backups" in member.cli("check", inside=True).stdout
     group.init()
-    assert "break backups" not in member.cli("check").stdout
+    assert "break backups" not in member.cli("check", inside=True).stdout
     run_init(member)  # that of the release must not bring its views back
     assert save(NIGHTLY, node, group.dir / "after") == 0
     with new_server(lab) as server:

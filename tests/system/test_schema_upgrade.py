@@ -23,7 +23,6 @@ pytestmark = [pytest.mark.deep, pytest.mark.full]
 ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))
 VIEWS = "leader controllers outages write_stalls handovers history requests files damaged_leases".split()
 VERBS = "list", "history --handovers", "hold --for 1m --reason x", "unhold", "files"
-INTERRUPTED = 1317  # Galera aborts a statement that is in the way of DDL, with this error or a deadlock
 
 
 def statements(node, *steps):
@@ -32,10 +31,10 @@ def statements(node, *steps):
 
 
 def verbs(member):
-    words = itertools.cycle(VERBS)
+    program, words = (*member.prefix, *member.node.inside(), member.binary), itertools.cycle(VERBS)
 
     def step():
-        command = *member.prefix, member.binary, *next(words).split(), "--config", member.config
+        command = *program, *next(words).split(), "--config", member.config
         done = subprocess.run(command, capture_output=True, text=True, timeout=90)
         return done.stderr if done.returncode else "ok"
 
@@ -69,6 +68,11 @@ def restore_released_schema(member, revision, views):
         member.node.query(f"DROP VIEW galera_lease.{name}")
 
 
+def crash_reports(lab):
+    logs = ((node.dir / "error.log").read_text(errors="replace") for node in lab.nodes)
+    return "\n".join(log.partition("got signal")[2][:6000] for log in logs)
+
+
 def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab):
     members = leader, *followers = [add_member(group, index, ttl="10s") for index in (1, 2, 3)]
     for member in members:
@@ -97,15 +101,16 @@ def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab):
     with contextlib.ExitStack() as stack:
         for node in lab.nodes:
             stack.enter_context(global_variable(node, "wsrep_slave_threads", 4))
+        stack.callback(lab.repair)
         for number, node in zip(range(ROUNDS), itertools.cycle(lab.nodes)):
             restore_released_schema(leader, revision, views)
             node.causal("SELECT 1 FROM galera_lease.lease")
             with repeated(steps, results):
                 done = leader.cli("init", "--socket", str(node.socket), timeout=120)
             print(number, {name: dict(counts) for name, counts in results.items()})
+            assert lab.is_complete(), crash_reports(lab)
             assert done.returncode == 0 and "replaced VIEW" in done.stdout, done.stderr
-            assert lab.is_complete()
     write_and_store(leader, "etc/b.cnf", "b=1\n")
     assert len(group.observer.spans()) == 1 and set(results.pop("guard")) == {"ok"}
     assert all("(error 1213)" in text or text == "ok" for text in results.pop("verbs"))
-    assert set().union(*results.values()) <= {"ok", DEADLOCK, INTERRUPTED, SIGNAL}
+    assert set().union(*results.values()) <= {"ok", DEADLOCK, SIGNAL}  # DDL aborts what is in its way

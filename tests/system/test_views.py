@@ -1,5 +1,6 @@
 """R29: every view works for every reader, and in every session. The tests find the views themselves."""
 
+import os
 import random
 import re
 import subprocess
@@ -37,7 +38,8 @@ COLLATIONS = (
     "ascii_general_ci",
     "utf16_general_ci",
 )
-UNKNOWN_COLLATION = 1273
+UNKNOWN_COLLATION, STATEMENT_TIMEOUT = 1273, 1969
+ABORTS = int(os.environ.get("VIEW_ABORTS", 300))
 
 
 @pytest.fixture
@@ -70,6 +72,17 @@ def test_no_view_needs_a_function_or_a_definer(root):
     assert [(view, name) for view, text in views for name in names if name in text] == []
 
 
+def test_routines_read_views_only_by_text(root):
+    """test_schema_upgrade.py has the crash that this prevents."""
+    view = "|".join(name for (name,) in catalog(root, "table_name", "views"))
+    source = "".join(path.read_text() for path in sorted((released.ROOT / "sql").glob("*.sql")))
+    routines = re.findall(r"(?ms)^(?:PROCEDURE|FUNCTION|TRIGGER) galera_lease\.(\w+)(.*?)\$\$", source)
+    code = [(name, re.sub(r"--.*|'[^']*'", "", body)) for name, body in routines]
+    assert len(code) >= len(catalog(root, "routine_name", "routines"))
+    assert [name for name, body in code if re.search(rf"galera_lease\.({view})\b", body)] == []
+    assert source.rindex("CALL galera_lease.read_view") < source.index("\nVIEW galera_lease.")
+
+
 def test_select_on_one_view_is_enough(root, group, lab):
     """The server has refused the second run of a prepared statement on a view with a correlated subquery."""
     for view in public_views(root):
@@ -96,6 +109,30 @@ def test_filters_work_in_every_session(root):
         assert root(f"SET {setting}") in ((), UNKNOWN_COLLATION)
         errors |= {(setting, v): e for v, sql in queries.items() if isinstance(e := root(sql), int)}
     assert errors == {}
+
+
+def test_no_view_groups_by_a_column(root):
+    """The next test finds that crash, but only by chance."""
+    views = catalog(root, "table_name, view_definition", "views", "view_definition LIKE '%group by %'")
+    assert [view for view, text in views if "group by `" in text] == []
+
+
+@pytest.mark.deep
+@pytest.mark.full
+@pytest.mark.mariadb_only("time limits below a millisecond")
+def test_aborted_reads_crash_no_server(root, group):
+    """DDL, KILL and time limits end a statement at any point."""
+    queries = [f"SELECT * FROM {view}" for view in public_views(root)]
+    queries += [f"{sql} WHERE lease = '{group.lease}'" for sql in queries if "lease_and_epoch" not in sql]
+    aborted = 0
+    for sql in queries:
+        limit_s = 0.002
+        for _ in range(ABORTS):
+            result = root(f"SET STATEMENT max_statement_time = {random.uniform(1e-6, limit_s):f} FOR {sql}")
+            assert isinstance(result, tuple) or result == STATEMENT_TIMEOUT, sql
+            aborted += result == STATEMENT_TIMEOUT
+            limit_s *= 1.02 if result == STATEMENT_TIMEOUT else 0.9  # it settles above the query's time
+    assert aborted > ABORTS
 
 
 @pytest.mark.mysql_only
