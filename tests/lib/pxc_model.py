@@ -74,7 +74,8 @@ class PxcNode:
             sql = re.sub(rf"(?i)(?:SESSION )?\b{name} =", f"@{name} =", sql)
         for name, value in self.variables.items():
             sql = re.sub(rf"@@(global\.)?{name}\b", repr(value), sql)
-        sql = sql.replace("performance_schema.global_status", table_with("status", self.status))
+        status = table_with("status", self.status)
+        sql = sql.replace("FROM performance_schema.global_status", f"FROM {status}")
         for name, rows in (("status", self.status), ("variables", self.variables)):
             show = f"SHOW GLOBAL {name.upper()} "
             sql = sql.replace(f"{show}LIKE", f"{show}WHERE variable_name LIKE")
