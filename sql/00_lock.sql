@@ -11,6 +11,8 @@ SET SESSION wsrep_OSU_method = 'TOI';
 SET SESSION character_set_client = utf8mb4, SESSION collation_connection = utf8mb4_general_ci;
 
 CREATE DATABASE IF NOT EXISTS galera_lease CHARACTER SET utf8mb4 COLLATE utf8mb4_bin;
+-- A replica's replicate-ignore-db and replicate-do-db judge DDL by the default database.
+USE galera_lease;
 
 -- Only one init at a time runs the other files. Galera can deadlock when two nodes create the same function
 -- and a view that calls it. Then no node commits until one of them is killed. If you run these files by hand,

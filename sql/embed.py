@@ -128,7 +128,7 @@ def split(text: str) -> Iterator[str]:
     for line in text.splitlines():
         if line.startswith("DELIMITER "):
             delimiter = line.split()[1]
-        elif line and (lines or not line.startswith("--")):
+        elif line and (lines or not line.startswith(("--", "USE "))):  # init sends its own USE
             lines.append(line)
             if line.endswith(delimiter):
                 yield "\n".join(lines).removesuffix(delimiter)

@@ -28,6 +28,18 @@ int sink_require_reads(struct sink *sink)
     return SCHEMA_FAILED;
 }
 
+/*
+ * A replica's replicate-ignore-db and replicate-do-db judge DDL by the default database. It is set before
+ * each statement, because any error can replace the connection. Before CREATE DATABASE there is none to set.
+ */
+static int use_our_database(struct sink *sink)
+{
+    int r = blocking_exec(sink->db, "USE galera_lease", NULL, sink->error);
+    bool absent = r == BLOCKING_FAILED && (sink->error->error == ER_BAD_DB_ERROR || sink_denied(sink));
+
+    return absent ? BLOCKING_OK : r;
+}
+
 int sink_run(struct sink *sink, const char *step, const char *sql)
 {
     if (sink->file) {
@@ -42,6 +54,8 @@ int sink_run(struct sink *sink, const char *step, const char *sql)
 
         if (r == BLOCKING_OK && sink->lock && !sink->lock->held)
             return SCHEMA_LOCK_LOST;
+        if (r == BLOCKING_OK)
+            r = use_our_database(sink);
         if (r == BLOCKING_OK)
             r = blocking_exec(sink->db, sql, NULL, sink->error);
         /* DDL that fails for a broken trigger has removed it from the server's cache. */
