@@ -6,17 +6,58 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "cli/arguments.h"
 #include "db/blocking/cluster.h"
 #include "db/sql/version.h"
 
 static char password[ENDPOINT_PASSWORD_MAX + 1];
 
+const char *admin_password(void)
+{
+    return password;
+}
+
+void admin_advise_dba(const struct cli_options *o)
+{
+    char lease[CONFIG_PATH_MAX], flags[8 * CONFIG_PATH_MAX] = "";
+    bool named = session_lease_of_config(o->config_path, lease);
+
+    arguments_append_flag(flags, sizeof flags, named ? "lease" : "config", named ? lease : o->config_path);
+    if (o->account_host)
+        arguments_append_flag(flags, sizeof flags, "account-host", o->account_host);
+    if (o->change_password)
+        arguments_append_flag(flags, sizeof flags, "change-password", NULL);
+    if (o->experimental_pxc)
+        arguments_append_flag(flags, sizeof flags, "dialect", "pxc");
+    fprintf(stderr,
+            "      do: if a DBA runs the database, hand over the output of this command (docs/dba.md):\n"
+            "          galera-lease init --print-sql%s\n",
+            flags);
+    if (session_lease_is_new(o, lease))
+        fputs("          Then enable with --user " SETUP_USER " --password-file FILE\n", stderr);
+}
+
+static bool is_denied(const struct blocking_error *e)
+{
+    return e->error == ER_ACCESS_DENIED_ERROR || e->error == ER_ACCESS_DENIED_NO_PASSWORD_ERROR;
+}
+
+/* The usual remedies are for the account of the configuration. */
+static int report_denied(const struct cli_options *o, const struct blocking_error *e)
+{
+    output_error("cannot use the database: %s: %s\n"
+                 "      do: check --user and --password-file. The account may not exist, or may need another "
+                 "password, another OS user or TLS",
+                 e->endpoint, e->text);
+    admin_advise_dba(o);
+    return CLI_UNREACHABLE;
+}
+
 static bool prompt_password(const struct blocking_error *e, const char *user)
 {
     struct termios saved, no_echo;
 
-    if ((e->error != ER_ACCESS_DENIED_ERROR && e->error != ER_ACCESS_DENIED_NO_PASSWORD_ERROR) ||
-        tcgetattr(STDIN_FILENO, &saved) < 0)
+    if (!is_denied(e) || tcgetattr(STDIN_FILENO, &saved) < 0)
         return false;
     no_echo = saved;
     no_echo.c_lflag &= ~(tcflag_t)ECHO;
@@ -59,7 +100,7 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
         r = blocking_open(&k, ret, &error);
     }
     if (r != BLOCKING_OK)
-        return session_report_connect_error(r, &error);
+        return is_denied(&error) ? report_denied(o, &error) : session_report_connect_error(r, &error);
     blocking_wait_for_locks(*ret);
     return CLI_OK;
 }

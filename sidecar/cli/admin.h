@@ -9,6 +9,12 @@
  */
 int admin_open(const struct cli_options *options, const struct config *config, struct blocking **ret);
 
+/* The password that admin_open() has used; "": none. */
+const char *admin_password(void);
+
+/* Says on stderr how to hand the work to a DBA. */
+void admin_advise_dba(const struct cli_options *options);
+
 /* Reports that the leases belong to the cluster @accepted, and what to do. Returns CLI_FAILED. */
 int admin_refuse_cluster(const struct blocking *db, const char *accepted);
 

@@ -13,6 +13,10 @@
 
 #define CLI_CLOSE_TIMEOUT_NS (200 * LEASE_NS_PER_MS) /* time to close the last connections */
 
+/* Of the configuration that enable writes. init --print-sql needs them before it exists. */
+#define SETUP_USER          "galera_lease"
+#define SETUP_DEFAULT_TTL_S 20
+
 #define CLI_PATHS_MAX  64
 #define CLI_FLAGS_SIZE 16384
 
@@ -67,6 +71,13 @@ int verb_history(const struct cli_options *options);
 int verb_files(const struct cli_options *options);
 int verb_replay(const struct cli_options *options);
 
+/*
+ * For enable's plan: refuses what init would refuse, and warns of replicas. It only reads. @db is the
+ * administrator's connection, or NULL to open one. verb_init_previewed() then does the rest of verb_init().
+ */
+int verb_init_preview(const struct cli_options *options, const struct config *config, struct blocking *db);
+int verb_init_previewed(const struct cli_options *options);
+
 /* The configuration without --config and --lease: the only one in /etc/galera-lease. Otherwise empty. */
 const char *session_default_config(void);
 
@@ -78,6 +89,9 @@ const char *session_explain_no_config(void);
 
 /* False: --lease cannot name this file. */
 bool session_lease_of_config(const char *path, char ret[CONFIG_PATH_MAX]);
+
+/* True if the options name a lease that has no configuration yet. */
+bool session_lease_is_new(const struct cli_options *options, char ret_name[CONFIG_PATH_MAX]);
 
 /*
  * Loads the configuration and prints every error on stderr. Returns CLI_OK or CLI_USAGE.

@@ -64,6 +64,12 @@ bool session_lease_of_config(const char *path, char ret[CONFIG_PATH_MAX])
     return parse_name_valid(ret);
 }
 
+bool session_lease_is_new(const struct cli_options *o, char ret_name[CONFIG_PATH_MAX])
+{
+    return session_lease_of_config(o->config_path, ret_name) && access(o->config_path, F_OK) < 0 &&
+           errno == ENOENT;
+}
+
 const char *session_explain_no_config(void)
 {
     static char text[1024];

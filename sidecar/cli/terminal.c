@@ -205,6 +205,16 @@ void terminal_end(void)
     out.has_data = err.has_data = true;
 }
 
+bool terminal_confirm(const char *question)
+{
+    char answer[16];
+
+    fprintf(stderr, "%s [y/N] ", question);
+    fflush(stderr);
+    return fgets(answer, sizeof answer, stdin) &&
+           (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0);
+}
+
 bool terminal_is_stdout(void)
 {
     return out.is_terminal;

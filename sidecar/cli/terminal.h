@@ -29,3 +29,6 @@ bool terminal_is_stdout(void);
 
 /* Copies what a child has filtered already to STDOUT_FILENO or STDERR_FILENO. */
 void terminal_copy(int from_fd, int to_fd);
+
+/* Asks on stderr, and reads a line from stdin. Only "y" and "yes" confirm. */
+bool terminal_confirm(const char *question);

@@ -8,6 +8,7 @@
 #include "cli/arguments.h"
 #include "cli/cli.h"
 #include "cli/raise_epoch.h"
+#include "cli/replica_warning.h"
 #include "db/link/remedy.h"
 #include "db/blocking/cluster.h"
 #include "schema/login.h"
@@ -16,7 +17,8 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-#define LOGIN_LIMIT_NS (3 * LEASE_NS_PER_S)
+#define UNKNOWN_PASSWORD "unknown" /* for plans that are only printed or previewed */
+#define LOGIN_LIMIT_NS   (3 * LEASE_NS_PER_S)
 
 static size_t count_sockets(const struct config *c)
 {
@@ -49,7 +51,7 @@ static bool find_tcp_host_by_login(const struct config *c, const char *password,
 
 /* An upgrade or a repair must not undo an earlier --account-host. */
 static int find_tcp_host(const struct cli_options *o, const struct config *c, struct blocking *db,
-                         const char *password, char ret[LOGIN_HOST_SIZE])
+                         const char *password, bool warn, char ret[LOGIN_HOST_SIZE])
 {
     bool known = login_read_tcp_host(db, c->user, ret);
     bool first_init = blocking_facts(db)->schema == WORKER_SCHEMA_NONE;
@@ -65,9 +67,11 @@ static int find_tcp_host(const struct cli_options *o, const struct config *c, st
             "mysql. Nothing was changed\n"
             "      do: add --account-host with the value of the first init, or '%%' for any host",
             c->user);
-    output_error("warning: this administrator may not read the database mysql, so init cannot check whether "
-                 "%s has another password or another use",
-                 c->user);
+    if (warn)
+        output_error(
+            "warning: this administrator may not read the database mysql, so init cannot check whether "
+            "%s has another password or another use",
+            c->user);
     return CLI_OK;
 }
 
@@ -182,13 +186,14 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
             "loaded. Nothing was changed; set password_file, or load the plugin on every node",
             step);
     case SCHEMA_NO_PRIVILEGE:
-        return output_fail(CLI_FAILED,
-                           "parts of the schema are missing, and account %s may not create them: it lacks "
-                           "%s. Nothing was changed; run init as an administrator (--user)%s",
-                           o->user ? o->user : "root", step,
-                           strstr(step, "SUPER") ? ". SUPER is not needed while the server has "
-                                                   "log_bin_trust_function_creators = 1"
-                                                 : "");
+        output_error("init must change the database, and account %s may not do that: it lacks "
+                     "%s. Nothing was changed; run init as an administrator (--user)%s",
+                     o->user ? o->user : "root", step,
+                     strstr(step, "SUPER") ? ". SUPER is not needed while the server has "
+                                             "log_bin_trust_function_creators = 1"
+                                           : "");
+        admin_advise_dba(o);
+        return CLI_FAILED;
     case SCHEMA_ROLE_DENIED:
         return output_fail(CLI_FAILED,
                            "nothing was changed: only the account that first ran init can grant its roles, "
@@ -224,6 +229,22 @@ static int report_guard_failure(const struct cli_options *o, const struct blocki
     return CLI_FAILED;
 }
 
+/* @r: of schema_preview() or schema_apply(). */
+static int report_result(const struct cli_options *o, const struct schema_plan *plan,
+                         const struct blocking *db, int r, const char *step,
+                         const struct blocking_error *error)
+{
+    /* A connection that was given up on has no endpoint any more. */
+    bool timed_out = r == SCHEMA_FAILED && blocking_endpoint(db)[0] == '\0';
+
+    switch (r) {
+    case SCHEMA_WRONG_CLUSTER: return admin_refuse_cluster(db, step);
+    case SCHEMA_ROLES_UNSAFE: return admin_refuse_roles(db);
+    case SCHEMA_GUARD_BROKEN: return report_guard_failure(o, error);
+    default: return report_failure(o, r, timed_out, plan->sidecar.password != NULL, step, error);
+    }
+}
+
 static int raise_epoch_if_restored(const struct config *c, struct blocking *db, bool told)
 {
     uint64_t epoch = 0;
@@ -252,17 +273,9 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
     cluster_read_accepted(db, old_cluster);
     memcpy(new_cluster, blocking_facts(db)->cluster, sizeof new_cluster);
     int r = schema_apply(db, plan, step, &error);
-    /* A connection that was given up on has no endpoint any more. */
-    bool timed_out = r == SCHEMA_FAILED && blocking_endpoint(db)[0] == '\0';
 
-    if (r == SCHEMA_WRONG_CLUSTER)
-        return admin_refuse_cluster(db, step);
-    if (r == SCHEMA_ROLES_UNSAFE)
-        return admin_refuse_roles(db);
-    if (r == SCHEMA_GUARD_BROKEN)
-        return report_guard_failure(o, &error);
     if (r != SCHEMA_OK)
-        return report_failure(o, r, timed_out, plan->sidecar.password != NULL, step, &error);
+        return report_result(o, plan, db, r, step, &error);
     if (old_cluster[0] && new_cluster[0] && strcmp(old_cluster, new_cluster) != 0)
         output_error(
             "the leases belonged to cluster %s. This cluster, %s, is accepted now: members lead through it",
@@ -289,28 +302,90 @@ static int print_sql(const struct cli_options *o, const struct config *c, const 
     return output_verb_fail(CLI_USAGE, "init", "--dialect: \"%s\" is not mariadb, mysql or pxc", name);
 }
 
-int verb_init(const struct cli_options *o)
+static struct schema_plan make_plan(const struct cli_options *o, const struct config *c)
+{
+    return (struct schema_plan){.lease = c->name,
+                                .ttl_ms = (uint32_t)(c->timing.ttl_ns / LEASE_NS_PER_MS),
+                                .sidecar = {.user = c->user},
+                                .change_logins = o->change_password,
+                                .accept_cluster = o->accept_cluster,
+                                .standalone = c->standalone};
+}
+
+/* For the configuration that enable will write. That may have both a socket and TCP endpoints. */
+static int print_sql_for_new_lease(const struct cli_options *o, const char *name)
+{
+    static struct config config;
+
+    snprintf(config.name, sizeof config.name, "%s", name);
+    strcpy(config.user, SETUP_USER);
+    strcpy(config.endpoints[0], "unix:");
+    config.endpoint_count = 2;
+    config.timing.ttl_ns = SETUP_DEFAULT_TTL_S * LEASE_NS_PER_S;
+    struct schema_plan plan = make_plan(o, &config);
+
+    plan.sidecar.password = UNKNOWN_PASSWORD;
+    set_account_hosts(o, &config, "%", &plan);
+    int r = print_sql(o, &config, &plan);
+
+    fflush(stdout);
+    if (r == CLI_OK)
+        fprintf(stderr,
+                "This SQL is for a new lease, because %s does not exist. Your DBA fills in a password, and "
+                "runs it. Put that password into a file with mode 600. Then run:\n"
+                "    galera-lease enable --lease %s --unit UNIT --user " SETUP_USER " --password-file FILE\n",
+                o->config_path, name);
+    return r;
+}
+
+static int preview(const struct cli_options *o, const struct schema_plan *plan, struct blocking *db)
+{
+    enum schema_change change = SCHEMA_CHANGE_NONE;
+    struct blocking_error error = {0};
+    char step[SCHEMA_STEP_SIZE];
+    int r = schema_preview(db, plan, &change, step, &error);
+
+    if (r != SCHEMA_OK)
+        return report_result(o, plan, db, r, step, &error);
+    return change == SCHEMA_CHANGE_NONE
+               ? CLI_OK
+               : replica_warning_give(o, db, change == SCHEMA_CHANGE_FIRST_INSTALLATION);
+}
+
+int verb_init_preview(const struct cli_options *o, const struct config *c, struct blocking *db)
+{
+    static char password[ENDPOINT_PASSWORD_MAX + 1];
+    _cleanup_(blocking_closep) struct blocking *own_db = NULL;
+    struct schema_plan plan = make_plan(o, c);
+    char host[LOGIN_HOST_SIZE];
+    int r = db ? CLI_OK : admin_open(o, c, &own_db);
+
+    if (r != CLI_OK)
+        return r;
+    db = db ?: own_db;
+    /* enable has yet to write the file, or the user of this dry run may not read it. */
+    bool known = c->password_file[0] && endpoint_password_read(c->password_file, password) == ENDPOINT_OK;
+
+    if (c->password_file[0]) {
+        plan.sidecar.password = known ? password : UNKNOWN_PASSWORD;
+        plan.change_logins |= !known;
+    }
+    r = find_tcp_host(o, c, db, known ? password : NULL, false, host);
+    if (r != CLI_OK)
+        return r;
+    set_account_hosts(o, c, host, &plan);
+    return preview(o, &plan, db);
+}
+
+static int run(const struct cli_options *o, bool previewed)
 {
     static struct config config;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-
-    if (o->dialect && !o->print_sql)
-        return output_verb_fail(CLI_USAGE, "init",
-                                "--dialect is for --print-sql: init itself asks the server");
-    if (o->json && o->print_sql)
-        return output_verb_fail(CLI_USAGE, "init", "--json or --print-sql: give one of them");
-    if (o->restored && o->print_sql)
-        return output_verb_fail(CLI_USAGE, "init", "--restored or --print-sql: give one of them");
     int r = session_load_config(o, false, &config);
 
     if (r != CLI_OK)
         return r;
-    struct schema_plan plan = {.lease = config.name,
-                               .ttl_ms = (uint32_t)(config.timing.ttl_ns / LEASE_NS_PER_MS),
-                               .sidecar = {.user = config.user},
-                               .change_logins = o->change_password,
-                               .accept_cluster = o->accept_cluster,
-                               .standalone = config.standalone};
+    struct schema_plan plan = make_plan(o, &config);
 
     if (session_read_password(o, &config, &plan.sidecar.password) != CLI_OK)
         return CLI_USAGE;
@@ -329,9 +404,33 @@ int verb_init(const struct cli_options *o)
         return r;
     char host[LOGIN_HOST_SIZE];
 
-    r = find_tcp_host(o, &config, db, plan.sidecar.password, host);
+    r = find_tcp_host(o, &config, db, plan.sidecar.password, true, host);
     if (r != CLI_OK)
         return r;
     set_account_hosts(o, &config, host, &plan);
-    return apply_schema(o, &config, &plan, db);
+    r = previewed ? CLI_OK : preview(o, &plan, db);
+    return r == CLI_OK ? apply_schema(o, &config, &plan, db) : r;
+}
+
+int verb_init_previewed(const struct cli_options *o)
+{
+    return run(o, true);
+}
+
+int verb_init(const struct cli_options *o)
+{
+    char name[CONFIG_PATH_MAX];
+
+    if (o->dialect && !o->print_sql)
+        return output_verb_fail(CLI_USAGE, "init",
+                                "--dialect is for --print-sql: init itself asks the server");
+    if (o->json && o->print_sql)
+        return output_verb_fail(CLI_USAGE, "init", "--json or --print-sql: give one of them");
+    if (o->restored && o->print_sql)
+        return output_verb_fail(CLI_USAGE, "init", "--restored or --print-sql: give one of them");
+    if (o->print_sql && !o->config_path[0])
+        return output_fail(CLI_USAGE,
+                           "%s\n      do: for a new lease, just name it: --lease app for app.service",
+                           session_explain_no_config());
+    return o->print_sql && session_lease_is_new(o, name) ? print_sql_for_new_lease(o, name) : run(o, false);
 }

@@ -195,6 +195,14 @@ static int check_uuid(const struct schema_work *w)
     return refused ? SCHEMA_WRONG_CLUSTER : 0;
 }
 
+/* A damaged schema may not show the lease. An account that may repair it may also insert the row. */
+static int check_lease_privileges(struct schema_work *w)
+{
+    bool repairs = !w->skip_schema && (w->parts_missing || w->parts_differ || w->older_revision);
+
+    return schema_work_check_lease_privileges(w, repairs || lease_row_exists(w->sink, w->plan));
+}
+
 /* Checks all reasons to refuse before anything is changed. */
 static int check_preconditions(struct schema_work *w)
 {
@@ -212,6 +220,8 @@ static int check_preconditions(struct schema_work *w)
         r = schema_work_survey(w);
     if (r == 0)
         r = schema_work_check_privileges(w);
+    if (r == 0 && w->version == SCHEMA_VERSION)
+        r = check_lease_privileges(w);
     if (r == 0 && !w->skip_schema && schema_roles_are_unsafe(w->sink->db))
         r = SCHEMA_ROLES_UNSAFE;
     return r == 0 ? schema_accounts_check_plan_roles(w->sink, w->plan) : r;
@@ -245,6 +255,23 @@ static int apply_missing(struct schema_work *w, struct schema_lock *lock)
         if (r != 0)
             return r;
     }
+}
+
+int schema_preview(struct blocking *db, const struct schema_plan *plan, enum schema_change *ret,
+                   char *ret_step, struct blocking_error *ret_error)
+{
+    struct sink sink = {.server = blocking_facts(db)->server, .db = db, .error = ret_error, .step = ret_step};
+    struct schema_work work = {.sink = &sink, .plan = plan};
+
+    ret_step[0] = '\0';
+    int r = schema_plan_ok(plan) ? check_preconditions(&work) : SCHEMA_BAD_PLAN;
+
+    if (r == 0 && work.version != SCHEMA_VERSION)
+        *ret = SCHEMA_CHANGE_FIRST_INSTALLATION;
+    else if (r == 0)
+        *ret = is_up_to_date(&work) ? SCHEMA_CHANGE_NONE : SCHEMA_CHANGE_SOME;
+    schema_survey_deinit(&work.survey);
+    return sink_require_reads(&sink) ?: r;
 }
 
 int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_step,

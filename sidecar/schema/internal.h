@@ -66,11 +66,15 @@ int schema_proof_test_guard(struct sink *sink);
 /* roles.c: schema_roles_are_unsafe() as a statement for PXC. */
 void schema_roles_print_check(FILE *file);
 
+/* summary.c */
+void schema_summary_print(const struct sink *sink, const struct schema_plan *plan);
+
 /* pulse.c */
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_pulse_create(struct sink *sink, const struct schema_plan *plan);
 
-/* password.c. Printed SQL needs this before schema_password_set(). */
+/* password.c. Printed SQL needs these two before schema_password_set(). */
+void schema_password_print_placeholder(const struct sink *sink);
 int schema_password_print_variables(struct sink *sink, const struct schema_account *account);
 /* @verb is CREATE USER or ALTER USER. */
 int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account);

@@ -19,25 +19,35 @@
 
 /* ---- printed SQL: the server that runs it makes the hash ---- */
 
-int schema_password_print_variables(struct sink *sink, const struct schema_account *account)
+/* No quotes: an unedited script must fail before its first change, and not set a publicly known password. */
+void schema_password_print_placeholder(const struct sink *sink)
+{
+    fputs("SET SESSION sql_mode = ''; -- a backslash in the password is an escape\n"
+          "-- <password>: replace it with the sidecars' password, in quotes\n"
+          "SET @galera_lease_password = <password>;\n\n",
+          sink->file);
+}
+
+static int print_password(struct sink *sink, const char *password)
 {
     char sql[1024];
     struct strbuf s;
 
-    if (!sink->file || !account->password)
-        return 0;
     strbuf_init(&s, sql, sizeof sql);
-    /* No quotes: an unedited script must fail, and not set a publicly known password. */
-    if (sink->hide_passwords)
-        strbuf_add(&s, "-- <password>: replace it with the password from password_file, in quotes\n"
-                       "SET @galera_lease_password = <password>");
-    else {
-        strbuf_add(&s, "SET @galera_lease_password = ");
-        statement_add_quoted(&s, account->password, ENDPOINT_PASSWORD_MAX);
-    }
+    strbuf_add(&s, "SET @galera_lease_password = ");
+    statement_add_quoted(&s, password, ENDPOINT_PASSWORD_MAX);
     int r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(sink, "", sql);
 
     explicit_bzero(sql, sizeof sql);
+    return r;
+}
+
+int schema_password_print_variables(struct sink *sink, const struct schema_account *account)
+{
+    if (!sink->file || !account->password)
+        return 0;
+    int r = sink->hide_passwords ? 0 : print_password(sink, account->password);
+
     if (r != 0 || sink->server != SERVER_MARIADB)
         return r;
     return sink_run(sink, "",

@@ -71,8 +71,11 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
 
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
+    schema_summary_print(&sink, plan);
     if (server == SERVER_PXC)
         schema_roles_print_check(file);
+    if (hide_passwords && plan->sidecar.password)
+        schema_password_print_placeholder(&sink);
     for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG; i++)
         r = print_file(file, server, i);
     if (r == 0)

@@ -38,13 +38,13 @@ static void list_missing_privileges(enum server server, const struct table *gran
         {"SUPER", NULL, needs_super},
         {"TRIGGER", ours, true},
         {"UPDATE", "mysql", !exists && !mysql}, /* for the default role of the account */
-        {"EXECUTE", ours, mysql},
+        {"EXECUTE", ours, true},
         {"INDEX", ours, mysql},
         {"REFERENCES", ours, mysql},
         {"ROLE_ADMIN", NULL, mysql && !has_super},
         {"SELECT", "*", mysql}, /* else it cannot read the routines of the owner */
         {"SHOW VIEW", ours, mysql},
-        {"UPDATE", ours, mysql},
+        {"UPDATE", ours, true},
         {"GRANT OPTION", "*", pxc},
         {"REPLICATION CLIENT", NULL, pxc},
     };
@@ -129,6 +129,45 @@ int schema_work_check_privileges(struct schema_work *w)
     w->skip_schema = true; /* the schema works without the update */
     report_skip_once(w, "left as it is: this account lacks ", w->sink->step);
     return 0;
+}
+
+/* Some administrators have only this privilege in our schema. */
+static bool may_insert_lease(const struct table *grants)
+{
+    char object[GRANT_OBJECT_SIZE];
+
+    for (size_t i = 0; i < grants->rows; i++) {
+        const char *line = table_text(grants, i, 0);
+        enum grant_scope scope = schema_grant_scope(line, object);
+
+        if ((scope >= GRANT_ON_SCHEMA || strcmp(object, "lease") == 0) &&
+            schema_grant_includes(line, "INSERT", "name"))
+            return true;
+    }
+    return false;
+}
+
+int schema_work_check_lease_privileges(struct schema_work *w, bool lease_exists)
+{
+    bool accounts_ready = schema_accounts_ready(w->sink, w->plan);
+    char *missing = w->sink->step;
+
+    if (lease_exists && accounts_ready)
+        return 0;
+    _cleanup_(table_freep) struct table *grants = blocking_query_or_null(w->sink->db, "SHOW GRANTS");
+
+    if (!grants)
+        return sink_require_reads(w->sink);
+    missing[0] = '\0';
+    if (w->plan->lease && !may_insert_lease(grants))
+        strbuf_append_item(missing, SCHEMA_STEP_SIZE, "INSERT");
+    if (!accounts_ready && !schema_grants_have_privilege("CREATE USER", NULL, grants) &&
+        !schema_grants_have_privilege("INSERT", "mysql", grants))
+        strbuf_append_item(missing, SCHEMA_STEP_SIZE, "CREATE USER");
+    if (!accounts_ready && w->sink->server == SERVER_MARIADB &&
+        !schema_grants_have_privilege("UPDATE", "mysql", grants))
+        strbuf_append_item(missing, SCHEMA_STEP_SIZE, "UPDATE ON mysql.*");
+    return missing[0] ? SCHEMA_NO_PRIVILEGE : 0;
 }
 
 /* Adds only the missing columns; rows are kept. */

@@ -26,6 +26,9 @@ int schema_work_survey(struct schema_work *work);
 /* Checks the account's privileges. SCHEMA_NO_PRIVILEGE: it may not make a required change. */
 int schema_work_check_privileges(struct schema_work *work);
 
+/* The same for what a complete schema may still need: the lease's row and the accounts. */
+int schema_work_check_lease_privileges(struct schema_work *work, bool lease_exists);
+
 /* Runs the needed statements of the files @from to @to. */
 int schema_work_run(struct schema_work *work, enum schema_file from, enum schema_file to);
 

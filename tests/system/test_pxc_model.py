@@ -52,7 +52,8 @@ def add_member(group, pxc, index=1, **options):
 def member(group, pxc):
     member = add_member(group, pxc)
     done = member.cli("init")
-    assert done.returncode == 0 and done.stderr == "", done.stderr
+    assert done.returncode == 0 and done.stderr.count("galera-lease: ") == 1, done.stderr
+    assert "has a binary log" in done.stderr
     return member
 
 

@@ -185,7 +185,7 @@ def test_init_names_all_missing_privileges(initialized_member, group, lab):
     done = initialized_member.cli("init", "--socket", str(node.socket), *login)
     node.query("DROP USER reader@localhost")
     init(initialized_member)
-    last = {"mariadb": "SUPER, TRIGGER", "mysql": "SHOW VIEW, UPDATE"}[lab.dialect]
+    last = {"mariadb": "TRIGGER, EXECUTE, UPDATE", "mysql": "SHOW VIEW, UPDATE"}[lab.dialect]
     assert "it lacks ALTER, " in done.stderr and f"{last}. Nothing was changed" in done.stderr, done.stderr
 
 

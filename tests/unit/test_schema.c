@@ -159,7 +159,7 @@ static void test_printed_sql_hides_the_password(void **state)
     fclose(file);
     assert_non_null(strstr(text, "CREATE TABLE IF NOT EXISTS galera_lease.lease"));
     /* Pasted unchanged, the statement fails. A quoted placeholder would become the password. */
-    assert_non_null(strstr(text, "\n-- <password>: replace it with the password from password_file, in "
+    assert_non_null(strstr(text, "\n-- <password>: replace it with the sidecars' password, in "
                                  "quotes\nSET @galera_lease_password = <password>;"));
     assert_non_null(strstr(text, "CREATE USER IF NOT EXISTS ''gl''@''10.0.0.%''', @galera_lease_login"));
     assert_null(strstr(text, "ALTER USER")); /* a second run changes no password */

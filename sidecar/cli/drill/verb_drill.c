@@ -6,6 +6,7 @@
 
 #include "cli/cli.h"
 #include "cli/drill/drill_print.h"
+#include "cli/terminal.h"
 #include "db/blocking/report_read.h"
 #include "db/sql/version.h"
 #include "util/cleanup.h"
@@ -136,15 +137,11 @@ static int plan(struct job *j, struct drill *ret)
 static int confirm(struct job *j)
 {
     static struct drill again;
-    char answer[16];
 
     if (!isatty(STDIN_FILENO))
         return output_verb_fail(CLI_USAGE, "drill",
                                 "there is no terminal to ask: give --yes. " NOTHING_MOVED);
-    fputs("Begin the drill? [y/N] ", stderr);
-    fflush(stderr);
-    if (!fgets(answer, sizeof answer, stdin) ||
-        (strcasecmp(answer, "y\n") != 0 && strcasecmp(answer, "yes\n") != 0))
+    if (!terminal_confirm("Begin the drill?"))
         return output_verb_fail(CLI_FAILED, "drill", "not confirmed. " NOTHING_MOVED);
     int r = plan(j, &again);
 

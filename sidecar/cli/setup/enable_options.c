@@ -119,7 +119,7 @@ int enable_options_match_config(const struct cli_options *o, const struct config
 
 static int run_init(void *context)
 {
-    return verb_init(context);
+    return verb_init_previewed(context);
 }
 
 static bool needs_init(const struct cli_options *o, const struct config *c, struct blocking *db)
@@ -151,5 +151,5 @@ int enable_options_plan_init(struct plan *plan, struct cli_options *o, const str
         plan_init_schema(plan, run_init, o);
     else
         *ret_admin = blocking_close(*ret_admin);
-    return CLI_OK;
+    return needed ? verb_init_preview(o, c, *ret_admin) : CLI_OK;
 }

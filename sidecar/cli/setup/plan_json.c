@@ -54,6 +54,7 @@ int plan_json_run_verb(const struct cli_options *o, plan_verb_fn verb)
         return output_fail(CLI_FAILED, "the output cannot be prepared: %m. Nothing was changed");
     plain = *o;
     plain.json = false;
+    plain.yes = true; /* a program cannot answer */
     int code = verb(&plain, lines, &config);
 
     fflush(stdout);

@@ -9,12 +9,11 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "cli/admin.h"
 #include "cli/arguments.h"
 #include "cli/setup/ca_file.h"
 #include "cli/setup/config_edit.h"
+#include "cli/setup/dba.h"
 #include "cli/service.h"
-#include "schema/schema.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -206,7 +205,8 @@ static int handle_init_failure(const struct first_host *f)
     return setup_refuse_second_host(f->options, f->db);
 }
 
-static int run_init(void *context)
+/* Runs init unless a DBA has done its work. Then finds the nodes that the sidecar can use. */
+static int prepare_database(void *context)
 {
     struct first_host *f = context;
     struct cli_options init = *f->options;
@@ -219,8 +219,8 @@ static int run_init(void *context)
         init.timeout_ns = INIT_TIMEOUT_NS;
     int r = write_config(&f->setup, init.config_path);
 
-    if (r == CLI_OK)
-        r = verb_init(&init);
+    if (r == CLI_OK && !dba_has_prepared(&init))
+        r = verb_init_previewed(&init);
     if (r == CLI_FAILED)
         r = handle_init_failure(f);
     if (r == CLI_OK)
@@ -251,20 +251,41 @@ static int load_planned_config(const struct first_host *f, const char *text)
     return r == 0 ? CLI_OK : CLI_USAGE;
 }
 
-/* init refuses this, too. But by then the plan has written files, and a dry run does not call init. */
-static int check_roles(struct blocking *db)
+static int plan_password(struct plan *plan, struct first_host *f)
 {
-    bool unsafe = schema_roles_are_unsafe(db);
-    int r = session_require_reads(db, "cannot tell whether init may create roles, so nothing was changed");
+    if (dba_has_prepared(f->options))
+        return dba_plan(plan, f->options, f->db, f->name);
+    if (!fsio_exists(SETUP_PASSWORD_FILE))
+        plan_call(plan, make_password, f, "write %s", SETUP_PASSWORD_FILE);
+    return CLI_OK;
+}
 
-    return r == CLI_OK && unsafe ? admin_refuse_roles(db) : r;
+static int plan_database_and_config(struct plan *plan, struct first_host *f)
+{
+    const struct cli_options *o = f->options;
+    char text[TEXT_MAX];
+
+    if (!format_config_or_report(&f->setup, o->config_path, text))
+        return CLI_FAILED;
+    if (dba_has_prepared(o))
+        plan_call_quietly(plan, prepare_database, f);
+    else
+        plan_init_schema(plan, prepare_database, f);
+    if (o->dry_run)
+        plan_call(plan, install_config, f, "write %s:\n%.*s", o->config_path, (int)strlen(text) - 1, text);
+    else
+        plan_call(plan, install_config, f, "write %s", o->config_path);
+    plan_set_progress(plan, "writing configuration files");
+    int r = load_planned_config(f, text);
+
+    return r != CLI_OK || dba_has_prepared(o) ? r : verb_init_preview(o, f->config, f->db);
 }
 
 int setup_plan(struct plan *plan, struct first_host *f, const struct units *units)
 {
     const struct cli_options *o = f->options;
     struct setup *s = &f->setup;
-    char ca[CONFIG_PATH_MAX] = "", text[TEXT_MAX];
+    char ca[CONFIG_PATH_MAX] = "";
 
     if (!name_from_path(o, f->name, sizeof f->name))
         return output_fail(CLI_USAGE, "\"%s\" is not a valid lease name: give one with --lease NAME",
@@ -285,7 +306,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
     int r = setup_probe(o, s, &f->db, ca, sizeof ca);
 
     if (r == CLI_OK)
-        r = check_roles(f->db);
+        r = plan_password(plan, f);
     if (r != CLI_OK)
         return r;
     if (!s->tls_fingerprint && ca_file_is_generated(ca))
@@ -297,19 +318,9 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
             "          " ENDPOINT_FINGERPRINT_COMMAND,
             ca);
     strcpy(f->cluster, blocking_facts(f->db)->cluster);
-    if (!fsio_exists(SETUP_PASSWORD_FILE))
-        plan_call(plan, make_password, f, "write %s", SETUP_PASSWORD_FILE);
     if (o->tls_ca || (s->endpoint_count > 1 && !s->unencrypted)) {
         r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, f->ca_path);
         s->tls_ca = f->ca_path;
     }
-    if (r != CLI_OK || !format_config_or_report(s, o->config_path, text))
-        return CLI_FAILED;
-    plan_init_schema(plan, run_init, f);
-    if (o->dry_run)
-        plan_call(plan, install_config, f, "write %s:\n%.*s", o->config_path, (int)strlen(text) - 1, text);
-    else
-        plan_call(plan, install_config, f, "write %s", o->config_path);
-    plan_set_progress(plan, "writing configuration files");
-    return load_planned_config(f, text);
+    return r == CLI_OK ? plan_database_and_config(plan, f) : CLI_FAILED;
 }

@@ -9,7 +9,6 @@
 #include "cli/cli.h"
 #include "cli/setup/units.h"
 
-#define SETUP_USER          "galera_lease"
 #define SETUP_PASSWORD_FILE "/etc/galera-lease/password"
 
 /* The program of a command: its first word, or a path after it, such as a script after its interpreter. */
@@ -48,7 +47,7 @@ bool setup_format_config(const struct setup *setup, char *buf, size_t size);
 struct first_host {
     const struct cli_options *options;
     struct config *config;
-    struct blocking *db; /* as the administrator */
+    struct blocking *db; /* as the administrator, or see dba.h */
     struct setup setup;
     char name[LEASE_NAME_MAX + 1], ca_path[CONFIG_PATH_MAX], cluster[WORKER_CLUSTER_UUID_SIZE];
     bool made_password;

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "cli/admin.h"
+#include "cli/setup/dba.h"
 #include "cli/setup/setup.h"
 #include "db/blocking/cluster.h"
 #include "db/sql/node_sql.h"
@@ -18,8 +19,7 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
-#define TTL_MIN_S     4 /* measured on tuned clusters */
-#define TTL_DEFAULT_S 20
+#define TTL_MIN_S 4 /* measured on tuned clusters */
 
 bool setup_socket_is_trusted(const char *path)
 {
@@ -234,7 +234,7 @@ static int find_ttl(struct blocking *db, struct setup *s)
         r = query_text(db, NODE_PROVIDER_OPTIONS_SQL, 1, options + strlen(options), TABLE_CELL_MAX);
 
     s->ttl_s = doctor_node_death_stall_ns(options, &stall_ns) ? doctor_ttl_needed_s(&defaults, stall_ns) : 0;
-    s->ttl_s = s->ttl_s == 0 ? TTL_DEFAULT_S : max_u64(s->ttl_s, TTL_MIN_S);
+    s->ttl_s = s->ttl_s == 0 ? SETUP_DEFAULT_TTL_S : max_u64(s->ttl_s, TTL_MIN_S);
     return r;
 }
 
@@ -267,7 +267,7 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
             CLI_USAGE, "%s is not Percona XtraDB Cluster: leave out --experimental-pxc. Nothing was changed",
             blocking_endpoint(db));
     r = check_cluster(o, db);
-    if (r == CLI_OK)
+    if (r == CLI_OK && !dba_has_prepared(o))
         r = check_is_first_host(o, db);
     if (r == CLI_OK)
         r = find_endpoints(o, db, s, ca, size);

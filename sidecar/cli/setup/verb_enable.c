@@ -178,7 +178,7 @@ static bool will_adopt(const struct enable *e)
 
 static int run_init(void *context)
 {
-    return verb_init(context);
+    return verb_init_previewed(context);
 }
 
 /* If the sidecar cannot read the lease, it stops a running controller, and no member starts it. */
@@ -203,8 +203,10 @@ static int read_and_check_lease(struct enable *e, struct plan *plan)
         r = floating_ip_setup_check(&e->floating_ips, db, e->is_first_host || is_changed(e, "floating_ip"));
     if (r == CLI_OK)
         r = enable_sync_check(&e->sync, db, will_adopt(e));
-    if (r == CLI_OK && e->sync.needs_init && !plan_has_changes(plan)) /* else the plan has init already */
+    if (r == CLI_OK && e->sync.needs_init && !plan_has_changes(plan)) { /* else the plan has init already */
         plan_init_schema(plan, run_init, &e->options);
+        r = verb_init_preview(&e->options, &e->config, NULL);
+    }
     if (r != CLI_OK || e->options.reload)
         return r;
     return enable_selftest_plan(plan, &e->selftest, db, e->service.running);

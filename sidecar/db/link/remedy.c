@@ -48,8 +48,8 @@ static const struct {
     {ER_PROCACCESS_DENIED_ERROR, RESTORE_GRANTS},
     {ER_NO_SUCH_USER, RUN_INIT},
     {ER_ACCESS_DENIED_NO_PASSWORD_ERROR,
-     "without password_file the account belongs to an OS user and works on unix sockets only: run as "
-     "that user, or galera-lease init with a password_file"},
+     "check user: the account may not exist, and galera-lease init creates the account of this "
+     "configuration. Or it has no password and belongs to an OS user: run as that user, on a unix socket"},
     {ER_NOT_VALID_PASSWORD,
      "a password plugin of the server refuses the password in password_file: replace it on every host "
      "with a long one that has lowercase and uppercase letters, digits and other characters"},

@@ -1,0 +1,86 @@
+#include "cli/setup/dba.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/admin.h"
+#include "cli/service.h"
+#include "cli/setup/setup.h"
+#include "schema/survey.h"
+#include "util/format.h"
+#include "util/fsio.h"
+
+bool dba_has_prepared(const struct cli_options *o)
+{
+    return o->user && strcmp(o->user, SETUP_USER) == 0;
+}
+
+static int check_schema_and_lease(const struct cli_options *o, struct blocking *db, const char *lease)
+{
+    struct schema_report schema;
+    struct blocking_error error;
+    struct lease_row row;
+    bool found = false;
+
+    schema_report_read(db, &schema);
+    bool current = schema.known && !schema.older_revision && schema.missing_count == 0;
+
+    if (current)
+        blocking_read_lease(db, true, lease, &row, &found, &error);
+    int r = session_require_reads(db, "cannot tell whether the database is prepared, so nothing was changed");
+
+    if (r != CLI_OK || found)
+        return r;
+    if (current)
+        output_error(
+            "the database has no lease %s, and the sidecars' account may not create one. Nothing was "
+            "changed. If the lease has another name there, give it with --lease",
+            lease);
+    else
+        output_error("the schema is incomplete or older than this program, and the sidecars' account may not "
+                     "change it. Nothing was changed");
+    admin_advise_dba(o);
+    return CLI_FAILED;
+}
+
+static int store_password(void *context)
+{
+    (void)context;
+    return service_write_file(SETUP_PASSWORD_FILE,
+                              FORMAT(ENDPOINT_PASSWORD_MAX + 2, "%s\n", admin_password()), 0600);
+}
+
+/* Another lease may use the file, so it is never replaced. */
+static int check_stored_password(const struct cli_options *o)
+{
+    char stored[ENDPOINT_PASSWORD_MAX + 1];
+    int r = endpoint_password_read(SETUP_PASSWORD_FILE, stored);
+    bool same = r == ENDPOINT_OK && strcmp(stored, admin_password()) == 0;
+
+    explicit_bzero(stored, sizeof stored);
+    if (same || (r != ENDPOINT_OK && o->dry_run && geteuid() != 0))
+        return CLI_OK;
+    return output_fail(CLI_FAILED,
+                       SETUP_PASSWORD_FILE " %s, so the sidecar could not log in. Nothing was changed\n"
+                                           "      do: if no other lease uses that file, remove it",
+                       r == ENDPOINT_OK ? "has another password" : endpoint_result_text(r));
+}
+
+int dba_plan(struct plan *plan, const struct cli_options *o, struct blocking *db, const char *lease)
+{
+    if (o->account_host || o->change_password || o->accept_cluster)
+        return output_verb_fail(CLI_USAGE, "enable",
+                                "--account-host, --change-password and --accept-cluster need an "
+                                "administrator: leave them out with --user " SETUP_USER);
+    if (!admin_password()[0])
+        return output_verb_fail(CLI_USAGE, "enable",
+                                "the account " SETUP_USER " needs a password: give it with --password-file");
+    int r = check_schema_and_lease(o, db, lease);
+
+    if (r != CLI_OK)
+        return r;
+    if (fsio_exists(SETUP_PASSWORD_FILE))
+        return check_stored_password(o);
+    plan_call(plan, store_password, NULL, "write %s", SETUP_PASSWORD_FILE);
+    return CLI_OK;
+}

@@ -1,0 +1,13 @@
+#pragma once
+/*
+ * The way in without an administrator's login. A DBA runs the SQL of init --print-sql. Then enable logs in as
+ * the sidecars' account, and runs no init. An int is CLI_OK, or an exit code after a line on stderr.
+ */
+#include "cli/setup/plan.h"
+#include "cli/cli.h"
+
+/* Does enable log in as the sidecars' account? */
+bool dba_has_prepared(const struct cli_options *options);
+
+/* Checks that the DBA's SQL has run, and plans to store the password that @db has logged in with. */
+int dba_plan(struct plan *plan, const struct cli_options *options, struct blocking *db, const char *lease);
