@@ -9,7 +9,7 @@ import subprocess
 import termios
 
 
-def run_on_terminal(*command, columns=80, **environment):
+def run_on_terminal(*command, columns=80, typed="", **environment):
     """Returns the exit code, and all output to the terminal. There are no colours unless NO_COLOR is ""."""
     reader, terminal = pty.openpty()
     fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("4H", 24, columns, 0, 0))
@@ -18,6 +18,7 @@ def run_on_terminal(*command, columns=80, **environment):
         list(map(str, command)), stdin=terminal, stdout=terminal, stderr=terminal, env=env
     )
     os.close(terminal)
+    os.write(reader, typed.encode())
     output = b""
     with contextlib.suppress(OSError):  # the last process that had the terminal open has ended
         while chunk := os.read(reader, 4096):

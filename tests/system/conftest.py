@@ -15,12 +15,14 @@ pytest.register_assert_rewrite(
     "adoption",
     "check_report",
     "db_faults",
+    "dba_page",
     "disks",
     "extra_servers",
     "fault_fixtures",
     "member_http",
     "member_steps",
     "mixed_versions",
+    "replicas",
     "selftest_steps",
     "sql_leases",
     "sql_session",
@@ -46,6 +48,7 @@ from disks import small_disk_member  # noqa: F401
 from extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
 from fault_fixtures import change_password, proxied_member, set_schema_version, slow_claims  # noqa: F401
 from mixed_versions import current_tree, mixed_members, release, released_tree  # noqa: F401
+from replicas import replicas  # noqa: F401
 from scheduler_hook import event_schema  # noqa: F401
 from sql_leases import held_lease, lease, protected_lease  # noqa: F401
 from synced import synced_pair  # noqa: F401

@@ -1,0 +1,137 @@
+"""What docs/dba.md says about the SQL to hand over, the privileges and the removal."""
+
+import re
+import subprocess
+
+import pytest
+
+import dba_page
+import released
+from dba_page import leftovers, run_script
+from extra_servers import PASSWORD, add_member_on, run_ok
+from mixed_versions import install, run_verb
+from sidecars import BINARY
+
+pytestmark = pytest.mark.deep
+
+INSTALLER = "CREATE OR REPLACE USER installer@localhost;" + dba_page.sql("Privileges")
+REMOVAL = dba_page.sql("Remove us")
+
+
+@pytest.fixture
+def server(start_cluster):
+    return start_cluster()
+
+
+@pytest.fixture
+def member(group, server):
+    added = add_member_on(group, server)
+    added.options["user"] = "galera_lease"
+    added.write_config()
+    return added
+
+
+def print_sql(member):
+    """Without a configuration."""
+    command = [BINARY, "init", "--print-sql", "--lease", member.group.lease, "--account-host", "10.%"]
+    return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+
+def hand_over(server, member):
+    run_script(server, print_sql(member).replace("<password>", f"'{PASSWORD}'"), user="installer")
+
+
+def run_init(server, member):
+    run_verb(member, "init", "--user", "installer")
+
+
+def assert_complete(member):
+    assert run_ok(member, "init").startswith("lease ")  # root finds nothing to repair
+    member.start()
+    member.group.wait_leader(30)
+
+
+def test_printed_sql_needs_no_configuration_and_says_what_it_does(server, member):
+    script = print_sql(member)
+    summary = script.split("\n\n")[0]
+    assert len(summary.splitlines()) < 25 and dba_page.sql("Replicas") in summary.replace("--     ", "")
+    assert run_script(server, script, check=False).returncode == 1 and leftovers(server) == []
+    run_script(server, INSTALLER)
+    hand_over(server, member)
+    counts = [
+        server.query(f"SELECT COUNT(*) FROM information_schema.{where}_schema = 'galera_lease'")[0][0]
+        for where in (
+            "tables WHERE engine IS NOT NULL AND table",
+            "views WHERE table",
+            "routines WHERE routine",
+            "triggers WHERE trigger",
+        )
+    ]
+    assert "{} tables, {} views, {} routines and {} triggers".format(*counts) in summary
+    assert run_ok(member, "init").startswith("lease ")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("way", [run_init, hand_over])
+@pytest.mark.parametrize("upgrade", [False, True], ids=["new", "upgrade"])
+def test_listed_privileges_are_enough(server, member, way, upgrade):
+    run_script(server, INSTALLER)
+    if upgrade:
+        install(member, released.LATEST)
+        run_init(server, member)
+        install(member)
+    way(server, member)
+    assert_complete(member)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("installed", [False, True], ids=["first", "second"])
+def test_init_without_one_privilege_succeeds_or_changes_nothing(server, member, installed):
+    """The dry run of enable makes the same check. The second lease has an account of its own."""
+    grants = re.findall(r"(?s)GRANT ((?!OPTION).*?) ON (\S+)", INSTALLER)
+    written, outcomes = "SHOW STATUS LIKE 'wsrep_last_committed'", {}
+    for names, scope in grants:
+        for name in [*names.split(","), "GRANT OPTION"]:
+            privilege = f"{name.strip()} ON {scope}"
+            run_script(server, REMOVAL + INSTALLER)
+            if installed:
+                run_init(server, member)
+                run_script(server, "DROP USER galera_lease@localhost; DELETE FROM galera_lease.lease")
+            server.query(f"REVOKE {privilege} FROM installer@localhost")
+            before = server.query(written)
+            done = member.cli("init", "--user", "installer")
+            if done.returncode == 0:
+                outcomes[privilege] = "done"
+            elif server.query(written) == before and "galera-lease init --print-sql" in done.stderr:
+                outcomes[privilege] = "refused"
+            else:
+                outcomes[privilege] = done.stderr
+    assert set(outcomes.values()) == {"done", "refused"}, "\n".join(map(str, outcomes.items()))
+
+
+@pytest.mark.full
+def test_advice_for_error_1698_fits_a_missing_account(server, member):
+    """The server answers for a missing account as for one of its other accounts."""
+    run_script(server, "CREATE USER galera_lease@localhost IDENTIFIED VIA unix_socket")
+    assert "do: check user: the account may not exist" in member.cli("list").stderr
+    denied = member.cli("init", "--user", "galera_lease")
+    assert denied.returncode == 4 and "do: check --user and --password-file" in denied.stderr
+    assert f"galera-lease init --print-sql --config {member.config}\n" in denied.stderr
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("more, error", [("", 1305), ("DROP USER galera_lease_owner@localhost", 1449)])
+def test_removal_repairs_a_protected_table(server, member, more, error):
+    """The user's own trigger stays."""
+    lease, write = member.group.lease, "INSERT INTO `a``b`.jobs VALUES (1); SELECT id FROM `a``b`.jobs"
+    run_ok(member, "init", "--account-host", "10.%")
+    run_script(
+        server,
+        f"""CREATE DATABASE `a``b`; CREATE TABLE `a``b`.jobs (id INT PRIMARY KEY); CREATE USER clerk;
+        CREATE TRIGGER `a``b`.own BEFORE INSERT ON `a``b`.jobs FOR EACH ROW SET NEW.id = 7;
+        CALL galera_lease.allow_writer('clerk', '{lease}', 'm1');
+        CALL galera_lease.protect_table('a`b', 'jobs', '{lease}');
+        DROP DATABASE galera_lease; {more}""",
+    )
+    assert f"ERROR {error}" in run_script(server, write, check=False).stderr
+    assert run_script(server, REMOVAL + write).stdout == "7\n" and leftovers(server) == []
