@@ -45,7 +45,7 @@ def wait_for(what, condition, timeout, strict=False):
                 closest_wait.update(used=took / limit, what=what)
             return value
         if took > limit:
-            raise TimeoutError(f"{what}: not within {timeout} s")
+            raise TimeoutError(f"{what}: not within {limit} s")
         time.sleep(0.01)
 
 
