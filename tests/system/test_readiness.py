@@ -61,7 +61,8 @@ def test_backoff_is_reported_and_switchover_ends_it(long_ttl_group):
     assert long_ttl_group.observer.longest_gap_s() < 4  # the others wait 5 s for the target
     wait_for("no warning", lambda: not any(failover_warnings(failed)), 10)
     wait_for("the usual time", lambda: float(published_takeover_s(leader) or 0) == 20.7, 10)
-    assert leader.status()["takeover_ms"] == 20700 and failed.status()["takeover_ms"] is None
+    wait_for("that time in its status", lambda: leader.status()["takeover_ms"] == 20700, 10)
+    assert failed.status()["takeover_ms"] is None
 
 
 @pytest.mark.full
