@@ -72,6 +72,7 @@ def link_down(site, machine):
         site.wait_database()
 
 
+@pytest.mark.full
 def test_documented_setup_fails_over(site):
     first, *others = site.machines
     assert site.wait_ready()[0] is first

@@ -79,6 +79,7 @@ def app(fleet, install, request):
     Hosts(fleet).on_all(lambda machine: machine.run("dpkg --purge app"))
 
 
+@pytest.mark.full
 def test_controller_stays_stopped_until_its_package_starts_it(app):
     begin_upgrade(app.first)
     app.wait_warning(app.second, "upgrading")

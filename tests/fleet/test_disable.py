@@ -91,6 +91,7 @@ def test_last_member_waits_for_a_forgotten_holder(hosts):
     enable_all(hosts, last)
 
 
+@pytest.mark.full
 def test_only_electable_member_is_successor(hosts):
     leader, (spare, without_program) = hosts.leader(), hosts.followers()
     config = spare.root / "etc/galera-lease/cmon.conf"
@@ -133,6 +134,7 @@ def test_concurrent_disables_leave_one_controller(hosts):
     enable_all(hosts, last)
 
 
+@pytest.mark.full
 def test_nothing_starts_while_lease_is_stopped(hosts):
     first = hosts.machines[0]
     first.run("galera-lease stop --reason 'a new version'")

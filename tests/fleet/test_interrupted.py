@@ -37,6 +37,7 @@ def interrupt_each_step():
         (machine.root / "usr/local/sbin/systemctl").unlink(missing_ok=True)
 
 
+@pytest.mark.full
 def test_killed_enable_can_be_undone_or_repeated(hosts, interrupt_each_step):
     """After an interrupted enable, disable undoes the changes, and a second enable completes them."""
     machine = hosts.followers()[0]

@@ -120,7 +120,7 @@ def test_removal_blocks_unit_despite_config_error(hosts):
     hosts.wait_settled()
 
 
-@drill("add-or-remove-a-host.md: Add a host", in_ci="no-cut")
+@drill("add-or-remove-a-host.md: Add a host")
 def test_reinstalled_host_rejoins(drill_hosts, endpoints):
     """The host has lost its state. galera-lease is installed first, so the vendor's package starts
     nothing."""
@@ -169,6 +169,7 @@ def test_build_with_another_prefix_works(hosts, built_for_opt):
     hosts.wait_settled()
 
 
+@pytest.mark.full
 def test_purge_keeps_operator_files(hosts):
     machine = hosts.followers()[0]
     own = {

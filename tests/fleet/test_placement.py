@@ -163,7 +163,7 @@ def name_server(fleet):
     server.run("systemctl stop named")
 
 
-@drill("write-hooks.md: Extra hooks", in_ci="no-cut")
+@drill("write-hooks.md: Extra hooks")
 def test_mount_and_name_follow_the_controller(hosts, name_server, install, endpoints):
     page = (GUIDES / "write-hooks.md").read_text().split("\n## Extra hooks\n")[1].replace("10.0.0.", ADDRESS)
     mount, dns, *_ = re.findall(r"(?ms)^```sh\n(.*?)^```", page)

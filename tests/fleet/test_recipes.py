@@ -228,6 +228,7 @@ def test_each_recipe_has_a_client():
     assert [title for title, client in CLIENTS.items() if client.setting not in RECIPES[title].script] == []
 
 
+@pytest.mark.full
 def test_redis_keeps_a_write(installed):
     [redis] = installed(["Redis"])
     redis.follow_recipe("all")

@@ -91,7 +91,7 @@ def migrate(machine):
     )
 
 
-@drill("upgrade.md: From /usr/local to the package", in_ci="no-cut")
+@drill("upgrade.md: From /usr/local to the package")
 def test_rolling_upgrade_causes_one_handover(old_hosts, endpoints):
     leader = old_hosts.leader()
     before = activity.spans(old_hosts.machines)

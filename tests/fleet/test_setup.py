@@ -26,6 +26,7 @@ def test_readme_install_gives_working_config(hosts, fleet):
         assert " 0 failed" in machine.run("galera-lease check", check=False).stdout
 
 
+@pytest.mark.full
 def test_haproxy_example_follows_leader(hosts):
     """HAProxy runs the package's example. The sidecar's page stands in for the controller's user
     interface."""

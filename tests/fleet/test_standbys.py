@@ -112,13 +112,7 @@ HARMLESS = {
     ),
     "copy_of_hook": (f"echo nonsense >{HOOK}.bak", f"rm {HOOK}.bak"),
 }
-IN_CI = ("fifo_in_the_way", "hook_not_executable", "config_lacks_address", "no_certificate")
-
-
-def each_of(ways):
-    return pytest.mark.parametrize(
-        "way", [pytest.param(way, marks=() if way in IN_CI else pytest.mark.full) for way in ways]
-    )
+pytestmark = pytest.mark.full
 
 
 @pytest.fixture(scope="module")
@@ -153,7 +147,7 @@ def run_drill(site, leader):
     return done.returncode, {row["member"]: row for row in json.loads(done.stdout)["hosts"]}
 
 
-@each_of(FORESEEN)
+@pytest.mark.parametrize("way", FORESEEN)
 def test_check_warns_beforehand(site, way):
     cause, damage, repair = FORESEEN[way]
     epoch = site.status(site.wait_leader())["epoch"]
@@ -163,7 +157,6 @@ def test_check_warns_beforehand(site, way):
     assert site.status(leader)["epoch"] == epoch
 
 
-@pytest.mark.full
 def test_check_warns_of_stopped_sidecars(site):
     with broken_standbys(site, "systemctl stop galera-lease@site", RESTART) as (leader, standbys):
         site.wait_warning(leader, standbys, "The sidecar was stopped")
@@ -171,7 +164,7 @@ def test_check_warns_of_stopped_sidecars(site):
     site.wait_no_warning(leader)
 
 
-@each_of(FOUND_BY_A_START)
+@pytest.mark.parametrize("way", FOUND_BY_A_START)
 def test_drill_finds_what_only_a_start_can(site, way):
     cause, damage, repair = FOUND_BY_A_START[way]
     try:
@@ -187,7 +180,6 @@ def test_drill_finds_what_only_a_start_can(site, way):
     site.wait_no_warning(leader)
 
 
-@pytest.mark.full
 def test_drill_finds_damaged_contents(site):
     with broken_standbys(site, "true", RESTART) as (leader, standbys):
         leader.run(f"head -c 30000 /dev/urandom >{PAGES}/logo")
@@ -204,7 +196,6 @@ def test_drill_finds_damaged_contents(site):
     site.wait_no_warning(leader)
 
 
-@pytest.mark.full
 def test_good_drill_ends_the_warning(site):
     """The repair does not end it, and neither does a restart of the sidecar."""
     cause, damage, repair = FOUND_BY_A_START["failing_hook"]
@@ -217,7 +208,7 @@ def test_good_drill_ends_the_warning(site):
     site.wait_no_warning(leader)
 
 
-@each_of(HARMLESS)
+@pytest.mark.parametrize("way", HARMLESS)
 def test_failover_comes_without_a_warning(site, way):
     with broken_standbys(site, *HARMLESS[way]) as (leader, standbys):
         time.sleep(15)  # each standby checks its files, and sends a heartbeat

@@ -300,14 +300,14 @@ def test_each_start_finds_allowed_files(install):
 
 
 @pytest.mark.full
-def test_each_start_finds_allowed_files_in_100_faults(install):
+@pytest.mark.parametrize("turn", range(4))
+def test_each_start_finds_allowed_files_in_25_faults(install, turn):
     """The seed decides the faults and the writer's choices, but not their timing."""
     seed = int(os.environ.get("GALERA_LEASE_SEED", random.randrange(10**6)))
     print(f"GALERA_LEASE_SEED={seed}")
-    kinds = PLANNED + SURVIVED + LOST
-    faults = (list(kinds) * 4 + list(LOST) * 5)[:100]
+    faults = [*PLANNED, *SURVIVED, *LOST, *LOST, "power_cut"]
     random.Random(seed).shuffle(faults)
-    trial = Trial(install(writer_shape("writer100", seed)).set_up(), seed)
+    trial = Trial(install(writer_shape(f"writer{turn}", seed)).set_up(), seed)
     trial.follow(faults)
     assert trial.counts["backups"] > 0, "no leader was lost with unstored files"
 

@@ -14,7 +14,7 @@ from floating_lease import FloatingLease
 from leases import SECOND, Lease, kill, now
 from shapes import SHAPES
 
-IN_CI = "forking startpre workers timer container address cron".split()
+IN_CI = "forking startpre timer address".split()
 CHECK_INTERVAL_S = 5
 
 

@@ -58,6 +58,7 @@ def test_step_down_hands_over(hosts):
     assert hosts.wait_leader(10, other_than=leader)
 
 
+@pytest.mark.full
 def test_switchover_works_when_dbus_hangs(hosts):
     """D-Bus hangs on all hosts. One must stop the unit, and another must start it."""
     leader, successor = hosts.leader(), hosts.followers()[0]

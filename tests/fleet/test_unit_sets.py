@@ -69,6 +69,7 @@ def test_timer_fires_at_most_once_per_period(install, persistent):
     assert len(times) == len(set(times)), sorted(times)
 
 
+@pytest.mark.full
 def test_follower_client_does_not_break_socket(install):
     """A socket that listens without its service would end in trigger-limit-hit."""
     lease = install(shapes.beanstalkd("queue"))

@@ -13,6 +13,8 @@ from leases import Lease, now
 from steps import wait_for
 
 # Its drop-in and its records are of an older kind. test_rolling_upgrade.py has the later releases.
+pytestmark = pytest.mark.full
+
 RELEASE = released.SECOND
 
 DAEMONS = ("old-guardian", "old-drop-in", "new-drop-in", "old-last")
@@ -155,7 +157,6 @@ def test_enable_replaces_the_drop_in_without_a_restart(lease):
     assert_gate_holds(lease)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("name, word", [("old-risk", "docker"), ("old-part", "old-worker.service")])
 def test_bad_shape_gets_warnings_and_keeps_its_drop_in(lease, word):
     before = drop_ins(lease)
@@ -183,7 +184,6 @@ def test_last_member_leaves_with_old_sidecar_and_schema(upgraded):
     lease.assert_exclusive()
 
 
-@pytest.mark.full
 def test_init_marks_the_row_without_a_restart(upgraded):
     """The last step of an upgrade. The follower can then take the marked row."""
     lease = upgraded["new-drop-in"]

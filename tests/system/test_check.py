@@ -31,6 +31,7 @@ def test_check_passes_on_healthy_lease(healthy_group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_check_reports_wrong_check_hook_result(healthy_group):
     leader = healthy_group.leader()
     follower = next(m for m in healthy_group.members if m is not leader)

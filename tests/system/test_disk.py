@@ -53,6 +53,7 @@ def repair_disk(directory):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("damage", [fill_disk, make_read_only])
 @expect_events(*stop_sequences("step-down"))
 def test_release_waits_for_writable_state_dir(group, small_disk_member, damage):
@@ -81,6 +82,7 @@ def test_release_waits_for_writable_state_dir(group, small_disk_member, damage):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @expect_events(LEADS + "; L hold hold 1; L demoting step-down 1; L stopped step-down 1")
 def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk_member):
     """The shorter lease must be saved first, and that save fails."""

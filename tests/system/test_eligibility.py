@@ -131,6 +131,7 @@ def test_election_waits_for_controller_endpoint(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @expect_events(UNDISTURBED)
 def test_switchover_to_dead_member_is_refused(running_group):
     """Otherwise the leader would stop its controller for a target that cannot start one."""

@@ -230,6 +230,7 @@ def test_leader_stays_at_max_connections(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @expect_events(UNDISTURBED)
 def test_leader_stays_through_password_rotation(running_group, lab, change_password):
     leader = running_group.leader()

@@ -199,6 +199,7 @@ esac
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_controller_is_stopped_at_process_limit(group, lab):
     """The controller has used up the process limit, and the host is cut off. No hook can start, but the
     controller is still stopped in time."""

@@ -67,6 +67,7 @@ def test_controller_moves_once_to_the_best_member(members):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("verb", ["switchover --to m2", pytest.param("step-down", marks=pytest.mark.full)])
 def test_operators_choice_lasts_until_the_next_failover(members, verb):
     first, second, best = members
@@ -94,6 +95,7 @@ def test_operators_choice_lasts_until_the_next_failover(members, verb):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_no_failback_in_a_hold(members):
     first, _, best = members
     run(first, "hold", "--for", "1m", "--reason", "new disks")

@@ -304,12 +304,12 @@ def second_host(s):
 
 FIRST_ENABLE = "enable --command /bin/true --socket {m.node.socket}"
 # `full` runs all rows. A SLOW one gets one error for each statement, and a LONG one only at its first turn.
-ALWAYS, IN_CI, FULL, SLOW, LONG = range(5)
+ALWAYS, IN_CI, IN_SLICE, FULL, SLOW, LONG = range(6)
 
 # The state, the command, and its exit code and output without a fault.
 CASES = [
     (other_cluster, "init", 1, "--accept-cluster", ALWAYS),
-    (other_password, "init", 1, "does not log in with", IN_CI),
+    (other_password, "init", 1, "does not log in with", IN_SLICE),
     (foreign_account, "init --change-password", 1, "not the sidecar's", ALWAYS),
     (narrow_account, "init --change-password", 0, "probed@10.%", SLOW),
     (anonymous_account, "init", 1, "DROP USER ''@localhost", SLOW),
@@ -318,9 +318,9 @@ CASES = [
     (healthy, "check", 0, "LEASE OK", IN_CI),
     (alarm_in_hold, "check --hooks", 1, "alarm", LONG),
     (healthy, "list", 0, "Acting as leader", FULL),
-    (alarm_in_hold, "list", 0, "rogue", IN_CI),
+    (alarm_in_hold, "list", 0, "rogue", IN_SLICE),
     (outage, "list", 3, "FAIL", FULL),
-    (alarm_in_hold, "status", 0, "leader", IN_CI),
+    (alarm_in_hold, "status", 0, "leader", IN_SLICE),
     (outage, "status", 3, "no sidecar", FULL),
     (alone, "history", 0, "leading", FULL),
     (alone, "history --handovers", 0, "the lease was free", FULL),
@@ -338,13 +338,13 @@ CASES = [
     (with_files, "files off --reason test", 0, "off", FULL),
     (alone, "step-down --reason test", 0, "no other member can lead", SLOW),
     (pair, "switchover --to m2 --reason test", 0, "m2 leads", SLOW),
-    (alarm_in_hold, "drill --yes", 1, "in a hold", IN_CI),
+    (alarm_in_hold, "drill --yes", 1, "in a hold", IN_SLICE),
     (with_files, "drill", 2, "Snapshot to return to", FULL),
     (pair, "drill --yes", 0, "Drill passed", LONG),
     (alone, "restart --reason test", 0, "m1 leads again", SLOW),
     (started, "stop --reason test", 0, "the controller is stopped", SLOW),
     (unstored_files, "stop --reason test", 1, "files are not stored", FULL),
-    (retired, "stop --no-wait --reason test", 1, "Stop it there", IN_CI),
+    (retired, "stop --no-wait --reason test", 1, "Stop it there", IN_SLICE),
     (stopped, "start", 0, "m1 leads", SLOW),
     (retired, "start --no-wait", 3, "no member leads", FULL),
     (alone, "hold --for 1m --reason test", 0, "done", SLOW),
@@ -356,9 +356,9 @@ CASES = [
     (pair, "forget --member m2", 1, "nothing was changed", SLOW),
     (idle, FIRST_ENABLE, 0, "systemctl enable", FULL),
     (other_cluster, FIRST_ENABLE, 1, "--accept-cluster", IN_CI),
-    (second_host, FIRST_ENABLE, 1, "another host of this cluster", IN_CI),
+    (second_host, FIRST_ENABLE, 1, "another host of this cluster", IN_SLICE),
     (new_host, "enable --change-password", 0, "systemctl enable", SLOW),
-    (wrong_key, "enable", 1, "another key", IN_CI),
+    (wrong_key, "enable", 1, "another key", IN_SLICE),
     (same_name, "enable", 6, "has this member's name", IN_CI),
     (path_of_other_lease, "enable --sync {root}/etc", 2, "other.conf syncs", ALWAYS),
     (same_name, "disable", 0, "Nothing to change", FULL),
@@ -414,13 +414,15 @@ def test_init_waits_for_a_locked_table(group):
         assert "--accept-cluster" in init.result().stderr and s.effect() == ((OTHER_CLUSTER,),)
 
 
-@pytest.mark.parametrize("row", rows(ALWAYS) + rows(IN_CI, marks=pytest.mark.deep))
+@pytest.mark.parametrize(
+    "row", rows(ALWAYS) + rows(IN_CI, marks=pytest.mark.deep) + rows(IN_SLICE, marks=pytest.mark.full)
+)
 def test_lasting_failure(group, row):
     """A verb that reads twice may get over one failure by chance."""
     sweep(group, row, errors=[KILLED], turns=1, lasting=True)
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("row", rows(ALWAYS, IN_CI, FULL, SLOW, LONG))
+@pytest.mark.parametrize("row", rows(ALWAYS, IN_CI, IN_SLICE, FULL, SLOW, LONG))
 def test_every_failure(group, row):
     sweep(group, row, rotate=row[-1] >= SLOW, turns=1 if row[-1] == LONG else TURNS_MAX)

@@ -155,6 +155,7 @@ def test_renewal_that_reaches_the_kernel_after_the_fence_is_undone(pair, group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_they_last_through_a_write_stall(group, network):
     leader = start_members(group, floating_ip=OPTION)
     wait_marked(group)
@@ -183,6 +184,7 @@ def test_leader_restores_them_or_hands_over(pair, group, network):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_loss_in_a_hold_is_handed_over_when_that_ends(pair, group):
     first, second = pair
     hold(first)
@@ -206,6 +208,7 @@ def test_flapping_link_moves_nothing(pair, group, network):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_member_that_cannot_have_them_says_why(pair, group):
     first, second = pair
     reload(first, floating_ip=f"{V4}/16")
@@ -230,6 +233,7 @@ def test_member_that_cannot_have_them_says_why(pair, group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_reload_adds_only_free_addresses(group, network):
     leader = group.add(1, address="fd00:9:7::/64")
     start_members(group)

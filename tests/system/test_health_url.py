@@ -127,6 +127,7 @@ def test_pin_accepts_only_its_key_under_any_name(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_slow_start_gets_grace_period(group):
     """The controller runs, but its port is not open yet. It gets time, and list, status and history report
     that."""

@@ -198,6 +198,7 @@ def test_stalled_clients_do_not_block_others(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_tls_certificate_is_served_and_reloaded(group):
     m = group.add(1)
     cert, key = m.dir / "http.pem", m.dir / "http.key"

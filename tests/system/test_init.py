@@ -99,6 +99,7 @@ def test_init_runs_no_ddl_on_complete_schema(hosts, lab):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_init_waits_for_schema_lock(hosts, lab):
     """Two simultaneous runs can block the cluster, but not every time. So the test takes the lock itself."""
     run_inits(hosts[:1], lab)

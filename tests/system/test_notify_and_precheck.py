@@ -75,6 +75,7 @@ def test_notify_gets_roles_and_alarms_in_order(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_hung_notify_hook_does_not_affect_lease(group):
     for i in (1, 2):
         m = group.add(i)

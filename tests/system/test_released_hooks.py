@@ -84,7 +84,7 @@ def test_new_sidecar_works_with_old_hook(group, release):
     stop_restart_and_fence(group, member)
 
 
-@each_release
+@released.each()
 def test_new_sidecar_resumes_controller_of_old_version(group, release):
     member = add_released(group, release, cgroup="off")
     group.init().start()

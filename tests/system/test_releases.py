@@ -175,6 +175,7 @@ def test_init_enables_pulses_under_running_sidecars(group, lab, mixed_members, c
     group.wait_leader(3 * TTL_S)  # the follower can now take a marked row
 
 
+@releases.each()
 def test_old_version_works_on_new_schema(group, lab, release, mixed_members):
     """One host was forgotten at the upgrade. Its verbs work, and it takes over from a dead new leader."""
     old, new = mixed_members

@@ -71,6 +71,7 @@ def members_match(lab):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("engine", ["MyISAM", "Aria", "MEMORY"])
 def test_no_member_leads_on_unreplicated_engine(running_group, lab, engine):
     """The engine changes while a member leads, as by ALTER TABLE or a restore with another default engine."""

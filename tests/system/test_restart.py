@@ -67,6 +67,7 @@ def test_unfit_leader_refuses_restart(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_restart_waits_for_slow_controller(group):
     """The controller needs longer than demote_budget, and than the 3 s of a failed one."""
     leader = group.add(1, stop_timeout="30s")

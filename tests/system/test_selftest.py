@@ -57,6 +57,7 @@ def test_selftest_passes_under_load(member, group, lab, runs):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_two_runs_at_once_pass_and_name_no_host(member, lab):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         runs = list(pool.map(lambda _: member.cli("selftest", inside=True, timeout=60), range(2)))
@@ -68,6 +69,7 @@ def test_two_runs_at_once_pass_and_name_no_host(member, lab):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_unlisted_node_is_inconclusive_and_keeps_the_pass(member, lab):
     assert selftest(member)["result"] == "passed"
     member.endpoints = [f"unix:{lab.nodes[0].socket}", lab.nodes[0].address, lab.nodes[1].address]
@@ -85,6 +87,7 @@ def test_time_limit_ends_the_run_and_its_rows(member, lab):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_slow_node_is_no_failure(member, lab):
     create_lock_target(lab.nodes[0])
     with applier_held(lab, 2):
@@ -105,6 +108,7 @@ def test_flow_control_stops_the_run(member, lab):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_rows_of_a_killed_run_go_a_day_later(member, lab):
     node = lab.nodes[0]
     with subprocess.Popen([*node.inside(), BINARY, "selftest", "--config", member.config]) as killed:

@@ -72,6 +72,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("case", FAULTS, ids=lambda case: case.replace(" ", "-"))
 def test_case_fails_on_faulty_node(member, group, lab, case):
     group.start().wait_leader(10)
@@ -85,6 +86,7 @@ def test_case_fails_on_faulty_node(member, group, lab, case):
     assert CheckReport(member, inside=True).has_finding("FAIL", "selftest", FAULTS[case][1])
 
 
+@pytest.mark.full
 def test_slow_node_hides_no_failure(member, lab):
     """The run cannot tell whether node 1 or node 2 is faulty, so it stores its result through neither."""
     create_lock_target(lab.nodes[0])
@@ -94,6 +96,7 @@ def test_slow_node_hides_no_failure(member, lab):
     assert len({tuple(stored_results(node)) for node in lab.nodes}) == 1
 
 
+@pytest.mark.full
 def test_member_leads_without_a_pass(member, group):
     group.start().wait_leader(10)
     assert CheckReport(member, inside=True).has_finding("OK", "selftest", "has not tested the series of 11.4")
@@ -102,6 +105,7 @@ def test_member_leads_without_a_pass(member, group):
     group.start().wait_leader(10)
 
 
+@pytest.mark.full
 def test_enable_tests_an_untested_series(member, lab):
     with fault("row-keys", lab.nodes):
         code, output = enable(member)

@@ -123,6 +123,7 @@ def test_threads_are_bounded_in_stall(group, lab, kind, layout, ttl):
     wait_renewal(member, 3 * period_s)
 
 
+@pytest.mark.full
 def test_verbs_leave_one_thread_in_stall(group, lab):
     member = group.add(1)
     member.endpoints = endpoints_of(lab, "only-twice")
@@ -132,6 +133,7 @@ def test_verbs_leave_one_thread_in_stall(group, lab):
         assert len(connection_ids(lab, "info NOT LIKE 'SHOW%'")) == 1
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("layout", ["socket", full_only("twice")])
 def test_connections_stay_open_in_stall(group, lab, layout):
     member = start_leader_with_hold(group, endpoints_of(lab, layout))
@@ -175,6 +177,7 @@ def test_leader_renews_on_only_writable_node(group, lab):
             node.query("SET GLOBAL wsrep_desync = OFF")
 
 
+@pytest.mark.full
 def test_leader_renews_at_max_connections(group, lab):
     """The applications have taken all connections, and keep them after the stall."""
     member = start_leader_with_hold(group)

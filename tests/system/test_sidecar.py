@@ -449,6 +449,7 @@ def test_second_sigterm_changes_nothing(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @expect_events(
     *stop_sequences("step-down", then="; * stopped step-down 20; * acquired free 21; * promoting free 21")
 )

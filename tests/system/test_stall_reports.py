@@ -200,6 +200,7 @@ def test_release_refuses_pulsing_leader(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_check_reports_what_prevents_pulses(group):
     m1, m2, m3 = start_with_stall_protection(group)
     assert "OK    stall: m1 would keep leading" in run_check(m2)

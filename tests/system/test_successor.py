@@ -61,6 +61,7 @@ def test_step_down_finds_new_standby(long_ttl_group):
     assert "m2 leads now" in done.stdout and done.stderr == "", done
 
 
+@pytest.mark.full
 def test_immediate_switchover_back_succeeds(group):
     """The first leader has not read the row for over a ttl. It sees the second one at its next poll."""
     first, second = group.add(1, poll="600ms"), group.add(2)

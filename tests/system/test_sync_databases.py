@@ -81,6 +81,7 @@ def test_enable_refuses_the_directory_of_a_server(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_configured_databases_go_on_syncing_and_fail_the_check(group):
     paths = ("lib", "one.db")
     first, second = (add_member(group, i, paths, sync_exclude=Raw('("*-wal")')) for i in (1, 2))

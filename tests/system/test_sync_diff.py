@@ -160,6 +160,7 @@ def test_partial_restore_keeps_a_database_with_its_wal(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_partial_restore_ends_an_outage_and_its_backoff(group):
     """The back-off outlasts the time limit of the verb."""
     first, second = (add_member(group, i, restarts=0, ttl="30s") for i in (1, 2))
@@ -181,6 +182,7 @@ def test_partial_restore_ends_an_outage_and_its_backoff(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_partial_restore_waits_for_a_start_on_another_host(synced_pair):
     first, second = synced_pair
     write(first, "etc/a.cnf", "a=2\n")
@@ -194,6 +196,7 @@ def test_partial_restore_waits_for_a_start_on_another_host(synced_pair):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_restore_outlasts_an_old_sandbox(group):
     """The first sidecar sees its files read-only. tests/fleet has the same under systemd."""
     first, second = add_member(group, 1), add_member(group, 2)

@@ -107,6 +107,7 @@ def test_correction_on_another_host_outlasts_its_sidecar(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_what_a_failed_start_wrote_is_no_edit(group):
     first, second = members = start_service(group)
     for m in members:
@@ -122,6 +123,7 @@ def test_what_a_failed_start_wrote_is_no_edit(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_advised_commands_cure_a_late_crash(group):
     """Each start passes its first check. Sixty later snapshots do not push out that of the good start."""
     first, second = members = start_service(group)

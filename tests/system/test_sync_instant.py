@@ -164,6 +164,7 @@ def outside_writer(member):
             writer.kill()
 
 
+@pytest.mark.full
 @deep
 def test_start_on_a_torn_snapshot_names_the_last_whole_one(group):
     first, second = (add_member(group, index, paths=("data",)) for index in (1, 2))

@@ -176,6 +176,7 @@ def test_rate_limit_warns_first_and_only_a_failover_loses_files(pair, planned):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize(
     "report",
     [
@@ -199,6 +200,7 @@ def test_ordinary_failover_raises_no_alarm(pair, report):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.any_server
 def test_cost_is_shown_and_only_the_key_names_the_busiest_file(pair):
     first, second = pair
@@ -240,6 +242,7 @@ LIMITS = {
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_each_limit_warns_at_80_percent(pair):
     first, second = pair
     write_and_store(first, "etc/sub/file", "x")

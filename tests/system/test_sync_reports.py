@@ -104,6 +104,7 @@ def test_nothing_is_shown_without_sync(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_check_names_each_fault_of_this_host(group):
     first, second = add_watched(group, 1, paths=("etc", "more")), add_watched(group, 2, paths=("etc", "own"))
     write(first, "etc/a.cnf", "a\n")

@@ -91,6 +91,7 @@ def test_changes_in_a_write_stall_wait_and_do_no_harm(group, lab, kind):
     assert head(only)["files"] == 2 and alarms(only, "files-unstored") == []
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "kind, seconds",
     [("ddl", 2 * TTL), pytest.param("flow-control", 40, marks=pytest.mark.full)],  # a push has 20 s

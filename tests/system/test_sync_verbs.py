@@ -175,6 +175,7 @@ def test_off_lets_a_member_without_sync_lead(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_seed_on_another_host_says_how_to_undo_it(synced_pair):
     first, second = synced_pair
     assert first.cli("stop", "--reason", "test").returncode == 0
@@ -187,6 +188,7 @@ def test_seed_on_another_host_says_how_to_undo_it(synced_pair):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_another_user_is_told_to_be_root(synced_pair):
     first, _ = synced_pair
     password = shutil.copy(first.group.dir / "password", first.dir)
@@ -203,6 +205,7 @@ def test_another_user_is_told_to_be_root(synced_pair):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_each_action_names_a_missing_option_or_schema(group, tmp_path):
     plain, synced = add_member(group, 1, paths=()), add_member(group, 2)
     group.init()

@@ -72,6 +72,7 @@ def disable_tls(group, node):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize(
     "damage, expected",
     [
@@ -119,6 +120,7 @@ def test_plain_text_fallback_is_refused(tls_lab, group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_client_certificate_is_sent_when_required(tls_lab, group):
     node = tls_lab.nodes[1]
     cert, key = group.dir / "own.pem", group.dir / "own.key"

@@ -126,6 +126,7 @@ def test_verbs_and_sidecars_leave_no_warning_in_the_server(group, request):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_check_passes_with_only_the_local_socket(group):
     for index in (1, 2):
         member = group.add(index)
@@ -197,6 +198,7 @@ def test_check_warns_of_a_node_that_carries_the_quorum(healthy_group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_check_warns_until_a_changed_option_is_in_effect(healthy_group):
     member = next(m for m in healthy_group.members if m is not healthy_group.leader())
 

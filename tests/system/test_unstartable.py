@@ -19,6 +19,7 @@ def promotions(member):
     return member.log_text().count("to=promoting")
 
 
+@pytest.mark.full
 def test_standby_without_disk_space_is_skipped(group, small_disk_member):
     small_disk_member.options["priority"] = 200
     leader, other = group.add(2), group.add(3)

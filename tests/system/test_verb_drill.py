@@ -171,6 +171,7 @@ def test_question_on_a_terminal(group, begin):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_failed_start_keeps_an_operators_choice(group, begin):
     """R20. m3 is the best member. It takes over from m2, without a request."""
     first, second, best = add(group, 3)

@@ -243,6 +243,7 @@ def test_request_survives_death_of_its_node(group, endpoints):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.mariadb_only("several nodes")
 def test_outcome_is_read_when_first_node_hangs(group, lab):
     """The node neither resets the connection nor answers. Waiting only for this node would use up the time
@@ -282,6 +283,7 @@ def test_outcome_is_read_when_first_node_hangs(group, lab):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("catches_up", [True, False])
 @pytest.mark.mariadb_only("several nodes")
 def test_release_refuses_on_lagging_node(group, lab, catches_up):
