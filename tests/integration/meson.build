@@ -37,8 +37,8 @@ foreach name : ['guardian', 'hook', 'log', 'sync_disk']
 endforeach
 
 # The Python and Node.js of Debian 11 are too old for these.
-need_new_tools = ['dashboard_texts', 'mutant_refresh']
-slowest = ['command_line', 'config_files', 'hook_conf', 'start']
+need_new_tools = ['dashboard_texts', 'mutant_refresh', 'slices']
+slowest = ['command_line', 'config_files', 'hook_conf', 'runner', 'start']
 
 foreach name : need_new_tools + slowest + [
   'advice',
@@ -61,7 +61,6 @@ foreach name : need_new_tools + slowest + [
   'print_config',
   'reload',
   'replay',
-  'runner',
   'secret_formats',
   'terminal',
   'version',
@@ -71,5 +70,5 @@ foreach name : need_new_tools + slowest + [
     suite: name in need_new_tools ? ['integration', 'new-tools'] : 'integration',
     env: {'GALERA_LEASE_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'},
     depends: [exe_galera_lease, exe_guardian, exe_launch, exe_process, lib_exit_probe, lib_old_connector],
-    timeout: name == 'hook_conf' ? 300 : 180, priority: name in slowest ? first : 0)
+    timeout: name in ['hook_conf', 'runner', 'slices'] ? 300 : 180, priority: name in slowest ? first : 0)
 endforeach

@@ -10,8 +10,10 @@ from program import needs_root
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 RUNNER = ("run", "runner/report.sh", "runner/systems", "runner/install", "fleet/machines.py")
-SUITES = "runner/pytest lint/run fuzz/run sanitize/run debian/run mutants/kill chaos/chaos.py".split()
-TOOLS = "bash cat dirname mktemp tee tail head sed sort uniq grep awk rm mkdir xargs renice ninja id".split()
+SUITES = """runner/pytest runner/meson-test lint/run fuzz/run sanitize/run debian/run mutants/kill model/run
+    rpm/run chaos/chaos.py debian/package ../packaging/quickstart ../build/tests/sim/sim""".split()
+HELPERS = "lib/debian fleet/check-boot lib/report-loop-stalls lib/released.py lib/check-role-coverage".split()
+TOOLS = "bash cat dirname mktemp tee tail head sed sort uniq grep awk rm mkdir xargs ninja id".split()
 LACKS = "echo it lacks a thing; exit 77"
 
 
@@ -22,9 +24,10 @@ class Tree:
         for name in RUNNER:
             self.use_real(name)
         for name in SUITES:
-            self.script(f"tests/{name}", "echo 1 passed, 0 failed")
-        for name in "lib/debian", "fleet/check-boot", "lib/report-loop-stalls":
+            self.script(f"tests/{name}", f'echo {name} "$@" >>calls; echo 1 passed, 0 failed')
+        for name in HELPERS:
             self.script(f"tests/{name}", "true")
+        self.script("bin/setsid", 'shift 5; exec "$@"')  # when_idle would wait on a busy machine
         self.mysqld = self.script("build/mysql-8.4/bin/mysqld", "true")
         for build in "build", "build-clang":
             self.path(f"{build}/build.ninja").touch()
@@ -55,6 +58,12 @@ class Tree:
         failed, skipped = map(int, counts.groups("0"))
         assert done.returncode == (failed > 0)
         return failed, skipped
+
+    def calls(self, *suites):
+        """The command lines of the suites' programs in a run that passes."""
+        self.path("calls").write_text("")
+        assert self.run(*suites) == (0, 0)
+        return self.path("calls").read_text().replace(f"{self.root}/", "").splitlines()
 
 
 @pytest.fixture
@@ -125,6 +134,54 @@ def test_release_is_skipped_only_if_a_working_mirror_lacks_it(tree, mirror_works
     ["echo 3 passed, 0 failed; exit 1", "echo 0 passed, 0 failed", "echo 3 rounds, 0 left", "kill -9 $$"],
 )
 def test_program_without_a_clean_end_fails(tree, program):
-    """ci runs it twice: once in the background."""
-    tree.script("tests/chaos/chaos.py", program)
-    assert tree.run("ci") == (2, 0)
+    """ci runs it in the background."""
+    tree.script("tests/lint/run", program)
+    assert tree.run("ci", "lint") == (2, 0)
+
+
+@pytest.fixture
+def slices(tree):
+    """The real parts, with a few tests. The first has two slices. Returns the numbers of the slices."""
+    for name in "runner/slices", "debian/fleet.txt", "debian/bullseye.txt", "debian/trixie.txt":
+        tree.use_real(name)
+    table = re.sub(r"slices = \d+", "slices = 1", (TESTS / "runner/slices.ini").read_text())
+    tree.path("tests/runner/slices.ini").write_text(table.replace("slices = 1", "slices = 2", 1))
+    for name in "a", "b":
+        tree.path(f"tests/mutants/test_{name}.patch").write_text("Driver: unit core\n")
+    tree.path("pytest.py").write_text(r"print('test_x.py::test_a[a b]\ntest_x.py::test_b')")
+    listed = subprocess.check_output([tree.root / "tests/runner/slices", "list"], text=True)
+    return re.findall(r"(?m)^ ?(\d+)", listed)
+
+
+def single_tests(calls):
+    """Each call once for each test that it names."""
+    test = re.compile(r" (?:\S*test_\S+(?: b])?|unit|integration)")
+    return sorted((test.sub("", call), name) for call in calls for name in test.findall(call) or [""])
+
+
+def test_ci_and_the_slices_run_all_that_full_runs(tree, slices):
+    calls = tree.calls() + tree.calls("ci") + [call for n in slices for call in tree.calls("slice", n)]
+    assert tree.output.splitlines()[-2] == f"repeat this slice with: tests/run slice {slices[-1]}"
+    assert single_tests(calls) == single_tests(tree.calls("full", "--seed", "1"))
+
+
+def test_full_runs_each_suite(tree, slices):
+    def programs(calls):
+        """With the first argument, which is a report or a release for some."""
+        return {tuple(call.split()[: 1 if call.startswith(("lint", "mutants")) else 2]) for call in calls}
+
+    suites = set(re.findall(r"(?m)^suite_(\w+)", (TESTS / "run").read_text())) - {"ci", "slice", "deep"}
+    assert programs(tree.calls(*suites, "--short")) - programs(tree.calls("full")) == set()
+
+
+def test_fixed_part_leaves_out_only_what_the_slices_have(tree):
+    assert {call.split(" ", 2)[2] for call in tree.calls() + tree.calls("ci") if "pytest" in call} == {
+        "tests/system -n 2 -m not deep and not full",
+        "tests/system -n 2 -m deep and not full",
+        "tests/system -m not deep and not full --mysql -n 3",
+        "tests/fleet -m not full",
+    }
+
+
+def test_unknown_slice_fails(tree, slices):
+    assert tree.run("slice", "0") == tree.run("slice", str(len(slices) + 1)) == (1, 0)

@@ -1,4 +1,5 @@
-"""The released commits, built from git once and cached in the build directory."""
+#!/usr/bin/python3
+"""The released commits, built from git once and cached in the build directory. As a program it builds all."""
 
 import fcntl
 import os
@@ -72,7 +73,8 @@ class Release:
 
     def package(self):
         """Its Debian package. The first release has none."""
-        return next(self.build("package", 'src/packaging/deb "$PWD"').glob("galera-lease_*.deb"))
+        options = "" if self is LATEST else "DEB_CFLAGS_SET=-O0"
+        return next(self.build("package", f'{options} src/packaging/deb "$PWD"').glob("galera-lease_*.deb"))
 
 
 # 0.1.0 twice, 0.2.0, 0.3.0 and 0.4.0
@@ -92,3 +94,8 @@ def cases(releases=ALL, in_ci=ALL):
 def each(releases=ALL, in_ci=ALL):
     """Runs a test once for each of RELEASES, as its argument `release`."""
     return pytest.mark.parametrize("release", cases(releases, in_ci))
+
+
+if __name__ == "__main__":
+    for release in ALL:
+        release.tree()

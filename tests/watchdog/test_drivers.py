@@ -7,7 +7,6 @@ import pytest
 from member import assert_reset_before_the_deadline, watchdog_attribute, lease_column
 from sidecars import wait_for
 
-pytestmark = pytest.mark.full
 CHECK_CONFIG = "run --check-config"
 
 

@@ -1,6 +1,5 @@
 """The OOM killer. Only a guest lets a test lower a score, and run out of memory."""
 
-import pytest
 from member import TTL_S, Member
 
 HOOK = """#!/bin/sh
@@ -10,7 +9,6 @@ exec /opt/hooks/process
 HOOKS = ("promote", "demote", "check", "fence")
 
 
-@pytest.mark.full
 def test_only_fencing_processes_are_oom_protected(group, guest):
     group.add(2, ttl=f"{TTL_S}s")
     group.init()

@@ -5,7 +5,6 @@ one guest runs several cases. unit/test_watchdog.c covers unusual drivers."""
 
 import time
 
-import pytest
 from member import (
     TTL_S,
     Member,
@@ -19,7 +18,6 @@ from sidecars import wait_for
 DRIVER = "/sys/bus/pci/drivers/i6300*"
 
 
-@pytest.mark.full
 def test_orderly_exit_never_resets(member, guest):
     guest.boot()
     first = member.start().wait_leader()
@@ -77,7 +75,6 @@ def test_unkillable_controller_causes_reset(member, guest, group):
     assert_reset_before_the_deadline(guest, group)
 
 
-@pytest.mark.full
 def test_device_problems_are_reported_and_freeze_resets(member, guest, group):
     """Every report names the fault. With "required" the member does not lead; with "automatic" it does."""
     other = Member(group, guest, "automatic", group.lease + ".2", 8002)
