@@ -118,6 +118,10 @@ uint64_t session_stop_time_ns(const struct config *config);
 int session_open(const struct cli_options *options, const struct config *config, bool writes,
                  struct blocking **ret);
 
+/* The same choice of a node as for writes, but only for reads: it sends no statement of its own. */
+int session_open_current(const struct cli_options *options, const struct config *config,
+                         struct blocking **ret);
+
 /* Replaces *@db after the endpoint @used has failed. That one is tried last from now on. */
 int session_reopen(const struct cli_options *options, struct config *config, bool writes, const char *used,
                    struct blocking **db);

@@ -183,6 +183,11 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
     return CLI_UNREACHABLE;
 }
 
+int session_open_current(const struct cli_options *o, const struct config *c, struct blocking **ret)
+{
+    return open_database(o, c, true, NULL, ret);
+}
+
 /* The person behind sudo or su. */
 static const char *login_name(void)
 {

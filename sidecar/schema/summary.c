@@ -24,7 +24,7 @@ static void print_objects(const struct sink *sink, const struct schema_plan *pla
     static const char *const extra_privileges[SERVER_KINDS] = {
         [SERVER_MARIADB] = "BINLOG ADMIN, in the optional last part",
         [SERVER_MYSQL] = "no privilege",
-        [SERVER_PXC] = "REPLICATION CLIENT, and SELECT on the replication filters"};
+        [SERVER_PXC] = "REPLICATION CLIENT, and SELECT on the replication filters and the status"};
     enum server server = sink->server;
 
     fprintf(sink->file,

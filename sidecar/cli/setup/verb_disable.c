@@ -74,7 +74,7 @@ static int decide(struct disable *d, bool *ret_look_again)
     if (r != CLI_OK)
         return r;
     f->db_answered = f->has_units && !f->units_blocked &&
-                     session_open(d->options, &d->config, true, &db) == CLI_OK &&
+                     session_open_current(d->options, &d->config, &db) == CLI_OK &&
                      session_require_fresh(db, &d->config, "The other members count as alive") == CLI_OK &&
                      membership_read(db, &d->config, &f->lease) == CLI_OK;
     if (!f->db_answered)

@@ -58,6 +58,9 @@ static const struct {
     {CR_SERVER_LOST,
      "check that the server's host is up and can be reached. If the server answers reads, check every node "
      "for a full disk, and for DDL with SHOW PROCESSLIST: either on one node blocks writes on all nodes"},
+    {ER_DISK_FULL,
+     "free some space on that node: with a full disk it answers only some queries, and can block "
+     "writes on all nodes"},
     {CR_SSL_CONNECTION_ERROR,
      "check the server's certificate and tls_ca; the certificate must name the host as written in "
      "endpoints, or match tls_fingerprint. Retries pause for up to an hour: to retry now, reload the "

@@ -323,7 +323,8 @@ static void test_older_schema_is_only_a_notice(void **state)
     fixture_reset();
     part_outdated();
     facts.database.schema.revision = SCHEMA_REVISION_FOR_DUMPS;
-    doctor_check_all(&facts, &findings);
+    findings = (struct findings){0};
+    doctor_check_schema(&facts, &findings);
     assert_int_equal(findings_worst_level(&findings), FINDING_WARN_EXIT_0);
     assert_string_equal(findings_first_worst(&findings)->topic, "schema");
     assert_string_equal(finding_level_name(FINDING_WARN_EXIT_0), "WARN");
