@@ -34,7 +34,7 @@ def released(hosts, release, endpoints):
         hosts.reinstall()
 
 
-@drill("upgrade.md: From 0.2.0 or 0.3.0", "upgrade.md: From 0.1.0", in_ci="no-cut")
+@drill("upgrade.md: From 0.2.0 or later", "upgrade.md: From 0.1.0", in_ci="no-cut")
 def test_upgrade_restarts_nothing_until_one_handover(released, endpoints):
     hosts, leader, (successor, third) = released, released.leader(), released.followers()
     old_version = leader.run("galera-lease version").stdout

@@ -178,6 +178,7 @@ def test_backups_work_as_without_us(group, lab, node, tool, release):
 @released.each(in_ci=[released.LATEST])
 def test_check_warns_until_init_has_repaired_the_dumps(group, lab, node, release):
     member = group.add(3)
+    del member.options["stop_timeout"]  # the first release lacks it
     install(member, release)
     member.write_config()
     run_init(member)

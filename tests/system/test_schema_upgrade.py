@@ -20,7 +20,7 @@ from synced import add_member, mark_as_seed, wait_state, write, write_and_store
 
 pytestmark = [pytest.mark.deep, pytest.mark.full]
 
-ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))
+ROUNDS = int(os.environ.get("UPGRADE_ROUNDS", 5))
 VIEWS = "leader controllers outages write_stalls handovers history requests files damaged_leases".split()
 VERBS = "list", "history --handovers", "hold --for 1m --reason x", "unhold", "files"
 
