@@ -29,7 +29,6 @@ test('scenarios', find_program('sh'), suite: 'scenario', depends: exe_scenario,
 
 foreach name, args : {
   'checkers-fire': ['--self-test'],
-  'controls-break': ['--controls'],
   'all-profiles': ['--seeds', '500', '--coverage', coverage / 'sim'],
   'adoption': ['--profile', 'adoption', '--seeds', '200'],
   'bars': ['--profile', 'bars', '--seeds', '50'],

@@ -26,6 +26,7 @@ def follow_advice(machine, output, other=None, typed=""):
     return [on_terminal(machine, command, typed) for command in commands][-1]
 
 
+@pytest.mark.full
 def test_next_steps_of_a_second_lease_run_as_printed(hosts, install):
     lease = install(shapes.daemon("printed", "KillMode=mixed"))
     first, second = lease.machines

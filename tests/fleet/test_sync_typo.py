@@ -64,13 +64,14 @@ class Kea:
         return config and leases and (config["Dhcp4"]["valid-lifetime"], len(leases["leases"]))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "service, delay_s",
     [
         pytest.param(Redis(), 0, id="redis"),
-        pytest.param(Kea(), 0, id="kea", marks=pytest.mark.full),
-        pytest.param(Redis(), 130, id="redis-later", marks=pytest.mark.full),
-        pytest.param(Kea(), 130, id="kea-later", marks=pytest.mark.full),
+        pytest.param(Kea(), 0, id="kea"),
+        pytest.param(Redis(), 130, id="redis-later"),
+        pytest.param(Kea(), 130, id="kea-later"),
     ],
 )
 def test_corrected_typo_ends_the_outage(install, service, delay_s):

@@ -72,6 +72,7 @@ def parent_of(pid):
     return int(re.search(r"^PPid:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text(), re.M)[1])
 
 
+@pytest.mark.full
 def test_processes_that_stop_the_controller_have_priority(group):
     """Without it, a stop on a busy host takes 0.4 to 0.9 s. That is too close to the usual time for a bound.
     tests/unit/hook/contract.c tests the priority of the hooks."""

@@ -38,6 +38,7 @@ def view_comment(m, subject):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_drifted_member_is_reported_and_ranked_last(group):
     first, second, third = (add_member(group, i) for i in (1, 2, 3))
     second.options["priority"] = 900

@@ -355,7 +355,7 @@ def test_schema_change(site):
     site.cut_leader_off()
 
 
-@drill("database-maintenance.md: Stop the whole cluster", in_ci="local")
+@drill("database-maintenance.md: Stop the whole cluster")
 def test_stop_the_cluster_in_a_hold(site):
     leader, *_ = site.start()
     site.run(leader, "hold", "--for", "30m", "--reason", "new disks")
@@ -478,7 +478,7 @@ def test_restore_into_a_new_cluster(site):
     site.cut_leader_off()
 
 
-@drill("galera-lease-sql.7.md: EVENTS AND ALARMS", "troubleshooting.md: After a restore", in_ci="local")
+@drill("galera-lease-sql.7.md: EVENTS AND ALARMS", "troubleshooting.md: After a restore")
 def test_restore_without_init(site):
     """An epoch is used twice. The leader restarts once the member that knows it has returned."""
     _, _, second, third = lose_an_epoch(site, "galera_lease", "lease", "epoch", "member")

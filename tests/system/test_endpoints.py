@@ -35,6 +35,7 @@ def logged_error(member, endpoint):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
 @expect_events(UNDISTURBED)
 def test_leader_switches_away_from_faulty_endpoint(proxied_member, group, mode):
@@ -53,6 +54,7 @@ def test_leader_switches_away_from_faulty_endpoint(proxied_member, group, mode):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
 @expect_events(SIDECAR_DIES + THEN_EXPIRES)
 def test_follower_takes_over_despite_faulty_endpoint(proxied_member, group, mode):

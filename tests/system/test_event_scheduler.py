@@ -81,6 +81,7 @@ def test_promote_enables_events_and_keeps_definitions(event_schema, tmp_path):
         first.query("DROP USER ev_switch@localhost, `o'd@d``user`@localhost")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("kind, min_s, max_s", [("demote", 2.0, 4), ("fence", 0, 2)])
 def test_stop_ends_running_events(event_schema, tmp_path, kind, min_s, max_s):
     node = event_schema.nodes[1]

@@ -359,7 +359,7 @@ CASES = [
     (second_host, FIRST_ENABLE, 1, "another host of this cluster", IN_SLICE),
     (new_host, "enable --change-password", 0, "systemctl enable", SLOW),
     (wrong_key, "enable", 1, "another key", IN_SLICE),
-    (same_name, "enable", 6, "has this member's name", IN_CI),
+    (same_name, "enable", 6, "has this member's name", IN_SLICE),
     (path_of_other_lease, "enable --sync {root}/etc", 2, "other.conf syncs", ALWAYS),
     (same_name, "disable", 0, "Nothing to change", FULL),
     (idle, "run --check-config", 0, "", FULL),

@@ -235,6 +235,7 @@ def test_check_config_names_a_missing_interface_or_tool(net, tmp_path):
     assert done.returncode == 1 and '"eth7" does not exist on this host' in done.stdout
 
 
+@pytest.mark.full
 def test_address_moves_with_leader(running_group, tmp_path):
     """On the real cluster, with hook directories: the address moves with the controller."""
     address = f"10.77.{running_group.lab.net}.200"

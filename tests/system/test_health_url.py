@@ -43,6 +43,7 @@ def epochs(m):
     return sorted(epoch for _, epoch, _, _ in m.starts())
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "answer, reason",
     [
@@ -99,6 +100,7 @@ def test_failures_below_limit_are_tolerated(health_url_group):
     )
 
 
+@pytest.mark.full
 def test_pin_accepts_only_its_key_under_any_name(group):
     """The server's certificate has expired, names another host, and comes from an unknown CA."""
     m, authority, pin = group.add(1, check_failures=100), Authority(group.dir / "ca"), group.dir / "pin"

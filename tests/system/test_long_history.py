@@ -117,6 +117,7 @@ def test_handovers_pass_restarts_without_a_join(initialized_cluster, group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_old_history_is_pruned_in_batches(initialized_cluster, group):
     """Old history is deleted in several small batches."""
     server, member = initialized_cluster

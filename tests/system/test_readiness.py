@@ -44,6 +44,7 @@ def start_with_failed_promote(member):
     wait_for("its back-off", lambda: (published_takeover_s(member) or 0) > 30, 10)
 
 
+@pytest.mark.full
 def test_backoff_is_reported_and_switchover_ends_it(long_ttl_group):
     failed, leader = long_ttl_group.members
     for member in (failed, leader):

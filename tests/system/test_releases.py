@@ -96,6 +96,7 @@ def members_with_marked_row(group, mixed_members):
     return mixed_members
 
 
+@pytest.mark.full
 @without_restart
 def test_released_leader_refuses_restart(group, mixed_members):
     """Its controller runs on, and later requests still work. A released leader reads 16 requests at most."""

@@ -142,6 +142,7 @@ def test_webhooks_change(leader):
     assert_undisturbed(leader.group)
 
 
+@pytest.mark.full
 def test_new_health_url_counts_once_it_has_passed(leader):
     answer = leader.dir / "health"
     answer.write_text("404 a typo")
@@ -159,6 +160,7 @@ def test_new_health_url_counts_once_it_has_passed(leader):
     assert "health_url" not in leader.status()
 
 
+@pytest.mark.full
 def test_http_changes(leader, lab):
     def answers_through_tls():
         try:

@@ -219,7 +219,7 @@ STATES = {
         leave_no_candidate, "outage no-leader cannot-lead:m2", FAIL, ("priority is 0",), "NoLeader", ("idle",)
     ),
 }
-IN_DEFAULT, IN_CI = {"healthy", "standby-differs"}, {"hold", "standby-failed", "hooks-fail", "stop-fails"}
+IN_DEFAULT, IN_CI = {"healthy", "standby-differs"}, {"hold", "standby-failed"}
 
 
 # ---- the outputs

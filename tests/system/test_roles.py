@@ -70,6 +70,7 @@ ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fe
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("role", ROLES)
 @expect_events_by_case(
     {

@@ -36,7 +36,7 @@ NO_LEADER = "a leader: not within"
 LEADER_CHANGED = "is <sidecars.Sidecar"
 
 
-def row(test, how, expected, /, in_ci=False, **parameters):
+def row(test, how, expected, /, **parameters):
     """HOW is a sabotage, the name of a mutant, or "restarted MUTANT" for a mutant from the second start on.
     EXPECTED must occur in the failure. PARAMETERS are those of the test."""
     parts = [
@@ -49,7 +49,6 @@ def row(test, how, expected, /, in_ci=False, **parameters):
         expected,
         parameters,
         id="-".join(parts).replace(" ", "_"),
-        marks=[] if in_ci else [pytest.mark.full],
     )
 
 
@@ -60,7 +59,6 @@ ROWS = [
         test_sidecar.test_follower_restart_does_not_affect_leader,
         "restarted r4-no-watch",
         "a follower: not within",
-        in_ci=True,
     ),
     row(test_sidecar.test_killed_sidecar_is_fenced_and_resumes, sabotage.guardian_never_fences, NOT_STOPPED),
     row(test_sidecar.test_lease_fails_over_when_sidecar_stays_dead, sabotage.stop_does_nothing, OVERLAP),
@@ -68,7 +66,6 @@ ROWS = [
         test_sidecar.test_lease_fails_over_when_sidecar_stays_dead,
         sabotage.guardian_never_fences,
         OVERLAP,
-        in_ci=True,
     ),
     row(test_sidecar.test_lease_fails_over_when_sidecar_freezes, sabotage.guardian_never_fences, OVERLAP),
     row(test_sidecar.test_killed_guardian_is_restarted, sabotage.guardian_starts_once, LEADER_CHANGED),
@@ -83,7 +80,6 @@ ROWS = [
         test_sidecar.test_controller_ignoring_sigterm_is_killed,
         sabotage.stop_does_nothing,
         "expected 1, got 0",
-        in_ci=True,
     ),
     row(
         test_sidecar.test_controller_is_killed_without_cgroups,
@@ -162,7 +158,6 @@ ROWS = [
             sabotage.only_the_first_leads,
             "the other to lead",
             role=role,
-            in_ci=role == "promoting",
         )
         for role in ("boot", "acquiring", "promoting", "leader", "demoting", "fenced")
     ],
@@ -173,7 +168,6 @@ ROWS = [
             "two members at rest",
             role=role,
             after_ttl=False,
-            in_ci=role == "acquiring",
         )
         for role in ("boot", "follower", "acquiring", "promoting", "demoting")
     ],
@@ -262,7 +256,6 @@ ROWS = [
         test_sidecar.test_step_down_reports_lost_lease,
         "r2-another-nonce-is-waited-out",
         "event=lost",
-        in_ci=True,
     ),
     row(
         test_hold.test_hold_survives_sidecar_restart, "r12-a-hold-ends-with-its-sidecar", "the hold has ended"
@@ -324,6 +317,7 @@ def make_sabotage(how, mutants):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("test, how, expected, parameters", ROWS)
 def test_fails_under_sabotage(request, group, mutants, monkeypatch, test, how, expected, parameters):
     monkeypatch.setattr(sidecars, "timeout_factor", 1)

@@ -68,6 +68,7 @@ def test_init_repairs_damaged_objects(initialized_member, group, lab):
     assert execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease
 
 
+@pytest.mark.full
 def test_leader_stays_while_routines_are_replaced(group, lab):
     """As at an upgrade. No other write of the cluster is blocked for long."""
     leader = group.add(1)
@@ -140,6 +141,7 @@ def test_init_restores_rights_on_protected_tables(initialized_member, group, lab
         execute(root, "DROP DATABASE `it's ``app`")
 
 
+@pytest.mark.full
 def test_init_completes_dump_without_routines(group, lab):
     """By default, mariadb-dump omits routines."""
     member = group.add(1)

@@ -37,7 +37,8 @@ def write_load(lab):
     assert longest_s < 3 and min(writer.rows for writer in writers) > 100
 
 
-@pytest.mark.parametrize("runs", [1, pytest.param(20, marks=[pytest.mark.deep, pytest.mark.full])])
+@pytest.mark.full
+@pytest.mark.parametrize("runs", [1, pytest.param(20, marks=pytest.mark.deep)])
 def test_selftest_passes_under_load(member, group, lab, runs):
     for index in (2, 3):
         group.add(index)

@@ -120,6 +120,7 @@ def test_enable_tests_an_untested_series(member, lab):
     assert "selftest" not in enable(member, "--dry-run")[1]
 
 
+@pytest.mark.full
 def test_arrival_fails_behind_a_binlog_filter(member, lab):
     options, node = lab.server_options, lab.nodes[0]
 

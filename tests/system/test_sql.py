@@ -13,6 +13,7 @@ from sql_session import execute, login, signal_text
 pytestmark = pytest.mark.any_server
 
 
+@pytest.mark.full
 def test_history_shows_newest_500_events(held_lease):
     """There are more events than fit in one answer. The newest are shown, in order."""
     rows = ", ".join(

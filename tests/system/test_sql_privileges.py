@@ -158,6 +158,7 @@ def test_roles_have_exactly_their_privileges(held_lease, lab):
     ) == ((7,),)
 
 
+@pytest.mark.full
 def test_verbs_work_with_operator_role(held_lease):
     """The history names the operator's account."""
     member = held_lease.members[0]

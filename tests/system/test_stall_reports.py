@@ -132,6 +132,7 @@ def start_with_stall_protection(group):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 @pytest.mark.parametrize("kind", ["ddl", "flow-control"])
 def test_every_report_names_leader_in_stall(group, kind):
     m1, m2, _ = start_with_stall_protection(group)

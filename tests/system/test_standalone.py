@@ -47,6 +47,7 @@ def test_single_server_is_refused_by_default(group, plain_server):
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_member_leads_on_standalone_server(group, plain_server):
     member = add_member(group, plain_server, standalone=True)
     checked = member.cli("run", "--check-config")

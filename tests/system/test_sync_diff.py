@@ -40,6 +40,7 @@ def in_shell(member, script):
     return subprocess.run(command, capture_output=True, text=True, timeout=30)
 
 
+@pytest.mark.full
 @pytest.mark.any_server
 def test_diff_compares_snapshots_and_the_disk(synced_pair, tmp_path):
     first, second = synced_pair

@@ -75,6 +75,7 @@ def correct(member):
     wait_for("the cure", lambda: len(member.starts()) > before, CURE_S, strict=True)
 
 
+@pytest.mark.full
 def test_correction_wins_with_the_newest_state(group):
     first, second = members = start_service(group)
     write_and_store(first, "etc/app.conf", "typo")
@@ -190,6 +191,7 @@ def test_follower_above_the_limits_says_that_it_cannot_name_an_edit(synced_pair)
     wait_for("its end", lambda: not warnings(first, "files-edited"), 15)
 
 
+@pytest.mark.full
 def test_edit_on_a_follower_is_named(group):
     first, second = (add_member(group, index, ignore_lines=Raw('("^host=")')) for index in (1, 2))
     write(first, "etc/deep/main.conf", "host=1\nversion=1\n")

@@ -60,6 +60,7 @@ def assert_finding(member, *finding, **more):
     return report
 
 
+@pytest.mark.full
 def test_every_host_shows_the_snapshot_and_why_a_push_fails(pair):
     first, second = pair
     report = settled_report(second, inside=True)

@@ -105,6 +105,7 @@ def test_bad_tls_endpoint_is_refused_and_skipped(tls_lab, group, damage, expecte
 
 
 @pytest.mark.deep
+@pytest.mark.full
 def test_plain_text_fallback_is_refused(tls_lab, group):
     """The connector falls back to plain text despite its options. The cipher check is then the only
     protection."""
@@ -154,6 +155,7 @@ def test_plain_tcp_must_be_explicit(group):
     assert accepted.returncode == 0 and "warning" in accepted.stderr
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "damage",
     [None, use_wrong_host, use_unknown_authority, disable_tls],

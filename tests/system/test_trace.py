@@ -37,6 +37,7 @@ def assert_aborted(group, leader):
     return dump
 
 
+@pytest.mark.full
 def test_failed_assertion_fences_and_dumps_trace(group):
     """getrandom() starts to fail, which triggers an assertion."""
     leader = group.add(1)

@@ -44,7 +44,8 @@ def shifted_stamps(node, seconds):
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("seconds", [-3600, pytest.param(3600, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("seconds", [-3600, 3600])
 def test_verdicts_do_not_depend_on_wall_clocks(group, seconds):
     start_three_with_http(group)
     leader = group.leader()

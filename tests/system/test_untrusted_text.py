@@ -65,6 +65,7 @@ def insert_hostile_rows(group, node):
     )
 
 
+@pytest.mark.full
 def test_every_output_escapes_database_text(group):
     m = add_http_member(group, 1)
     m.options["notify"] = hook_script(m, "notify", f'echo "$GALERA_LEASE_REASON" >>{m.dir}/notified\n')
