@@ -17,6 +17,7 @@ USE galera_lease;
 -- Only one init at a time runs the other files. Galera can deadlock when two nodes create the same function
 -- and a view that calls it. Then no node commits until one of them is killed. If you run these files by hand,
 -- use only one node, and not while an init runs.
+-- The CHECK keeps an older init away from a plain lease table, where it would create its triggers (R31).
 CREATE TABLE IF NOT EXISTS galera_lease.schema_lock (
     id       TINYINT UNSIGNED NOT NULL,
     nonce    BINARY(16) NOT NULL DEFAULT '' COMMENT 'which init holds it; all zero: none',
@@ -24,6 +25,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.schema_lock (
              COMMENT 'rises before each statement of the holder; if it stands still, the holder is dead',
     who      VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the account of the holder',
     taken_at DATETIME(3) NULL,
-    PRIMARY KEY (id)
+    PRIMARY KEY (id),
+    CONSTRAINT init_needs_galera_lease_0_5_0 CHECK (LEFT(nonce, 4) IN (x'00000000', x'00050000'))
 ) ENGINE = InnoDB;
 INSERT IGNORE INTO galera_lease.schema_lock (id) VALUES (1);

@@ -3,6 +3,8 @@
 -- All DATETIME columns are UTC. The lease does not depend on them; the time of a failback does (R20).
 
 -- One row per lease. Each write compares and sets its version: (epoch, counter, nonce).
+-- Only write_lease sets claimed_epoch and claimed_nonce. So the last CHECK refuses a claim by UPDATE, which
+-- would fence nobody. An older table gets these three only from init --lease-table plain (R31).
 CREATE TABLE IF NOT EXISTS galera_lease.lease (
     name        VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     epoch       BIGINT UNSIGNED NOT NULL DEFAULT 0
@@ -33,8 +35,12 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
     retired_by  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '',
     reviving    BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'retired_by may claim',
     sync        TINYINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'of files: 0 never began, 1 on, 2 off',
+    claimed_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0,
+    claimed_nonce BINARY(16) NULL DEFAULT '',
     PRIMARY KEY (name),
-    CONSTRAINT lease_ttl CHECK (ttl_ms BETWEEN 100 AND 86400000)
+    CONSTRAINT lease_ttl CHECK (ttl_ms BETWEEN 100 AND 86400000),
+    CONSTRAINT claim_needs_galera_lease_0_5_0 CHECK (claimed_nonce IS NULL
+        OR nonce = x'00000000000000000000000000000000' OR (nonce = claimed_nonce AND epoch <= claimed_epoch))
 ) ENGINE = InnoDB;
 -- only: mariadb
 -- A sidecar that does not know the mark leaves it unchanged, so the CHECK refuses its claim.
@@ -50,33 +56,23 @@ ALTER TABLE galera_lease.lease ADD COLUMN IF NOT EXISTS (
     reviving    BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'retired_by may claim',
     sync        TINYINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'of files: 0 never began, 1 on, 2 off'
 );
+-- The first release had no table schema_lock, so that may be new beside a lease table with triggers.
+DELIMITER $$
+IF NOT EXISTS (SELECT 1 FROM information_schema.columns
+    WHERE table_schema = 'galera_lease' AND table_name = 'lease' AND column_name = 'claimed_nonce') THEN
+ALTER TABLE galera_lease.schema_lock DROP CONSTRAINT IF EXISTS init_needs_galera_lease_0_5_0;
+END IF$$
+DELIMITER ;
 -- end only
 
--- only: mariadb
--- Each table that a trigger on lease can write has the column lease_link. A renewal locks these tables on all
--- nodes, but Galera knows only of the rows that it changes. So a node could apply it during DDL on one of
--- them, and deadlock: no node commits until that one is killed. The foreign key orders the two. It must be
--- the first change of a table that lacks it.
--- end only
-
--- Exactly one row per lease: the epoch whose work may commit. Only the triggers on lease and a repair change
--- it. The primary key must be (name, epoch): with a foreign key to any other key, a stale transaction could
+-- At most one row per lease: the epoch whose work may commit. Only a claim, init and a repair change it.
+-- The primary key must be (name, epoch): with a foreign key to any other key, a stale transaction could
 -- commit (measured).
 CREATE TABLE IF NOT EXISTS galera_lease.epoch (
     name  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     epoch BIGINT UNSIGNED NOT NULL,
--- only: mariadb
-    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL'
-        CONSTRAINT epoch_lease_link REFERENCES galera_lease.lease (name),
--- end only
     PRIMARY KEY (name, epoch)
 ) ENGINE = InnoDB;
--- only: mariadb
-ALTER TABLE galera_lease.epoch ADD COLUMN IF NOT EXISTS
-    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL',
-    ADD CONSTRAINT epoch_lease_link FOREIGN KEY IF NOT EXISTS (lease_link)
-        REFERENCES galera_lease.lease (name);
--- end only
 
 -- Always empty after a commit. NOT NULL matters: a NULL would pass the foreign key unchecked.
 CREATE TABLE IF NOT EXISTS galera_lease.guard (
@@ -101,30 +97,15 @@ CREATE TABLE IF NOT EXISTS galera_lease.guard_receipt (
 -- end only
 
 -- The accounts that may write to protected tables. An account has the last epoch that its member won, not the
--- current epoch of the lease. The trigger on lease sets it, so a stale leader's account keeps the old epoch.
+-- current epoch of the lease. A claim sets it, so a stale leader's account keeps the old epoch.
 CREATE TABLE IF NOT EXISTS galera_lease.writer (
     lease   VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     account VARCHAR(128) NOT NULL COMMENT 'user name, without the host: one for each member',
     member  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL
             COMMENT 'empty: it writes without a guard',
     epoch   BIGINT UNSIGNED NOT NULL COMMENT '0: its member has not led since it was named',
--- only: mariadb
-    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL'
-        CONSTRAINT writer_lease_link REFERENCES galera_lease.lease (name),
--- end only
     PRIMARY KEY (lease, account)
 ) ENGINE = InnoDB;
--- only: mariadb
--- Writes to protected tables read this table, and DDL on it can deadlock with them.
-DELIMITER $$
-IF NOT EXISTS (SELECT 1 FROM galera_lease.writer) THEN
-ALTER TABLE galera_lease.writer ADD COLUMN IF NOT EXISTS
-    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL',
-    ADD CONSTRAINT writer_lease_link FOREIGN KEY IF NOT EXISTS (lease_link)
-        REFERENCES galera_lease.lease (name);
-END IF$$
-DELIMITER ;
--- end only
 
 CREATE TABLE IF NOT EXISTS galera_lease.event (
     id     BIGINT UNSIGNED NOT NULL AUTO_INCREMENT,
@@ -269,10 +250,6 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
     claimed_at  DATETIME(3) NULL,
     outcome     VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'begins with done, refused or unknown',
     finished_at DATETIME(3) NULL,
--- only: mariadb
-    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL'
-        CONSTRAINT request_lease_link REFERENCES galera_lease.lease (name),
--- end only
     origin      VARCHAR(15) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
                 COMMENT 'operator, stop, failback or drill; empty: not said',
     drill_id    BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'random: the same for all requests of one drill',
@@ -285,12 +262,6 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
     KEY request_age (lease, asked_at),
     KEY request_epoch (lease, epoch)
 ) ENGINE = InnoDB;
--- only: mariadb
-ALTER TABLE galera_lease.request ADD COLUMN IF NOT EXISTS
-    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL',
-    ADD CONSTRAINT request_lease_link FOREIGN KEY IF NOT EXISTS (lease_link)
-        REFERENCES galera_lease.lease (name);
--- end only
 ALTER TABLE galera_lease.request ADD COLUMN IF NOT EXISTS (
     origin      VARCHAR(15) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
                 COMMENT 'operator, stop, failback or drill; empty: not said',

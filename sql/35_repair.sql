@@ -4,29 +4,6 @@
 
 DELIMITER $$
 
--- Refuses what no repair could undo. An epoch that a controller has used must never go back (R8), and a
--- renamed row leaves its epoch, its writers and a stop behind. After lost commits a sidecar's write may jump
--- to a very high epoch that it remembers. Every renewal opens the tables that this trigger names.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-TRIGGER galera_lease.lease_refuses_damage BEFORE UPDATE ON galera_lease.lease FOR EACH ROW
-IF NEW.name <> OLD.name THEN
-    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
-        'galera_lease: a lease cannot be renamed. For a new name, change the configuration and run init';
-ELSEIF NEW.epoch > OLD.epoch AND NEW.epoch > 1 << 61 THEN
-    BEGIN
-        DECLARE by_sidecar BOOLEAN DEFAULT NEW.counter > OLD.counter
-            AND NOT (NEW.renewed_at <=> OLD.renewed_at) AND NEW.epoch < (1 << 62) + (1 << 47);
-        DECLARE highest_epoch BIGINT UNSIGNED;
-
-        SELECT GREATEST(OLD.epoch, COALESCE(MAX(epoch), 0)) INTO highest_epoch
-            FROM galera_lease.epoch WHERE name = OLD.name;
-        IF NEW.epoch - 1000 > highest_epoch AND NOT by_sidecar THEN
-            SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
-                'galera_lease: this epoch is too high. Epochs never go back, so the lease would run out';
-        END IF;
-    END;
-END IF$$
-
 -- Gives the lease a valid epoch and counter. The epoch is one that no controller has used: so no old version
 -- of the row returns (R2), and guard() admits no old controller. The caller's transaction has locked the row.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
@@ -46,7 +23,9 @@ BEGIN
         UNION ALL SELECT MAX(epoch) FROM galera_lease.epoch WHERE name = lease_key AND epoch < 1 << 62
         UNION ALL SELECT MAX(epoch) FROM galera_lease.writer WHERE lease = lease_key AND epoch < 1 << 62
         UNION ALL SELECT MAX(epoch) FROM galera_lease.event WHERE lease = lease_key AND epoch < 1 << 62) u;
-    UPDATE galera_lease.epoch SET epoch = new_epoch WHERE name = lease_key;
+    UPDATE galera_lease.epoch SET epoch = new_epoch WHERE name = lease_key AND epoch > new_epoch;
+    CALL galera_lease.move_epoch(lease_key, new_epoch);
+    CALL galera_lease.touch_guard(lease_key, new_epoch);
     UPDATE galera_lease.writer SET epoch = 0 WHERE lease = lease_key AND epoch >= new_epoch;
     -- Without a holder, no writer's account gets the new epoch.
     UPDATE galera_lease.lease SET epoch = new_epoch, holder = '',

@@ -23,7 +23,7 @@ BEGIN
     DECLARE member_reason VARCHAR(255) DEFAULT '';
     DECLARE member_role VARCHAR(63) DEFAULT '';
     DECLARE member_seen DATETIME DEFAULT NULL;
-    DECLARE backs_off, is_damaged BOOLEAN DEFAULT FALSE;
+    DECLARE backs_off, is_damaged, is_barred BOOLEAN DEFAULT FALSE;
     DECLARE able_members TEXT;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 
@@ -54,8 +54,9 @@ BEGIN
         SELECT epoch, state, holder INTO lease_epoch, lease_state, lease_holder
             FROM galera_lease.lease WHERE name = lease_key;
         -- A member that backs off has priority 0, but says when it could take over.
-        SELECT priority, why_not, role, seen_at, COALESCE(priority = 0 AND ready_at >= seen_at, FALSE)
-            INTO member_priority, member_reason, member_role, member_seen, backs_off
+        SELECT priority, why_not, role, seen_at, COALESCE(priority = 0 AND ready_at >= seen_at, FALSE),
+               role <> 'ended' AND LEFT(sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.')
+            INTO member_priority, member_reason, member_role, member_seen, backs_off, is_barred
             FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
         IF action_name = 'release' THEN
             CALL galera_lease.read_view('SELECT COUNT(*) INTO @galera_lease_read
@@ -66,12 +67,17 @@ BEGIN
                 INTO @galera_lease_read FROM galera_lease.controllers
                 WHERE lease = ? AND standing = "follower" AND priority > 0', lease_key);
             SET able_members = @galera_lease_read;
+        ELSEIF is_barred THEN
+            SELECT COUNT(*) INTO is_barred FROM information_schema.columns WHERE table_schema = 'galera_lease'
+                AND table_name = 'lease' AND column_name = 'claimed_nonce';
         END IF;
         SELECT CASE
             WHEN lease_state IS NULL
                 THEN CONCAT('there is no such lease as ', lease_key,
                     '; SELECT lease FROM galera_lease.leader lists them')
             WHEN is_damaged THEN NULL
+            WHEN is_barred
+                THEN CONCAT(member_key, ' cannot take the lease: upgrade it to galera-lease 0.5.0 or later')
             WHEN action_name = 'switchover' AND backs_off
                 AND (lease_state = 'free' OR lease_holder <> member_key)
                 THEN NULL
@@ -245,29 +251,19 @@ END$$
 
 -- For galera-lease check: lists the objects of the schema, including those that the caller may not see.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-FUNCTION galera_lease.schema_objects()
-    RETURNS TEXT CHARACTER SET ascii
+PROCEDURE galera_lease.list_objects()
     READS SQL DATA
     SQL SECURITY DEFINER
-    COMMENT 'the tables, views, routines and triggers of this schema'
+    COMMENT 'the tables, views, routines, triggers and constraints of this schema'
 BEGIN
-    -- Not GROUP_CONCAT: the caller's session may limit its length.
-    DECLARE one_object, all_objects TEXT CHARACTER SET ascii;
-    DECLARE objects CURSOR FOR
-        SELECT CONCAT(IF(table_type = 'VIEW', 'VIEW ', 'TABLE '), table_name) AS object
-            FROM information_schema.tables WHERE table_schema = 'galera_lease'
-            AND table_name NOT LIKE 'pulse\\_%'
-        UNION ALL SELECT CONCAT(routine_type, ' ', routine_name) FROM information_schema.routines
-            WHERE routine_schema = 'galera_lease'
-        UNION ALL SELECT CONCAT('TRIGGER ', trigger_name) FROM information_schema.triggers
-            WHERE trigger_schema = 'galera_lease';
-    DECLARE EXIT HANDLER FOR NOT FOUND RETURN all_objects;
-
-    OPEN objects;
-    LOOP
-        FETCH objects INTO one_object;
-        SET all_objects = CONCAT_WS(',', all_objects, one_object);
-    END LOOP;
+    SELECT CAST(CONCAT(IF(table_type = 'VIEW', 'VIEW ', 'TABLE '), table_name) AS BINARY) AS object
+        FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%'
+    UNION ALL SELECT CONCAT(routine_type, ' ', routine_name) FROM information_schema.routines
+        WHERE routine_schema = 'galera_lease'
+    UNION ALL SELECT CONCAT('TRIGGER ', trigger_name) FROM information_schema.triggers
+        WHERE event_object_schema = 'galera_lease'
+    UNION ALL SELECT CONCAT('CONSTRAINT ', constraint_name) FROM information_schema.table_constraints
+        WHERE table_schema = 'galera_lease' AND table_name IN ('lease', 'epoch', 'request', 'writer');
 END$$
 
 -- Each of these files a request and returns its id. The leader acts on it: see CALL request_outcome(id).

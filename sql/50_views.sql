@@ -166,6 +166,7 @@ SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS ve
             WHEN s.standing = 'ended' THEN CONCAT('Ended at ', s.seen_at, '.')
             WHEN s.standing = 'not seen'
                 THEN CONCAT('Not seen since ', s.seen_at, '.', IF(s.holds, ' It holds the lease.', ''))
+            WHEN s.barred THEN 'Its version of galera-lease cannot claim on the plain lease table.'
             ELSE CONCAT(IF(s.reason = 'held', 'Accepting heartbeats.', s.why_not),
                         IF(s.standing = 'follower', s.drift, ''),
                         IF(s.standing = 'follower' AND s.differs <> '',
@@ -173,7 +174,7 @@ SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS ve
                         IF(s.standing = 'follower' AND s.last_start = 'failed',
                            ' Its last start failed.', ''))
        END AS comment,
-       IF(s.standing = 'follower' AND s.ready_at >= s.seen_at,
+       IF(s.standing = 'follower' AND s.ready_at >= s.seen_at AND NOT s.barred,
           CAST(TIMESTAMPDIFF(MICROSECOND, s.seen_at, s.ready_at) / 1000000 AS DECIMAL(12,1)),
           NULL) AS takeover_s,
        CONVERT(s.differs USING utf8mb4) AS differs, s.last_start AS last_start, s.start_at AS last_start_at,
@@ -188,8 +189,12 @@ FROM (SELECT m.*,
                        IF(HEX(d.sync_paths) <> HEX(hd.sync_paths), 'sync', NULL),
                        IF(HEX(d.extra_hooks) <> HEX(hd.extra_hooks), 'extra_hooks', NULL)) AS differs,
              IF(d.acked_start_at = d.start_at, 'acknowledged', d.start_result) AS last_start,
-             d.start_at, d.start_cause
+             d.start_at, d.start_cause,
+             LEFT(v.sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.') AND EXISTS (
+                 SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease'
+                 AND table_name = 'lease' AND column_name = 'claimed_nonce') AS barred
       FROM galera_lease.member_standings m
+      JOIN galera_lease.member v ON v.lease = m.lease AND v.name = m.name
       LEFT JOIN galera_lease.current_details d ON d.lease = m.lease AND d.member = m.name
       LEFT JOIN galera_lease.current_details hd ON hd.lease = m.lease AND hd.member = m.holder
       LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = m.holder) s

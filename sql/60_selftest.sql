@@ -1,7 +1,25 @@
 -- galera-lease, schema version 1: the procedures of galera-lease selftest (R21).
 DELIMITER $$
 
--- Tries the real triggers and the real guard on a scratch lease. No lease can have its name, and all is
+-- Claims a scratch lease as a sidecar does, on either form of the table (R31).
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.selftest_claim(
+        IN scratch VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN old_epoch BIGINT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for selftest_triggers'
+BEGIN
+    DECLARE matches BOOLEAN;
+    DECLARE EXIT HANDLER FOR 1305
+        UPDATE galera_lease.lease SET epoch = old_epoch + 1, counter = old_epoch + 1, nonce = 'a',
+            holder = 'a', state = 'held' WHERE name = scratch;
+
+    CALL galera_lease.require_plain_form();
+    CALL galera_lease.change_lease(scratch, old_epoch, old_epoch, IF(old_epoch = 0, '', 'a'), old_epoch + 1,
+        'a', 'a', 10000, 'held', '', NULL, 0, 0, NULL, FALSE, matches);
+END$$
+
+-- Tries the real claim and the real guard on a scratch lease. No lease can have its name, and all is
 -- rolled back. READ COMMITTED avoids most locks on the gaps beside the rows of real leases.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.selftest_triggers()
@@ -16,16 +34,16 @@ BEGIN
 
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     START TRANSACTION;
-    INSERT INTO galera_lease.lease (name, epoch, ttl_ms) VALUES (scratch, 1, 10000);
-    UPDATE galera_lease.lease SET epoch = 2, counter = 1, nonce = 'a', holder = 'a', state = 'held'
-        WHERE name = scratch;
+    INSERT INTO galera_lease.lease (name, ttl_ms) VALUES (scratch, 10000);
+    CALL galera_lease.selftest_claim(scratch, 0);
+    CALL galera_lease.selftest_claim(scratch, 1);
     SELECT COUNT(*) INTO epoch_moved FROM galera_lease.epoch WHERE name = scratch AND epoch = 2;
     CALL galera_lease.guard_row(scratch, 2);
     SET current_passed = NOT refused, refused = FALSE;
     CALL galera_lease.guard_row(scratch, 1);
     SET stale_refused = refused, refused = FALSE;
     UPDATE galera_lease.lease SET stopped_at = UTC_TIMESTAMP(3) WHERE name = scratch;
-    UPDATE galera_lease.lease SET epoch = 3, counter = 2, nonce = 'b', holder = 'b' WHERE name = scratch;
+    CALL galera_lease.selftest_claim(scratch, 2);
     ROLLBACK;
     SELECT epoch_moved, stale_refused, refused AS stop_refused, current_passed;
 END$$

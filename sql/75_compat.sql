@@ -3,6 +3,33 @@
 -- those versions fails without them.
 DELIMITER $$
 
+-- The check of a release before 0.5.0 calls this in place of list_objects.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+FUNCTION galera_lease.schema_objects()
+    RETURNS TEXT CHARACTER SET ascii
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'the tables, views, routines and triggers of this schema'
+BEGIN
+    -- Not GROUP_CONCAT: the caller's session may limit its length.
+    DECLARE one_object, all_objects TEXT CHARACTER SET ascii;
+    DECLARE objects CURSOR FOR
+        SELECT CONCAT(IF(table_type = 'VIEW', 'VIEW ', 'TABLE '), table_name) AS object
+            FROM information_schema.tables WHERE table_schema = 'galera_lease'
+            AND table_name NOT LIKE 'pulse\\_%'
+        UNION ALL SELECT CONCAT(routine_type, ' ', routine_name) FROM information_schema.routines
+            WHERE routine_schema = 'galera_lease'
+        UNION ALL SELECT CONCAT('TRIGGER ', trigger_name) FROM information_schema.triggers
+            WHERE trigger_schema = 'galera_lease';
+    DECLARE EXIT HANDLER FOR NOT FOUND RETURN all_objects;
+
+    OPEN objects;
+    LOOP
+        FETCH objects INTO one_object;
+        SET all_objects = CONCAT_WS(',', all_objects, one_object);
+    END LOOP;
+END$$
+
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.read_table_times(
         IN wanted VARCHAR(64) CHARACTER SET ascii, OUT created DATETIME(3), OUT updated DATETIME(3))

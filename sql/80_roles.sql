@@ -1,5 +1,5 @@
 -- galera-lease, schema version 1: roles with minimal privileges. No role may access the tables epoch
--- and guard. Triggers and procedures write them, with the privileges of their owner.
+-- and guard. Procedures write them, with the privileges of their owner.
 CREATE ROLE IF NOT EXISTS galera_lease_reader;
 CREATE ROLE IF NOT EXISTS galera_lease_operator;
 CREATE ROLE IF NOT EXISTS galera_lease_sidecar;
@@ -35,8 +35,9 @@ GRANT SELECT ON galera_lease.file_start TO galera_lease_reader;
 GRANT SELECT ON galera_lease.file_member TO galera_lease_reader;
 GRANT SELECT ON galera_lease.selftest TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO galera_lease_reader;
-GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
+GRANT EXECUTE ON PROCEDURE galera_lease.list_objects TO galera_lease_reader;
 -- As released: see 75_compat.sql.
+GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.first_event TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.stop_event TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.previous_leader_event TO galera_lease_reader;
@@ -66,6 +67,7 @@ GRANT EXECUTE ON PROCEDURE galera_lease.drill_progress TO galera_lease_operator;
 GRANT galera_lease_operator TO galera_lease_sidecar;
 GRANT UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until,
     hold_reason, acquired_at, renewed_at, mark, pulse_ttl_ms) ON galera_lease.lease TO galera_lease_sidecar;
+GRANT EXECUTE ON PROCEDURE galera_lease.write_lease TO galera_lease_sidecar;
 GRANT INSERT, UPDATE ON galera_lease.member TO galera_lease_sidecar;
 GRANT UPDATE (claimed_by, claimed_at, outcome, finished_at) ON galera_lease.request TO galera_lease_sidecar;
 GRANT INSERT, DELETE ON galera_lease.event TO galera_lease_sidecar;

@@ -109,10 +109,27 @@ def steps(part: Part, server: str) -> list[str]:
     return [twin, drop, create, f"{drop}_twin"]
 
 
+def trigger_script(triggers: list[Part], server: str) -> str:
+    """Only MariaDB 10.6 and later can create a trigger under a condition. Elsewhere the old ones stay."""
+    if server != "mariadb":
+        return ""
+    texts = (trigger.sql.replace("'", "''") for trigger in triggers)
+    return (
+        "-- galera-lease, schema version 1: only a lease table from before 0.5.0 gets these triggers.\n"
+        "SET @galera_lease_triggers = FALSE /*M!100602 OR NOT EXISTS (\n"
+        "    SELECT 1 FROM information_schema.columns\n"
+        "    WHERE table_schema = 'galera_lease' AND table_name = 'lease' AND column_name = 'claimed_nonce'\n"
+        ") */;\n"
+    ) + "".join(f"EXECUTE IMMEDIATE IF(@galera_lease_triggers,\n'{text}', 'DO 0');\n" for text in texts)
+
+
 def script(text: str, server: str) -> str:
     """The file for a command-line client, which cannot look at what exists."""
     text = select(text, server)
-    for part in map(classify, split(text) if server != "mariadb" else ()):
+    parts = list(map(classify, split(text)))
+    if parts and all(part.name.startswith("TRIGGER ") for part in parts):
+        return trigger_script(parts, server)
+    for part in parts if server != "mariadb" else ():
         new = ("$$\n" if part.kind == "CODE" else ";\n").join(steps(part, server))
         if part.name in PERMANENT:
             new = steps(part, server)[-1].replace(" galera_lease.", " IF NOT EXISTS galera_lease.", 1)

@@ -120,6 +120,8 @@ static const struct flag {
     {FLAG_NO_SELFTEST, "no-selftest", NULL, STORE_TRUE, FIELD(no_selftest),
      "do not run selftest on a series of MariaDB that this project has not tested"},
     {FLAG_DIALECT, "dialect", "NAME", STORE_TEXT, FIELD(dialect), "with --print-sql: mariadb, mysql or pxc"},
+    {FLAG_LEASE_TABLE, "lease-table", "FORM", STORE_TEXT, FIELD(lease_table),
+     "change its form, while all leases are stopped: plain, or triggers for sidecars before 0.5.0"},
     {FLAG_CHANGE_PASSWORD, "change-password", NULL, STORE_TRUE, FIELD(change_password),
      "set an existing account's password from password_file; copy that file to every host first"},
     {FLAG_ACCEPT_CLUSTER, "accept-cluster", NULL, STORE_TRUE, FIELD(accept_cluster),

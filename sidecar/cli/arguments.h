@@ -55,6 +55,7 @@ enum cli_flag {
     FLAG_NEIGHBOUR = 1ULL << 49,
     FLAG_RELOAD = 1ULL << 50,
     FLAG_HANDOVERS = 1ULL << 51,
+    FLAG_LEASE_TABLE = 1ULL << 52,
 };
 
 struct cli_verb {

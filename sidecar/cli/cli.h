@@ -33,7 +33,7 @@ struct cli_options {
     struct cli_paths paths;           /* of files */
     char other_flags[CLI_FLAGS_SIZE]; /* all but --sync and --sync-exclude, quoted for a shell */
     const char *trace;
-    const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host;
+    const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host, *lease_table;
     char units[CONFIG_UNITS_SIZE], excluded_units[CONFIG_UNITS_SIZE];        /* of enable: util/wordlist.h */
     char tracked_units[CONFIG_UNITS_SIZE];                                   /* the same */
     const char *command, *endpoint, *tls_ca, *tls_fingerprint, *extra_hooks; /* of enable */

@@ -7,6 +7,7 @@
 
 #include "db/sql/verb_sql.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/macro.h"
 
 /*
@@ -44,18 +45,25 @@ static int read_row(struct blocking *db, const char *lease, bool told, struct re
     return CLI_OK;
 }
 
+static int write_epoch(struct blocking *db, const char *sql, struct blocking_error *error)
+{
+    int r, tries = 0;
+
+    do
+        r = blocking_exec(db, sql, NULL, error);
+    while (r == BLOCKING_FAILED && blocking_is_conflict(error) && ++tries < CONFLICT_TRIES);
+    return r;
+}
+
 /* Only the epoch table rises. So members see a row that went back: they watch it (R4), and raise the alarm.
  */
 static int raise_epoch(struct blocking *db, const char *lease, uint64_t epoch)
 {
     struct blocking_error error = {0};
-    char sql[256];
-    int r, tries = 0;
+    int r = write_epoch(db, FORMAT(256, RAISE_EPOCH_SQL, lease, epoch), &error);
 
-    snprintf(sql, sizeof sql, RAISE_EPOCH_SQL, epoch, lease, epoch);
-    do
-        r = blocking_exec(db, sql, NULL, &error);
-    while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CONFLICT_TRIES);
+    if (r == BLOCKING_FAILED && error.error == ER_SP_DOES_NOT_EXIST) /* we may not upgrade this schema */
+        r = write_epoch(db, FORMAT(256, RAISE_EPOCH_OLD_SQL, epoch, lease, epoch), &error);
     if (r == BLOCKING_OK)
         return CLI_OK;
     return session_report_error("cannot raise the epoch. Run init --restored before you start a sidecar", r,

@@ -229,6 +229,31 @@ static int report_guard_failure(const struct cli_options *o, const struct blocki
     return CLI_FAILED;
 }
 
+static int report_form_refusal(int r, const char *names)
+{
+    if (r == SCHEMA_OLD_MEMBERS)
+        return output_fail(CLI_FAILED,
+                           "the form of the lease table was not changed, because a sidecar before 0.5.0 "
+                           "could not lead afterwards: %s\n"
+                           "      do: upgrade each of them, and restart its sidecar. If its host is gone for "
+                           "good: galera-lease forget --lease NAME --member MEMBER",
+                           names);
+    if (r == SCHEMA_CLAIMING_MEMBERS)
+        return output_fail(CLI_FAILED,
+                           "the form of the lease table was not changed, because a sidecar of 0.1.0 writes "
+                           "to it even while the lease is stopped: %s\n"
+                           "      do: end each of these sidecars, and repeat this",
+                           names);
+    return output_fail(CLI_FAILED,
+                       "the form of the lease table was not changed, because that DDL can hang the cluster "
+                       "while a lease is in use: %s\n"
+                       "      do: stop each of these, and so its controller: galera-lease stop --lease NAME "
+                       "--reason TEXT\n"
+                       "          Also stop all writers of protected tables. Repeat this command. Then: "
+                       "galera-lease start --lease NAME",
+                       names);
+}
+
 /* @r: of schema_preview() or schema_apply(). */
 static int report_result(const struct cli_options *o, const struct schema_plan *plan,
                          const struct blocking *db, int r, const char *step,
@@ -240,6 +265,9 @@ static int report_result(const struct cli_options *o, const struct schema_plan *
     switch (r) {
     case SCHEMA_WRONG_CLUSTER: return admin_refuse_cluster(db, step);
     case SCHEMA_ROLES_UNSAFE: return admin_refuse_roles(db);
+    case SCHEMA_OLD_MEMBERS:
+    case SCHEMA_CLAIMING_MEMBERS:
+    case SCHEMA_LEASES_BUSY: return report_form_refusal(r, step);
     case SCHEMA_GUARD_BROKEN: return report_guard_failure(o, error);
     default: return report_failure(o, r, timed_out, plan->sidecar.password != NULL, step, error);
     }
@@ -302,6 +330,13 @@ static int print_sql(const struct cli_options *o, const struct config *c, const 
     return output_verb_fail(CLI_USAGE, "init", "--dialect: \"%s\" is not mariadb, mysql or pxc", name);
 }
 
+static enum schema_form parse_form(const char *name)
+{
+    if (name && strcmp(name, "plain") == 0)
+        return SCHEMA_FORM_PLAIN;
+    return name && strcmp(name, "triggers") == 0 ? SCHEMA_FORM_TRIGGERS : SCHEMA_FORM_NONE;
+}
+
 static struct schema_plan make_plan(const struct cli_options *o, const struct config *c)
 {
     return (struct schema_plan){.lease = c->name,
@@ -309,7 +344,8 @@ static struct schema_plan make_plan(const struct cli_options *o, const struct co
                                 .sidecar = {.user = c->user},
                                 .change_logins = o->change_password,
                                 .accept_cluster = o->accept_cluster,
-                                .standalone = c->standalone};
+                                .standalone = c->standalone,
+                                .form = parse_form(o->lease_table)};
 }
 
 /* For the configuration that enable will write. That may have both a socket and TCP endpoints. */
@@ -428,6 +464,13 @@ int verb_init(const struct cli_options *o)
         return output_verb_fail(CLI_USAGE, "init", "--json or --print-sql: give one of them");
     if (o->restored && o->print_sql)
         return output_verb_fail(CLI_USAGE, "init", "--restored or --print-sql: give one of them");
+    if (o->lease_table && parse_form(o->lease_table) == SCHEMA_FORM_NONE)
+        return output_verb_fail(CLI_USAGE, "init", "--lease-table: \"%s\" is not plain or triggers",
+                                o->lease_table);
+    if (o->lease_table && o->print_sql)
+        return output_verb_fail(CLI_USAGE, "init",
+                                "--lease-table cannot be printed, because init checks the leases between its "
+                                "steps. A DBA can log in here with --user");
     if (o->print_sql && !o->config_path[0])
         return output_fail(CLI_USAGE,
                            "%s\n      do: for a new lease, just name it: --lease app for app.service",

@@ -21,7 +21,7 @@ static bool row_bars_us(const struct lease *l, const struct lease_row *row)
     return row->stopped || (row->retired && !we_are_reviving(l, row));
 }
 
-/* R18.17: the trigger would reject our claim. */
+/* R18.17: the database would reject our claim. */
 bool watch_demands_sync(const struct lease *l)
 {
     return l->watch.row_known && l->row.syncs && !l->config.settings.syncs;

@@ -119,6 +119,8 @@ static size_t check_missing_grants(const struct doctor_facts *facts, struct find
     for (size_t i = 0; d->schema.revision >= SCHEMA_REVISION_FOR_DETAILS && i < ARRAY_SIZE(detail_grants);
          i++)
         count += add_if_missing(d, &detail_grants[i], missing);
+    if (d->schema.revision >= SCHEMA_REVISION_FOR_PLAIN && d->schema.form != SCHEMA_FORM_TRIGGERS)
+        count += add_if_missing(d, &(struct need){"EXECUTE", "write_lease", NULL}, missing);
     for (size_t i = 0; syncs && i < ARRAY_SIZE(sync_grants); i++)
         count += add_if_missing(d, &sync_grants[i], missing);
     if (count > 0)

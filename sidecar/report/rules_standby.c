@@ -171,7 +171,12 @@ static void check_electable(const struct lease_facts *f, const struct rows_membe
     if (report_has(report, REPORT_OUTAGE) && reason == ROWS_REASON_UNSTOPPED &&
         member_status_is_holder(&f->context, m))
         return; /* the outage has this reason */
-    if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_SYNC_BLOCKED)
+    if (m->barred)
+        report_add(report, REPORT_NOT_ELECTED, m->member.name,
+                   "upgrade it to 0.5.0 or later, and restart its sidecar. Or bring back the old form: "
+                   "galera-lease init --lease-table triggers",
+                   "it is not elected. %s", m->why_not);
+    else if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_SYNC_BLOCKED)
         report_add(report, REPORT_NOT_ELECTED, m->member.name,
                    local && f->local.remedy ? f->local.remedy : STATUS_REMEDY, "it is not elected. %s",
                    m->why_not);

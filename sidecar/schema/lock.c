@@ -22,6 +22,7 @@ int schema_lock_init(struct schema_lock *lock, struct blocking *db)
         return -errno;
     clocks_mix_into_random(clocks_boot_ns(), random);
     format_hex_upper(random, sizeof random, lock->nonce);
+    memcpy(lock->nonce, SCHEMA_LOCK_NONCE_PREFIX, sizeof SCHEMA_LOCK_NONCE_PREFIX - 1);
     return 0;
 }
 

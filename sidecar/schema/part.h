@@ -12,6 +12,7 @@ enum schema_file {
     SCHEMA_FILE_TABLES,
     SCHEMA_FILE_DIALECT,
     SCHEMA_FILE_FENCING,
+    SCHEMA_FILE_CLAIM,
     SCHEMA_FILE_REPAIR,
     SCHEMA_FILE_OPERATOR,
     SCHEMA_FILE_VIEWS,
@@ -20,6 +21,7 @@ enum schema_file {
     SCHEMA_FILE_STOP,
     SCHEMA_FILE_SYNC,
     SCHEMA_FILE_COMPAT,
+    SCHEMA_FILE_TRIGGERS, /* only for that form of the lease table */
     SCHEMA_FILE_ROLES,
     SCHEMA_FILE_CLUSTER,
     SCHEMA_FILE_LOG, /* the last one; optional */

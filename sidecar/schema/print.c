@@ -29,7 +29,8 @@ static int print_revision_record(FILE *file, enum server server, enum schema_fil
     int r = schema_survey_record_sql(sql, sizeof sql, &code, true);
 
     if (r > 0)
-        fprintf(file, "-- which texts these are\n%s;\n\n", sql);
+        fprintf(file, "-- which texts these are\n%s%s;\n\n", sql,
+                from == SCHEMA_FILE_TRIGGERS ? " WHERE @galera_lease_triggers" : "");
     print_permanent_checks(file, &code);
     return r < 0 ? r : 0;
 }
@@ -43,7 +44,7 @@ static int print_file(FILE *file, enum server server, enum schema_file index)
 
     if (r < 0)
         return r;
-    if (r > 0)
+    if (r > 0 && index != SCHEMA_FILE_TRIGGERS) /* the script may leave them as they are */
         fprintf(file, "%s;\n", claim);
     fprintf(file, "%s\n", schema_texts[server].files[index]);
     return 0;
@@ -82,6 +83,8 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
         r = print_lease_and_accounts(&sink, plan);
     if (r == 0)
         r = print_revision_record(file, server, SCHEMA_FILE_LOCK, SCHEMA_FILE_CLUSTER);
+    if (r == 0 && server == SERVER_MARIADB)
+        r = print_revision_record(file, server, SCHEMA_FILE_TRIGGERS, SCHEMA_FILE_TRIGGERS);
     if (r == 0)
         r = print_file(file, server, SCHEMA_FILE_LOG);
     if (r == 0)

@@ -12,6 +12,7 @@
 
 #include "db/blocking/blocking.h"
 #include "db/sql/version.h"
+#include "schema/form.h"
 
 #define SCHEMA_STEP_SIZE 384 /* also holds the list of all privileges that init needs */
 
@@ -29,6 +30,7 @@ struct schema_plan {
     bool change_logins;  /* also change the logins of existing accounts */
     bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
     bool standalone;     /* a single server: no replication needed */
+    enum schema_form form;
     /* Called for each part that is added or replaced in an existing schema. May be NULL. */
     void (*on_change)(void *context, const char *what);
     void *context;
@@ -49,7 +51,11 @@ enum schema_result {
     SCHEMA_WRONG_CLUSTER,   /* the leases belong to cluster @ret_step, or this one has no uuid */
     SCHEMA_NOT_REPLICATED,  /* the error names the option at fault. No lease or account was changed */
     SCHEMA_GUARD_BROKEN,    /* all is installed, but guard() does not work; see the error */
-    SCHEMA_BAD_PLAN,        /* a name, user, host or password that may not be used */
+    /* With the next three, all is installed but the form. @ret_step names the members or leases. */
+    SCHEMA_OLD_MEMBERS,
+    SCHEMA_CLAIMING_MEMBERS,
+    SCHEMA_LEASES_BUSY,
+    SCHEMA_BAD_PLAN, /* a name, user, host or password that may not be used */
 };
 
 /* Would init create a role that this node may not replicate? Ask blocking_failed_read() afterwards. */

@@ -99,7 +99,10 @@ int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows)
     return r;
 }
 
-/* Not INSERT IGNORE: that would hide real errors. An existing row, held or not, is left alone. */
+/*
+ * Some administrators may only insert the row. The first claim then adds its epoch. Not INSERT IGNORE: that
+ * would hide real errors.
+ */
 int sink_insert_lease(struct sink *sink, const struct schema_plan *plan)
 {
     char step[SCHEMA_STEP_SIZE];
@@ -107,6 +110,11 @@ int sink_insert_lease(struct sink *sink, const struct schema_plan *plan)
     if (!plan->lease)
         return 0;
     snprintf(step, sizeof step, "lease row %s", plan->lease);
+    int r =
+        sink_runf(sink, step, "CALL galera_lease.add_lease('%s', %" PRIu32 ")", plan->lease, plan->ttl_ms);
+
+    if (r != SCHEMA_FAILED || !answer_procedure_missing(sink->error->error))
+        return r;
     return sink_runf(sink, step,
                      "INSERT INTO galera_lease.lease (name, ttl_ms) SELECT '%s', %" PRIu32
                      " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s')",

@@ -28,13 +28,13 @@ static void print_objects(const struct sink *sink, const struct schema_plan *pla
     enum server server = sink->server;
 
     fprintf(sink->file,
-            "--   * the database galera_lease: %u tables, %u views, %u routines and %u triggers\n"
+            "--   * the database galera_lease: %u tables, %u views and %u routines\n"
             "--   * %u roles, galera_lease_*, with privileges only in that database\n"
             "--   * the locked account galera_lease_owner@localhost, which is the definer.\n"
             "--     Outside that database it gets %s\n",
             count_parts(server, "TABLE ") + !schema_pulse_ready(sink, plan), count_parts(server, "VIEW "),
             count_parts(server, "PROCEDURE ") + count_parts(server, "FUNCTION "),
-            count_parts(server, "TRIGGER "), count_parts(server, "ROLE "), extra_privileges[server]);
+            count_parts(server, "ROLE "), extra_privileges[server]);
     print_account(sink->file, &plan->sidecar);
     print_account(sink->file, &plan->sidecar_local);
     if (plan->lease)
@@ -53,7 +53,8 @@ void schema_summary_print(const struct sink *sink, const struct schema_plan *pla
     fprintf(file, "-- It touches none of your tables. An existing account %s.\n",
             plan->change_logins ? "of the sidecars gets the new login" : "keeps its password");
     fputs("-- It binds all leases to this cluster. On a restored copy, first stop the old cluster.\n"
-          "-- If sidecars run already, stop them first: DDL beside their writes can hang the cluster.\n--\n",
+          "-- A lease table from before 0.5.0 keeps its triggers. With those, stop the sidecars first: DDL\n"
+          "-- beside their writes can hang the cluster.\n--\n",
           file);
     fputs("-- First run this on each asynchronous replica that has a replication filter, or it may stop:\n",
           file);

@@ -8,6 +8,7 @@
 #include "schema/schema.h"
 #include "util/cleanup.h"
 #include "util/format.h"
+#include "util/macro.h"
 
 #define EXCEPT_PULSE_TABLES " AND table_name NOT LIKE 'pulse\\_%'" /* one for each lease */
 
@@ -16,7 +17,9 @@
     "CONCAT('TABLE ', table_name), '' FROM information_schema.tables WHERE table_schema = 'galera_lease' "   \
     "AND table_type = 'BASE TABLE'" EXCEPT_PULSE_TABLES                                                      \
     " UNION ALL SELECT DISTINCT CONCAT('INDEX ', index_name), '' FROM "                                      \
-    "information_schema.statistics WHERE table_schema = 'galera_lease'"
+    "information_schema.statistics WHERE table_schema = 'galera_lease' "                                     \
+    "UNION ALL SELECT CONCAT('CONSTRAINT ', constraint_name), '' FROM information_schema.table_constraints " \
+    "WHERE table_schema = 'galera_lease'" EXCEPT_PULSE_TABLES
 
 #define COLUMNS_SQL                                                                                          \
     "SELECT CONCAT(table_name, '.', column_name) FROM information_schema.columns WHERE table_schema = "      \
@@ -82,6 +85,7 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
     if (r == BLOCKING_OK && dialect->has_protected_tables)
         r = survey_ungranted_tables(db, ret, error);
     ret->known = r == BLOCKING_OK;
+    ret->form = schema_form_of(ret->objects);
     return r == BLOCKING_FAILED && answer_permanent(error->error) ? BLOCKING_OK : r;
 }
 
@@ -106,14 +110,14 @@ static size_t find_row(const struct table *t, const char *name)
     return i;
 }
 
-static bool has_row(const struct table *t, const char *name)
+bool schema_names_have(const struct table *names, const char *name)
 {
-    return t && find_row(t, name) < t->rows;
+    return names && find_row(names, name) < names->rows;
 }
 
 bool schema_survey_has_object(const struct schema_survey *s, const char *object)
 {
-    return has_row(s->objects, object);
+    return schema_names_have(s->objects, object);
 }
 
 bool schema_survey_needs_column(const struct schema_survey *s, const struct schema_part *table,
@@ -121,10 +125,9 @@ bool schema_survey_needs_column(const struct schema_survey *s, const struct sche
 {
     snprintf(ret_name, SCHEMA_NAME_SIZE, "%s.%.*s", table->name + strlen("TABLE "),
              (int)strcspn(definition, " "), definition);
-    /* DDL on this table can deadlock with the writes to protected tables. */
-    if (s->has_writers && strcmp(ret_name, "writer.lease_link") == 0)
+    if (starts_with(ret_name, "lease.claimed_")) /* they belong to the form */
         return false;
-    return !has_row(s->columns, ret_name);
+    return !schema_names_have(s->columns, ret_name);
 }
 
 static bool has_all_columns(const struct schema_survey *s, const struct schema_part *table)
@@ -149,11 +152,18 @@ static bool is_outdated(const struct table *code, const struct schema_part *part
            ((shown && !table_equals(code, row, 3, shown)) || !table_equals(code, row, 2, part->digest));
 }
 
+static bool belongs_to_form(const struct schema_part *part, enum schema_form form)
+{
+    return part->file != SCHEMA_FILE_TRIGGERS || form == SCHEMA_FORM_TRIGGERS;
+}
+
 enum schema_part_state schema_survey_part_state(const struct schema_survey *s, const struct schema_part *part)
 {
-    bool exists = has_row(s->objects, part->name);
+    bool exists = schema_names_have(s->objects, part->name);
     const char *shown = table_text(s->objects, find_row(s->objects, part->name), 1);
 
+    if (!belongs_to_form(part, s->form))
+        return SCHEMA_PRESENT;
     switch (part->kind) {
     case SCHEMA_PART_TABLE: return exists && has_all_columns(s, part) ? SCHEMA_PRESENT : SCHEMA_MISSING;
     case SCHEMA_PART_CODE:
@@ -196,7 +206,8 @@ struct schema_part_set schema_survey_pending_code(enum server server, const stru
 
     SCHEMA_FOREACH_PART (part, server)
         if (part->kind == SCHEMA_PART_CODE && part->file >= from && part->file <= to &&
-            (!s || schema_survey_part_state(s, part) != SCHEMA_PRESENT))
+            (s ? schema_survey_part_state(s, part) != SCHEMA_PRESENT
+               : part->file != SCHEMA_FILE_TRIGGERS || from == to))
             schema_part_set_add(&code, part);
     return code;
 }
@@ -236,26 +247,49 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_se
     return statement_end(&s);
 }
 
+/* A schema before 0.5.0 has a function instead, which gives the names in one text, and no constraints. */
+static struct table *read_objects(struct blocking *db, bool *ret_has_constraints)
+{
+    struct table *objects = blocking_query_or_null(db, "CALL galera_lease.list_objects()");
+    _cleanup_(table_freep) struct table *list =
+        objects ? NULL : blocking_query_or_null(db, "SELECT galera_lease.schema_objects()");
+
+    *ret_has_constraints = objects != NULL;
+    if (!list)
+        return objects;
+    objects = table_new(1);
+    for (const char *rest = table_text(list, 0, 0); objects && *rest;) {
+        char name[SCHEMA_NAME_SIZE], *cell = name;
+        size_t span = strcspn(rest, ",");
+
+        snprintf(name, sizeof name, "%.*s", (int)span, rest);
+        if (!table_add_row(objects, &cell, &(unsigned long){strlen(name)}))
+            objects = table_free(objects);
+        rest += span + (rest[span] == ',');
+    }
+    return objects;
+}
+
 void schema_report_read(struct blocking *db, struct schema_report *ret)
 {
-    _cleanup_(table_freep) struct table *objects =
-        blocking_query_or_null(db, "SELECT CONCAT(',', galera_lease.schema_objects(), ',')");
+    bool has_constraints;
+    _cleanup_(table_freep) struct table *objects = read_objects(db, &has_constraints);
     _cleanup_(table_freep) struct table *code =
         objects ? blocking_query_or_null(db, "SELECT object, revision, source FROM galera_lease.schema_code")
                 : NULL;
-    char wanted[SCHEMA_NAME_SIZE];
 
     *ret = (struct schema_report){.known = code != NULL};
     if (!ret->known)
         return;
     ret->revision = schema_survey_revision(&(struct schema_survey){.code = code});
     ret->older_revision = ret->revision < SCHEMA_REVISION;
+    if (has_constraints || ret->revision < SCHEMA_REVISION_FOR_PLAIN)
+        ret->form = schema_form_of(objects);
     SCHEMA_FOREACH_PART (part, blocking_facts(db)->server) {
-        if (part->file == SCHEMA_FILE_LOG ||
+        if (part->file == SCHEMA_FILE_LOG || !belongs_to_form(part, ret->form) ||
             (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))
             continue;
-        snprintf(wanted, sizeof wanted, ",%s,", part->name);
-        bool exists = strstr(table_text(objects, 0, 0), wanted);
+        bool exists = schema_names_have(objects, part->name);
 
         if (!exists && !ret->older_revision) {
             ret->missing_count++;

@@ -1,6 +1,7 @@
 #pragma once
 /* Compares the schema in a database with the schema that this program would create. */
 #include "db/blocking/blocking.h"
+#include "schema/form.h"
 #include "schema/part.h"
 
 #define SCHEMA_NAME_SIZE 128
@@ -11,6 +12,7 @@ struct schema_survey {
     struct table *objects; /* name, digest of the stored definition */
     struct table *columns; /* "table.column" */
     struct table *code;    /* object, revision, source, shown: as init left it */
+    enum schema_form form;
     struct table *grants[SCHEMA_GRANTEES];
     bool has_writers;               /* else no table is protected */
     struct table *ungranted_tables; /* protected tables (schema, name) where the owner lacks TRIGGER */
@@ -25,6 +27,9 @@ enum schema_part_state {
 /* Returns enum blocking_result. Always call schema_survey_deinit() afterwards. */
 int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *ret_error);
 void schema_survey_deinit(struct schema_survey *survey);
+
+/* Does the first column of @names have @name? @names may be NULL. */
+bool schema_names_have(const struct table *names, const char *name);
 
 /* Does the object exist, like "TABLE lease"? */
 bool schema_survey_has_object(const struct schema_survey *survey, const char *object);
@@ -48,7 +53,8 @@ struct schema_part_set {
 
 void schema_part_set_add(struct schema_part_set *set, const struct schema_part *part);
 
-/* The code in these files that is missing or differs. @survey NULL: all of it. */
+/* The code in these files that is missing or differs. @survey NULL: all of it, but the
+ * triggers only if they are the one file. */
 struct schema_part_set schema_survey_pending_code(enum server server, const struct schema_survey *survey,
                                                   enum schema_file from, enum schema_file to);
 
@@ -69,6 +75,7 @@ struct schema_report {
     bool known;          /* false: this schema revision cannot report them */
     bool older_revision; /* earlier revision: absent objects count as outdated, not missing */
     uint64_t revision;
+    enum schema_form form;
     unsigned missing_count, outdated_count;
     char missing[300], outdated[300]; /* as many names as fit */
 };

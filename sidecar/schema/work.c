@@ -69,6 +69,7 @@ int schema_work_survey(struct schema_work *w)
         return sink_result(r);
     w->parts_missing = w->parts_differ = w->needs_log_less = false;
     w->role_to_grant[0] = '\0';
+    schema_form_choose(w);
     w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
     w->older_revision = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
     SCHEMA_FOREACH_PART (part, w->sink->server) {
@@ -87,7 +88,7 @@ int schema_work_survey(struct schema_work *w)
     return 0;
 }
 
-static void report_change(const struct schema_work *w, const char *what, const char *name)
+void schema_work_report(const struct schema_work *w, const char *what, const char *name)
 {
     char line[SCHEMA_NAME_SIZE + SCHEMA_STEP_SIZE];
 
@@ -102,7 +103,7 @@ static void report_change(const struct schema_work *w, const char *what, const c
 static void report_skip_once(struct schema_work *w, const char *what, const char *name)
 {
     if (!w->skip_reported)
-        report_change(w, what, name);
+        schema_work_report(w, what, name);
     w->skip_reported = true;
 }
 
@@ -110,12 +111,17 @@ int schema_work_check_privileges(struct schema_work *w)
 {
     _cleanup_(table_freep) struct table *grants = NULL, *facts = NULL;
 
+    if (!w->survey.known && w->plan->form != SCHEMA_FORM_NONE) {
+        strcpy(w->sink->step, "SELECT ON mysql.*");
+        return SCHEMA_NO_PRIVILEGE;
+    }
     if (!w->survey.known && w->skip_schema)
         report_skip_once(w, "not checked: this account may not read ", "the database mysql");
     if (w->role_to_grant[0] && !w->skip_schema &&
         schema_accounts_check_grantable(w->sink, w->role_to_grant) != 0)
         return SCHEMA_ROLE_DENIED;
-    if (w->skip_schema || (!w->parts_missing && !w->parts_differ && !w->older_revision))
+    if (w->skip_schema ||
+        (!w->parts_missing && !w->parts_differ && !w->older_revision && schema_form_ready(w)))
         return 0;
     grants = blocking_query_or_null(w->sink->db, "SHOW GRANTS");
     facts = blocking_query_or_null(w->sink->db, "%s", sink_dialect(w->sink)->schema->privilege_facts);
@@ -124,7 +130,7 @@ int schema_work_check_privileges(struct schema_work *w)
     list_missing_privileges(w->sink->server, grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])
         return 0;
-    if (w->parts_missing)
+    if (w->parts_missing || schema_form_must_change(w))
         return SCHEMA_NO_PRIVILEGE;
     w->skip_schema = true; /* the schema works without the update */
     report_skip_once(w, "left as it is: this account lacks ", w->sink->step);
@@ -183,7 +189,7 @@ static int add_columns(struct schema_work *w, const struct schema_part *table)
 
         if (r != 0)
             return r;
-        report_change(w, "added COLUMN ", name);
+        schema_work_report(w, "added COLUMN ", name);
     }
     return 0;
 }
@@ -236,7 +242,7 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
         schema_part_set_add(&w->unrecorded_code, part);
     const char *verb = exists ? "replaced " : "added ";
 
-    report_change(w, part->kind == SCHEMA_PART_GRANT ? "granted " : verb, part->name);
+    schema_work_report(w, part->kind == SCHEMA_PART_GRANT ? "granted " : verb, part->name);
     return 0;
 }
 
@@ -254,9 +260,20 @@ static int claim_revision(struct schema_work *w, enum schema_file file)
     return r > 0 ? sink_run(w->sink, "the revision of what is replaced next", sql) : r;
 }
 
+static bool alters_requests(const struct schema_work *w)
+{
+    static const char table[] = "TABLE request";
+
+    SCHEMA_FOREACH_PART (part, w->sink->server)
+        if (strcmp(part->table ?: part->name, table) == 0 &&
+            schema_survey_part_state(&w->survey, part) != SCHEMA_PRESENT)
+            return schema_survey_has_object(&w->survey, table);
+    return false;
+}
+
 int schema_work_run(struct schema_work *w, enum schema_file from, enum schema_file to)
 {
-    int r = 0;
+    int r = from <= SCHEMA_FILE_TABLES && alters_requests(w) ? schema_form_link_requests(w) : 0;
 
     for (enum schema_file file = from; r == 0 && file <= to; file++) {
         r = claim_revision(w, file);
@@ -291,7 +308,7 @@ int schema_work_grant_triggers(struct schema_work *w)
         strbuf_add(&s, " TO galera_lease_owner@localhost");
         r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(w->sink, sql, sql);
         if (r == 0)
-            report_change(w, "granted ", sql + strlen("GRANT "));
+            schema_work_report(w, "granted ", sql + strlen("GRANT "));
     }
     return r;
 }

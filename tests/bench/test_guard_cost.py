@@ -5,6 +5,7 @@ import time
 
 import pymysql
 import pytest
+from lease_forms import claim
 from bench_table import QUICK_RUNS, RUNS, Tolerance
 from builds import Figure, compare
 
@@ -51,6 +52,7 @@ def run_timed(connection, statements, runs):
 def connect_as_leader(group):
     """The table empty_call has a trigger that calls an empty procedure: any guard must cost that much."""
     node = group.lab.nodes[0]
+    assert claim(node.connect(), group.lease, 1, "m1") == ()
     for sql in (
         "CREATE OR REPLACE DATABASE app",
         "CREATE TABLE app.plain (id BIGINT AUTO_INCREMENT PRIMARY KEY, v INT)",
@@ -61,8 +63,6 @@ def connect_as_leader(group):
         "CREATE USER IF NOT EXISTS bench@localhost",
         "GRANT ALL ON app.* TO bench@localhost",
         "GRANT EXECUTE ON PROCEDURE galera_lease.guard TO bench@localhost",
-        "UPDATE galera_lease.lease SET epoch = 1, counter = 1, nonce = '1', holder = 'm1', state = "
-        f"'held' WHERE name = '{group.lease}'",
         f"CALL galera_lease.allow_writer('bench', '{group.lease}', 'm1')",
         f"CALL galera_lease.protect_table('app', 'protected', '{group.lease}')",
     ):

@@ -13,7 +13,6 @@ CREATE_LOCK_TARGET = (
     "CREATE DATABASE IF NOT EXISTS app",
     "CREATE TABLE IF NOT EXISTS app.lock_target (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB",
 )
-LINKED_TABLES = ["epoch", "request", "writer"]  # the triggers on lease can write them
 DDL_COMMANDS = (
     "create_db",
     "create_table",
@@ -39,20 +38,6 @@ def create_lock_target(node):
 
 
 @contextlib.contextmanager
-def lease_links_dropped(group, tables=LINKED_TABLES):
-    """As in the schema of 0.3.0, no foreign key names the table lease. Afterwards init adds them again."""
-    for table in tables:
-        group.lab.nodes[0].query(
-            f"ALTER TABLE galera_lease.{table} DROP FOREIGN KEY IF EXISTS {table}_lease_link, "
-            "DROP COLUMN IF EXISTS lease_link"
-        )
-    try:
-        yield
-    finally:
-        group.init()
-
-
-@contextlib.contextmanager
 def applier_held(lab, index):
     """Blocks the node's only applier with a table lock. Commits of other nodes are ordered, but not applied
     there."""
@@ -75,9 +60,9 @@ def applier_held(lab, index):
         other.query("INSERT INTO app.lock_target VALUES ()")
         wait_for("the applier held", lambda: node.query(waiting, ())[0][0] == 1, 5)
         yield
-        assert (
-            node.query(waiting, ())[0][0] == 1
-        ), "the applier was not held all the time: this test proves nothing"
+        assert node.query(waiting, ())[0][0] == 1, (
+            "the applier was not held all the time: this test proves nothing"
+        )
     finally:
         locker.connection.close()
 

@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 import released as releases
+from lease_forms import form_of, use_triggers
 from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC
 
 PREFIX = "usr/local/libexec/galera-lease"
@@ -61,6 +62,8 @@ def install_tree(member, root):
 
 def install(member, release=None):
     """The next start runs RELEASE, or this build."""
+    if release and not any(m.process for m in member.group.members):
+        use_triggers(member.group)
     libexec = release.tree() / PREFIX if release else LIBEXEC
     member.binary = release.tree() / "usr/local/bin/galera-lease" if release else BINARY
     member.options["libexec_dir"] = str(libexec)
@@ -69,6 +72,7 @@ def install(member, release=None):
 
 
 def add_released(group, index, release, root):
+    use_triggers(group)
     member = group.add(index)
     member.trace = None  # only the build that wrote a trace can replay it
     member.ignore_stalls = True  # its stall times come from two builds
@@ -92,7 +96,11 @@ def run_verb(member, *args):
 
 
 def run_init(member):
-    return run_verb(member, "init", "--socket", member.node.socket)
+    """Only a first installation by this build gets the group's flags."""
+    installs = member.group.init_flags and "/released-" not in str(member.binary) and not form_of(member.node)
+    return run_verb(
+        member, "init", "--socket", member.node.socket, *(member.group.init_flags if installs else ())
+    )
 
 
 def drop_schema(node):

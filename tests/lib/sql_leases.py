@@ -3,6 +3,7 @@
 import pytest
 
 from db_faults import CREATE_LOCK_TARGET
+from lease_forms import claim
 from sidecars import wait_for
 from sql_session import Session, execute
 
@@ -24,19 +25,10 @@ class GuardedLease:
         self.epoch = 0
         self.root = [Session(n) for n in lab.nodes]
 
-    def claim_sql(self, epoch, holder, expected=None):
-        """The statement of a claim. With EXPECTED, it applies only at that epoch."""
-        condition = "" if expected is None else f" AND epoch = {expected}"
-        return (
-            f"UPDATE galera_lease.lease SET epoch = {epoch}, counter = counter + 1, "
-            f"nonce = UNHEX(MD5(UUID())), holder = '{holder}', state = 'held' "
-            f"WHERE name = '{self.name}'{condition}"
-        )
-
     def claim(self, node, holder):
         """Takes the lease through this node. Like the sidecar, it retries after a deadlock error."""
         self.epoch += 1
-        wait_for("a takeover", lambda: self.root[node - 1](self.claim_sql(self.epoch, holder)) == (), 10)
+        wait_for("a takeover", lambda: claim(self.root[node - 1], self.name, self.epoch, holder) == (), 10)
         return self.epoch
 
     def wait_applied(self):
@@ -109,12 +101,7 @@ def held_lease(group, lab):
             "SET DEFAULT ROLE galera_lease_{0} FOR sql_{0}@localhost",
         ):
             execute(root, sql.format(role))
-    execute(
-        root,
-        "UPDATE galera_lease.lease SET epoch = 7, counter = 1, nonce = UNHEX(MD5(UUID())), "
-        "holder = 'm1', state = 'held', acquired_at = UTC_TIMESTAMP(3), renewed_at = UTC_TIMESTAMP(3) "
-        f"WHERE name = '{group.lease}'",
-    )
+    assert claim(root, group.lease, 7, "m1") == ()
     for name, role, priority, age in (
         ("m1", "leader", 100, 0),
         ("m2", "follower", 100, 0),

@@ -10,6 +10,14 @@ import pytest
 DEADLOCK, NO_REFERENCED_ROW, LOCK_WAIT, SIGNAL, RECORD_CHANGED, READ_ONLY = 1213, 1452, 1205, 1644, 1020, 1792
 
 
+def read_results(cursor):
+    """The rows of the first result. A procedure's error can follow them."""
+    rows = tuple(cursor.fetchall())
+    while cursor.nextset():
+        pass
+    return rows
+
+
 class Session:
     """A connection. A call returns the rows of its last statement, or the number of the first error."""
 
@@ -23,7 +31,7 @@ class Session:
             with self.connection.cursor() as cursor:
                 try:
                     cursor.execute(sql)
-                    rows = tuple(cursor.fetchall())
+                    rows = read_results(cursor)
                 except pymysql.MySQLError as error:
                     return error.args[0]
         return rows
@@ -56,7 +64,7 @@ def execute(connection, sql):
     with connection.cursor() as cursor:
         try:
             cursor.execute(sql)
-            return tuple(cursor.fetchall())
+            return read_results(cursor)
         except pymysql.MySQLError as error:
             return error.args[0]
 

@@ -36,6 +36,7 @@ from canary import Canary
 from event_log import contradictions, first_missing, merged_events
 from expected_events import FAULT_MODULES, expected_sequences
 from lab import Lab
+from lease_forms import drop_unless_plain
 from mysql_lab import MySQLLab
 from observer import Observer
 from service_network import ServiceNetwork
@@ -47,6 +48,7 @@ from check_report import healthy_group  # noqa: F401
 from disks import small_disk_member  # noqa: F401
 from extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
 from fault_fixtures import change_password, proxied_member, set_schema_version, slow_claims  # noqa: F401
+from lease_forms import each_form, trigger_form  # noqa: F401
 from mixed_versions import current_tree, mixed_members, release, released_tree  # noqa: F401
 from replicas import replicas  # noqa: F401
 from scheduler_hook import event_schema  # noqa: F401
@@ -147,6 +149,7 @@ def group(lab, tmp_path, request):
     replayed."""
     request.addfinalizer(lambda: replace_hung_cluster(lab, request.node))
     lab.repair()
+    drop_unless_plain(lab.nodes[0])
     for parent in (tmp_path, *tmp_path.parents):
         if str(parent).startswith("/tmp/"):
             parent.chmod(0o755)
@@ -193,9 +196,9 @@ def group(lab, tmp_path, request):
         request.node.user_properties.append(("longest_stall_s", (max(stalls.values()), canary_s)))
     # A delay that also hit the canary is not the sidecar's fault.
     bound = (BUSY_STALL_MAX if pressure > HIGH_PRESSURE else STALL_MAX) + canary_s
-    assert all(
-        s <= bound for s in stalls.values()
-    ), f"the loop stalled: {stalls} s, canary {canary_s} s, CPU pressure {pressure:.0%}"
+    assert all(s <= bound for s in stalls.values()), (
+        f"the loop stalled: {stalls} s, canary {canary_s} s, CPU pressure {pressure:.0%}"
+    )
 
 
 def check_events(group, node, lines):

@@ -40,7 +40,7 @@ def break_cached_trigger(node, lease):
 
 
 @pytest.fixture
-def member(group):
+def member(trigger_form, group):
     member = group.add(1)
     group.init()
     yield member

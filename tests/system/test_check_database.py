@@ -302,9 +302,9 @@ def test_check_reports_dropped_schema_objects(group, lab):
     for drop, topic, text in (
         ("DROP TABLE galera_lease.event", "schema", "1 part(s) are missing: TABLE event"),
         (
-            "DROP TRIGGER galera_lease.lease_moves_epoch",
+            "DROP PROCEDURE galera_lease.move_epoch",
             "schema",
-            "1 part(s) are missing: TRIGGER lease_moves_epoch",
+            "1 part(s) are missing: PROCEDURE move_epoch",
         ),
         ("DROP USER galera_lease_owner@localhost", "lease", "the lease cannot be read: "),
         ("DROP VIEW galera_lease.lease_and_epoch", "lease", "the lease cannot be read: "),

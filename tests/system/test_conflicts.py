@@ -6,7 +6,7 @@ import time
 import pymysql
 import pytest
 
-from db_faults import applier_held, create_lock_target, lease_links_dropped
+from db_faults import applier_held, create_lock_target
 from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
@@ -167,10 +167,9 @@ def test_procedure_takes_no_shared_lock(lease_name, lab, call):
 
 
 @pytest.fixture
-def no_lease_link(held_lease):
-    """With it, the ALTER would fail the call, and cause no replay."""
-    with lease_links_dropped(held_lease, ["request"]):
-        yield
+def no_lease_link(trigger_form, held_lease):
+    """Only triggers let the ALTER cause a replay. With the foreign key it would fail the call instead."""
+    held_lease.lab.nodes[0].query("ALTER TABLE galera_lease.request DROP FOREIGN KEY request_lease_link")
 
 
 @pytest.mark.usefixtures("no_lease_link")

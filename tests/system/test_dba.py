@@ -64,10 +64,9 @@ def test_printed_sql_needs_no_configuration_and_says_what_it_does(server, member
             "tables WHERE engine IS NOT NULL AND table",
             "views WHERE table",
             "routines WHERE routine",
-            "triggers WHERE trigger",
         )
     ]
-    assert "{} tables, {} views, {} routines and {} triggers".format(*counts) in summary
+    assert "{} tables, {} views and {} routines".format(*counts) in summary
     assert run_ok(member, "init").startswith("lease ")
 
 

@@ -507,8 +507,8 @@ def test_repair(site, damage):
         wait_stopped(site.group, 2 * TTL_S)
         site.init(second)
     else:
-        leader.node.query_retry("DROP TRIGGER galera_lease.lease_moves_epoch")
-        assert "added TRIGGER lease_moves_epoch" in site.init(second).stdout
+        leader.node.query_retry("DROP PROCEDURE galera_lease.move_epoch")
+        assert "added PROCEDURE move_epoch" in site.init(second).stdout
     site.cut_leader_off()
 
 
@@ -552,7 +552,7 @@ def test_free_a_stuck_sidecar(site, stuck):
     """The check hook cannot tell whether the controller has stopped."""
     broken = site.group.dir / "broken"
     for member in site.members:
-        check = f'[ -e {broken}-{member.name} ] && exit 1\nexec {member.hook["check"]}\n'
+        check = f"[ -e {broken}-{member.name} ] && exit 1\nexec {member.hook['check']}\n"
         member.hook["check"] = hook_script(member, "check", check)
     leader, *_ = site.start()
     guardian, broken = leader.guardian(), broken.with_name(f"broken-{leader.name}")

@@ -234,7 +234,8 @@ def dead_holder(s):
     ended(s)
     s.reset = lambda: s.sql(
         "UPDATE galera_lease.lease SET state = 'held', holder = 'gone', nonce = REPEAT('x', 16), "
-        "epoch = epoch + 1, counter = counter + 1 WHERE name = LEASE"
+        "epoch = epoch + 1, claimed_nonce = nonce, claimed_epoch = epoch, "
+        "counter = counter + 1 WHERE name = LEASE"
     )
     s.effect = lambda: s.sql("SELECT state FROM galera_lease.lease WHERE name = LEASE")
 

@@ -10,6 +10,7 @@ import time
 import pytest
 
 from db_faults import applier_held
+from lease_forms import call_sql, claim, version_sql
 from sidecars import wait_for
 from sql_session import (
     RECORD_CHANGED,
@@ -81,7 +82,7 @@ def test_open_transaction_blocks_only_local_takeover(lease, lab):
     stale = Session(lab.nodes[0])
     stale("START TRANSACTION", lease.guard_sql(1), lease.work_sql(1, "stale"))
     lease.root[0]("SET innodb_lock_wait_timeout = 1")
-    assert lease.root[0](lease.claim_sql(2, "m1")) == LOCK_WAIT
+    assert claim(lease.root[0], lease.name, 2, "m1") == LOCK_WAIT
     started = time.monotonic()
     lease.epoch = 1
     lease.claim(2, "m1")
@@ -119,15 +120,15 @@ def test_late_claim_does_not_reopen_epoch(lease, lab):
     with applier_held(lab, 2):
         lease.claim(1, "m1")
         lease.claim(1, "m1")
-        claim = late.in_background(lease.claim_sql(2, "m3", expected=1))
-        assert_blocked(claim)
-    claim.join()
+        call = late.in_background(call_sql(lease.name, late(version_sql(lease.name))[0], 2, "m3"))
+        assert_blocked(call)
+    call.join()
     # () means no change: the server retried, and no row matched
-    assert claim.result in (DEADLOCK, ())
+    assert call.result in (DEADLOCK, ())
     for node in (1, 2, 3):
         assert lease.rows(f"galera_lease.epoch WHERE name = '{lease.name}'", node) == ((lease.name, 3),)
     # Lowering the lease row by hand does not reopen the epoch either.
-    lease.root[0](lease.claim_sql(2, "m3"))
+    claim(lease.root[0], lease.name, 2, "m3")
     assert lease.rows(f"galera_lease.epoch WHERE name = '{lease.name}'") == ((lease.name, 3),)
     assert Session(lab.nodes[0])("START TRANSACTION", lease.guard_sql(2)) == NO_REFERENCED_ROW
 
@@ -241,7 +242,7 @@ def test_idle_transaction_delays_takeover_briefly(lease, lab):
         lease.work_sql(1, "stale"),
     )
     started = time.monotonic()
-    assert lease.root[0](lease.claim_sql(2, "m1")) == ()
+    assert claim(lease.root[0], lease.name, 2, "m1") == ()
     assert 2 < time.monotonic() - started < 12
     assert idle("COMMIT") in (2006, 2013)
     assert lease.committed_work() == []

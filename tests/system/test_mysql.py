@@ -140,6 +140,7 @@ def replace_all_code(group, times):
         group.init()
 
 
+@pytest.mark.usefixtures("each_form")
 def test_upgrade_has_no_unguarded_moment(lease, group, lab):
     """Takeovers go on, and a stale controller that ignores every error tries to commit."""
     stale, rounds = Session(lab.nodes[0]), 0
@@ -192,6 +193,7 @@ def test_enable_accepts_a_standalone_server(group):
     assert "systemctl" in output and "selftest" not in output, output
 
 
+@pytest.mark.usefixtures("trigger_form")
 def test_init_finishes_an_interrupted_trigger(lease, group):
     root = lease.root[0]
     text = root("SHOW CREATE TRIGGER galera_lease.lease_moves_epoch")[0][2]

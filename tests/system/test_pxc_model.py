@@ -9,6 +9,7 @@ import pytest
 
 from check_report import CheckReport
 from db_faults import DDL_COUNT
+from lease_forms import claim
 from own_etc import enable
 from pxc_model import CLUSTER, PxcNode
 from selftest_steps import scratch_rows, selftest
@@ -225,7 +226,7 @@ def test_only_causal_reads_wait(member, group, pxc):
 
 def test_procedures_check_and_keep_the_session(member, group, pxc):
     session = Session(pxc[0])
-    session("UPDATE galera_lease.lease SET epoch = 1")
+    assert claim(session, group.lease, 1, "m1") == ()
     guard = ("START TRANSACTION", f"CALL galera_lease.guard('{group.lease}', 1)")
     assert session(*guard, "COMMIT") == ()
     for setting in ("wsrep_on = 0", "wsrep_trx_fragment_size = 9", "sql_log_bin = 0"):

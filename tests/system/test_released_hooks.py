@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 import released
+from lease_forms import use_triggers
 from observer import spans, wait_stopped, wait_watched
 from sidecars import BINARY, BUILD, LIBEXEC, TICKER, wait_for
 
@@ -23,6 +24,7 @@ def wait_start(group, count):
 
 
 def add_released(group, release, **options):
+    use_triggers(group)
     member = group.add(1, restarts=3, ttl="10s", **options)
     del member.options["stop_timeout"]  # the first release does not know it
     libexec = shutil.copytree(release.tree() / PREFIX, member.dir / "libexec")

@@ -62,11 +62,14 @@ class EditableLease:
         group.init()
 
     def edit(self, assignments):
-        """Edits the row like a DBA whose session checks nothing, on a schema without the trigger."""
-        with self.node.connect() as connection, connection.cursor() as cursor:
+        """Edits the row like a DBA whose session checks nothing. The epoch table follows, as by a trigger."""
+        row = f"WHERE name = '{self.group.lease}'"
+        with self.node.connect(database="galera_lease") as connection, connection.cursor() as cursor:
             cursor.execute("SET sql_mode = '', check_constraint_checks = 0")
-            cursor.execute("DROP TRIGGER IF EXISTS galera_lease.lease_refuses_damage")
-            cursor.execute(f"UPDATE galera_lease.lease SET {assignments} WHERE name = '{self.group.lease}'")
+            cursor.execute(
+                f"UPDATE lease SET {assignments}, claimed_nonce = nonce, claimed_epoch = epoch {row}"
+            )
+            cursor.execute("CALL raise_epoch(%s, %s)", (self.group.lease, self.value("epoch")))
         self.group.init()
 
     def value(self, column, table="lease"):
@@ -180,6 +183,7 @@ def test_counter_is_fixed_only_without_live_leader(editable_lease):
     assert editable_lease.lead() > first
 
 
+@pytest.mark.usefixtures("trigger_form")
 def test_database_refuses_damaging_edits(editable_lease):
     high = [f"epoch = {epoch}, counter = counter + 1" for epoch in (2**61 + 1, LIMIT - 1, UINT64_MAX)]
     forged = f"epoch = {LIMIT + 2**48 - 1}, counter = {2**48}, renewed_at = NOW()"
@@ -198,6 +202,7 @@ def test_release_fixes_damaged_epoch_table(editable_lease):
         "CALL galera_lease.allow_writer('app', %s, 'm1')", (editable_lease.group.lease,)
     )
     editable_lease.edit(f"epoch = {UINT64_MAX}, holder = 'm1'")
+    editable_lease.node.query(f"UPDATE galera_lease.writer SET epoch = {UINT64_MAX} WHERE account = 'app'")
     editable_lease.edit("epoch = 7")
     assert "repaired: epoch" in editable_lease.release().stdout
     assert editable_lease.value("epoch") == editable_lease.value("epoch", "epoch") > 7
@@ -220,7 +225,6 @@ def test_release_keeps_stop_and_retirement(editable_lease):
 @pytest.mark.full
 def test_init_restores_renamed_lease(editable_lease):
     first = editable_lease.lead_once()
-    editable_lease.node.query("DROP TRIGGER galera_lease.lease_refuses_damage")
     editable_lease.node.query(
         "UPDATE galera_lease.lease SET name = CONCAT('x', name) WHERE name = %s",
         (editable_lease.group.lease,),

@@ -8,7 +8,6 @@ import signal
 import pytest
 
 import lab as labmodule
-from db_faults import lease_links_dropped
 from sidecars import wait_for
 
 TTL = 6
@@ -76,19 +75,18 @@ def members_match(lab):
 def test_no_member_leads_on_unreplicated_engine(running_group, lab, engine):
     """The engine changes while a member leads, as by ALTER TABLE or a restore with another default engine."""
     starts = start_count(running_group)
-    with lease_links_dropped(running_group):  # they allow no other engine
-        lab.nodes[0].query(f"ALTER TABLE galera_lease.lease ENGINE = {engine}")
-        try:
-            wait_for("the leader's end", lambda: not running_group.leader(), TTL + 2)
-            wait_for(
-                "a reason in every log",
-                lambda: all(f"has the engine {engine}" in m.log_text() for m in running_group.members),
-                3 * TTL,
-            )
-            assert start_count(running_group) == starts
-            assert_no_leader(running_group, f"has the engine {engine}", f"the table's engine is {engine}")
-        finally:
-            lab.nodes[0].query("ALTER TABLE galera_lease.lease ENGINE = InnoDB")
+    lab.nodes[0].query(f"ALTER TABLE galera_lease.lease ENGINE = {engine}")
+    try:
+        wait_for("the leader's end", lambda: not running_group.leader(), TTL + 2)
+        wait_for(
+            "a reason in every log",
+            lambda: all(f"has the engine {engine}" in m.log_text() for m in running_group.members),
+            3 * TTL,
+        )
+        assert start_count(running_group) == starts
+        assert_no_leader(running_group, f"has the engine {engine}", f"the table's engine is {engine}")
+    finally:
+        lab.nodes[0].query("ALTER TABLE galera_lease.lease ENGINE = InnoDB")
     running_group.wait_leader(4 * TTL)
 
 

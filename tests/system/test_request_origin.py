@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from lease_forms import use_triggers
 from member_steps import hook_script, start_follower, start_leader
 from mixed_versions import drop_schema, install_tree, run_init, run_verb
 from released import FOURTH
@@ -23,6 +24,7 @@ def run_printed_sql(member):
 
 
 def use_release(member):
+    use_triggers(member.group)
     install_tree(member, FOURTH.tree())
     member.options["libexec_dir"] = str(member.dir / "libexec")
     member.hook = dict.fromkeys(member.hook, str(member.dir / "libexec/hooks/process"))

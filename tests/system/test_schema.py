@@ -9,6 +9,7 @@ import time
 import pytest
 
 from db_faults import DDL_COUNT, LatencyProbe
+from lease_forms import claim
 from sidecars import wait_for
 from sql_session import execute, login
 
@@ -24,7 +25,6 @@ DAMAGE = {
     "DROP PROCEDURE galera_lease.hold": (
         "granted EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator"
     ),
-    "DROP TRIGGER galera_lease.lease_moves_epoch": "added TRIGGER lease_moves_epoch",
     "DROP ROLE galera_lease_sidecar": "added ROLE galera_lease_sidecar",
     "DROP USER galera_lease_owner@localhost": "added USER galera_lease_owner@localhost",
     "REVOKE UPDATE (ttl_ms) ON galera_lease.lease FROM galera_lease_sidecar": (
@@ -35,6 +35,9 @@ DAMAGE = {
     ),
     "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 1 AS lease": "replaced VIEW leader",
     "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 1": "replaced PROCEDURE guard",
+}
+TRIGGER_DAMAGE = {
+    "DROP TRIGGER galera_lease.lease_moves_epoch": "added TRIGGER lease_moves_epoch",
     "CREATE OR REPLACE TRIGGER galera_lease.lease_keeps_epoch BEFORE INSERT ON galera_lease.lease "
     "FOR EACH ROW SET NEW.epoch = 1": "replaced TRIGGER lease_keeps_epoch",
 }
@@ -55,14 +58,14 @@ def initialized_member(group):
     group.init()  # all tests share the schema
 
 
-def test_init_repairs_damaged_objects(initialized_member, group, lab):
+def test_init_repairs_damaged_objects(each_form, initialized_member, group, lab):
     """init repairs and names each damaged object, with its dependencies. A second run finds nothing to do."""
     root = lab.nodes[0].connect()
     lease = execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'")
-    for damage, repair in DAMAGE.items():
+    for damage, repair in (TRIGGER_DAMAGE if each_form == "triggers" else DAMAGE).items():
         assert not isinstance(execute(root, damage), int), damage
         repairs = init(initialized_member)
-        assert repair in repairs and len(repairs) <= 26, (damage, repairs)  # a role and its grants
+        assert repair in repairs and len(repairs) <= 28, (damage, repairs)  # a role and its grants
         before = execute(root, DDL_COUNT)
         assert init(initialized_member) == [] and execute(root, DDL_COUNT) == before, damage
     assert execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease
@@ -83,7 +86,7 @@ def test_leader_stays_while_routines_are_replaced(group, lab):
         for _ in range(3):
             lab.nodes[0].query("DELETE FROM galera_lease.schema_code")
             repairs = init(leader)
-            assert "replaced TRIGGER lease_moves_epoch" in repairs and len(repairs) > 25, repairs
+            assert "replaced PROCEDURE write_lease" in repairs and len(repairs) > 25, repairs
     finally:
         blocked_s = max(writer.end() for writer in writers)
         lab.nodes[0].query("DROP DATABASE app")
@@ -224,7 +227,7 @@ def test_init_changes_nothing_without_privileges(initialized_member, group, lab)
     execute(
         root,
         "CREATE TABLE galera_lease.writer (lease VARCHAR(63), account VARCHAR(128), member VARCHAR(63), "
-        "epoch BIGINT, lease_link VARCHAR(63), PRIMARY KEY (lease, account))",
+        "epoch BIGINT, PRIMARY KEY (lease, account))",
     )
     done = initialized_member.cli(*arguments)  # the remaining difference does no harm
     assert done.returncode == 0 and f"schema: left as it is: this account lacks {lacks}\n" in done.stdout, (
@@ -251,7 +254,7 @@ def test_init_replaces_older_bodies_and_keeps_rows(held_lease, lab):
     assert len(owned) > 15 and {row[2] for row in owned} == {"galera_lease_owner@localhost"}
     execute(held_lease.root, "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 'old'")
     execute(held_lease.root, "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 'old'")
-    execute(held_lease.root, "DROP TRIGGER galera_lease.lease_moves_epoch")
+    execute(held_lease.root, "DROP PROCEDURE galera_lease.move_epoch")
     execute(held_lease.root, "DELETE FROM galera_lease.schema_version")
     request = execute(held_lease.root, f"CALL galera_lease.unhold('{held_lease.lease}')")[0][0]
     for _ in range(2):
@@ -265,10 +268,7 @@ def test_init_replaces_older_bodies_and_keeps_rows(held_lease, lab):
         (1,),
     )
     assert execute(held_lease.root, "SELECT version FROM galera_lease.schema_version") == ((1,),)
-    execute(
-        held_lease.root,
-        f"UPDATE galera_lease.lease SET epoch = 8, counter = 9 WHERE name = '{held_lease.lease}'",
-    )
+    assert claim(held_lease.root, held_lease.lease, 8, "m1") == ()
     assert execute(
         held_lease.root, f"SELECT epoch FROM galera_lease.epoch WHERE name = '{held_lease.lease}'"
     ) == ((8,),)

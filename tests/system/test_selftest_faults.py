@@ -143,12 +143,15 @@ def test_arrival_fails_behind_a_binlog_filter(member, lab):
 # ---- the cases that need only one node
 
 
+EMPTY = "CREATE OR REPLACE PROCEDURE galera_lease.{} DO 0"
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     "damage, words",
     [
-        ("DROP TRIGGER galera_lease.lease_moves_epoch", "a claim does not move the epoch row"),
-        ("DROP TRIGGER galera_lease.lease_bars_claims", "a stopped lease can be claimed"),
+        (EMPTY.format("move_epoch(a TEXT, b TEXT)"), "a claim does not move the epoch row"),
+        (EMPTY.format("obey_bars(a TEXT, b TEXT, c INT, d INT, e INT)"), "a stopped lease can be claimed"),
         ("ALTER TABLE galera_lease.guard DROP FOREIGN KEY guard_epoch", "the guard accepts an old epoch"),
     ],
     ids=["epoch", "stop", "guard"],

@@ -267,7 +267,7 @@ def test_printed_sql_sets_up_empty_server(start_cluster, group, privilege):
 
 @pytest.mark.full
 def test_init_lists_missing_privileges(start_cluster, group):
-    """Without the right to create triggers, init changes nothing. With only the rights that it names, it
+    """Without the right to create functions, init changes nothing. With only the rights that it names, it
     creates everything."""
     server = start_cluster()
     member = add_member_on(group, server)
@@ -308,10 +308,10 @@ def test_init_lists_missing_privileges(start_cluster, group):
 
     server.query("SET GLOBAL log_bin_trust_function_creators = 0")
     server.query("GRANT SELECT ON mysql.* TO dbas")
-    server.query("DROP TRIGGER galera_lease.lease_makes_epoch")
+    server.query("DROP FUNCTION galera_lease.schema_objects")
     assert_refused("SUPER")
     server.query("GRANT SUPER ON *.* TO dbas")
-    assert "added TRIGGER lease_makes_epoch" in run_ok(member, *as_dba)
+    assert "added FUNCTION schema_objects" in run_ok(member, *as_dba)
 
 
 @pytest.mark.full

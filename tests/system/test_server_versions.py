@@ -6,6 +6,7 @@ import subprocess
 import pymysql
 import pytest
 
+from lease_forms import claim
 from sidecars import BINARY, BUILD
 
 pytestmark = pytest.mark.deep
@@ -88,9 +89,6 @@ def test_protect_table_works_or_changes_nothing(group, job_table):
     node, lease = group.add(1).node, group.lease
     group.init()
     node.query(f"CALL galera_lease.allow_writer('root', '{lease}', 'm1')")
-    claim_sql = (
-        f"UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', holder = %s WHERE name = '{lease}'"
-    )
     protect = f"CALL galera_lease.protect_table('series', 'job', '{lease}')"
     if node.query("SELECT VERSION()")[0][0].startswith("10.5."):
         with pytest.raises(pymysql.MySQLError, match="needs MariaDB 10.6 or later; nothing was changed"):
@@ -102,9 +100,9 @@ def test_protect_table_works_or_changes_nothing(group, job_table):
         )
     else:
         node.query(protect)
-    node.query(claim_sql, "m1")
+    assert claim(node.connect(), lease, 1, "m1") == ()
     node.query("INSERT INTO series.job SELECT seq FROM series.seq_1_to_100")  # enough rows for a receipt
-    node.query(claim_sql, "m2")
+    assert claim(node.connect(), lease, 2, "m2") == ()
     with pytest.raises(pymysql.IntegrityError):
         node.query("INSERT INTO series.job VALUES (101)")
     assert node.query("SELECT COUNT(*) FROM series.job") == ((100,),)

@@ -7,6 +7,7 @@ import shlex
 
 import pytest
 
+from lease_forms import claim
 from sidecars import ROOT, wait_for
 from sql_session import execute, login, signal_text
 
@@ -288,9 +289,7 @@ def test_views_show_members_and_leader(held_lease, lab):
     )
     assert execute(
         reader, f"SELECT leader, state, address FROM galera_lease.leader WHERE lease = '{held_lease.lease}'"
-    ) == (
-        (None, "free", None),
-    )
+    ) == ((None, "free", None),)
     # A member that reports "leader" without holding the lease is not shown as leader.
     assert execute(
         reader,
@@ -402,9 +401,9 @@ def test_history_records_events_and_caller(group):
     assert done.returncode == 0, done.stderr
     other = group.wait_leader(10, other_than=leader)
     line = next(row for row in leader.log_text().splitlines() if " event=request " in row)
-    assert shlex.split(line).count("level=error") == 0 and f"why={INJECTING_REASON}" in shlex.split(
+    assert shlex.split(line).count("level=error") == 0 and f"why={INJECTING_REASON}" in shlex.split(line), (
         line
-    ), line
+    )
     assert ' who="sidecar@' in line
 
     def rows():
@@ -462,9 +461,8 @@ def test_man_page_examples_run(group, lab):
     group.lease = "cmon"
     group.add(1)
     group.init()
+    assert claim(root, "cmon", 42, "node1") == ()
     for sql in (
-        "UPDATE galera_lease.lease SET epoch = 42, counter = 1, nonce = '1', holder = 'node1', "
-        "state = 'held' WHERE name = 'cmon'",
         *(
             "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, "
             f"seen_at) VALUES ('cmon', '{name}', '', 1, 42, UTC_TIMESTAMP(3))"

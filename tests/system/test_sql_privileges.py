@@ -3,6 +3,7 @@
 import pymysql
 import pytest
 
+from lease_forms import call_sql
 from sql_leases import ROLES
 from sql_session import execute, login
 
@@ -54,8 +55,14 @@ MATRIX = [
     ("UPDATE galera_lease.writer SET epoch = 9", "", TABLE_DENIED),
     ("UPDATE galera_lease.event SET what = ''", "", TABLE_DENIED),
     ("UPDATE galera_lease.lease SET counter = counter + 1", "sidecar", TABLE_DENIED),
-    # moves the epoch row with the owner's right
-    ("UPDATE galera_lease.lease SET epoch = epoch + 1 WHERE name = '{lease}'", "sidecar", TABLE_DENIED),
+    ("UPDATE galera_lease.lease SET claimed_nonce = NULL", "", (TABLE_DENIED, COLUMN_DENIED)),
+    ("UPDATE galera_lease.lease SET claimed_epoch = 99", "", (TABLE_DENIED, COLUMN_DENIED)),
+    (call_sql("{lease}", (0, 0, b""), 1, "m2"), "sidecar", PROCEDURE_DENIED),
+    *[
+        (f"CALL galera_lease.{name}('{{lease}}', 1000)", "", PROCEDURE_DENIED)
+        for name in ("move_epoch", "raise_epoch", "add_lease", "selftest_claim")
+    ],
+    ("CALL galera_lease.list_objects()", "reader operator sidecar", PROCEDURE_DENIED),
     ("UPDATE galera_lease.lease SET name = 'x'", "", (TABLE_DENIED, COLUMN_DENIED)),
     ("UPDATE galera_lease.lease SET created_at = NOW()", "", (TABLE_DENIED, COLUMN_DENIED)),
     ("UPDATE galera_lease.lease_and_epoch SET counter = 1", "", TABLE_DENIED),
@@ -126,7 +133,7 @@ MATRIX = [
     ("CREATE TABLE galera_lease.x (i INT PRIMARY KEY)", "", TABLE_DENIED),
     ("DROP TABLE galera_lease.guard", "", TABLE_DENIED),
     ("TRUNCATE TABLE galera_lease.event", "", TABLE_DENIED),
-    ("DROP TRIGGER galera_lease.lease_moves_epoch", "", (TABLE_DENIED, 1419)),
+    ("DROP PROCEDURE galera_lease.write_lease", "", PROCEDURE_DENIED),
     ("CREATE USER x", "", 1227),
 ]
 PRUNE = {"mariadb": "prune_receipts()", "mysql": "prune_history('{lease}', 90)"}

@@ -2,27 +2,20 @@
 
 import pytest
 
+from lease_forms import claim
 from sql_session import SIGNAL, execute, login, signal_text
 
 pytestmark = [pytest.mark.deep, pytest.mark.any_server]
 
-WRITES = {
-    "renew": "state = 'held'",
-    "resume": "nonce = UNHEX(MD5(UUID())), state = 'held'",
-    "bump": "epoch = epoch + 1",
-    "release": "nonce = '', state = 'free'",
-    **{
-        f"claim {name}": f"epoch = epoch + 1, nonce = UNHEX(MD5(UUID())), state = 'held', holder = '{name}'"
-        for name in ("m1", "m2")
-    },
-}
+WRITES = "renew", "resume", "bump", "release", "claim m1", "claim m2"
+TABLES = {"epoch": "name", "lease": "name", "request": "lease"}
 
 
 class SidecarView:
     """The lease as the sidecars' account sees it."""
 
     def __init__(self, group):
-        self.name = group.lease
+        self.name, self.root = group.lease, group.root
         self.db = login(group.lab.nodes[0], "sql_sidecar")
 
     def call(self, procedure, *arguments):
@@ -32,21 +25,30 @@ class SidecarView:
         return f"CALL galera_lease.{procedure}({', '.join(map(self.db.escape, (self.name, *arguments)))})"
 
     def write(self, kind):
-        got = execute(
-            self.db,
-            f"UPDATE galera_lease.lease SET counter = counter + 1, {WRITES[kind]} WHERE name = '{self.name}'",
-        )
+        epoch, nonce, holder = self.row("epoch, nonce, holder")
+        if kind == "release":
+            changes = "counter = counter + 1, nonce = '', state = 'free'"
+            got = execute(self.db, f"UPDATE galera_lease.lease SET {changes} WHERE name = '{self.name}'")
+        else:
+            epoch += kind not in ("renew", "resume")
+            nonce = nonce if kind in ("renew", "bump") else None
+            got = claim(self.db, self.name, epoch, kind.partition(" ")[2] or holder, nonce=nonce)
         assert got in ((), SIGNAL)
         return got == ()
 
     def accepted_writes(self):
         """The writes that the database would accept now."""
+        ours = {t: f"galera_lease.{t} WHERE {key} = '{self.name}'" for t, key in TABLES.items()}
+        saved = {table: execute(self.root, f"SELECT * FROM {ours[table]}") for table in TABLES}
         passed = set()
         for kind in WRITES:
-            execute(self.db, "START TRANSACTION")
             if self.write(kind):
                 passed.add(kind)
-            execute(self.db, "ROLLBACK")
+            for table, rows in saved.items():
+                self.root.cursor().execute(f"DELETE FROM {ours[table]}")
+                for row in rows:
+                    marks = ", ".join("_binary %s" if isinstance(v, bytes) else "%s" for v in row)
+                    self.root.cursor().execute(f"INSERT INTO galera_lease.{table} VALUES ({marks})", row)
         return passed
 
     def row(self, columns):
@@ -58,7 +60,7 @@ class SidecarView:
 
 
 @pytest.fixture
-def sidecar_view(held_lease):
+def sidecar_view(each_form, held_lease):
     sidecar_view = SidecarView(held_lease)
     yield sidecar_view
     sidecar_view.db.close()

@@ -3,6 +3,7 @@
 import pytest
 from pymysql.constants.SERVER_STATUS import SERVER_STATUS_IN_TRANS
 
+from lease_forms import claim
 from sql_session import NO_REFERENCED_ROW, RECORD_CHANGED, SIGNAL, execute, login, signal_text
 
 pytestmark = pytest.mark.any_server
@@ -44,11 +45,8 @@ class Store:
     def rows(self):
         return [self.select("*", table) for table in TABLES]
 
-    def update_sql(self, changes):
-        return f"UPDATE galera_lease.lease SET counter = counter + 1, {changes} WHERE name = '{self.lease}'"
-
-    def claim_sql(self, epoch, holder="m2"):
-        return self.update_sql(f"epoch = {epoch}, holder = '{holder}', nonce = UNHEX(MD5(UUID()))")
+    def claim(self, epoch, holder="m2", **options):
+        return claim(self.root, self.lease, epoch, holder, **options)
 
     def turn_off(self):
         return execute(self.root, f"CALL galera_lease.files_off('{self.lease}', 'test')")
@@ -67,7 +65,7 @@ WRITES = ({"add": [3]}, {"head": 3}, {"drop": [1]}, {"prune": "1,"})
 
 
 def test_stale_epoch_writes_nothing(store):
-    assert execute(store.root, store.claim_sql(f"(@galera_lease_syncs := {EPOCH + 1})")) == ()
+    assert store.claim(EPOCH + 1, syncs=True) == ()
     before = store.rows()
     for write in WRITES:
         for epoch in (EPOCH, EPOCH + 2):
@@ -100,14 +98,14 @@ def test_late_write_of_the_same_epoch_is_refused(store):
     assert store.write(prune="1,") == RECORD_CHANGED
 
 
+@pytest.mark.usefixtures("each_form")
 def test_open_head_rejects_claims_without_sync(store):
-    for claim in (store.claim_sql(EPOCH + 1), store.claim_sql(EPOCH + 1, "m1"), store.claim_sql(EPOCH)):
-        assert "without the option sync" in signal_text(store.root, claim)
-    assert execute(store.root, store.update_sql("state = 'held'")) == (), "a renewal"
-    assert execute(store.root, store.claim_sql(f"(@galera_lease_syncs := {EPOCH + 1})")) == ()
-    assert execute(store.root, store.claim_sql(EPOCH + 2)) == SIGNAL, "the variable counts for one epoch"
+    assert store.claim(EPOCH + 1) == store.claim(EPOCH + 1, "m1") == store.claim(EPOCH) == SIGNAL
+    assert store.claim(EPOCH, "m1") == (), "a resume"
+    assert store.claim(EPOCH + 1, syncs=True) == ()
+    assert store.claim(EPOCH + 2) == SIGNAL, "that counts for one epoch"
     assert store.turn_off() == ((1,),)
-    assert execute(store.root, store.claim_sql(EPOCH + 2)) == ()
+    assert store.claim(EPOCH + 2) == ()
 
 
 @pytest.mark.parametrize("how", ["off", "retire"])

@@ -227,5 +227,8 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
     after = state()
     drop_schema(member.node)
     assert len(before["handovers"]) > 200
+    for role in roles:
+        added = {grant for (grant,) in after[role] - before[role]}
+        assert before.pop(role) <= after[role] and all("EXECUTE ON PROCEDURE" in g for g in added), role
     for name, rows in before.items():
         assert sorted(set(after[name]) ^ set(rows)) == [] and len(after[name]) == len(rows), name

@@ -163,6 +163,18 @@ static bool should_switch(const struct client *client, const struct worker_resul
     return route_worth_switching(&client->route);
 }
 
+static bool send_next_statement(struct client *client, const struct worker_result *result)
+{
+    struct client_lease_op *op = &client->op;
+
+    if (!op->is_write || !op->sent || !write_plan_advance(&op->write, result->outcome, result->error) ||
+        write_plan_statement(&op->write, client->config.lease, op->sql, sizeof op->sql) < 0)
+        return false;
+    op->sent = false;
+    op_send(client);
+    return true;
+}
+
 static void on_lease_result(struct client *client, enum client_connection_role role,
                             struct worker_result *result)
 {
@@ -170,6 +182,8 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     bool ours = client->op.active && client->op.role == role;
     bool barred = answer_barred(result->error, result->text);
 
+    if (ours && send_next_statement(client, result))
+        return;
     if (barred) { /* R16: the write is refused, but this is no error */
         result->error = 0;
         result->text[0] = '\0';
@@ -437,8 +451,11 @@ int client_write_lease(struct client *client, uint32_t id, enum lease_write kind
     client->pulse_mark.ever_marked = client->pulse_mark.ever_marked || wanted->marked;
     unsigned flags = (client->config.standalone ? 0 : STATEMENT_REPLICATED) |
                      (client->pulse_mark.ever_marked ? STATEMENT_UNMARK : 0);
-    int r = statement_write_lease(client->op.sql, sizeof(client->op.sql), client->config.lease, kind,
-                                  expected, wanted, hold_reason, flags);
+
+    client->op.write = write_plan_make(kind, expected, wanted, hold_reason, flags);
+    int r =
+        write_plan_statement(&client->op.write, client->config.lease, client->op.sql, sizeof client->op.sql);
+
     return r < 0 ? r : op_start(client, id, true, false, false);
 }
 

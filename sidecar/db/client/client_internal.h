@@ -8,6 +8,7 @@
 #include "db/client/controller_node.h"
 #include "db/client/dashboard_reads.h"
 #include "db/client/route.h"
+#include "db/client/write_plan.h"
 
 /* The lease statement under way. */
 struct client_lease_op {
@@ -18,6 +19,7 @@ struct client_lease_op {
     enum { HEDGE_NONE, HEDGE_ARMED, HEDGE_SENT } hedge;
     uint32_t id;
     enum client_connection_role role;
+    struct write_plan write;
     char sql[WORKER_SQL_MAX + 1];
 };
 

@@ -14,6 +14,9 @@
  *   2  in the other lane: one that has run the query, and one of the background queue that has not;
  *   1  in the lane of file sync, if that is on.
  *
+ * The list shows no tag for a statement inside a procedure. A claim that waits for its commit keeps the lease
+ * row locked, so a node has at most one such claim besides.
+ *
  * Query and statement are not atomic: commands that query within the same round trip can all pass. If the
  * server refuses the list, the statement is sent. The lease never depends on this file for its safety.
  *

@@ -46,6 +46,7 @@ static const struct {
     {ER_CANT_AGGREGATE_2COLLATIONS, INVALID},
     {ER_VIEW_INVALID, INVALID},
     {ER_PROCACCESS_DENIED_ERROR, INVALID},
+    {ER_SP_DOES_NOT_EXIST, INVALID},
     {ER_CONSTRAINT_FAILED, INVALID | MARIADB_ONLY},
     {MYSQL_ER_CHECK_VIOLATED, INVALID | MYSQL_ONLY},
     {ER_DUP_ENTRY, INVALID},
@@ -125,7 +126,7 @@ bool answer_must_close(unsigned error)
 
 bool answer_barred(unsigned error, const char *text)
 {
-    static const char begin[] = "galera_lease: the lease is "; /* as in sql/65_stop.sql */
+    static const char begin[] = "galera_lease: the lease is "; /* as in sql/32_claim.sql */
 
     return error == ER_SIGNAL_EXCEPTION && starts_with(text, begin);
 }

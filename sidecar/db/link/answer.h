@@ -43,11 +43,11 @@ enum {
 enum answer_stage {
     ANSWER_STAGE_CONNECT, /* connecting and session set-up: the statement was never sent */
     ANSWER_STAGE_READ,
-    ANSWER_STAGE_WRITE, /* one autocommit statement */
+    ANSWER_STAGE_WRITE, /* one autocommit statement, or a procedure that ends with its COMMIT */
 };
 
 /*
- * An UPDATE of the lease was answered OK: did it change a row, and was it replicated? Galera answers OK
+ * A write of the lease was answered OK: did it change a row, and was it replicated? Galera answers OK
  * also to a write that it does not replicate. Such a write may still be found on that node, so it is UNKNOWN.
  */
 static inline enum lease_result answer_classify_ok(bool changed, bool left_node)
@@ -105,7 +105,7 @@ static inline bool answer_interrupted(unsigned error)
     return error == ER_QUERY_INTERRUPTED || error == ER_CONNECTION_KILLED || error == ER_SERVER_SHUTDOWN;
 }
 
-/* The trigger has rejected a claim, because the lease is stopped or retired (R16). */
+/* The database has rejected a claim, because the lease is stopped or retired (R16). */
 bool answer_barred(unsigned error, const char *text);
 
 /* The server or the account has no free connection. */

@@ -166,7 +166,10 @@ bool link_run_submitted(struct link *link, enum answer_stage stage, const char *
     if (next > 0)
         return link_set_error(link, stage, result);
     if (malformed || (ret_table && !first))
-        return link_set_refused(result, WORKER_ERROR_MALFORMED, "the answer has an unexpected format");
+        return fill_error(result, answer_classify(link->facts.server, stage, WORKER_ERROR_MALFORMED),
+                          WORKER_ERROR_MALFORMED, "the answer has an unexpected format");
+    if (first && result->kind == WORKER_LEASE_WRITE && stage == ANSWER_STAGE_WRITE) /* of write_lease */
+        result->changed_rows = table_equals(first, 0, 0, "1");
     if (ret_table)
         *ret_table = steal_ptr(first);
     return true;

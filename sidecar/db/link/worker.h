@@ -29,7 +29,7 @@
 #include "db/link/answer.h"
 #include "db/sql/table.h"
 
-#define WORKER_SQL_MAX           8192
+#define WORKER_SQL_MAX           16384
 #define WORKER_BULK_SQL_MAX      ((size_t)600 * 1024)
 #define WORKER_TEXT_MAX          255
 #define WORKER_CLUSTER_UUID_SIZE 37 /* a cluster's uuid, with the NUL */

@@ -141,6 +141,16 @@ static enum rows_reason decode_reason(const char *code, const char *sidecar)
     return ROWS_REASON_OTHER;
 }
 
+/* R31: such a member does not know that it cannot lead. So every reader corrects what it publishes. */
+static void set_barred(struct rows_member *m)
+{
+    m->barred = true;
+    m->member.priority = 0;
+    m->has_takeover = false;
+    m->reason = ROWS_REASON_OTHER;
+    strcpy(m->why_not, ROWS_BARRED_TEXT);
+}
+
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member)
 {
     struct rows_member out = {};
@@ -171,6 +181,8 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     utf8_copy(out.seen_at, sizeof(out.seen_at), table_text(table, row, 14));
     out.reason = decode_reason(table_text(table, row, ROWS_COLUMN_REASON_CODE), out.sidecar);
     out.held_last = table_equals(table, row, ROWS_COLUMN_HELD_LAST, "1");
+    if (table_equals(table, row, ROWS_COLUMN_BARRED, "1"))
+        set_barred(&out);
     member_detail_decode(table, row, ROWS_COLUMN_DETAIL, out.seen_ms, &out.detail);
     *ret_member = out;
     return true;

@@ -23,6 +23,10 @@
 /* How a member's reason begins if its controller cannot start (R11). */
 #define ROWS_CANNOT_START_PREFIX "Its controller cannot start: "
 
+/* R31: the version that the member m publishes says how it claims. */
+#define ROWS_CLAIMS_BY_UPDATE_SQL "LEFT(m.sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.')"
+#define ROWS_BARRED_TEXT          "Its version of galera-lease cannot claim on the plain lease table."
+
 /* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
 bool rows_name_ok(const char *name);
 
@@ -43,6 +47,7 @@ enum {
     ROWS_COLUMN_HAS_DETAILS = ROWS_COLUMN_HOLD + 2,
     ROWS_COLUMN_REASON_CODE, /* this and the rest: only with STATEMENT_HAS_DETAILS */
     ROWS_COLUMN_HELD_LAST,
+    ROWS_COLUMN_BARRED,
     ROWS_COLUMN_DETAIL,
 };
 
@@ -93,6 +98,7 @@ struct rows_member {
     enum rows_reason reason; /* read it with rows_member_reason() */
     struct member_detail detail;
     bool cut_off;                       /* a service network answers another member, but not this one (R27) */
+    bool barred;                        /* see ROWS_BARRED_TEXT */
     bool held_last;                     /* the lease row names it; known only with details */
     unsigned differs;                   /* from that member: one bit for each enum setting */
     char difference[2 * ROWS_WORD_MAX]; /* the same as a sentence; empty: none */

@@ -119,6 +119,25 @@ static bool transition_ok(enum lease_write kind, const struct lease_version *fro
     return false;
 }
 
+static int call_write_lease(struct strbuf *s, const char *lease, const struct lease_version *expected,
+                            const struct lease_row *wanted, const char *hold_reason, bool unmarks)
+{
+    const char *without_mark = unmarks ? "FALSE" : "NULL";
+
+    strbuf_add(s, "CALL galera_lease.write_lease('%s', %" PRIu64 ", %" PRIu64 ", ", lease, expected->epoch,
+               expected->counter);
+    statement_add_nonce(s, &expected->nonce);
+    strbuf_add(s, ", %" PRIu64 ", ", wanted->version.epoch);
+    statement_add_nonce(s, &wanted->version.nonce);
+    strbuf_add(s, ", '%s', %" PRIu32 ", '%s', '%s', %s, %" PRIu32 ", %" PRIu32 ", ", wanted->holder,
+               wanted->ttl_ms, rows_state_name(wanted->state), wanted->target,
+               wanted->marked ? "TRUE" : without_mark, wanted->pulse_ttl_ms, wanted->hold_ms);
+    if (hold_reason)
+        statement_add_quoted(s, hold_reason, ROWS_TEXT_MAX);
+    strbuf_add(s, "%s, %s)", hold_reason ? "" : "NULL", wanted->syncs ? "TRUE" : "FALSE");
+    return statement_end(s);
+}
+
 int statement_write_lease(char *buffer, size_t size, const char *lease, enum lease_write kind,
                           const struct lease_version *expected, const struct lease_row *wanted,
                           const char *hold_reason, unsigned flags)
@@ -128,6 +147,8 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     if (!rows_name_ok(lease) || !transition_ok(kind, expected, wanted))
         return -EINVAL;
     strbuf_init(&s, buffer, size);
+    if (flags & STATEMENT_CALL)
+        return call_write_lease(&s, lease, expected, wanted, hold_reason, flags & STATEMENT_UNMARK);
     /* R18: the variable tells the trigger that the sidecar of this epoch syncs files. */
     strbuf_add(&s, "UPDATE galera_lease.lease SET epoch = %s%" PRIu64 ", counter = %" PRIu64 ", nonce = ",
                wanted->syncs ? "@galera_lease_syncs := " : "", wanted->version.epoch,
@@ -158,6 +179,8 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     strbuf_add(&s, " WHERE name = '%s' AND epoch = %" PRIu64 " AND counter = %" PRIu64 " AND nonce = ", lease,
                expected->epoch, expected->counter);
     statement_add_nonce(&s, &expected->nonce);
+    if (flags & STATEMENT_UNBARRED)
+        strbuf_add(&s, " AND stopped_at IS NULL AND NOT reviving");
     if ((flags & STATEMENT_REPLICATED) && wanted->version.epoch != expected->epoch)
         strbuf_add(&s, "%s", REPLICATION_ENGINE_CONDITION);
     return statement_end(&s);
@@ -174,6 +197,11 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
 #define TAKEOVER_MS_ANY_REVISION                                                                             \
     "(SELECT (SELECT " TAKEOVER_MS_OR_NULL " FROM galera_lease.member p WHERE p.lease = m.lease AND "        \
     "p.name = m.name) FROM (SELECT 0 AS ready_at, 0.5 AS clock_offset_ms) absent)"
+
+/* R31 */
+#define BARRED_SQL                                                                                           \
+    ROWS_CLAIMS_BY_UPDATE_SQL " AND (SELECT (SELECT claimed_nonce IS NOT NULL FROM galera_lease.lease "      \
+                              "WHERE name = m.lease) FROM (SELECT NULL AS claimed_nonce) absent)"
 
 #define STAMP_AGE_MS "TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000"
 #define SHARED_AGE_MS                                                                                        \
@@ -203,7 +231,7 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
     strbuf_add(&s, ", %s, " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", " SHARED_TIME_MS("t.latest") " ",
                has_ready ? TAKEOVER_MS("m.") : TAKEOVER_MS_ANY_REVISION);
     strbuf_add(&s, ", l.hold_until, l.hold_reason, %s ",
-               has_details ? "1, m.reason_code, m.name = l.holder, " MEMBER_DETAIL_COLUMNS_SQL
+               has_details ? "1, m.reason_code, m.name = l.holder, " BARRED_SQL ", " MEMBER_DETAIL_COLUMNS_SQL
                            : MEMBER_DETAIL_EXISTS_SQL);
     strbuf_add(&s,
                "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "

@@ -82,11 +82,13 @@ int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_
 enum statement_flag {
     STATEMENT_REPLICATED = 1, /* change nothing if Galera would not replicate the write (replication.h) */
     STATEMENT_UNMARK = 2,     /* the row may have a mark (R15); an older schema has no such column */
+    STATEMENT_UNBARRED = 4,   /* change nothing if the lease is stopped or reviving (R16) */
+    STATEMENT_CALL = 8,       /* call write_lease, whose result says whether the row has changed */
 };
 
 /*
- * One conditional autocommit UPDATE (R2). Returns -EINVAL if @wanted may not follow @expected: the counter
- * must rise by one, the epoch must not fall (bump: must rise), and the nonce must fit @kind.
+ * One conditional write that commits by itself (R2). Returns -EINVAL if @wanted may not follow @expected: the
+ * counter must rise by one, the epoch must not fall (bump: must rise), and the nonce must fit @kind.
  * @hold_reason: the reason shown for a hold; NULL: keep the stored reason.
  */
 int statement_write_lease(char *buffer, size_t size, const char *lease, enum lease_write kind,

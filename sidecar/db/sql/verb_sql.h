@@ -61,20 +61,21 @@
 
 /*
  * A restore creates the tables again, so they are newer than the last write of the row. A state transfer does
- * that, too, as does DDL on both tables, and a clock can be wrong: an idle lease then gets a needless step
+ * that, too, as does DDL on all three, and a clock can be wrong: an idle lease then gets a needless step
  * and an alarm. A retired lease gets none, because its controller runs, and the guard would refuse it from
  * then on.
  */
 #define RESTORED_LEASE_SQL                                                                                   \
-    "SELECT e.epoch, l.counter, l.state <> 'free', "                                                         \
+    "SELECT COALESCE(e.epoch, l.epoch), l.counter, l.state <> 'free', "                                      \
     "(l.retired_at IS NULL AND e.epoch <= l.epoch AND l.renewed_at < "                                       \
     "CONVERT_TZ((SELECT MIN(create_time) FROM information_schema.tables WHERE table_schema = "               \
-    "'galera_lease' AND table_name IN ('lease', 'epoch')), @@time_zone, '+00:00')) IS TRUE, "                \
+    "'galera_lease' AND table_name IN ('lease', 'epoch', 'guard')), @@time_zone, '+00:00')) IS TRUE, "       \
     "GREATEST(0, TIMESTAMPDIFF(SECOND, COALESCE(l.renewed_at, l.created_at), UTC_TIMESTAMP())), "            \
     "GREATEST(0, TIMESTAMPDIFF(SECOND, l.created_at, UTC_TIMESTAMP())) "                                     \
-    "FROM galera_lease.lease l JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = '%s'"
+    "FROM galera_lease.lease l LEFT JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = '%s'"
 
-#define RAISE_EPOCH_SQL                                                                                      \
+#define RAISE_EPOCH_SQL "CALL galera_lease.raise_epoch('%s', %" PRIu64 ")"
+#define RAISE_EPOCH_OLD_SQL                                                                                  \
     "UPDATE galera_lease.epoch SET epoch = %" PRIu64 " WHERE name = '%s' AND epoch < %" PRIu64
 
 /* ---- enable and disable ---- */

@@ -22,7 +22,7 @@ static int open_with_marked_row(void **state)
     blocking_close(*state); /* the connection of an installation repeats a query after a lock timeout */
     *state = open_as("root", NULL, true, &error);
     assert_non_null(*state);
-    exec_expect(*state, SET_ROW("state = 'held', nonce = 'a', mark = 'a'"), 0);
+    exec_expect(*state, SET_ROW("state = 'held', nonce = 'a', claimed_nonce = 'a', mark = 'a'"), 0);
     return 0;
 }
 
@@ -104,8 +104,8 @@ static void test_survey_does_not_wait_for_a_lock(void **state)
 
 static void test_claim_that_ignores_the_mark_is_refused(void **state)
 {
-    exec_expect(*state, SET_ROW("nonce = 'b'"), ER_CONSTRAINT_FAILED);
-    exec_expect(*state, SET_ROW("nonce = 'b', mark = NULL"), 0);
+    exec_expect(*state, SET_ROW("nonce = 'b', claimed_nonce = 'b'"), ER_CONSTRAINT_FAILED);
+    exec_expect(*state, SET_ROW("nonce = 'b', claimed_nonce = 'b', mark = NULL"), 0);
 }
 
 int db_live_pulse(void)

@@ -22,20 +22,6 @@ static void assert_claim_refused(struct client *client, struct answers *answers,
     assert_memory_equal(&new_row.version, &old_row.version, sizeof new_row.version);
 }
 
-/* These foreign keys allow no other engine for the table lease. */
-static void set_lease_links(struct blocking *root, bool present)
-{
-    static const char *const tables[] = {"epoch", "request", "writer"};
-    char sql[192];
-
-    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
-        snprintf(sql, sizeof sql, "ALTER TABLE galera_lease.%s %s %s_lease_link %s", tables[i],
-                 present ? "ADD CONSTRAINT" : "DROP FOREIGN KEY", tables[i],
-                 present ? "FOREIGN KEY (lease_link) REFERENCES galera_lease.lease (name)" : "");
-        exec_expect(root, sql, 0);
-    }
-}
-
 static void test_write_to_unreplicated_engine_does_not_count(void **state)
 {
     static const char *const engines[] = {"MyISAM", "Aria", "MEMORY"};
@@ -46,7 +32,6 @@ static void test_write_to_unreplicated_engine_does_not_count(void **state)
     char sql[96];
     (void)state;
 
-    set_lease_links(root, false);
     for (size_t i = 0; i < sizeof engines / sizeof engines[0]; i++) {
         struct lease_row held = take_lease(client, &answers),
                          renewed = wanted_row(&held.version, held.version.epoch, held.version.nonce.bytes[0]);
@@ -59,7 +44,6 @@ static void test_write_to_unreplicated_engine_does_not_count(void **state)
         assert_claim_refused(client, &answers, engines[i]);
         exec_expect(root, "ALTER TABLE galera_lease.lease ENGINE = InnoDB", 0);
     }
-    set_lease_links(root, true);
     take_lease(client, &answers);
     blocking_close(root);
     client_free(client);

@@ -157,7 +157,7 @@ static void test_interrupted_init_is_completed(void **state)
     blocking_close(root);
 }
 
-/* A replicating server requires SUPER to create triggers. Without it, init changes nothing. */
+/* A replicating server requires SUPER to create functions. Without it, init changes nothing. */
 static void test_init_without_super_changes_nothing(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
@@ -170,7 +170,7 @@ static void test_init_without_super_changes_nothing(void **state)
     exec_expect(root, "GRANT ALL ON *.* TO dba@localhost WITH GRANT OPTION", 0);
     exec_expect(root, "REVOKE SUPER ON *.* FROM dba@localhost", 0);
     exec_expect(root, "DROP VIEW galera_lease.alarms", 0);
-    exec_expect(root, "DROP TRIGGER galera_lease.lease_makes_epoch", 0);
+    exec_expect(root, "DROP FUNCTION galera_lease.schema_objects", 0);
     struct blocking *dba = open_as("dba", "d", false, &error);
 
     assert_non_null(dba);

@@ -1,0 +1,219 @@
+-- galera-lease, schema version 1: the claim, and all else that moves an epoch.
+-- Each statement writes one table, and runs no trigger (R30).
+DELIMITER $$
+
+-- An applier that changes the table epoch also locks its child. So the write set needs a row of guard.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.touch_guard(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for a transaction that has changed the table epoch'
+BEGIN
+    DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID()));
+
+    INSERT INTO galera_lease.guard (id, name, epoch) VALUES (guard_id, lease_key, lease_epoch);
+    DELETE FROM galera_lease.guard WHERE id = guard_id;
+END$$
+
+-- Fences all lower epochs, in the caller's transaction. The row is updated in place: with DELETE and INSERT,
+-- a late INSERT of a stale claim could reopen its epoch.
+-- The epoch only rises (R8). If it followed a lease row that was lowered, a fenced epoch could commit again.
+-- Instead, readers of both rows see that the lease row went back.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.move_epoch(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_epoch BIGINT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for the other procedures: raises the epoch whose work may commit'
+BEGIN
+    DECLARE old_epoch BIGINT UNSIGNED;
+
+    SELECT MIN(epoch) INTO old_epoch FROM galera_lease.epoch WHERE name = lease_key;
+    IF old_epoch IS NULL THEN
+        INSERT INTO galera_lease.epoch (name, epoch) VALUES (lease_key, new_epoch);
+        CALL galera_lease.touch_guard(lease_key, new_epoch);
+    ELSEIF old_epoch < new_epoch THEN
+        UPDATE galera_lease.epoch SET epoch = new_epoch WHERE name = lease_key AND epoch < new_epoch;
+        CALL galera_lease.touch_guard(lease_key, new_epoch);
+    END IF;
+END$$
+
+-- Judges a write by the bars of the lease row, which the caller has locked (R16, R18).
+-- A write *takes* the lease if it gives a member a new epoch, or a lease that it did not hold. A renewal does
+-- not. Nor does a resume (R7): it starts nothing, and lets a restarted sidecar stop in order.
+-- Each renewal of a stopped lease files a step_down, unless one is open. So a lost one is filed again.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.obey_bars(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin,
+        IN member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_epoch BIGINT UNSIGNED,
+        IN hands_over BOOLEAN, IN syncs BOOLEAN)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for change_lease'
+BEGIN
+    DECLARE takes, is_stopped, is_reviving, needs_sync BOOLEAN;
+    DECLARE stop_user, stop_text, last_member TEXT;
+    DECLARE open_requests INT UNSIGNED;
+
+    SELECT new_epoch > epoch OR holder <> member_key OR nonce = UNHEX(REPEAT('0', 32)),
+           stopped_at IS NOT NULL, stopped_by, stop_reason, IF(retired_at IS NULL, NULL, retired_by),
+           retired_at IS NOT NULL AND reviving AND retired_by = member_key, sync = 1
+        INTO takes, is_stopped, stop_user, stop_text, last_member, is_reviving, needs_sync
+        FROM galera_lease.lease WHERE name = lease_key FOR UPDATE;
+    IF is_stopped AND takes THEN
+        CALL galera_lease.fail(
+            'galera_lease: the lease is stopped, so no member may lead. To end that: galera-lease start');
+    ELSEIF is_stopped THEN
+        SELECT COUNT(*) INTO open_requests FROM galera_lease.request
+            WHERE lease = lease_key AND outcome = '' AND action = 'step_down' AND epoch = new_epoch
+            AND claimed_by IN ('', member_key);
+        IF open_requests = 0 AND NOT hands_over THEN
+            INSERT INTO galera_lease.request (lease, action, epoch, who, origin, why, asked_at)
+                VALUES (lease_key, 'step_down', new_epoch, stop_user, 'stop',
+                        LEFT(CONCAT('stop: ', stop_text), 255), UTC_TIMESTAMP(3));
+        END IF;
+    ELSEIF is_reviving THEN
+        UPDATE galera_lease.lease SET retired_at = NULL, retired_by = '', reviving = FALSE
+            WHERE name = lease_key;
+    ELSEIF last_member IS NOT NULL AND takes THEN
+        CALL galera_lease.fail(CONCAT('galera_lease: the lease is retired, so no member may lead: ',
+            'the controller may run on ', last_member, ' without it. To end that: galera-lease enable on ',
+            last_member));
+    ELSEIF needs_sync AND takes AND syncs IS NOT TRUE THEN
+        CALL galera_lease.fail(
+            'galera_lease: the lease is syncing files, so a member without the option sync may not lead');
+    END IF;
+END$$
+
+-- The work of write_lease, in the caller's transaction.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.change_lease(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN old_epoch BIGINT UNSIGNED,
+        IN old_counter BIGINT UNSIGNED, IN old_nonce BINARY(16), IN new_epoch BIGINT UNSIGNED,
+        IN new_nonce BINARY(16), IN member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin,
+        IN new_ttl_ms INT UNSIGNED, IN new_state TEXT, IN new_target TEXT, IN marks BOOLEAN,
+        IN pulse_ms INT UNSIGNED, IN hold_ms INT UNSIGNED, IN hold_text TEXT, IN syncs BOOLEAN,
+        OUT matches BOOLEAN)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for write_lease and selftest_triggers'
+BEGIN
+    SELECT COUNT(*) INTO matches FROM galera_lease.lease
+        WHERE name = lease_key AND epoch = old_epoch AND counter = old_counter AND nonce = old_nonce
+        FOR UPDATE;
+    -- With another engine, the fence would be replicated without the claim. The table is locked by now.
+    SELECT matches AND COUNT(*) = 1 INTO matches FROM information_schema.tables
+        WHERE table_schema = 'galera_lease' AND table_name = 'lease' AND engine = 'InnoDB';
+    IF matches THEN
+        CALL galera_lease.obey_bars(lease_key, member_key, new_epoch, new_state = 'handover', syncs);
+        -- For the trigger lease_bars_claims, which exists until a change of the form is complete.
+        SET @galera_lease_syncs = new_epoch;
+        UPDATE galera_lease.lease SET epoch = new_epoch, claimed_epoch = new_epoch, counter = old_counter + 1,
+            nonce = new_nonce, claimed_nonce = new_nonce, holder = member_key, ttl_ms = new_ttl_ms,
+            state = new_state, target = new_target,
+            mark = CASE WHEN marks THEN new_nonce WHEN marks IS NULL THEN mark END,
+            pulse_ttl_ms = CASE WHEN marks THEN NULLIF(pulse_ms, 0) WHEN marks IS NULL THEN pulse_ttl_ms END,
+            acquired_at = IF(new_epoch = old_epoch, acquired_at, UTC_TIMESTAMP(3)),
+            renewed_at = UTC_TIMESTAMP(3),
+            hold_until = UTC_TIMESTAMP(3) + INTERVAL NULLIF(hold_ms, 0) * 1000 MICROSECOND,
+            hold_reason = IF(hold_ms = 0, '', COALESCE(hold_text, hold_reason))
+            WHERE name = lease_key;
+    END IF;
+    IF matches AND new_epoch > old_epoch THEN
+        CALL galera_lease.move_epoch(lease_key, new_epoch);
+        UPDATE galera_lease.writer SET epoch = new_epoch
+            WHERE lease = lease_key AND member = member_key AND epoch < new_epoch;
+    END IF;
+END$$
+
+-- Fails with error 1305 on the trigger form (R31), as a schema without this procedure does. The caller then
+-- sends an UPDATE. While a dump is loaded, that form has its rows before its triggers.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.require_plain_form()
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for write_lease and selftest_triggers'
+BEGIN
+    DECLARE parts INT;
+
+    SELECT COUNT(*) INTO parts FROM information_schema.columns
+        WHERE table_schema = 'galera_lease' AND table_name = 'lease' AND column_name = 'claimed_nonce';
+    IF parts = 0 THEN
+        SELECT COUNT(*) INTO parts FROM information_schema.triggers WHERE event_object_schema = 'galera_lease'
+            AND event_object_table = 'lease' AND trigger_name LIKE 'lease_moves_epoch%';
+        IF parts = 0 THEN
+            CALL galera_lease.fail(
+                'galera_lease: a trigger is missing, so a claim would fence nobody. Run galera-lease init');
+        END IF;
+        SIGNAL SQLSTATE '42000' SET MYSQL_ERRNO = 1305,
+            MESSAGE_TEXT = 'galera_lease.write_lease: on a lease table with triggers, use UPDATE';
+    END IF;
+END$$
+
+-- Compares and sets the lease row (R2), and fences the old epoch in the same write set. Sidecars call it for
+-- each claim, and to renew a stopped or reviving lease. NULL for marks or hold_text keeps what the row has.
+-- The COMMIT is last and has no handler. So its error reaches the caller unchanged, and any other error means
+-- that nothing was written (R3).
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.write_lease(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN old_epoch BIGINT UNSIGNED,
+        IN old_counter BIGINT UNSIGNED, IN old_nonce BINARY(16), IN new_epoch BIGINT UNSIGNED,
+        IN new_nonce BINARY(16), IN member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin,
+        IN new_ttl_ms INT UNSIGNED, IN new_state TEXT, IN new_target TEXT, IN marks BOOLEAN,
+        IN pulse_ms INT UNSIGNED, IN hold_ms INT UNSIGNED, IN hold_text TEXT, IN syncs BOOLEAN)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for sidecars: claims the lease'
+BEGIN
+    CALL galera_lease.require_plain_form();
+    BEGIN
+        DECLARE matches BOOLEAN;
+        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
+
+        START TRANSACTION;
+        CALL galera_lease.change_lease(lease_key, old_epoch, old_counter, old_nonce, new_epoch, new_nonce,
+            member_key, new_ttl_ms, new_state, new_target, marks, pulse_ms, hold_ms, hold_text, syncs,
+            matches);
+        SELECT matches AS `changed`;
+    END;
+    COMMIT;
+END$$
+
+-- An existing row, held or not, is left alone. A row that is made anew gets its epoch from the table epoch.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.add_lease(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_ttl_ms INT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for galera-lease init'
+BEGIN
+    DECLARE leases, last_epoch BIGINT UNSIGNED;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
+
+    START TRANSACTION;
+    SELECT COUNT(*) INTO leases FROM galera_lease.lease WHERE name = lease_key;
+    IF leases = 0 THEN
+        SELECT COALESCE(MAX(epoch), 0) INTO last_epoch FROM galera_lease.epoch WHERE name = lease_key;
+        INSERT INTO galera_lease.lease (name, epoch, ttl_ms) VALUES (lease_key, last_epoch, new_ttl_ms);
+        CALL galera_lease.move_epoch(lease_key, last_epoch);
+    END IF;
+    COMMIT AND NO CHAIN NO RELEASE;
+END$$
+
+-- R8.5
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.raise_epoch(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_epoch BIGINT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for galera-lease init, after a restore'
+BEGIN
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
+
+    START TRANSACTION;
+    CALL galera_lease.move_epoch(lease_key, new_epoch);
+    COMMIT;
+END$$
+
+DELIMITER ;
