@@ -167,6 +167,10 @@ PROCEDURE galera_lease.write_lease(
     COMMENT 'for sidecars: claims the lease'
 BEGIN
     CALL galera_lease.require_plain_form();
+    -- Otherwise the claims of two leases lock the same gap in the table guard, and deadlock.
+    IF @@binlog_format <> 'STATEMENT' THEN
+        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    END IF;
     BEGIN
         DECLARE matches BOOLEAN;
         DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;

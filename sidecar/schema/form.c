@@ -1,6 +1,6 @@
 /*
  * Changes the form of the lease table (R31). After each statement a claim has its fence, so init may be
- * killed at any time. No DDL here can fail on a row: Galera's nodes would have to vote on that error.
+ * killed at any time. No DDL here can fail on a valid row: Galera's nodes would vote on that error.
  */
 #include "schema/form.h"
 

@@ -9,6 +9,7 @@ import synced
 from bench_table import IDLE_S, RUNS, SHORT, Tolerance, sleep_random_phase
 from builds import TTL_S, Figure, compare
 from default_config import wait_settled
+from lease_forms import claim
 from lease_row import wait_marked
 from measure import counter_overhead, cpu_with_children_s, exact_cpu_s, gap_ms, log_times, memory_mb
 from measure import next_span, server_counters
@@ -16,6 +17,7 @@ from member_steps import start_follower
 from mixed_versions import run_verb
 from observer import Observer
 from sidecars import boottime_ns, wait_for
+from sql_session import Session
 
 pytestmark = pytest.mark.alone
 
@@ -27,6 +29,8 @@ STATEMENTS = Figure("at rest: statements of all three members", "/s", COUNT, 12)
 REPLICATED = Figure("at rest: replicated by all three members", "bytes/s", COUNT, 2000)
 RESIDENT = Figure("at rest: RSS of a member, with its guardian", "MB", MEMORY)
 PRIVATE = Figure("at rest: its private part", "MB", MEMORY, 3)
+
+RENEWAL = Figure("replicated by one renewal", "bytes", Tolerance(0.7))
 
 SYNC_STATEMENTS = Figure("at rest with files: statements of all three members", "/s", COUNT)
 SYNC_REPLICATED = Figure("at rest with files: replicated by all three members", "bytes/s", COUNT)
@@ -74,6 +78,19 @@ def test_cost_at_rest_against_release(lab, tmp_path):
         yield from ((SIDECAR_CPU, sidecars / 3), (SERVER_CPU, (servers - idle_servers) / 3))
         yield from ((STATEMENTS, statements), (REPLICATED, replicated))
         yield from ((RESIDENT, resident / 3), (PRIVATE, private / 3))
+
+    compare(lab, tmp_path, measure)
+
+
+def test_renewal_against_release(lab, tmp_path):
+    """Without sidecars, so that no heartbeat counts. Their session replicates the whole row, too."""
+
+    def measure(group):
+        session = Session(lab.nodes[0])
+        assert claim(session, group.lease, 1, "m1") == session("CALL galera_lease.log_less(FALSE)") == ()
+        before = server_counters(lab)[1]
+        assert session(*["UPDATE galera_lease.lease SET counter = counter + 1, mark = nonce"] * 100) == ()
+        yield RENEWAL, (server_counters(lab)[1] - before) / 100
 
     compare(lab, tmp_path, measure)
 

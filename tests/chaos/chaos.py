@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 """Injects random faults into a real three-node Galera cluster, heals it, and checks the rules.
 
-    chaos.py [--seed S] [--faults N] [--beyond] [--plan]
+    chaos.py [--seed S] [--faults N] [--beyond] [--triggers] [--plan]
     chaos.py --self-test
 
     --beyond     adds unsupported faults, in which a controller outlives its lease. Only the guard protects
                  then, and every rule except S1 is checked
+    --triggers   uses the lease table with triggers, and adds released sidecars
     --plan       only prints the planned faults
     --self-test  sabotages the members, to show that every check can fail
 
@@ -253,8 +254,8 @@ def print_plan(seed, rounds, excluded):
         print(f"excluded {count} times: {reason}")
 
 
-def run(seed, faults, beyond):
-    rounds, excluded = plan.rounds(seed, faults, beyond)
+def run(seed, faults, beyond, triggers):
+    rounds, excluded = plan.rounds(seed, faults, beyond, triggers)
     print_plan(seed, rounds, excluded)
     directory = BUILD / (f"beyond-{seed}" if beyond else f"chaos-{seed}")  # both may run at once
     shutil.rmtree(directory, ignore_errors=True)
@@ -263,7 +264,8 @@ def run(seed, faults, beyond):
     lab = new_lab()
     passed, problems, count, testbed = 0, [], 0, None
     try:
-        testbed = Testbed(directory, lab, f"chaos.{lab.tag}")
+        flags = ("--lease-table", "triggers") if triggers else ()
+        testbed = Testbed(directory, lab, f"chaos.{lab.tag}", init_flags=flags)
         chaos_run = Run(seed, testbed)
         chaos_run.begin()
         for r in rounds:
@@ -283,7 +285,8 @@ def run(seed, faults, beyond):
                 chaos_run,
                 directory,
                 problems,
-                f"tests/run {'beyond' if beyond else 'chaos'} --seed {seed} --faults {count}",
+                f"tests/run {'beyond' if beyond else 'chaos'} --seed {seed} --faults {count}"
+                + " --triggers" * triggers,
             )
         print_summary(chaos_run)
     finally:
@@ -350,11 +353,12 @@ def main():
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1, 1_000_000))
     parser.add_argument("--faults", type=int, default=25)
     parser.add_argument("--beyond", action="store_true")
+    parser.add_argument("--triggers", action="store_true")
     parser.add_argument("--plan", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     args = parser.parse_args()
     if args.plan:
-        rounds, excluded = plan.rounds(args.seed, args.faults, args.beyond)
+        rounds, excluded = plan.rounds(args.seed, args.faults, args.beyond, args.triggers)
         print_plan(args.seed, rounds, excluded)
         for r in rounds:
             print(f"round {r.number}: {'; '.join(map(str, r.faults))}")
@@ -366,7 +370,7 @@ def main():
 
         passed, failed = selftest.run()
     else:
-        passed, failed = run(args.seed, args.faults, args.beyond)
+        passed, failed = run(args.seed, args.faults, args.beyond, args.triggers)
     print(f"{passed} passed, {failed} failed")
     return 1 if failed else 0
 

@@ -32,7 +32,7 @@ exec {dir}/hooks/process
 
 
 class Testbed:
-    def __init__(self, directory, lab, lease, options="", **sidecar_options):
+    def __init__(self, directory, lab, lease, options="", init_flags=(), **sidecar_options):
         self.dir = directory
         self.lab = lab
         directory.mkdir(parents=True)
@@ -50,6 +50,7 @@ class Testbed:
                 ),
                 options,
             )
+        self.group.init_flags = init_flags
         self.group.init()
         self.commit_order = CommitOrder(lease)
         lab.nodes[0].query("GRANT EXECUTE ON PROCEDURE galera_lease.guard TO job_writer@localhost")

@@ -171,6 +171,7 @@ def test_role_upgrades_a_release_with_one_handover(ansible, hosts, release):
     assert starts(hosts) == ["h2", leader.name] and f"{ADDRESS}100/24" in leader.run("ip address").stdout
     versions = "mariadb -Ne 'SELECT DISTINCT sidecar FROM galera_lease.member'"
     assert leader.run(versions).stdout.split() == leader.run("galera-lease version").stdout.split()[1:]
-    assert "WARN" not in leader.run("galera-lease check").stdout
+    report = leader.run("galera-lease check").stdout
+    assert report.count("\nWARN") == 1 and "the table has triggers" in report, report
     assert ansible.play() == []
     drills.cut_leader_off(hosts, "all")

@@ -8,7 +8,7 @@ import pytest
 import released as releases
 from cmon_hosts import controller_pid
 from failover import drill
-from steps import switch_over, wait_for
+from steps import switch_over, wait_for, write
 
 PROCESSES = "systemctl show -p MainPID --value cmon galera-lease@cmon; pgrep -f 'guardian [0-9]'"
 INSTALL = "apt install -qy /root/build-deb/galera-lease_*.deb"
@@ -91,3 +91,25 @@ def test_new_build_uses_the_released_drop_in_and_records(released, endpoints):
     wait_for("a new start", lambda: len(activity.spans(hosts.machines)) > starts, 60)
     drills.cut_leader_off(hosts, endpoints)
     assert activity.problems(hosts.machines, may_run_without_lease=True) == []
+
+
+@pytest.mark.full
+def test_released_enable_harms_nothing_on_the_plain_table(hosts, release):
+    """A host with the old package joins a lease, and then tries to set up another one."""
+    leader, late = hosts.leader(), hosts.followers()[0]
+    before = controller_pid(leader)
+    shutil.copy(release.package(), late.root / "root/released.deb")
+    write(late, "etc/systemd/system/other.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+    try:
+        late.run("galera-lease disable && apt-get install -qy --allow-downgrades /root/released.deb")
+        print(late.run("galera-lease enable", check=False))
+        other = late.run("systemctl start other && systemctl show -p MainPID other").stdout
+        done = late.run("galera-lease enable --lease other --unit other.service", check=False)
+        assert done.returncode == 1 and "init_needs_galera_lease_0_5_0" in done.stderr, done
+        assert late.run("systemctl show -p MainPID other").stdout == other
+        assert controller_pid(leader) == before and controller_pid(late) == "0"
+        report = leader.run("galera-lease check", check=False).stdout
+        assert "cannot claim on the plain" in report and "WARN  schema" not in report, report
+    finally:
+        late.run("systemctl stop other; rm /etc/systemd/system/other.service")
+        hosts.reinstall()

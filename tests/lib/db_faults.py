@@ -6,6 +6,7 @@ import time
 
 import pymysql
 
+from lab import sh
 from sidecars import wait_for
 from sql_session import Session
 
@@ -76,6 +77,17 @@ def global_variable(node, name, value):
     finally:
         # at max_connections, closed connections may still count
         node.query_retry(f"SET GLOBAL {name} = %s", (original,))
+
+
+@contextlib.contextmanager
+def input_dropped(node):
+    """The node still sends, but receives nothing."""
+    chain = "add chain inet late in { type filter hook input priority 0; policy drop; }"
+    sh(*node.inside(), "nft", f"add table inet late; {chain}")
+    try:
+        yield
+    finally:
+        sh(*node.inside(), "nft", "delete table inet late")
 
 
 def kill_sessions(nodes):

@@ -93,6 +93,8 @@ class SingleNodeCluster(ExtraServer):
             cursor.execute(sql, args)
             return cursor.fetchall()
 
+    causal = query  # there is no other node
+
     def ready(self):
         return self.query("SHOW STATUS LIKE 'wsrep_ready'")[0][1] == "ON"
 

@@ -287,16 +287,31 @@ def test_upgrade_the_servers(site):
     site.cut_leader_off()
 
 
-@drill("upgrade.md: Downgrade")
+@drill("upgrade.md: Make the lease table plain")
+@pytest.mark.usefixtures("trigger_form")
+def test_make_the_lease_table_plain(site):
+    leader, second, _ = site.start()
+    site.run(second, "stop", "--reason", "plain lease table")
+    assert "changed the form" in site.init(leader, "--lease-table", "plain").stdout
+    site.run(second, "start")
+    site.cut_leader_off()
+
+
+@drill("upgrade.md: Downgrade", "upgrade.md: Bring the triggers back")
 @released.each(released.WITH_PACKAGE)
 def test_downgrade(site, release):
     """The released build reads the state files of this one."""
+    drop_schema(site.lab.nodes[0])
     for member in site.members:
         install(member)
     leader, second, third = site.start()
     for member in site.members:
         reload(member, stall_timeout=0)
     wait_for("no mark", lambda: not is_marked(site.group), TTL_S)
+    site.run(leader, "stop", "--reason", "downgrade")
+    site.init(leader, "--lease-table", "triggers")
+    site.run(leader, "start")
+    leader, second, third = site.settle()
     for member in second, third, leader:
         del member.options["stall_timeout"]
         install(member, release)

@@ -4,8 +4,8 @@ import contextlib
 
 import pytest
 
-from db_faults import applier_held, create_lock_target
-from lab import DEFAULT_TIMEOUTS, sh
+from db_faults import applier_held, create_lock_target, input_dropped
+from lab import DEFAULT_TIMEOUTS
 from sidecars import wait_for
 from sql_session import DEADLOCK, LOCK_WAIT, Session
 
@@ -18,17 +18,6 @@ TABLES = (
 VALUE = "SELECT value FROM late.counter WHERE id = 1"
 HANGING = "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'UPDATE late.%' AND time_ms > 100"
 VIEW = "SHOW STATUS WHERE variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_conf_id', 'wsrep_ready')"
-
-
-@contextlib.contextmanager
-def input_dropped(node):
-    """The node still sends, but receives nothing."""
-    chain = "add chain inet late in { type filter hook input priority 0; policy drop; }"
-    sh(*node.inside(), "nft", f"add table inet late; {chain}")
-    try:
-        yield
-    finally:
-        sh(*node.inside(), "nft", "delete table inet late")
 
 
 def queued_write_sets(node):

@@ -57,7 +57,6 @@ MATRIX = [
     ("UPDATE galera_lease.lease SET counter = counter + 1", "sidecar", TABLE_DENIED),
     ("UPDATE galera_lease.lease SET claimed_nonce = NULL", "", (TABLE_DENIED, COLUMN_DENIED)),
     ("UPDATE galera_lease.lease SET claimed_epoch = 99", "", (TABLE_DENIED, COLUMN_DENIED)),
-    (call_sql("{lease}", (0, 0, b""), 1, "m2"), "sidecar", PROCEDURE_DENIED),
     *[
         (f"CALL galera_lease.{name}('{{lease}}', 1000)", "", PROCEDURE_DENIED)
         for name in ("move_epoch", "raise_epoch", "add_lease", "selftest_claim")
@@ -158,6 +157,7 @@ def test_roles_have_exactly_their_privileges(held_lease, lab):
         if role != "sidecar":  # these commit
             for call in ("selftest_triggers()", "selftest_record('passed', '', '')"):
                 assert execute(connection, f"CALL galera_lease.{call}") == PROCEDURE_DENIED
+            assert execute(connection, call_sql(held_lease.lease, (0, 0, b""), 1, "m2")) == PROCEDURE_DENIED
         connection.close()
     assert wrong == []
     assert execute(

@@ -1,0 +1,287 @@
+"""The two forms of the lease table, and the ways between them (R31). No sidecar runs."""
+
+import re
+import subprocess
+import time
+
+import pytest
+
+import released
+from check_report import CheckReport
+from db_faults import DDL_COUNT
+from extra_servers import add_member_on
+from failing_reads import LOST, Result
+from lease_forms import FORMS, call_sql, claim, form_of, update_sql
+from sidecars import BUILD
+from sql_session import SIGNAL, Session
+
+pytestmark = pytest.mark.deep
+
+CHECK_FAILED = 3819, 4025  # MySQL, MariaDB
+FREE = "UPDATE galera_lease.lease SET nonce = '', state = 'free'"
+each_release = released.each(in_ci=[released.LATEST])
+
+
+class Site:
+    def __init__(self, member, node):
+        self.member, self.node, self.name, self.root = member, node, member.group.lease, Session(node)
+        self.root("SET wsrep_retry_autocommit = 0")
+
+    def init(self, *flags, code=0):
+        done = self.member.cli("init", "--socket", str(self.node.socket), *flags)
+        assert done.returncode == code, done
+        return done.stdout + done.stderr
+
+    def set_form(self, form, code=0):
+        return self.init("--lease-table", form, code=code)
+
+    def released_init(self, release):
+        command = release.tree() / "usr/local/bin/galera-lease", "init", "--config", self.member.config
+        return subprocess.run([*command, "--socket", self.node.socket], capture_output=True, text=True)
+
+    def client(self, program, *flags, **options):
+        command = program, "--no-defaults", f"--socket={self.node.socket}", "--user=root", *flags
+        return subprocess.run(command, stdout=subprocess.PIPE, check=True, **options).stdout
+
+    def epochs(self):
+        """Of the lease row, and of the table epoch."""
+        sql = "SELECT epoch FROM galera_lease.{} WHERE name = '{}'"
+        return [self.root(sql.format(table, self.name)) for table in ("lease", "epoch")]
+
+    def can_claim(self, old=False):
+        """Claims as an old or a new sidecar, and releases. A claim that succeeds must have its fence."""
+        before = self.epochs()
+        if isinstance(before[0], int) or not before[0]:
+            return False
+        epoch = 1 + max(rows[0][0] for rows in before if rows and not isinstance(rows, int))
+        result = (
+            self.root(update_sql(self.name, epoch, "m1")) if old else claim(self.root, self.name, epoch, "m1")
+        )
+        assert self.epochs() == ([((epoch,),)] * 2 if result == () else before), result
+        self.root(FREE)
+        return result == ()
+
+    def add_member(self, lease, name, version, role="follower"):
+        self.node.query(
+            "REPLACE INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, "
+            f"sidecar, role) VALUES ('{lease}', '{name}', '', 1, 0, '2020-01-01', '{version}', '{role}')"
+        )
+
+    def tables(self):
+        names = "lease", "epoch", "request", "writer", "schema_lock"
+        return {name: self.root(f"SHOW CREATE TABLE galera_lease.{name}") for name in names}
+
+
+@pytest.fixture
+def site(request, group, lab):
+    """A cluster of one node, or the MySQL server. It has no schema."""
+    server = lab.nodes[0] if lab.standalone else request.getfixturevalue("start_cluster")("--debug-no-sync")
+    server.query("DROP DATABASE IF EXISTS galera_lease")
+    member = group.add(1) if lab.standalone else add_member_on(group, server)
+    del member.options["stop_timeout"]  # the first release does not know it
+    member.write_config()
+    return Site(member, server)
+
+
+@pytest.mark.any_server
+def test_plain_table_refuses_claims_by_update(site):
+    site.init()
+    assert form_of(site.node) == "plain" and not site.can_claim(old=True)
+    assert claim(site.root, site.name, 5, "m1", nonce=b"a") == ()
+    assert site.root(update_sql(site.name, 6, "m1", b"a")) in CHECK_FAILED, "a restart"
+    assert site.root(update_sql(site.name, 5, "m1", b"b")) in CHECK_FAILED, "a resume"
+    assert site.root(update_sql(site.name, 5, "m1", b"a")) == (), "a renewal"
+    for stale in (4, 2, b"a"), (5, 1, b"a"), (5, 2, b"b"):
+        assert site.root(call_sql(site.name, stale, 6, "m2")) == ((0,),), stale
+    site.root("DROP PROCEDURE galera_lease.touch_guard")
+    assert site.root(call_sql(site.name, (5, 2, b"a"), 6, "m2")) == 1305, "it fails after two writes"
+    assert site.epochs() == [((5,),)] * 2 and site.root(FREE) == ()
+
+
+@pytest.mark.any_server
+def test_edits_are_reported_and_open_no_epoch(site):
+    site.init()
+    assert claim(site.root, site.name, 5, "m1") == site.root(FREE) == ()
+    for edit, text in (
+        ("UPDATE galera_lease.lease SET epoch = 1 << 61", "the epoch table 5"),
+        ("UPDATE galera_lease.lease SET name = 'other'", "there is no row"),
+        (f"INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('{site.name}', 1000)", "the epoch table 5"),
+    ):
+        assert site.root(edit) == () and CheckReport(site.member).has_finding("FAIL", "lease", text), edit
+    assert claim(site.root, site.name, 1, "m1") == () and site.epochs()[1] == ((5,),)
+    site.root("DELETE FROM galera_lease.lease")
+    site.init()
+    assert site.epochs() == [((5,),)] * 2
+    assert site.root("DELETE FROM galera_lease.epoch") == () and site.can_claim()
+
+
+@pytest.mark.any_server
+def test_form_changes_only_when_that_is_safe(site):
+    site.init()
+    new_tables = site.tables()
+    site.set_form("triggers")
+    site.root("CALL galera_lease.add_lease('other', 1000)")
+    site.add_member("other", "gone", "0.4.0", "ended")
+    assert "could not lead afterwards: gone of lease other\n" in site.set_form("plain", 1)
+    site.add_member("other", "gone", "0.10.0")
+    assert "in use: other\n" in site.set_form("plain", 1)
+    assert claim(site.root, "other", 1, "gone") == ()
+    site.root("CALL galera_lease.stop('other', 'x')")
+    assert "in use: other\n" in site.set_form("plain", 1), "the stop is not confirmed"
+    assert form_of(site.node) == "triggers" and site.root(FREE) == ()
+    assert "schema: changed the form" in site.set_form("plain") and site.tables() == new_tables
+    site.add_member("other", "gone", "0.1.0")
+    assert "0.1.0 writes" in site.set_form("triggers", 1)
+    site.add_member("other", "gone", "0.4.0")
+    site.root("CALL galera_lease.start('other')")
+    assert "in use: other\n" in site.set_form("triggers", 1)
+    assert "schema:" not in site.set_form("plain") and site.tables() == new_tables
+
+
+@pytest.mark.full
+def test_change_of_the_form_is_no_restore(site):
+    site.set_form("triggers")
+    assert site.can_claim()
+    time.sleep(1.1)  # the time of a table has whole seconds
+    assert "restore" not in site.set_form("plain") and site.epochs() == [((1,),)] * 2
+
+
+def test_holder_that_comes_meanwhile_keeps_the_triggers(site):
+    """init renews its lock before each statement. An old sidecar claims once the table has the CHECK."""
+    site.set_form("triggers")
+    late = f"""CREATE TRIGGER galera_lease.late AFTER UPDATE ON galera_lease.schema_lock FOR EACH ROW
+        {update_sql(site.name, 1, "old", b"a")} AND epoch = 0 AND EXISTS (SELECT 1 FROM
+        information_schema.columns WHERE table_name = 'lease' AND column_name = 'claimed_nonce')"""
+    assert site.root(late) == ()
+    assert "in use" in site.set_form("plain", 1) and form_of(site.node) == "mixed"
+    assert site.root(update_sql(site.name, 1, "old", b"a")) == () and site.can_claim(old=True)
+    assert CheckReport(site.member).has_finding("WARN", "schema", "between its two forms")
+    assert "schema:" not in site.init()
+    site.set_form("plain")
+    assert form_of(site.node) == "plain" and not site.can_claim(old=True)
+
+
+@pytest.mark.any_server
+@pytest.mark.parametrize("form", ["plain", pytest.param("triggers", marks=pytest.mark.full)])
+def test_claims_are_fenced_wherever_init_ends(site, form, tmp_path):
+    """Each run ends one statement later than the one before."""
+    (other,) = set(FORMS) - {form}
+    log = tmp_path / "statements"
+    site.set_form(other)
+    prefix = ["env", f"LD_PRELOAD={BUILD}/tests/lib/libfailing_reads.so", f"READS_LOG={log}"]
+    site.member.prefix = prefix
+    site.set_form(form)
+    sent = Result(0, "", log.read_bytes()).reads("statement")
+    steps = [s for s in sent if re.match(r"ALTER|DROP|CREATE .*DEFINER|UPDATE galera_lease.lease", s.text)]
+    site.set_form(other)
+    assert len(steps) >= 7
+    for step in steps:
+        site.member.prefix = [*prefix, f"FAILING_STATEMENT={step.key} 0 {LOST}"]
+        site.member.cli("init", "--socket", str(site.node.socket), "--lease-table", form)
+        site.root("UPDATE galera_lease.schema_lock SET nonce = ''")  # it would time out
+        print(step.text, form_of(site.node), site.can_claim(old=True))
+        assert site.can_claim()
+    assert sum(s.failed for s in Result(0, "", log.read_bytes()).reads("statement")) >= len(steps) / 2
+    site.member.prefix = []
+    site.set_form(form)
+    assert form_of(site.node) == form and site.can_claim(old=True) == (form == "triggers")
+
+
+@each_release
+@pytest.mark.parametrize("printed", [False, pytest.param(True, marks=pytest.mark.full)])
+def test_upgrade_keeps_the_triggers(site, release, printed):
+    """It sends no DDL for the table epoch, whose copy could refuse a rightful controller."""
+    assert site.released_init(release).returncode == 0
+    before = site.tables()
+    if printed:
+        sql = site.member.cli("init", "--print-sql").stdout.replace("<password>", "'unused'")
+        site.client("mariadb", input=sql.encode())
+    changes = site.init()
+    assert ("schema:" in changes) != printed and ("TRIGGER" not in changes or release is not released.LATEST)
+    after = site.tables()
+    assert all(after[name] == before[name] for name in ("epoch", "writer"))
+    assert "lease_link" in str(after["request"]) or printed, "DDL on it must be ordered with the renewals"
+    assert form_of(site.node) == "triggers" and "init_needs" not in str(after)
+    assert site.can_claim() and site.can_claim(old=True)
+    assert CheckReport(site.member).has_finding("WARN", "schema", "has triggers", fix="--lease-table plain")
+    site.root(f"CALL galera_lease.stop('{site.name}', 'x')")
+    assert site.root(update_sql(site.name, 9, "m1")) == SIGNAL
+
+
+@pytest.mark.full
+def test_repairs_keep_the_form(site):
+    for form in FORMS:
+        site.set_form(form)
+        assert site.root("SET STATEMENT foreign_key_checks = 0 FOR DROP TABLE galera_lease.lease") == ()
+        site.init()
+        assert form_of(site.node) == form and site.can_claim()
+    site.set_form("plain")
+    assert site.root("ALTER TABLE galera_lease.lease DROP CONSTRAINT claim_needs_galera_lease_0_5_0") == ()
+    assert CheckReport(site.member).has_finding("FAIL", "schema", "missing: TRIGGER")
+    site.set_form("plain")
+    assert form_of(site.node) == "plain" and site.can_claim() and not site.can_claim(old=True)
+
+
+def test_released_init_leaves_the_plain_table_alone(site):
+    """The first release finds nothing to do. The others cannot take the lock."""
+    site.init()
+    tables = site.tables()
+    for release in released.ALL:
+        before = site.root(DDL_COUNT)
+        done = site.released_init(release)
+        if release is not released.FIRST:
+            assert done.returncode == 1 and "init_needs_galera_lease_0_5_0" in done.stderr, done
+            assert site.root(DDL_COUNT) == before
+        assert site.tables() == tables and form_of(site.node) == "plain"
+    site.set_form("triggers")
+    for release in released.ALL:
+        done = site.released_init(release)
+        assert done.returncode == 0 and "schema:" not in done.stdout, done
+
+
+def statements_of(dump):
+    delimiter, lines = ";", []
+    for line in dump.splitlines():
+        if line.startswith("DELIMITER "):
+            delimiter = line.split()[1]
+        elif lines or (line and not line.startswith(("--", "/*M!999999"))):
+            lines.append(line)
+            if line.endswith(delimiter):
+                yield "\n".join(lines).removesuffix(delimiter)
+                lines = []
+
+
+def load_and_claim(site, dump):
+    """Tries a claim after each statement that changes the schema. Returns how many were refused."""
+    loader, refused = Session(site.node), 0
+    for sql in statements_of(dump):
+        assert not isinstance(loader(sql), int), sql
+        if re.match(r"(/\*!\d+ )?(DROP|CREATE|UNLOCK)", sql):
+            loader("COMMIT")
+            refused += not site.can_claim()
+    return refused
+
+
+@each_release
+@pytest.mark.parametrize("routines", ["--skip-routines", pytest.param("--routines", marks=pytest.mark.full)])
+def test_dump_loads_over_the_other_form(site, release, routines):
+    def dump():
+        flags = "--single-transaction", "--hex-blob", routines, "--databases", "galera_lease"
+        assert site.can_claim()
+        return site.client("mariadb-dump", *flags, text=True)
+
+    def restore(text, form):
+        assert load_and_claim(site, text) > 0
+        site.init("--restored")
+        assert form_of(site.node) == form and "schema:" not in site.init()
+        assert site.can_claim() and site.can_claim(old=True) == (form == "triggers")
+        assert ("init_needs" in str(site.tables())) == (form == "plain")
+
+    assert site.released_init(release).returncode == 0
+    old = dump()
+    site.set_form("plain")
+    plain = dump()
+    restore(old, "triggers")
+    site.root("DROP DATABASE galera_lease")
+    assert site.released_init(release).returncode == 0
+    restore(plain, "plain")
