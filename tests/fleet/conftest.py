@@ -41,6 +41,7 @@ wsrep_cluster_name=fleet
 wsrep_cluster_address=gcomm://{all}
 wsrep_node_address={own}
 wsrep_node_name={name}
+wsrep_slave_threads={appliers}
 wsrep_sst_method=rsync
 wsrep_provider_options="gcache.size=16M;gcache.page_size=16M"
 ssl_ca=/etc/mysql/tls/ca.pem
@@ -113,7 +114,12 @@ def provision(machine, addresses):
     write(
         machine,
         "etc/mysql/mariadb.conf.d/60-galera.cnf",
-        GALERA.format(all=",".join(addresses), own=machine.address, name=machine.name),
+        GALERA.format(
+            all=",".join(addresses),
+            own=machine.address,
+            name=machine.name,
+            appliers=4 if machine.address in addresses[1::2] else 1,
+        ),
     )
     for args in (["sh", "-c", DISABLE], ["useradd", "--create-home", "worker"]):
         subprocess.run(["chroot", machine.root, *args], check=True, capture_output=True)

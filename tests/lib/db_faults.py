@@ -40,8 +40,8 @@ def create_lock_target(node):
 
 @contextlib.contextmanager
 def applier_held(lab, index):
-    """Blocks the node's only applier with a table lock. Commits of other nodes are ordered, but not applied
-    there."""
+    """Blocks an applier with a table lock. Commits of other nodes are ordered, but not committed there. Nodes
+    1 and 2 have no other applier, so they apply nothing. On node 3, later write sets still take locks."""
     node, other, locker = lab.nodes[index - 1], lab.nodes[index % 3], Session(lab.nodes[index - 1])
     waiting = (
         "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'system user' AND "

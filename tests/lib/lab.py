@@ -28,6 +28,7 @@ NO_UUID = "00000000-0000-0000-0000-000000000000"
 MIN_UPTIME_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
 SYNC_WAIT = "SET SESSION wsrep_sync_wait = 1"
 START_NICE = 10  # nice value of a node until it is synced
+APPLIERS = 1, 1, 4  # of each node. Some faults of the server need one applier, and others several
 TUNED_TIMEOUTS = (
     "evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
     "evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S"
@@ -101,6 +102,7 @@ class Node:
         )
         args = [
             *self._server(binlog),
+            f"--wsrep-slave-threads={APPLIERS[(self.index - 1) % len(APPLIERS)]}",
             *self.lab.server_options,
             f"--socket={self.socket}",
             f"--pid-file={self.dir}/pid",
