@@ -27,9 +27,13 @@ PROCEDURE galera_lease.move_epoch(
     SQL SECURITY DEFINER
     COMMENT 'for the other procedures: raises the epoch whose work may commit'
 BEGIN
-    DECLARE old_epoch BIGINT UNSIGNED;
+    DECLARE old_epoch, epochs BIGINT UNSIGNED;
 
-    SELECT MIN(epoch) INTO old_epoch FROM galera_lease.epoch WHERE name = lease_key;
+    SELECT MAX(epoch), COUNT(*) INTO old_epoch, epochs FROM galera_lease.epoch WHERE name = lease_key;
+    IF epochs > 1 THEN -- a trigger has added a row while a dump was loaded
+        DELETE FROM galera_lease.epoch WHERE name = lease_key AND epoch < old_epoch;
+        CALL galera_lease.touch_guard(lease_key, old_epoch);
+    END IF;
     IF old_epoch IS NULL THEN
         INSERT INTO galera_lease.epoch (name, epoch) VALUES (lease_key, new_epoch);
         CALL galera_lease.touch_guard(lease_key, new_epoch);
@@ -99,6 +103,8 @@ PROCEDURE galera_lease.change_lease(
     SQL SECURITY DEFINER
     COMMENT 'for write_lease and selftest_triggers'
 BEGIN
+    DECLARE epochs INT;
+
     SELECT COUNT(*) INTO matches FROM galera_lease.lease
         WHERE name = lease_key AND epoch = old_epoch AND counter = old_counter AND nonce = old_nonce
         FOR UPDATE;
@@ -121,6 +127,12 @@ BEGIN
             WHERE name = lease_key;
     END IF;
     IF matches AND new_epoch > old_epoch THEN
+        -- A dump that is being loaded would add its own row beside ours, and so open an old epoch.
+        SELECT COUNT(*) INTO epochs FROM galera_lease.epoch WHERE name = lease_key;
+        IF epochs = 0 AND old_epoch > 0 THEN
+            CALL galera_lease.fail(
+                'galera_lease: the table epoch lacks this lease, as during a restore. Run galera-lease init');
+        END IF;
         CALL galera_lease.move_epoch(lease_key, new_epoch);
         UPDATE galera_lease.writer SET epoch = new_epoch
             WHERE lease = lease_key AND member = member_key AND epoch < new_epoch;
@@ -184,7 +196,7 @@ BEGIN
     COMMIT;
 END$$
 
--- An existing row, held or not, is left alone. A row that is made anew gets its epoch from the table epoch.
+-- Adds the rows of a lease to the tables lease and epoch. If one of them exists, the other gets its epoch.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.add_lease(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN new_ttl_ms INT UNSIGNED)
@@ -192,15 +204,18 @@ PROCEDURE galera_lease.add_lease(
     SQL SECURITY DEFINER
     COMMENT 'for galera-lease init'
 BEGIN
-    DECLARE leases, last_epoch BIGINT UNSIGNED;
+    DECLARE lease_epoch, last_epoch BIGINT UNSIGNED;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
     START TRANSACTION;
-    SELECT COUNT(*) INTO leases FROM galera_lease.lease WHERE name = lease_key;
-    IF leases = 0 THEN
-        SELECT COALESCE(MAX(epoch), 0) INTO last_epoch FROM galera_lease.epoch WHERE name = lease_key;
-        INSERT INTO galera_lease.lease (name, epoch, ttl_ms) VALUES (lease_key, last_epoch, new_ttl_ms);
-        CALL galera_lease.move_epoch(lease_key, last_epoch);
+    SELECT MAX(epoch) INTO lease_epoch FROM galera_lease.lease WHERE name = lease_key;
+    SELECT MAX(epoch) INTO last_epoch FROM galera_lease.epoch WHERE name = lease_key;
+    IF lease_epoch IS NULL THEN
+        INSERT INTO galera_lease.lease (name, epoch, ttl_ms)
+            VALUES (lease_key, COALESCE(last_epoch, 0), new_ttl_ms);
+    END IF;
+    IF COALESCE(last_epoch, 0) = 0 THEN
+        CALL galera_lease.move_epoch(lease_key, COALESCE(lease_epoch, 0));
     END IF;
     COMMIT AND NO CHAIN NO RELEASE;
 END$$

@@ -23,8 +23,8 @@ BEGIN
         UNION ALL SELECT MAX(epoch) FROM galera_lease.epoch WHERE name = lease_key AND epoch < 1 << 62
         UNION ALL SELECT MAX(epoch) FROM galera_lease.writer WHERE lease = lease_key AND epoch < 1 << 62
         UNION ALL SELECT MAX(epoch) FROM galera_lease.event WHERE lease = lease_key AND epoch < 1 << 62) u;
-    UPDATE galera_lease.epoch SET epoch = new_epoch WHERE name = lease_key AND epoch > new_epoch;
     CALL galera_lease.move_epoch(lease_key, new_epoch);
+    UPDATE galera_lease.epoch SET epoch = new_epoch WHERE name = lease_key AND epoch > new_epoch;
     CALL galera_lease.touch_guard(lease_key, new_epoch);
     UPDATE galera_lease.writer SET epoch = 0 WHERE lease = lease_key AND epoch >= new_epoch;
     -- Without a holder, no writer's account gets the new epoch.

@@ -170,7 +170,11 @@ static void check_lease(const struct doctor_facts *facts, struct findings *f)
                      facts->config->name);
         return;
     }
-    if (d->row.epoch_table != d->row.version.epoch)
+    if (d->row.epoch_table == 0 && d->row.version.epoch != 0)
+        findings_add(f, FINDING_FAIL, "lease", NULL, DOCTOR_INIT_REMEDY,
+                     "the epoch table has no epoch for this lease: guarded work is refused, and a claim may "
+                     "be, too");
+    else if (d->row.epoch_table != d->row.version.epoch)
         findings_add(
             f, FINDING_FAIL, "lease", NULL,
             "find out who edited it, or which restore set it back; the next start uses an epoch above both",

@@ -90,15 +90,16 @@ static int install_log_less(struct schema_work *w)
     return r == SCHEMA_FAILED && refused ? 0 : r;
 }
 
+/* Also in the table epoch. */
 static bool lease_row_exists(const struct sink *sink, const struct schema_plan *plan)
 {
-    struct lease_row row;
+    struct lease_row row = {0};
     struct blocking_error error;
     bool found = !plan->lease;
 
     return found ||
            (blocking_read_lease(sink->db, false, plan->lease, &row, &found, &error) != BLOCKING_FAILED &&
-            found);
+            found && (row.epoch_table != 0 || row.version.epoch == 0));
 }
 
 /* The pulse table is created before the lease row, so that the first leader can use it. */

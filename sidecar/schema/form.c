@@ -173,6 +173,7 @@ static int change_to_plain(struct schema_work *w)
 /* The init of 0.4.0 would add the foreign keys beside running sidecars. It skips a table writer in use. */
 static int change_to_triggers(struct schema_work *w)
 {
+    bool has_bar = w->survey.form != SCHEMA_FORM_TRIGGERS;
     int r = refuse_if_any(w->sink, CLAIMING_MEMBERS_SQL, SCHEMA_CLAIMING_MEMBERS);
 
     if (r == 0)
@@ -182,7 +183,7 @@ static int change_to_triggers(struct schema_work *w)
         r = schema_work_run(w, SCHEMA_FILE_TRIGGERS, SCHEMA_FILE_TRIGGERS);
     if (r == 0)
         r = schema_work_record_revision(w);
-    if (r == 0)
+    if (r == 0 && has_bar)
         r = alter(w, "lease", "DROP CONSTRAINT " CLAIM_BAR ", " DROP_CLAIM_COLUMNS);
     for (size_t i = 0; r == 0 && i < ARRAY_SIZE(linked_tables); i++)
         if (!w->survey.has_writers || strcmp(linked_tables[i], "writer") != 0)
@@ -211,9 +212,10 @@ void schema_form_choose(struct schema_work *w)
         w->wanted_form = w->plan->form ?: SCHEMA_FORM_TRIGGERS;
 }
 
+/* The bar of init changes last. So it shows a change that was interrupted. */
 bool schema_form_must_change(const struct schema_work *w)
 {
-    return w->wanted_form != SCHEMA_FORM_NONE && w->wanted_form != w->survey.form;
+    return w->wanted_form != SCHEMA_FORM_NONE && (w->wanted_form != w->survey.form || !init_bar_fits(w));
 }
 
 bool schema_form_ready(const struct schema_work *w)

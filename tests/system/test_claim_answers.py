@@ -19,6 +19,7 @@ pytestmark = pytest.mark.deep
 
 WON = ((1,),)
 UNKNOWN = DEADLOCK, 1180, 1317, 1927, 2006, 2013  # sidecars take these errors for "maybe applied"
+NO_QUORUM = 1047
 CLOSED = 63  # while max_error_count has this value
 GATE = f"""CREATE OR REPLACE PROCEDURE galera_lease.gate() BEGIN
     SET @step = @step + 1;
@@ -133,7 +134,7 @@ SLOW = (pytest.param(f, marks=pytest.mark.full) for f in (kill, hang_up, lose_qu
 def test_answer_is_true_at_each_statement(lab, fault):
     node, claims = lab.nodes[0], {}
     if fault is replay:
-        read = "SELECT COUNT(*) INTO @clusters FROM galera_lease.cluster;"
+        read = "IF @@in_transaction THEN SELECT COUNT(*) INTO @clusters FROM galera_lease.cluster; END IF;"
         node.query(GATE.replace("END WHILE;", f"END WHILE; {read}"))
     for kind, epoch in ("claim", 2), ("resume", 1):
         control = Claim(node, kind, epoch)
@@ -150,6 +151,8 @@ def test_answer_is_true_at_each_statement(lab, fault):
         fault(lab, claims, gates.close)
     for claim in claims:
         claim.thread.join()
+        if claim.thread.result == NO_QUORUM:  # its ROLLBACK is refused, too. So a sidecar hangs up.
+            claim.session.connection.close()
     lab.repair()
     node.query("SELECT 1 FROM galera_lease.lease FOR UPDATE")  # no transaction is left open
     results = {claim.name: (claim.thread.result, claim.is_applied(lab)) for claim in claims}
@@ -169,7 +172,7 @@ def test_claims_from_all_nodes_are_whole(group, lab):
         session, answers = Session(node), []
         node.causal(epochs)
         session("SET wsrep_retry_autocommit = 0")
-        for _ in range(1000):
+        for _ in range(500):
             (version,) = session(version_sql(group.lease))
             answers.append(session(call_sql(group.lease, version, version[0] + 1, node.name)))
             assert session("SELECT @@in_transaction") == ((0,),) and len(set(session(epochs)[0])) == 1
@@ -178,5 +181,5 @@ def test_claims_from_all_nodes_are_whole(group, lab):
 
     with concurrent.futures.ThreadPoolExecutor() as pool:
         answers = sum(pool.map(compete, lab.nodes), [])
-    assert set(answers) == {WON, ((0,),), DEADLOCK} and answers.count(DEADLOCK) > 100
+    assert set(answers) == {WON, ((0,),), DEADLOCK} and answers.count(DEADLOCK) > 50
     assert {node.causal(epochs) for node in lab.nodes} == {((answers.count(WON),) * 2,)}

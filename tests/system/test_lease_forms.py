@@ -19,7 +19,6 @@ pytestmark = pytest.mark.deep
 
 CHECK_FAILED = 3819, 4025  # MySQL, MariaDB
 FREE = "UPDATE galera_lease.lease SET nonce = '', state = 'free'"
-each_release = released.each(in_ci=[released.LATEST])
 
 
 class Site:
@@ -53,7 +52,7 @@ class Site:
         before = self.epochs()
         if isinstance(before[0], int) or not before[0]:
             return False
-        epoch = 1 + max(rows[0][0] for rows in before if rows and not isinstance(rows, int))
+        epoch = 1 + max(rows[-1][0] for rows in before if rows and not isinstance(rows, int))
         result = (
             self.root(update_sql(self.name, epoch, "m1")) if old else claim(self.root, self.name, epoch, "m1")
         )
@@ -99,6 +98,7 @@ def test_plain_table_refuses_claims_by_update(site):
 
 
 @pytest.mark.any_server
+@pytest.mark.full
 def test_edits_are_reported_and_open_no_epoch(site):
     site.init()
     assert claim(site.root, site.name, 5, "m1") == site.root(FREE) == ()
@@ -112,7 +112,11 @@ def test_edits_are_reported_and_open_no_epoch(site):
     site.root("DELETE FROM galera_lease.lease")
     site.init()
     assert site.epochs() == [((5,),)] * 2
-    assert site.root("DELETE FROM galera_lease.epoch") == () and site.can_claim()
+    assert site.root("DELETE FROM galera_lease.epoch") == () and not site.can_claim()
+    assert CheckReport(site.member).has_finding("FAIL", "lease", "no epoch", fix="galera-lease init")
+    site.init()
+    assert site.epochs() == [((5,),)] * 2
+    assert site.root(f"INSERT INTO galera_lease.epoch VALUES ('{site.name}', 2)") == () and site.can_claim()
 
 
 @pytest.mark.any_server
@@ -143,9 +147,10 @@ def test_change_of_the_form_is_no_restore(site):
     site.set_form("triggers")
     assert site.can_claim()
     time.sleep(1.1)  # the time of a table has whole seconds
-    assert "restore" not in site.set_form("plain") and site.epochs() == [((1,),)] * 2
+    assert "a restore" not in site.set_form("plain") and site.epochs() == [((1,),)] * 2
 
 
+@pytest.mark.full
 def test_holder_that_comes_meanwhile_keeps_the_triggers(site):
     """init renews its lock before each statement. An old sidecar claims once the table has the CHECK."""
     site.set_form("triggers")
@@ -162,7 +167,8 @@ def test_holder_that_comes_meanwhile_keeps_the_triggers(site):
 
 
 @pytest.mark.any_server
-@pytest.mark.parametrize("form", ["plain", pytest.param("triggers", marks=pytest.mark.full)])
+@pytest.mark.parametrize("form", FORMS)
+@pytest.mark.full
 def test_claims_are_fenced_wherever_init_ends(site, form, tmp_path):
     """Each run ends one statement later than the one before."""
     (other,) = set(FORMS) - {form}
@@ -179,16 +185,17 @@ def test_claims_are_fenced_wherever_init_ends(site, form, tmp_path):
         site.member.prefix = [*prefix, f"FAILING_STATEMENT={step.key} 0 {LOST}"]
         site.member.cli("init", "--socket", str(site.node.socket), "--lease-table", form)
         site.root("UPDATE galera_lease.schema_lock SET nonce = ''")  # it would time out
-        print(step.text, form_of(site.node), site.can_claim(old=True))
+        assert any(s.failed for s in Result(0, "", log.read_bytes()).reads("statement")), step
+        print(step.text[:100], form_of(site.node), site.can_claim(old=True))
         assert site.can_claim()
-    assert sum(s.failed for s in Result(0, "", log.read_bytes()).reads("statement")) >= len(steps) / 2
     site.member.prefix = []
     site.set_form(form)
     assert form_of(site.node) == form and site.can_claim(old=True) == (form == "triggers")
 
 
-@each_release
-@pytest.mark.parametrize("printed", [False, pytest.param(True, marks=pytest.mark.full)])
+@released.each()
+@pytest.mark.parametrize("printed", [False, True])
+@pytest.mark.full
 def test_upgrade_keeps_the_triggers(site, release, printed):
     """It sends no DDL for the table epoch, whose copy could refuse a rightful controller."""
     assert site.released_init(release).returncode == 0
@@ -262,8 +269,9 @@ def load_and_claim(site, dump):
     return refused
 
 
-@each_release
-@pytest.mark.parametrize("routines", ["--skip-routines", pytest.param("--routines", marks=pytest.mark.full)])
+@released.each()
+@pytest.mark.parametrize("routines", ["--skip-routines", "--routines"])
+@pytest.mark.full
 def test_dump_loads_over_the_other_form(site, release, routines):
     def dump():
         flags = "--single-transaction", "--hex-blob", routines, "--databases", "galera_lease"

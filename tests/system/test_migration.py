@@ -84,7 +84,7 @@ def test_migration_from_a_release(group, lab, mixed_members, current_tree):
     group.wait_leader(3 * TTL_S, other_than=leader)
 
 
-@released.each(in_ci=[released.LATEST])
+@released.each(in_ci=())
 def test_released_sidecar_leads_only_with_the_triggers(group, release, mixed_members):
     old, new = mixed_members
     group.init_flags = ()

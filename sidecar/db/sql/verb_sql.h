@@ -72,7 +72,8 @@
     "'galera_lease' AND table_name IN ('lease', 'epoch', 'guard')), @@time_zone, '+00:00')) IS TRUE, "       \
     "GREATEST(0, TIMESTAMPDIFF(SECOND, COALESCE(l.renewed_at, l.created_at), UTC_TIMESTAMP())), "            \
     "GREATEST(0, TIMESTAMPDIFF(SECOND, l.created_at, UTC_TIMESTAMP())) "                                     \
-    "FROM galera_lease.lease l LEFT JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = '%s'"
+    "FROM galera_lease.lease l LEFT JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = '%s' "       \
+    "ORDER BY e.epoch DESC LIMIT 1"
 
 #define RAISE_EPOCH_SQL "CALL galera_lease.raise_epoch('%s', %" PRIu64 ")"
 #define RAISE_EPOCH_OLD_SQL                                                                                  \
