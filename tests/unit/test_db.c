@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "db/client/write_plan.h"
 #include "db/link/endpoint.h"
 #include "db/link/answer.h"
 #include "db/client/client.h"
@@ -325,6 +326,37 @@ static void test_quote_escapes_and_truncates(void **state)
     assert_int_equal(statement_read_lease(buffer, sizeof(buffer), "cmon' OR '1", false), -EINVAL);
 }
 
+static void test_next_statement_follows_only_a_certain_answer(void **state)
+{
+    static const struct {
+        enum write_step from;
+        enum lease_result outcome;
+        unsigned error;
+        enum write_step to;
+    } cases[] = {
+        {WRITE_STEP_RENEW, LEASE_RESULT_OK, 0, WRITE_STEP_RENEW},
+        {WRITE_STEP_RENEW, LEASE_RESULT_MISMATCH, 0, WRITE_STEP_CALL},
+        {WRITE_STEP_RENEW, LEASE_RESULT_REFUSED, ER_BAD_FIELD_ERROR, WRITE_STEP_UPDATE},
+        {WRITE_STEP_RENEW, LEASE_RESULT_UNKNOWN, ER_LOCK_DEADLOCK, WRITE_STEP_RENEW},
+        {WRITE_STEP_CALL, LEASE_RESULT_REFUSED, ER_SP_DOES_NOT_EXIST, WRITE_STEP_UPDATE},
+        {WRITE_STEP_CALL, LEASE_RESULT_REFUSED, ER_PROCACCESS_DENIED_ERROR, WRITE_STEP_UPDATE},
+        {WRITE_STEP_CALL, LEASE_RESULT_UNKNOWN, ER_SP_DOES_NOT_EXIST, WRITE_STEP_CALL}, /* of the proof */
+        {WRITE_STEP_CALL, LEASE_RESULT_REFUSED, ER_BAD_FIELD_ERROR, WRITE_STEP_CALL},
+        {WRITE_STEP_CALL, LEASE_RESULT_REFUSED, ER_SIGNAL_EXCEPTION, WRITE_STEP_CALL},
+        {WRITE_STEP_CALL, LEASE_RESULT_MISMATCH, 0, WRITE_STEP_CALL},
+        {WRITE_STEP_UPDATE, LEASE_RESULT_MISMATCH, 0, WRITE_STEP_UPDATE},
+    };
+    (void)state;
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct write_plan plan = {.step = cases[i].from};
+
+        assert_int_equal(write_plan_advance(&plan, cases[i].outcome, cases[i].error),
+                         cases[i].to != cases[i].from);
+        assert_int_equal(plan.step, cases[i].to);
+    }
+}
+
 static void test_write_statement_needs_valid_next_version(void **state)
 {
     struct lease_version free_version = {.epoch = 4, .counter = 9}, ours = {.epoch = 5, .counter = 10};
@@ -548,6 +580,7 @@ int main(void)
         cmocka_unit_test(test_members_and_requests_are_checked_and_sanitised),
         cmocka_unit_test(test_abandon_names_each_unfinished_request),
         cmocka_unit_test(test_quote_escapes_and_truncates),
+        cmocka_unit_test(test_next_statement_follows_only_a_certain_answer),
         cmocka_unit_test(test_write_statement_needs_valid_next_version),
         cmocka_unit_test(test_malformed_endpoints_are_rejected),
         cmocka_unit_test(test_password_needs_a_private_text_file),
