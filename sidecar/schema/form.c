@@ -1,6 +1,9 @@
 /*
  * Changes the form of the lease table (R31). After each statement a claim has its fence, so init may be
  * killed at any time. No DDL here can fail on a valid row: Galera's nodes would vote on that error.
+ *
+ * DDL on another table can abort a reader while it parses the triggers, and leave them broken in that node's
+ * cache (link_set_error()). So that DDL comes first, and an ALTER of lease then empties the cache.
  */
 #include "schema/form.h"
 
@@ -27,6 +30,7 @@
     "ADD claimed_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0, ADD claimed_nonce BINARY(16) NULL, "              \
     "ADD CONSTRAINT " CLAIM_BAR " CHECK (claimed_nonce IS NULL OR nonce = " NO_NONCE                         \
     " OR (nonce = claimed_nonce AND epoch <= claimed_epoch))"
+#define BAR_NEW_LEASES     "ALTER claimed_nonce SET DEFAULT ''"
 #define DROP_CLAIM_COLUMNS "DROP claimed_epoch, DROP claimed_nonce"
 
 #define BAR_FREE_LEASES_SQL                                                                                  \
@@ -137,7 +141,7 @@ static int bar_old_claims(struct schema_work *w)
     if (r == 0 && lacks_bar)
         r = alter(w, "lease", ADD_CLAIM_BAR);
     if (r == 0)
-        r = alter(w, "lease", "ALTER claimed_nonce SET DEFAULT ''");
+        r = alter(w, "lease", BAR_NEW_LEASES);
     if (r == 0)
         r = sink_run(w->sink, STEP, BAR_FREE_LEASES_SQL);
     return r == 0 ? refuse_if_any(w->sink, UNBARRED_LEASES_SQL, SCHEMA_LEASES_BUSY) : r;
@@ -173,22 +177,21 @@ static int change_to_plain(struct schema_work *w)
 /* The init of 0.4.0 would add the foreign keys beside running sidecars. It skips a table writer in use. */
 static int change_to_triggers(struct schema_work *w)
 {
-    bool has_bar = w->survey.form != SCHEMA_FORM_TRIGGERS;
     int r = refuse_if_any(w->sink, CLAIMING_MEMBERS_SQL, SCHEMA_CLAIMING_MEMBERS);
 
     if (r == 0)
         r = refuse_if_any(w->sink, BUSY_LEASES_SQL, SCHEMA_LEASES_BUSY);
-    w->survey.form = SCHEMA_FORM_TRIGGERS; /* so the triggers count as missing */
+    for (size_t i = 0; r == 0 && i < ARRAY_SIZE(linked_tables); i++)
+        if (!w->survey.has_writers || strcmp(linked_tables[i], "writer") != 0)
+            r = add_link(w, linked_tables[i]);
+    if (r == 0)
+        r = alter(w, "lease", BAR_NEW_LEASES); /* only to empty the cache */
+    w->survey.form = SCHEMA_FORM_TRIGGERS;     /* so the triggers count as missing */
     if (r == 0)
         r = schema_work_run(w, SCHEMA_FILE_TRIGGERS, SCHEMA_FILE_TRIGGERS);
     if (r == 0)
         r = schema_work_record_revision(w);
-    if (r == 0 && has_bar)
-        r = alter(w, "lease", "DROP CONSTRAINT " CLAIM_BAR ", " DROP_CLAIM_COLUMNS);
-    for (size_t i = 0; r == 0 && i < ARRAY_SIZE(linked_tables); i++)
-        if (!w->survey.has_writers || strcmp(linked_tables[i], "writer") != 0)
-            r = add_link(w, linked_tables[i]);
-    return r;
+    return r == 0 ? alter(w, "lease", "DROP CONSTRAINT " CLAIM_BAR ", " DROP_CLAIM_COLUMNS) : r;
 }
 
 static bool has_init_bar(const struct schema_work *w)
@@ -212,10 +215,9 @@ void schema_form_choose(struct schema_work *w)
         w->wanted_form = w->plan->form ?: SCHEMA_FORM_TRIGGERS;
 }
 
-/* The bar of init changes last. So it shows a change that was interrupted. */
 bool schema_form_must_change(const struct schema_work *w)
 {
-    return w->wanted_form != SCHEMA_FORM_NONE && (w->wanted_form != w->survey.form || !init_bar_fits(w));
+    return w->wanted_form != SCHEMA_FORM_NONE && w->wanted_form != w->survey.form;
 }
 
 bool schema_form_ready(const struct schema_work *w)

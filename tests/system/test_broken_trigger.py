@@ -9,6 +9,7 @@ import pymysql
 import pytest
 from pymysql.constants import COMMAND, ER
 
+from lease_forms import FACTS, FORMS, claim, form_of
 from member_steps import start_leader
 from sidecars import wait_for
 from sql_session import Session
@@ -53,6 +54,24 @@ def test_init_replaces_a_trigger(group, member):
     break_cached_trigger(member.node, group.lease)
     done = member.cli("init", "--socket", str(member.node.socket))
     assert done.returncode == 0 and "replaced TRIGGER lease_bars_claims" in done.stdout, done
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("form", FORMS)
+def test_form_changes_on_all_nodes(group, lab, member, form):
+    """DDL that failed only on another node would leave that node with another form."""
+    if form == "triggers":  # as after an interrupted change
+        assert member.cli("init", "--lease-table", "plain").returncode == 0
+        member.node.query(
+            "CREATE TRIGGER galera_lease.lease_keeps_epoch BEFORE INSERT ON galera_lease.lease FOR EACH ROW "
+            f"BEGIN {'DO (SELECT 1); ' * 200} END"
+        )
+    lab.nodes[1].causal("SELECT 1 FROM galera_lease.lease")
+    break_cached_trigger(lab.nodes[1], group.lease)
+    done = member.cli("init", "--lease-table", form)
+    assert done.returncode == 0, done
+    assert len({node.causal(FACTS) for node in lab.nodes}) == 1 and form_of(member.node) == form
+    assert claim(Session(lab.nodes[1]), group.lease, 1, "m2") == ()
 
 
 def test_leader_renews_on_another_node(group, member):
