@@ -94,6 +94,15 @@ CREATE TABLE IF NOT EXISTS galera_lease.guard_receipt (
     stamp VARBINARY(160) NOT NULL,
     PRIMARY KEY (day, id)
 ) ENGINE = InnoDB;
+
+-- Who has accepted the risks of a lease's protected tables.
+CREATE TABLE IF NOT EXISTS galera_lease.protection (
+    lease    VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    acked_at DATETIME(3) NOT NULL,
+    acked_by VARCHAR(255) NOT NULL,
+    reason   VARCHAR(255) NOT NULL,
+    PRIMARY KEY (lease)
+) ENGINE = InnoDB;
 -- end only
 
 -- The accounts that may write to protected tables. An account has the last epoch that its member won, not the

@@ -166,6 +166,25 @@ BEGIN
 END$$
 
 -- only: mariadb
+-- R30: the trigger locks the table guard also for an exempt account, so it must change a row there. Only a
+-- foreign key that is checked orders that write against DDL on the parent.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.guard_exempt()
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for guard_account: a guard row that fences nothing'
+BEGIN
+    DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID()));
+    DECLARE old_checks INT DEFAULT @@foreign_key_checks;
+    -- The dump of an earlier version lacks the parent. The write must work until init adds it.
+    DECLARE CONTINUE HANDLER FOR 1452 BEGIN END;
+
+    SET foreign_key_checks = 1;
+    INSERT INTO galera_lease.guard (id, name, epoch) VALUES (guard_id, '', 0);
+    DELETE FROM galera_lease.guard WHERE id = guard_id;
+    SET foreign_key_checks = old_checks;
+END$$
+
 -- The guard of a writer that does not know its epoch. It uses the account's epoch from the table writer. A
 -- connection keeps the epoch of its first guarded write. So statements that a dead process left in the server
 -- cannot run with the epoch of its successor on the same host.
@@ -179,6 +198,8 @@ BEGIN
         LEFT(USER(), CHAR_LENGTH(USER()) - CHAR_LENGTH(SUBSTRING_INDEX(USER(), '@', -1)) - 1);
     DECLARE writer_member VARCHAR(63) DEFAULT NULL;
     DECLARE writer_epoch BIGINT UNSIGNED DEFAULT 0;
+    DECLARE receipt_day INT UNSIGNED DEFAULT UNIX_TIMESTAMP(SYSDATE()) DIV 86400;
+    DECLARE receipt_id BINARY(16) DEFAULT UNHEX(MD5(UUID()));
     DECLARE error_text, writer_tag TEXT DEFAULT NULL;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 
@@ -204,13 +225,18 @@ BEGIN
     IF writer_member <> '' THEN
         CALL galera_lease.guard_row(lease_name, writer_epoch);
         SET @galera_lease_writer = writer_tag;
-        SET @galera_lease_guards = IF(@galera_lease_statement = @@timestamp, @galera_lease_guards + 1, 1),
-            @galera_lease_statement = @@timestamp;
-        -- Small statements leave no receipt. On a very busy node receipts expire unused, so only every fourth
-        -- guard gets one. A commit with gtid_seq_no does not raise WSREP_LAST_SEEN_GTID().
-        IF @galera_lease_guards >= 32 AND @galera_lease_guards % 4 = 0 AND @@gtid_seq_no = 0 THEN
-            CALL galera_lease.write_receipt(lease_name);
-        END IF;
+    ELSE
+        CALL galera_lease.guard_exempt();
+    END IF;
+    -- R30: the trigger locks this table, so each guard changes it. write_receipt may change nothing.
+    INSERT INTO galera_lease.guard_receipt (day, id, stamp) VALUES (receipt_day, receipt_id, '');
+    DELETE FROM galera_lease.guard_receipt WHERE day = receipt_day AND id = receipt_id;
+    SET @galera_lease_guards = IF(@galera_lease_statement = @@timestamp, @galera_lease_guards + 1, 1),
+        @galera_lease_statement = @@timestamp;
+    -- Small statements leave no receipt. On a very busy node receipts expire unused, so only every fourth
+    -- guard gets one. A commit with gtid_seq_no, or without wsrep_on, does not raise WSREP_LAST_SEEN_GTID().
+    IF @galera_lease_guards >= 32 AND @galera_lease_guards % 4 = 0 AND @@gtid_seq_no = 0 AND @@wsrep_on THEN
+        CALL galera_lease.write_receipt(lease_name);
     END IF;
 END$$
 
@@ -332,6 +358,9 @@ BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         REPLACE INTO galera_lease.writer (lease, account, member, epoch)
             VALUES (lease_key, writer_account, '', 0);
+-- only: mariadb
+        CALL galera_lease.add_exempt_epoch();
+-- end only
         LEAVE attempt;
     END; END LOOP;
 END$$
@@ -367,7 +396,7 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.protect_table(IN schema_name TEXT, IN table_name TEXT, IN lease_name TEXT)
     MODIFIES SQL DATA
     SQL SECURITY INVOKER
-    COMMENT 'only writers of this lease may write to this table, guarded by their epoch'
+    COMMENT 'deprecated: only writers of this lease may write to this table, guarded by their epoch'
 BEGIN
     DECLARE quoted_table TEXT DEFAULT
         CONCAT('`', REPLACE(schema_name, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`');
@@ -424,6 +453,11 @@ BEGIN
               AND g.trigger_name LIKE 'galera\\_lease\\_%' AND g.trigger_name NOT LIKE CONCAT('%', suffix)) DO
         EXECUTE IMMEDIATE CONCAT('DROP TRIGGER ', quoted_schema, '.`', t.name, '`');
     END FOR;
+    SIGNAL SQLSTATE '01000' SET MYSQL_ERRNO = 1287, MESSAGE_TEXT =
+        'galera_lease.protect_table: the table is protected, but this feature is deprecated. Stop its '
+        'writers before any DDL on it or on galera_lease, also OPTIMIZE and init. Otherwise the cluster can '
+        'hang, or lose a commit that was answered with OK. Prefer guard() and the watchdog: see '
+        'galera-lease-sql(7)';
 END$$
 
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost

@@ -41,6 +41,8 @@ GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.first_event TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.stop_event TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.previous_leader_event TO galera_lease_reader;
+-- only: mariadb
+GRANT EXECUTE ON PROCEDURE galera_lease.count_unacked_tables TO galera_lease_reader;
 -- only: pxc
 GRANT EXECUTE ON PROCEDURE galera_lease.show_binary_log TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.count_replication_filters TO galera_lease_reader;

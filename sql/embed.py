@@ -26,6 +26,7 @@ FORMS = [
     ("ACCOUNT", r"CREATE (USER|ROLE) IF NOT EXISTS (\S+)", r"\1 \2"),
     ("GRANT", r"GRANT ([^(]*)(?:\([^)]*\) )?(.*)", r"\1\2"),  # without the list of columns
     ("ROWS", r"(?:INSERT IGNORE|REPLACE) INTO galera_lease\.(\w+)", r"ROWS \1"),
+    ("ROWS", r"CALL galera_lease\.add_(exempt_epoch)", r"ROWS \1"),
 ]
 SERVERS = ("mariadb", "mysql", "pxc")
 # Never dropped. Controllers call the first two (30_fencing.sql), and renewals on PXC need the others.

@@ -383,6 +383,11 @@ static int preview(const struct cli_options *o, const struct schema_plan *plan, 
 
     if (r != SCHEMA_OK)
         return report_result(o, plan, db, r, step, &error);
+    if (change == SCHEMA_CHANGE_PROTECTION)
+        print_warning("init replaces procedures that the triggers of protected tables call. Beside a write "
+                      "to such a table, that can hang the cluster\n"
+                      "      do: keep their writers stopped until init has ended. If no node commits, see "
+                      "docs/troubleshooting.md");
     return change == SCHEMA_CHANGE_NONE
                ? CLI_OK
                : replica_warning_give(o, db, change == SCHEMA_CHANGE_FIRST_INSTALLATION);

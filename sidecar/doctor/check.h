@@ -22,6 +22,7 @@ void doctor_check_times(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_clocks(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_certificates(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_schema(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_protection(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_selftest(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_grants(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_members(const struct doctor_facts *facts, struct findings *f);

@@ -197,6 +197,7 @@ void doctor_check_all(const struct doctor_facts *facts, struct findings *f)
     doctor_check_clocks(facts, f);
     doctor_check_certificates(facts, f);
     doctor_check_schema(facts, f);
+    doctor_check_protection(facts, f);
     doctor_check_selftest(facts, f);
     doctor_check_grants(facts, f);
     doctor_check_sync(facts, f);

@@ -10,6 +10,7 @@ static const char *const part_names[DOCTOR_PARTS] = {
     [DOCTOR_PART_SCHEMA] = "the parts of the schema",
     [DOCTOR_PART_CLUSTER] = "which cluster the lease belongs to",
     [DOCTOR_PART_PULSE] = "the pulse table",
+    [DOCTOR_PART_PROTECTION] = "whether tables are protected",
     [DOCTOR_PART_LEASE] = "the lease",
     [DOCTOR_PART_MEMBERS] = "the members, or how current their rows are",
     [DOCTOR_PART_SUMMARY] = "the alarms, the hold, the history or the state of the files",

@@ -71,6 +71,19 @@ static bool pulse_readable(struct blocking *db, const char *lease)
     return t && table_cell(t, 0, 0);
 }
 
+static void query_protection(struct blocking *db, const char *lease, struct doctor_database *d)
+{
+    _cleanup_(table_freep) struct table *writers = NULL, *count = NULL;
+
+    if (blocking_dialect(db)->has_protected_tables)
+        writers = blocking_query_or_null(db, LEASE_WRITERS_SQL, lease);
+    d->protection.has_writers = writers && writers->rows > 0;
+    if (d->protection.has_writers)
+        count = blocking_query_or_null(db, UNACKED_TABLES_SQL, lease);
+    d->protection.counted = count && table_u64(count, 0, 0, &d->protection.unacked_tables);
+    finish_part(db, d, DOCTOR_PART_PROTECTION);
+}
+
 static void query_setup(struct blocking *db, const char *lease, struct doctor_database *d)
 {
     char accepted[WORKER_CLUSTER_UUID_SIZE];
@@ -154,6 +167,7 @@ static void query_database(struct blocking *db, const struct doctor_login *l, st
     blocking_keep_sightings(db, l->config->run_dir, lease_timing_heartbeat_ns(&l->config->timing),
                             l->config->timing.renew_ns);
     query_lease(db, l, d);
+    query_protection(db, l->config->name, d);
 }
 
 void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *facts)

@@ -38,6 +38,7 @@ enum doctor_part {
     DOCTOR_PART_SCHEMA,
     DOCTOR_PART_CLUSTER,
     DOCTOR_PART_PULSE,
+    DOCTOR_PART_PROTECTION,
     DOCTOR_PART_LEASE,
     DOCTOR_PART_MEMBERS,
     DOCTOR_PART_SUMMARY,
@@ -89,6 +90,12 @@ struct doctor_node {
     char unusable_reason[DOCTOR_TEXT_MAX];
 };
 
+struct doctor_protection {
+    bool has_writers;
+    bool counted; /* false: the schema is too old for that */
+    uint64_t unacked_tables;
+};
+
 /* Read through one usable endpoint: the first whose rows are current, if there is one. */
 struct doctor_database {
     bool connected;
@@ -96,6 +103,7 @@ struct doctor_database {
     struct worker_facts server;
     char unknown[DOCTOR_PARTS][DOCTOR_TEXT_MAX]; /* the error of that read; empty: none */
     struct selftest_record selftest;
+    struct doctor_protection protection;
     bool lease_found;
     unsigned lease_error; /* error of the lease query; 0: none */
     char lease_error_text[DOCTOR_TEXT_MAX];

@@ -272,6 +272,8 @@ int schema_preview(struct blocking *db, const struct schema_plan *plan, enum sch
 
     if (r == 0 && work.version != SCHEMA_VERSION)
         *ret = SCHEMA_CHANGE_FIRST_INSTALLATION;
+    else if (r == 0 && !work.skip_schema && schema_survey_changes_protection(&work.survey))
+        *ret = SCHEMA_CHANGE_PROTECTION;
     else if (r == 0)
         *ret = is_up_to_date(&work) ? SCHEMA_CHANGE_NONE : SCHEMA_CHANGE_SOME;
     schema_survey_deinit(&work.survey);

@@ -64,7 +64,12 @@ bool schema_roles_are_unsafe(struct blocking *db);
 /* Writes the whole plan as SQL for the client of @server. @hide_passwords puts a placeholder instead. */
 int schema_print(const struct schema_plan *plan, enum server server, bool hide_passwords, FILE *file);
 
-enum schema_change { SCHEMA_CHANGE_NONE, SCHEMA_CHANGE_SOME, SCHEMA_CHANGE_FIRST_INSTALLATION };
+enum schema_change {
+    SCHEMA_CHANGE_NONE,
+    SCHEMA_CHANGE_SOME,
+    SCHEMA_CHANGE_PROTECTION, /* among them a procedure that the triggers of protected tables call */
+    SCHEMA_CHANGE_FIRST_INSTALLATION,
+};
 
 /* Only reads. Returns each refusal of schema_apply() that needs no write. */
 int schema_preview(struct blocking *db, const struct schema_plan *plan, enum schema_change *ret,

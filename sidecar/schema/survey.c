@@ -34,6 +34,11 @@
     "1 FROM mysql.tables_priv p WHERE p.User = 'galera_lease_owner' AND p.Host = 'localhost' AND p.Db = "    \
     "t.s AND p.Table_name = t.t AND FIND_IN_SET('Trigger', p.Table_priv)) LIMIT 1000"
 
+/* A restore can remove the row that add_exempt_epoch has inserted. */
+#define LACKS_EXEMPT_EPOCH_SQL                                                                               \
+    "SELECT 1 FROM galera_lease.writer WHERE member = '' AND NOT EXISTS "                                    \
+    "(SELECT 1 FROM galera_lease.epoch WHERE name = '' AND epoch = 0) LIMIT 1"
+
 static const char *const grantees[SCHEMA_GRANTEES] = {"galera_lease_owner@localhost", "galera_lease_reader",
                                                       "galera_lease_operator", "galera_lease_sidecar",
                                                       "galera_lease_controller"};
@@ -64,6 +69,15 @@ static int survey_ungranted_tables(struct blocking *db, struct schema_survey *re
                             : r;
 }
 
+static int survey_exempt_epoch(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    int r = blocking_query(db, false, LACKS_EXEMPT_EPOCH_SQL, &t, error);
+
+    ret->lacks_exempt_epoch = r != BLOCKING_OK || t->rows > 0;
+    return r == BLOCKING_FAILED && answer_table_missing(error->error) ? BLOCKING_OK : r;
+}
+
 int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
     *ret = (struct schema_survey){0};
@@ -84,6 +98,8 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
         r = survey_grants(db, ret, error);
     if (r == BLOCKING_OK && dialect->has_protected_tables)
         r = survey_ungranted_tables(db, ret, error);
+    if (r == BLOCKING_OK && ret->has_writers)
+        r = survey_exempt_epoch(db, ret, error);
     ret->known = r == BLOCKING_OK;
     ret->form = schema_form_of(ret->objects);
     return r == BLOCKING_FAILED && answer_permanent(error->error) ? BLOCKING_OK : r;
@@ -179,10 +195,24 @@ enum schema_part_state schema_survey_part_state(const struct schema_survey *s, c
         return SCHEMA_MISSING;
     case SCHEMA_PART_COLUMNS:
     case SCHEMA_PART_SESSION:
-    case SCHEMA_PART_DATABASE:
-    case SCHEMA_PART_ROWS: break;
+    case SCHEMA_PART_DATABASE: break;
+    case SCHEMA_PART_ROWS:
+        if (s->lacks_exempt_epoch && strcmp(part->name, "ROWS exempt_epoch") == 0)
+            return SCHEMA_DIFFERS;
+        break;
     }
     return SCHEMA_PRESENT;
+}
+
+bool schema_survey_changes_protection(const struct schema_survey *s)
+{
+    SCHEMA_FOREACH_PART (part, SERVER_MARIADB) {
+        bool called = strstr(part->name, "PROCEDURE guard_") || strstr(part->name, "PROCEDURE write_receipt");
+
+        if (called && s->has_writers && schema_survey_part_state(s, part) == SCHEMA_DIFFERS)
+            return true;
+    }
+    return false;
 }
 
 uint64_t schema_survey_revision(const struct schema_survey *s)

@@ -15,6 +15,7 @@ struct schema_survey {
     enum schema_form form;
     struct table *grants[SCHEMA_GRANTEES];
     bool has_writers;               /* else no table is protected */
+    bool lacks_exempt_epoch;        /* see sql/37_protect.sql */
     struct table *ungranted_tables; /* protected tables (schema, name) where the owner lacks TRIGGER */
 };
 
@@ -40,6 +41,9 @@ bool schema_survey_needs_column(const struct schema_survey *survey, const struct
 
 enum schema_part_state schema_survey_part_state(const struct schema_survey *survey,
                                                 const struct schema_part *part);
+
+/* Would init replace a procedure that the triggers of protected tables may be running? */
+bool schema_survey_changes_protection(const struct schema_survey *survey);
 
 /* The revision that last completed the schema; 0: no revision is recorded. */
 uint64_t schema_survey_revision(const struct schema_survey *survey);

@@ -95,3 +95,7 @@
 
 #define NEWEST_MEMBER_ADDRESS_SQL                                                                            \
     "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1"
+
+/* The protected tables of the lease %s. */
+#define LEASE_WRITERS_SQL  "SELECT 1 FROM galera_lease.writer WHERE lease = '%s' LIMIT 1"
+#define UNACKED_TABLES_SQL "CALL galera_lease.count_unacked_tables('%s')"
