@@ -15,18 +15,22 @@
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
+/* A node that hangs in DDL on our tables shows nothing. The others show the stall that it causes. */
 static const struct doctor_node *choose_node(const struct doctor_facts *facts)
 {
-    const struct doctor_node *stale = NULL;
+    const struct doctor_node *stale = NULL, *blocked = NULL;
 
     DOCTOR_FOREACH_NODE (n, facts) {
         if (!doctor_node_usable(facts, n))
             continue;
-        if (n->freshness.stale_ms == 0)
+        if (n->blocked)
+            blocked = blocked ?: n;
+        else if (n->freshness.stale_ms > 0)
+            stale = stale ?: n;
+        else
             return n;
-        stale = stale ? stale : n;
     }
-    return stale;
+    return stale ?: blocked;
 }
 
 /* Call this after the reads of @part. */

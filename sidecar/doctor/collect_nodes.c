@@ -230,6 +230,8 @@ static void probe_node(void *userdata)
         read_stall_facts(db, p->login->config, n);
     if (blocking_failed_read(db, &error) != BLOCKING_OK && (n->server.primary || !error.non_primary))
         set_unknown(n, &error);
+    n->blocked = n->unknown[0] && (error.error == ER_LOCK_WAIT_TIMEOUT ||
+                                   error.error == ER_STATEMENT_TIMEOUT || error.error == CR_SERVER_LOST);
     db = blocking_close(db); /* one connection at a time */
     if (n->freshness.stale_ms > 0)
         return; /* the test write would only hang */

@@ -79,6 +79,7 @@ struct doctor_node {
     struct doctor_clock_sample samples[2];
     struct doctor_component_view view;
     struct freshness freshness;
+    bool blocked; /* a read has waited in vain, so @freshness says nothing */
     bool pulse_refused;
     unsigned pulse_error; /* 0: the survey ran without error, but reported a refusal */
     char pulse_error_text[DOCTOR_TEXT_MAX];

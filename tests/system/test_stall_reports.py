@@ -125,6 +125,24 @@ def test_members_are_not_reported_dead_in_stall(group):
         assert view_states(m2) == ["unclear"] * 3
 
 
+@pytest.mark.deep
+@pytest.mark.full
+@pytest.mark.parametrize("local_only", [False, True])
+def test_check_fails_in_a_hung_cluster(group, local_only):
+    """DDL that hangs keeps the lease table locked on its node."""
+    members = start_http_members(group, local_only)
+    wait_for("the controller", lambda: group.observer.watched, 5)
+    with write_stall.connect(members[0].node) as locker:
+        locker.query("LOCK TABLES galera_lease.lease WRITE")
+        members[1].node.query("UPDATE galera_lease.lease SET created_at = NOW(3)")  # blocks the applier
+        paused = "SHOW STATUS LIKE 'wsrep_flow_control_active'"
+        wait_for("flow control", lambda: members[1].node.query(paused)[0][1] == "true", 60)
+        wait_for("the controller's stop", lambda: not group.observer.watched, 20)
+        for member in members[:2]:
+            done = member.cli("check", inside=True)
+            assert done.returncode == 2 and "SHOW PROCESSLIST on every node" in done.stdout, done.stdout
+
+
 def start_with_stall_protection(group):
     members = start_http_members(group)
     wait_for("protection", lambda: members[0].status()["stall_protection"] == "ready", 15)
