@@ -9,6 +9,17 @@
 --   crash if the statement is aborted meanwhile (measured).
 -- A view comes after the procedures that read it: those of 0.4.0 can crash the server when it is replaced.
 
+-- only: mariadb
+-- A dump locks one table after the other, by name, and a view's tables in the place of that view. An applier
+-- that takes two of them in another order deadlocks with it, and its node leaves the cluster (measured).
+-- This name sorts first, so this is the dump's order. A transaction must write these tables in the same
+-- order, and before any other. Once it has guard, the dump waits for it, and holds none of the others.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
+VIEW galera_lease.access_order AS
+SELECT 1 AS unused FROM galera_lease.request, galera_lease.lease, galera_lease.epoch, galera_lease.guard
+WHERE FALSE;
+-- end only
+
 -- Internal: how many write sets wait on this node; flow control counts as one.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.node_backlog AS

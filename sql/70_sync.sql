@@ -39,14 +39,23 @@ BEGIN
     END IF;
     START TRANSACTION;
     -- The exclusive lock comes before the guard's shared one: see after_conflict.
-    INSERT INTO galera_lease.file_head (lease, token) VALUES (lease_key, 0)
-        ON DUPLICATE KEY UPDATE lease = lease;
     SELECT token, chunk_bytes INTO found_token, used_bytes FROM galera_lease.file_head
         WHERE lease = lease_key FOR UPDATE;
+    -- The writes have the order of the view access_order.
+    SELECT sync INTO sync_state FROM galera_lease.lease WHERE name = lease_key;
+    -- A column of the lease row, so Galera certifies it against a claim.
+    IF new_head IS NOT NULL AND sync_state <> 1 THEN
+        UPDATE galera_lease.lease SET sync = 1 WHERE name = lease_key;
+    END IF;
     -- As guard_row, which refuses a standalone server.
     INSERT INTO galera_lease.guard (id, name, epoch) VALUES (guard_id, lease_key, lease_epoch);
     DELETE FROM galera_lease.guard WHERE id = guard_id;
-    SELECT sync INTO sync_state FROM galera_lease.lease WHERE name = lease_key;
+    IF found_token IS NULL THEN
+        INSERT INTO galera_lease.file_head (lease, token) VALUES (lease_key, 0)
+            ON DUPLICATE KEY UPDATE lease = lease;
+        SELECT token, chunk_bytes INTO found_token, used_bytes FROM galera_lease.file_head
+            WHERE lease = lease_key FOR UPDATE;
+    END IF;
     IF NOT found_token <=> old_token OR (sync_state = 2 AND NOT seeds) THEN
         SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1020, MESSAGE_TEXT =
             'galera_lease.files_write: the head has changed: read it again';
@@ -111,10 +120,6 @@ BEGIN
     IF new_head IS NOT NULL THEN
         UPDATE galera_lease.file_head SET sealed = new_head, snapshot = head_number, proven = proven_number,
             owner = member_key, restore = IF(restored, NULL, restore) WHERE lease = lease_key;
-        -- A column of the lease row, so Galera certifies it against a claim.
-        IF sync_state <> 1 THEN
-            UPDATE galera_lease.lease SET sync = 1 WHERE name = lease_key;
-        END IF;
     END IF;
     COMMIT;
 END$$

@@ -1,0 +1,115 @@
+"""R29: a dump with default locks, stopped at each of its locks, beside our transactions."""
+
+import contextlib
+import subprocess
+import time
+
+import pytest
+
+import write_stall
+from extra_servers import run_ok
+from sidecars import wait_for
+from sql_session import Session
+from stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
+
+pytestmark = pytest.mark.deep
+
+TABLES = "request lease epoch guard guard_receipt writer file_chunk file_head file_snapshot".split()
+
+
+def waits_for_lock(node, user):
+    sql = "SELECT 1 FROM information_schema.processlist WHERE user = %s AND state LIKE 'Waiting for table%%'"
+    return node.query(sql, (user,))
+
+
+def position(node):
+    return int(node.query("SHOW STATUS LIKE 'wsrep_last_committed'")[0][1])
+
+
+@contextlib.contextmanager
+def waiting_dump(node, statement):
+    """The dump waits for a transaction with STATEMENT. Yields that session."""
+    session = Session(node)
+    assert session("BEGIN", statement) == ()
+    command = "mariadb-dump", "--no-defaults", "-uroot", f"-S{node.socket}", "-dt", "--skip-triggers"
+    with subprocess.Popen([*command, "galera_lease"], stdout=subprocess.DEVNULL) as dump:
+        try:
+            with session.connection:
+                wait_for("its LOCK TABLES", lambda: waits_for_lock(node, "root"), 10)
+                yield session
+            assert dump.wait(20) == 0
+        finally:
+            dump.kill()
+
+
+def upload(lease):
+    call = (
+        f"CALL galera_lease.files_write('{lease.name}', {lease.epoch}, 0, 0, TRUE, "
+        "CONCAT(UNHEX(MD5(UUID())), x'00000001', 'x'), '', '', UUID(), 'm2', 1, 0, FALSE, 1, 1, FALSE)"
+    )
+    assert lease.root[0](call) == ()
+
+
+def insert_protected(lease):
+    assert Session(lease.lab.nodes[0], "cmon_m2")("REPLACE INTO app.job VALUES (1, RAND() * 1e9)") == ()
+
+
+UNSEED = (
+    "DELETE FROM galera_lease.file_head WHERE lease = '{}'",
+    "UPDATE galera_lease.lease SET sync = 0 WHERE name = '{}'",
+)
+# What prepares each write, and the write.
+WRITES = {
+    "seed": (UNSEED, upload),
+    "upload": ((), upload),
+    "claim": ((), lambda lease: lease.claim(1, "m2")),
+    "protected": ((), insert_protected),
+}
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("name", WRITES)
+def test_applier_survives_a_dump(protected_lease, lab, name):
+    """In a deadlock the applier is the victim, and its node leaves the cluster."""
+    lease, (source, _, node), (setup, write) = protected_lease, lab.nodes, WRITES[name]
+    for table in TABLES:
+        for sql in setup:
+            source.query(sql.format(lease.name))
+        lease.wait_applied()
+        with waiting_dump(node, f"SELECT 1 FROM galera_lease.{table} WHERE FALSE FOR UPDATE"):
+            write(lease)
+            sent = position(source)
+            wait_for("the applier", lambda: waits_for_lock(node, "system user") or position(node) >= sent, 10)
+        assert lease.rows("galera_lease.guard", node=3) == () and node.synced(), table
+
+
+def test_guarded_transaction_commits_beside_a_dump(lease, lab):
+    """The commit waits for an earlier heartbeat. So the dump, which waits for it, must not hold that up."""
+    with waiting_dump(lab.nodes[2], lease.guard_sql(lease.epoch)) as controller:
+        lab.nodes[0].query(
+            "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at) "
+            f"VALUES ('{lease.name}', 'm1', '', 1, 1, NOW())"
+        )
+        wait_for("the heartbeat", lambda: position(lab.nodes[2]) >= position(lab.nodes[0]), 4)
+        assert controller("COMMIT") == ()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("hold", [False, True])
+def test_only_a_hold_outlasts_a_paused_dump(group, lab, hold):
+    """Its locks stall the cluster, and cover the pulse table."""
+    leader, node = start_members(group), lab.nodes[2]
+    write_stall.prepare(lab)
+    if hold:
+        run_ok(leader, "hold", "--for", "5m", "--reason", "dump")
+    tables = [f"galera_lease.{table} READ" for (table,) in node.query("SHOW TABLES FROM galera_lease")]
+    dump, probe = Session(node), write_stall.CommitProbe(lab.nodes[0])
+    with dump.connection:
+        lock = f"LOCK TABLES {', '.join(tables)} NOWAIT"  # a wait could deadlock
+        wait_for("the locks", lambda: dump(lock) == (), 10)
+        probe.start()
+        wait_for("the stall", probe.hangs, 20)
+        probe.stop()
+        time.sleep(TTL + 1)
+        assert bool(group.observer.watched) == hold
+    (assert_undisturbed if hold else assert_recovers)(group)
