@@ -68,6 +68,13 @@ BEGIN
             FROM galera_lease.damaged_leases WHERE lease = ?', lease_key);
         SET bad_columns = COALESCE(@galera_lease_read, '');
         SET matches = matches AND (is_held OR bad_columns <> '');
+        -- The writes have the order of the view access_order.
+        UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
+            outcome = IF(matches, CONCAT('done: epoch ', stopped_epoch, ' is released',
+                                         IF(bad_columns = '', '', '; repaired: '),
+                                         REPLACE(bad_columns, ',', ', ')),
+                         'refused: the lease is not held with that epoch')
+            WHERE id = request_id;
         IF matches THEN
             UPDATE galera_lease.lease SET state = 'free', nonce = '', target = '', hold_until = NULL,
                 hold_reason = '', mark = NULL, pulse_ttl_ms = NULL, counter = counter + (counter < 1 << 62),
@@ -78,12 +85,6 @@ BEGIN
                 CALL galera_lease.repair_version(lease_key);
             END IF;
         END IF;
-        UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
-            outcome = IF(matches, CONCAT('done: epoch ', stopped_epoch, ' is released',
-                                         IF(bad_columns = '', '', '; repaired: '),
-                                         REPLACE(bad_columns, ',', ', ')),
-                         'refused: the lease is not held with that epoch')
-            WHERE id = request_id;
         IF own_transaction THEN COMMIT AND NO CHAIN NO RELEASE; END IF;
         LEAVE attempt;
     END; END LOOP;

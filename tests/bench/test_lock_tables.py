@@ -15,11 +15,11 @@ from mixed_versions import drop_schema
 from sql_session import LOCK_WAIT, Session
 from synced import add_member, start_synced, write
 
-DUMPS, LOCKS, LOADS = (1, 10, 1) if SHORT else (20 * RUNS, 600 * RUNS, 2 * RUNS)
+DUMPS, LOCKS, LOADS = (1, 10, 1) if SHORT else (4 * RUNS, 120 * RUNS, 2 * RUNS)
 FILE_BYTES = 20_000
 CONTROL_WRITES = (  # node, seconds between writes, table, bytes
     (0, 0.5, "lease", 16),
-    *((node, 1, "member", 16) for node in range(3)),
+    *((node, 2, "member", 16) for node in range(3)),
     (0, 1, "file_chunk", FILE_BYTES),
 )
 

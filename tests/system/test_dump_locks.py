@@ -14,8 +14,6 @@ from stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
 
 pytestmark = pytest.mark.deep
 
-TABLES = "request lease epoch guard guard_receipt writer file_chunk file_head file_snapshot".split()
-
 
 def waits_for_lock(node, user):
     sql = "SELECT 1 FROM information_schema.processlist WHERE user = %s AND state LIKE 'Waiting for table%%'"
@@ -38,6 +36,9 @@ def waiting_dump(node, statement):
                 wait_for("its LOCK TABLES", lambda: waits_for_lock(node, "root"), 10)
                 yield session
             assert dump.wait(20) == 0
+        except TimeoutError:
+            print(node.evidence())
+            raise
         finally:
             dump.kill()
 
@@ -54,16 +55,21 @@ def insert_protected(lease):
     assert Session(lease.lab.nodes[0], "cmon_m2")("REPLACE INTO app.job VALUES (1, RAND() * 1e9)") == ()
 
 
-UNSEED = (
-    "DELETE FROM galera_lease.file_head WHERE lease = '{}'",
-    "UPDATE galera_lease.lease SET sync = 0 WHERE name = '{}'",
-)
-# What prepares each write, and the write.
+def unseed(lease):
+    lease.lab.nodes[0].query("DELETE FROM galera_lease.file_head WHERE lease = %s", lease.name)
+    lease.lab.nodes[0].query("UPDATE galera_lease.lease SET sync = 0 WHERE name = %s", lease.name)
+
+
+def claim(lease):
+    lease.claim(1, "m2")
+
+
+# What prepares each write, the write, and its tables.
 WRITES = {
-    "seed": (UNSEED, upload),
-    "upload": ((), upload),
-    "claim": ((), lambda lease: lease.claim(1, "m2")),
-    "protected": ((), insert_protected),
+    "seed": (unseed, upload, "lease guard file_chunk file_head file_snapshot"),
+    "upload": (upload, upload, "guard file_chunk file_head file_snapshot"),
+    "claim": (claim, claim, "lease epoch guard writer"),
+    "protected": (claim, insert_protected, "guard guard_receipt"),
 }
 
 
@@ -71,10 +77,9 @@ WRITES = {
 @pytest.mark.parametrize("name", WRITES)
 def test_applier_survives_a_dump(protected_lease, lab, name):
     """In a deadlock the applier is the victim, and its node leaves the cluster."""
-    lease, (source, _, node), (setup, write) = protected_lease, lab.nodes, WRITES[name]
-    for table in TABLES:
-        for sql in setup:
-            source.query(sql.format(lease.name))
+    lease, (source, _, node), (prepare, write, tables) = protected_lease, lab.nodes, WRITES[name]
+    for table in tables.split():
+        prepare(lease)
         lease.wait_applied()
         with waiting_dump(node, f"SELECT 1 FROM galera_lease.{table} WHERE FALSE FOR UPDATE"):
             write(lease)

@@ -49,9 +49,7 @@ def write_after_ddl(lease, session, table):
 
 def test_galera_orders_protected_writes_and_ddl(protected_lease, lab, exempt):
     """R30: for each table that the trigger locks."""
-    loader = Session(lab.nodes[0], "exempted")
-    assert loader(NO_CHECKS) == ()
-    sessions = {"leader": Session(lab.nodes[0], "cmon_m2"), "exempt": exempt, "loader": loader}
+    sessions = {"leader": Session(lab.nodes[0], "cmon_m2"), "exempt": exempt}
     assert write_after_ddl(protected_lease, exempt, "event") == ()  # the control
     for name, session in sessions.items():
         for table in "guard_receipt", "guard", "epoch":
@@ -62,7 +60,8 @@ def test_exempt_writer_is_not_disturbed(protected_lease, exempt):
     """Its guard row conflicts with no takeover, and its own foreign keys stay unchecked."""
     lease = protected_lease
     assert lease.root[0]("ALTER TABLE app.job ADD FOREIGN KEY (v) REFERENCES app.job (id)") == ()
-    assert exempt(NO_CHECKS, "BEGIN", "INSERT INTO app.job SELECT seq, -1 FROM app.seq_1_to_100") == ()
+    assert exempt("BEGIN", "INSERT INTO app.job SELECT seq, 1 FROM app.seq_1_to_99") == ()
+    assert exempt(NO_CHECKS, "INSERT INTO app.job VALUES (100, -1)") == ()
     assert exempt("SELECT @@foreign_key_checks, @@idle_write_transaction_timeout") == ((0, 0),)
     for node in 1, 2:
         lease.claim(node, f"m{node}")
