@@ -248,7 +248,8 @@ class Node:
         """Its threads, and the end of its log."""
         lines = (self.dir / "error.log").read_text(errors="replace").splitlines()[-15:]
         with contextlib.suppress(pymysql.MySQLError):
-            lines += map(str, self.query("SHOW PROCESSLIST"))
+            # A statement's text can be binary.
+            lines += map(str, self.query_retry("SHOW PROCESSLIST", timeout_s=0, use_unicode=False))
         return "\n".join([f"---- {self.name}", *lines])
 
     def age_s(self):

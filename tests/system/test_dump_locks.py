@@ -100,6 +100,24 @@ def test_guarded_transaction_commits_beside_a_dump(lease, lab):
 
 
 @pytest.mark.full
+def test_kill_ends_the_deadlock_of_a_dump(lease, lab):
+    """The control: two plain tables are enough. The server does not see this deadlock."""
+    node = lab.nodes[2]
+    writer, dump = Session(node), Session(node)
+    assert writer("BEGIN", lease.work_sql(1, "local")) == ()
+    locking = dump.in_background("LOCK TABLES app.job READ, app.work READ")
+    wait_for("the dump", lambda: waits_for_lock(node, "root"), 10)
+    lab.nodes[0].query("INSERT INTO app.job VALUES (1, 1)")
+    wait_for("the applier", lambda: waits_for_lock(node, "system user"), 10)
+    commit = writer.in_background("COMMIT")
+    commit.join(3)
+    assert commit.is_alive() and locking.is_alive()
+    node.query(f"KILL {dump.connection.thread_id()}")
+    commit.join()
+    assert lease.committed_work() == [(1, "local")]
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("hold", [False, True])
 def test_only_a_hold_outlasts_a_paused_dump(group, lab, hold):
     """Its locks stall the cluster, and cover the pulse table."""

@@ -116,6 +116,7 @@ MATRIX = [
     ("CALL galera_lease.refuse_writes()", "", PROCEDURE_DENIED),
     ("CALL galera_lease.guard_writer('{lease}')", "", PROCEDURE_DENIED),
     ("CALL galera_lease.guard_account('{lease}')", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.protection_ack('{lease}', 'x')", "", PROCEDURE_DENIED),
     ("CALL galera_lease.write_receipt('{lease}')", "", PROCEDURE_DENIED),
     ("SELECT * FROM galera_lease.selftest", "reader operator sidecar", TABLE_DENIED),
     ("DELETE FROM galera_lease.selftest", "", TABLE_DENIED),
