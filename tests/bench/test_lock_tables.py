@@ -12,6 +12,7 @@ import time
 import pytest
 from bench_table import RUNS, SHORT, row
 from mixed_versions import drop_schema
+from sidecars import wait_for
 from sql_session import LOCK_WAIT, Session
 from synced import add_member, start_synced, write
 
@@ -118,3 +119,15 @@ def test_load(lab, database, locks):
     evidence = lab.replace_if_hung()
     print(evidence)
     row(f"loads with {locks} that broke the cluster", [int(bool(evidence))], f"of {count}", product=database)
+
+
+def test_load_hangs_at_one_plain_write(lab):
+    """The control, with the bad order forced. A dump has these two statements before each table's rows."""
+    load, node = Session(lab.nodes[0]), lab.nodes[0]
+    assert load("CREATE OR REPLACE DATABASE control", "CREATE TABLE control.t (id INT PRIMARY KEY)") == ()
+    assert load("LOCK TABLES control.t WRITE") == ()
+    assert Session(lab.nodes[1])("SET wsrep_sync_wait = 15", "INSERT INTO control.t VALUES (1)") == ()
+    wait_for("the applier", lambda: "Waiting for table" in node.evidence(), 10)
+    load.in_background("ALTER TABLE control.t DISABLE KEYS", "UNLOCK TABLES")
+    assert "DISABLE KEYS" in lab.replace_if_hung()
+    row("loads that hung when a write met their lock", [1], "of 1", product="control")
