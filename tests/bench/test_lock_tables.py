@@ -127,7 +127,7 @@ def test_load_hangs_at_one_plain_write(lab):
     assert load("CREATE OR REPLACE DATABASE control", "CREATE TABLE control.t (id INT PRIMARY KEY)") == ()
     assert load("LOCK TABLES control.t WRITE") == ()
     assert Session(lab.nodes[1])("SET wsrep_sync_wait = 15", "INSERT INTO control.t VALUES (1)") == ()
-    wait_for("the applier", lambda: "Waiting for table" in node.evidence(), 10)
+    wait_for("the applier", lambda: "Waiting " in node.evidence(), 10)
     load.in_background("ALTER TABLE control.t DISABLE KEYS", "UNLOCK TABLES")
     assert "DISABLE KEYS" in lab.replace_if_hung()
     row("loads that hung when a write met their lock", [1], "of 1", product="control")

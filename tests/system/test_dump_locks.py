@@ -16,7 +16,8 @@ pytestmark = pytest.mark.deep
 
 
 def waits_for_lock(node, user):
-    sql = "SELECT 1 FROM information_schema.processlist WHERE user = %s AND state LIKE 'Waiting for table%%'"
+    """An applier may also show this as "Waiting to execute in isolation"."""
+    sql = "SELECT 1 FROM information_schema.processlist WHERE user = %s AND state LIKE 'Waiting%%'"
     return node.query(sql, (user,))
 
 
@@ -52,7 +53,9 @@ def upload(lease):
 
 
 def insert_protected(lease):
-    assert Session(lease.lab.nodes[0], "cmon_m2")("REPLACE INTO app.job VALUES (1, RAND() * 1e9)") == ()
+    """The applier already holds a lock when it comes to our tables."""
+    writes = lease.work_sql(1, "first"), "REPLACE INTO app.job VALUES (1, RAND() * 1e9)"
+    assert Session(lease.lab.nodes[0], "cmon_m2")("BEGIN", *writes, "COMMIT") == ()
 
 
 def unseed(lease):
