@@ -65,7 +65,8 @@ class Claim:
 
     def is_applied(self, lab):
         sql = """SELECT l.counter, l.reviving, l.epoch, e.epoch, w.epoch FROM galera_lease.lease l
-            JOIN galera_lease.epoch e USING (name) JOIN galera_lease.writer w ON lease = name WHERE name = %s"""
+            JOIN galera_lease.epoch e USING (name) JOIN galera_lease.writer w ON lease = name
+            WHERE name = %s"""
         ((row,),) = {node.causal(sql, (self.name,)) for node in lab.nodes}
         assert row in ((1, 1, 1, 1, 1), (2, 0, *[self.epoch] * 3)), self.name
         return row[0] == 2

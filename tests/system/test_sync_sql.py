@@ -4,7 +4,7 @@ import pytest
 from pymysql.constants.SERVER_STATUS import SERVER_STATUS_IN_TRANS
 
 from lease_forms import claim
-from sql_session import NO_REFERENCED_ROW, RECORD_CHANGED, SIGNAL, execute, login, signal_text
+from sql_session import NO_REFERENCED_ROW, RECORD_CHANGED, SIGNAL, execute, login
 
 pytestmark = pytest.mark.any_server
 
