@@ -67,12 +67,21 @@ def claim(lease):
     lease.claim(1, "m2")
 
 
+def selftest_takeover(lease):
+    """The tables in the order of a round of selftest."""
+    rows = "row VALUES (1, 1, 1)", "epoch VALUES ('1', 1)", "guard VALUES ('1', '1', 1)"
+    inserts = (f"INSERT INTO galera_lease.selftest_{row}" for row in rows)
+    deletes = (f"DELETE FROM galera_lease.selftest_{row.split()[0]}" for row in reversed(rows))
+    assert lease.root[0]("BEGIN", *inserts, *deletes, "COMMIT") == ()
+
+
 # What prepares each write, the write, and its tables.
 WRITES = {
     "seed": (unseed, upload, "lease guard file_chunk file_head file_snapshot"),
     "upload": (upload, upload, "guard file_chunk file_head file_snapshot"),
     "claim": (claim, claim, "lease epoch guard writer"),
     "protected": (claim, insert_protected, "guard guard_receipt"),
+    "selftest": (claim, selftest_takeover, "selftest_row selftest_epoch selftest_guard"),
 }
 
 
