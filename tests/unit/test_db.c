@@ -334,6 +334,8 @@ static void test_next_statement_follows_only_a_certain_answer(void **state)
         unsigned error;
         enum write_step to;
     } cases[] = {
+        {WRITE_STEP_PROBE, LEASE_RESULT_OK, 0, WRITE_STEP_CALL},
+        {WRITE_STEP_PROBE, LEASE_RESULT_REFUSED, ER_COLUMNACCESS_DENIED_ERROR, WRITE_STEP_PROBE},
         {WRITE_STEP_RENEW, LEASE_RESULT_OK, 0, WRITE_STEP_RENEW},
         {WRITE_STEP_RENEW, LEASE_RESULT_MISMATCH, 0, WRITE_STEP_CALL},
         {WRITE_STEP_RENEW, LEASE_RESULT_REFUSED, ER_BAD_FIELD_ERROR, WRITE_STEP_UPDATE},

@@ -133,7 +133,8 @@ static void op_complete(struct client *client, size_t endpoint, struct worker_re
 static void op_send(struct client *client)
 {
     struct client_lease_op *op = &client->op;
-    enum worker_kind kind = op->is_write ? WORKER_LEASE_WRITE : WORKER_READ;
+    enum worker_kind write = op->write.step == WRITE_STEP_PROBE ? WORKER_EMPTY_WRITE : WORKER_LEASE_WRITE;
+    enum worker_kind kind = op->is_write ? write : WORKER_READ;
 
     if (!op->active || op->sent || op->submit_failed)
         return;

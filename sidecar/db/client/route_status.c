@@ -27,7 +27,8 @@ static bool is_rejection(const struct worker_result *result)
 static void update_unusable(struct route *route, size_t endpoint, const struct worker_result *result)
 {
     struct route_unusable *unusable = &route->unusable[endpoint];
-    bool writes = result->kind == WORKER_LEASE_WRITE || result->kind == WORKER_WRITE;
+    bool writes = result->kind == WORKER_LEASE_WRITE || result->kind == WORKER_WRITE ||
+                  result->kind == WORKER_EMPTY_WRITE;
     bool clears = result->kind == WORKER_LEASE_WRITE || !unusable->on_write ||
                   (result->kind == WORKER_WRITE && unusable->error != WORKER_ERROR_ENGINE);
 

@@ -7,7 +7,7 @@
 struct write_plan write_plan_make(enum lease_write kind, const struct lease_version *expected,
                                   const struct lease_row *wanted, const char *hold_reason, unsigned flags)
 {
-    struct write_plan plan = {.step = WRITE_STEP_CALL,
+    struct write_plan plan = {.step = WRITE_STEP_PROBE,
                               .kind = kind,
                               .expected = *expected,
                               .wanted = *wanted,
@@ -24,8 +24,10 @@ struct write_plan write_plan_make(enum lease_write kind, const struct lease_vers
 
 int write_plan_statement(const struct write_plan *plan, const char *lease, char *buffer, size_t size)
 {
-    static const unsigned flags[] = {
-        [WRITE_STEP_RENEW] = STATEMENT_UNBARRED, [WRITE_STEP_CALL] = STATEMENT_CALL, [WRITE_STEP_UPDATE] = 0};
+    static const unsigned flags[] = {[WRITE_STEP_PROBE] = STATEMENT_NO_ROW,
+                                     [WRITE_STEP_RENEW] = STATEMENT_UNBARRED,
+                                     [WRITE_STEP_CALL] = STATEMENT_CALL,
+                                     [WRITE_STEP_UPDATE] = 0};
 
     return statement_write_lease(buffer, size, lease, plan->kind, &plan->expected, &plan->wanted,
                                  plan->has_hold_reason ? plan->hold_reason : NULL,
@@ -36,7 +38,8 @@ bool write_plan_advance(struct write_plan *plan, enum lease_result outcome, unsi
 {
     bool lacks_bars = plan->step == WRITE_STEP_RENEW && answer_column_missing(error); /* as in 0.1.0 */
 
-    if (plan->step == WRITE_STEP_RENEW && outcome == LEASE_RESULT_MISMATCH)
+    if ((plan->step == WRITE_STEP_PROBE && outcome == LEASE_RESULT_OK) ||
+        (plan->step == WRITE_STEP_RENEW && outcome == LEASE_RESULT_MISMATCH))
         plan->step = WRITE_STEP_CALL;
     else if (outcome == LEASE_RESULT_REFUSED &&
              (lacks_bars || (plan->step == WRITE_STEP_CALL && answer_procedure_missing(error))))

@@ -4,14 +4,18 @@
  * sends the next statement only if the answer proves that the last one has changed nothing:
  *
  *   a renewal ──► UPDATE, unless barred ── no match ──┐
- *   a claim ──────────────────────────────────────────┴─► CALL write_lease ── no such procedure ──┐
+ *   a claim ────► UPDATE of no row ─────── allowed ───┴─► CALL write_lease ── no such procedure ──┐
  *   a release ────────────────────────────────────────────────────────────────────────────────────┴─► UPDATE
  *
- * A plain lease table refuses a claim by that last UPDATE. Pure. Thread: any.
+ * The procedure needs neither the account's privilege to UPDATE, nor its quota of updates. Without the probe,
+ * a member could start a controller whose lease it cannot renew. A plain lease table refuses a claim by the
+ * last UPDATE.
+ *
+ * Pure. Thread: any.
  */
 #include "db/sql/rows.h"
 
-enum write_step { WRITE_STEP_RENEW, WRITE_STEP_CALL, WRITE_STEP_UPDATE };
+enum write_step { WRITE_STEP_PROBE, WRITE_STEP_RENEW, WRITE_STEP_CALL, WRITE_STEP_UPDATE };
 
 struct write_plan {
     enum write_step step;

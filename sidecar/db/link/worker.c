@@ -99,7 +99,8 @@ static struct worker_facts current_facts(const struct worker *worker)
 static void run_operation(struct worker *worker, enum worker_kind kind, bool causal,
                           struct worker_result *result)
 {
-    enum answer_stage stage = kind == WORKER_READ ? ANSWER_STAGE_READ : ANSWER_STAGE_WRITE;
+    bool empty = kind == WORKER_EMPTY_WRITE;
+    enum answer_stage stage = kind == WORKER_READ || empty ? ANSWER_STAGE_READ : ANSWER_STAGE_WRITE;
     char prefix[PREFIX_SIZE];
     bool writes = kind == WORKER_WRITE || kind == WORKER_LEASE_WRITE, waits = writes || causal, ok;
 
@@ -119,7 +120,7 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
 
     ok = (!waits || admission_wait(&worker->link, writes, result)) &&
          (!writes || replication_test_before_write(&worker->link, kind == WORKER_LEASE_WRITE, result)) &&
-         link_run_submitted(&worker->link, stage, text, result, writes ? NULL : &result->table) &&
+         link_run_submitted(&worker->link, stage, text, result, writes || empty ? NULL : &result->table) &&
          (kind != WORKER_LEASE_WRITE || replication_confirm_write(&worker->link, result));
     session_complete_error(&worker->link, result);
     if (ok && !causal)

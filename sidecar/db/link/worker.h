@@ -97,6 +97,7 @@ enum worker_kind {
     WORKER_READ,
     WORKER_WRITE,
     WORKER_LEASE_WRITE, /* a write that counts only if it was replicated (R3) */
+    WORKER_EMPTY_WRITE, /* it can change no row, so it is classed like a read */
     WORKER_CALL,        /* classed like a write, but answers with rows */
     WORKER_CLOSE,       /* close the connection; the thread stays */
 };

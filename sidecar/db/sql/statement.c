@@ -181,7 +181,9 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     statement_add_nonce(&s, &expected->nonce);
     if (flags & STATEMENT_UNBARRED)
         strbuf_add(&s, " AND stopped_at IS NULL AND NOT reviving");
-    if ((flags & STATEMENT_REPLICATED) && wanted->version.epoch != expected->epoch)
+    if (flags & STATEMENT_NO_ROW)
+        strbuf_add(&s, " AND FALSE");
+    else if ((flags & STATEMENT_REPLICATED) && wanted->version.epoch != expected->epoch)
         strbuf_add(&s, "%s", REPLICATION_ENGINE_CONDITION);
     return statement_end(&s);
 }

@@ -84,6 +84,7 @@ enum statement_flag {
     STATEMENT_UNMARK = 2,     /* the row may have a mark (R15); an older schema has no such column */
     STATEMENT_UNBARRED = 4,   /* change nothing if the lease is stopped or reviving (R16) */
     STATEMENT_CALL = 8,       /* call write_lease, whose result says whether the row has changed */
+    STATEMENT_NO_ROW = 16,    /* only test that the account may send the UPDATE */
 };
 
 /*
