@@ -116,6 +116,13 @@ static bool begin_with_savepoint(struct run *run, const struct test_node *b)
            step_write(run, b->db, SELFTEST_SAVEPOINT_SQL);
 }
 
+static bool raise_with_lag(struct run *run, const struct test_node *a)
+{
+    return step_begin_with_lag(run, a) &&
+           step_write(run, a->db, SELFTEST_RAISE_SQL, run->id, SELFTEST_SHARED_ROW) && run->changed == 1 &&
+           step_write(run, a->db, SELFTEST_COMMIT_SQL);
+}
+
 /* ---- race (R2) ---- */
 
 /* Only a refusal of the COMMIT counts: an earlier one comes from a lock, and not from certification. */
@@ -127,8 +134,7 @@ static enum round play_race(struct run *run, struct test_node *a, struct test_no
     uint64_t version =
         control ? own + 1 : step_read(run, b->watcher, SELFTEST_READ_SQL, run->id, SELFTEST_SHARED_ROW);
 
-    if (!begin_with_savepoint(run, b) ||
-        !step_commit_with_lag(run, a, SQL(SELFTEST_RAISE_SQL, run->id, SELFTEST_SHARED_ROW)) ||
+    if (!begin_with_savepoint(run, b) || !raise_with_lag(run, a) ||
         !step_write(run, b->db, SELFTEST_RAISE_FROM_SQL, run->id, row, version) || run->changed != 1 ||
         !step_write(run, b->db, SELFTEST_UNDO_SQL))
         return ROUND_VOID;
@@ -156,9 +162,8 @@ static enum round play_causal_read(struct run *run, struct test_node *a, struct 
     const char *sql = SQL(SELFTEST_READ_SQL, run->id, SELFTEST_SHARED_ROW);
     uint64_t old = step_read(run, a->watcher, "%s", sql), value = 0;
 
-    if (!step_commit_with_lag(run, a, SQL(SELFTEST_RAISE_SQL, run->id, SELFTEST_SHARED_ROW)) ||
-        step_read(run, b->db, "%s", sql) != old || !step_query(run, b->db, !control, sql, &t) ||
-        !table_u64(t, 0, 0, &value))
+    if (!raise_with_lag(run, a) || step_read(run, b->db, "%s", sql) != old ||
+        !step_query(run, b->db, !control, sql, &t) || !table_u64(t, 0, 0, &value))
         return ROUND_VOID;
     if (control)
         return proved_if(value == old);
@@ -169,6 +174,12 @@ static enum round play_causal_read(struct run *run, struct test_node *a, struct 
 }
 
 /* ---- the guard ---- */
+
+static bool commit_takeover(struct run *run, const struct test_node *a)
+{
+    return step_write(run, a->db, SELFTEST_RAISE_EPOCH_SQL, run->id) && run->changed == 1 &&
+           step_commit_epoch(run, a->db);
+}
 
 /* The control inserts a row without a foreign key. */
 static bool insert_guard(struct run *run, const struct test_node *b, uint64_t epoch, bool control)
@@ -181,8 +192,7 @@ static enum round play_guard(struct run *run, struct test_node *a, struct test_n
 {
     uint64_t epoch = step_read(run, a->watcher, SELFTEST_READ_EPOCH_SQL, run->id);
 
-    if (!begin_with_savepoint(run, b) ||
-        !step_commit_with_lag(run, a, SQL(SELFTEST_RAISE_EPOCH_SQL, run->id)) ||
+    if (!begin_with_savepoint(run, b) || !step_begin_with_lag(run, a) || !commit_takeover(run, a) ||
         !insert_guard(run, b, epoch, control) || !step_write(run, b->db, SELFTEST_UNDO_SQL))
         return ROUND_VOID;
     bool committed = step_write(run, b->db, SELFTEST_COMMIT_SQL);
@@ -202,7 +212,7 @@ static enum round play_idle_guard(struct run *run, struct test_node *a, struct t
     uint64_t epoch = step_read(run, a->watcher, "%s", sql);
 
     if (!step_write(run, b->db, SELFTEST_BEGIN_SQL) || !insert_guard(run, b, epoch, control) ||
-        !step_write(run, a->db, SELFTEST_RAISE_EPOCH_SQL, run->id))
+        !step_write(run, a->db, SELFTEST_BEGIN_SQL) || !commit_takeover(run, a))
         return ROUND_VOID;
     bool applied = step_await(run, b, sql, epoch + 1, BLOCKED_NS);
     bool lives = step_write(run, b->db, SELFTEST_NOTHING_SQL);

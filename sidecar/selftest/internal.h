@@ -16,7 +16,7 @@ struct node_status {
 struct test_node {
     unsigned number;          /* from 1; also the id of its row */
     struct blocking *db;      /* for the steps of a round */
-    struct blocking *watcher; /* never in a transaction */
+    struct blocking *watcher; /* in no transaction while cases run */
     struct node_status first_status;
     bool has_row;
     bool faulty; /* its writes do not arrive, or it misses those of others */
@@ -72,5 +72,8 @@ bool step_await(struct run *run, const struct test_node *node, const char *sql, 
 /* Waits until all nodes have applied all that is committed now. It does not rely on causal reads. */
 bool step_settle(struct run *run, const struct test_node *writer);
 
-/* Commits @change behind the ballast. */
-bool step_commit_with_lag(struct run *run, const struct test_node *node, const char *change);
+/* Begins a transaction with the ballast, so that the other nodes apply its next changes late. */
+bool step_begin_with_lag(struct run *run, const struct test_node *node);
+
+/* Commits a transaction that has changed the run's epoch. */
+bool step_commit_epoch(struct run *run, struct blocking *db);

@@ -213,11 +213,11 @@ static void insert_shared_rows(struct run *run)
     struct blocking *db = run->nodes[0].db;
 
     run->has_shared_rows = true;
-    while (!run->stop[0] && !(step_write(run, db, SELFTEST_BEGIN_SQL) &&
-                              step_write(run, db, SELFTEST_INSERT_SQL, run->id, SELFTEST_SHARED_ROW) &&
-                              step_write(run, db, SELFTEST_INSERT_BALLAST_SQL, run->id) &&
-                              step_write(run, db, SELFTEST_INSERT_EPOCH_SQL, run->id) &&
-                              step_write(run, db, SELFTEST_COMMIT_SQL)))
+    while (!run->stop[0] &&
+           !(step_write(run, db, SELFTEST_BEGIN_SQL) &&
+             step_write(run, db, SELFTEST_INSERT_SQL, run->id, SELFTEST_SHARED_ROW) &&
+             step_write(run, db, SELFTEST_INSERT_BALLAST_SQL, run->id) &&
+             step_write(run, db, SELFTEST_INSERT_EPOCH_SQL, run->id) && step_commit_epoch(run, db)))
         step_write(run, db, SELFTEST_ROLLBACK_SQL);
     step_settle(run, &run->nodes[0]);
 }
@@ -237,27 +237,48 @@ static void run_cases(struct run *run, struct selftest_report *report)
 
 /* ---- the end ---- */
 
-/* Unlike a step, it is sent also after the run has stopped. */
+/* Unlike steps, these are sent also after the run has stopped. A conflict repeats all of them. */
+static bool write_all_at_end(const struct run *run, const struct test_node *node, const char *const *sql,
+                             size_t count)
+{
+    for (size_t done = 0, tries = 0; done < count;) {
+        struct blocking_error error;
+
+        if (clocks_boot_ns() >= run->end_ns)
+            return false;
+        blocking_set_timeout(node->watcher, clocks_until_ns(run->end_ns));
+        int r = blocking_exec(node->watcher, sql[done++], NULL, &error);
+
+        if (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CLEAN_UP_TRIES) {
+            done = 0;
+        } else if (r != BLOCKING_OK) {
+            if (r > 0)
+                run->progress(FORMAT(1024, "%s: %s", error.endpoint, error.text));
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool write_at_end(const struct run *run, const struct test_node *node, const char *sql)
 {
-    struct blocking_error error;
-    int r, tries = 0;
-
-    if (clocks_boot_ns() >= run->end_ns)
-        return false;
-    blocking_set_timeout(node->watcher, clocks_until_ns(run->end_ns));
-    do
-        r = blocking_exec(node->watcher, sql, NULL, &error);
-    while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CLEAN_UP_TRIES);
-    if (r > 0)
-        run->progress(FORMAT(1024, "%s: %s", error.endpoint, error.text));
-    return r == BLOCKING_OK;
+    return write_all_at_end(run, node, &sql, 1);
 }
 
 static void delete_run(const struct run *run, uint64_t id)
 {
-    if (write_at_end(run, &run->nodes[0], FORMAT(256, SELFTEST_DELETE_EPOCH_SQL, id)))
-        write_at_end(run, &run->nodes[0], FORMAT(256, SELFTEST_DELETE_ROWS_SQL, id));
+    const char *const sql[] = {
+        SELFTEST_ROLLBACK_SQL, /* or the next statement would commit half of a failed try */
+        SELFTEST_BEGIN_SQL,
+        FORMAT(256, SELFTEST_DELETE_ROWS_SQL, id),
+        FORMAT(256, SELFTEST_RAISE_EPOCH_SQL, id), /* the tables in the order of a takeover */
+        FORMAT(256, SELFTEST_INSERT_CHILD_SQL, id),
+        FORMAT(256, SELFTEST_DELETE_CHILD_SQL, id),
+        FORMAT(256, SELFTEST_DELETE_EPOCH_SQL, id),
+        SELFTEST_COMMIT_SQL,
+    };
+
+    write_all_at_end(run, &run->nodes[0], sql, ARRAY_SIZE(sql));
 }
 
 /* A row that did not arrive is deleted where it was written, so that the DELETE takes the same way. */

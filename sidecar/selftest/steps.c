@@ -134,12 +134,18 @@ bool step_settle(struct run *run, const struct test_node *writer)
     return !run->stop[0];
 }
 
-bool step_commit_with_lag(struct run *run, const struct test_node *node, const char *change)
+bool step_begin_with_lag(struct run *run, const struct test_node *node)
 {
     bool ok = step_write(run, node->db, SELFTEST_BEGIN_SQL);
 
     for (unsigned i = 0; ok && i < run->ballast; i++)
         ok = step_write(run, node->db, SELFTEST_RAISE_BALLAST_SQL, run->id);
-    return ok && step_write(run, node->db, "%s", change) && run->changed == 1 &&
-           step_write(run, node->db, SELFTEST_COMMIT_SQL);
+    return ok;
+}
+
+bool step_commit_epoch(struct run *run, struct blocking *db)
+{
+    return step_write(run, db, SELFTEST_INSERT_CHILD_SQL, run->id) &&
+           step_write(run, db, SELFTEST_DELETE_CHILD_SQL, run->id) &&
+           step_write(run, db, SELFTEST_COMMIT_SQL);
 }

@@ -51,6 +51,13 @@
 #define SELFTEST_GUARD_SQL                                                                                   \
     "INSERT INTO galera_lease.selftest_guard VALUES (UNHEX(MD5(UUID())), '%" PRIu64 "', %" PRIu64 ")"
 
+/* R30: a write set that changes an epoch must change the child table, too. A real claim does the same. */
+#define SELFTEST_INSERT_CHILD_SQL                                                                            \
+    "INSERT INTO galera_lease.selftest_guard SELECT UNHEX(MD5(name)), name, epoch FROM " SELFTEST_EPOCHS     \
+    " WHERE name = '%" PRIu64 "'"
+#define SELFTEST_DELETE_CHILD_SQL                                                                            \
+    "DELETE FROM galera_lease.selftest_guard WHERE id = UNHEX(MD5('%" PRIu64 "'))"
+
 #define SELFTEST_TRIGGERS_SQL "CALL galera_lease.selftest_triggers()"
 
 /* ---- the end ---- */
