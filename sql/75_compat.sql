@@ -1,4 +1,4 @@
--- galera-lease, schema version 1: the routines that the views of 0.3.0 and 0.4.0 call.
+-- galera-lease, schema version 1: the routines that sidecars and views before 0.5.0 call.
 -- Nothing else here uses them. They stay as released, because users may call them, and because the check of
 -- those versions fails without them.
 DELIMITER $$
@@ -51,6 +51,66 @@ BEGIN
         WHERE table_schema = 'galera_lease' AND table_name = wanted;
     SET SESSION time_zone = old_zone, SESSION information_schema_stats_expiry = old_expiry;
 -- end only
+END$$
+
+-- Describes how a member's files differ from the leader's. Empty: no difference is known. Both arguments have
+-- the form path:hash,path:hash, or are "?" until the files are read. In place of a hash, a word may give the
+-- reason why there is none.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+FUNCTION galera_lease.file_drift(mine TEXT, leaders TEXT)
+    RETURNS VARCHAR(255) CHARACTER SET ascii
+    DETERMINISTIC
+    NO SQL
+    SQL SECURITY INVOKER
+    COMMENT 'which files of a member differ from the leader''s'
+BEGIN
+    DECLARE summary TEXT DEFAULT '';
+    DECLARE entry, file_path, name, own_hash, leader_hash TEXT;
+    DECLARE rest TEXT DEFAULT mine;
+    DECLARE leader_at INT UNSIGNED;
+
+    IF mine = '' OR mine = leaders OR leaders IN ('', '?') THEN
+        RETURN '';
+    END IF;
+    IF mine = '?' THEN
+        RETURN 'Its files have not been read yet.';
+    END IF;
+    WHILE rest <> '' DO
+        SET entry = SUBSTRING_INDEX(rest, ',', 1);
+        SET rest = SUBSTRING(rest, CHAR_LENGTH(entry) + 2);
+        SET file_path = SUBSTRING_INDEX(entry, ':', 1), own_hash = SUBSTRING_INDEX(entry, ':', -1);
+        -- The file name, or the whole path if two files have that name.
+        SET name = SUBSTRING_INDEX(file_path, '/', -1);
+        IF LOCATE(CONCAT('/', name, ':'), mine, LOCATE(CONCAT('/', name, ':'), mine) + 1) > 0 THEN
+            SET name = file_path;
+        END IF;
+        SET leader_at = LOCATE(CONCAT(',', file_path, ':'), CONCAT(',', leaders));
+        SET leader_hash = IF(leader_at = 0, 'unlisted',
+            SUBSTRING_INDEX(SUBSTRING(leaders, leader_at + CHAR_LENGTH(file_path) + 1), ',', 1));
+        -- A hash with '~' leaves out synced paths. Sidecars of 0.3.0 publish no such hash.
+        IF own_hash <> leader_hash AND (own_hash LIKE '~%') = (leader_hash LIKE '~%') THEN
+            SET own_hash = REPLACE(own_hash, '~', ''), leader_hash = REPLACE(leader_hash, '~', '');
+            SET summary = CONCAT_WS(' ', NULLIF(summary, ''), CONCAT(name, CASE
+                WHEN leader_hash = 'unlisted' THEN ' is not among the leader''s files.'
+                WHEN own_hash = 'missing' THEN ' is missing; the leader has it.'
+                WHEN own_hash IN ('unreadable', 'too-big') THEN CONCAT(' is ', own_hash, ' here.')
+                WHEN leader_hash = 'missing' THEN ' is missing on the leader''s host.'
+                WHEN leader_hash IN ('unreadable', 'too-big')
+                    THEN CONCAT(' is ', leader_hash, ' on the leader''s host.')
+                ELSE ' differs from the leader''s.' END));
+        END IF;
+    END WHILE;
+    SET rest = leaders;
+    WHILE rest <> '' DO
+        SET entry = SUBSTRING_INDEX(rest, ',', 1);
+        SET rest = SUBSTRING(rest, CHAR_LENGTH(entry) + 2);
+        SET file_path = SUBSTRING_INDEX(entry, ':', 1);
+        IF LOCATE(CONCAT(',', file_path, ':'), CONCAT(',', mine)) = 0 AND entry NOT LIKE '%:~%' THEN
+            SET summary = CONCAT_WS(' ', NULLIF(summary, ''),
+                CONCAT(SUBSTRING_INDEX(file_path, '/', -1), ' is among the leader''s files only.'));
+        END IF;
+    END WHILE;
+    RETURN LEFT(summary, 255);
 END$$
 
 -- How many write sets wait on this node; flow control counts as one.

@@ -34,10 +34,10 @@ GRANT SELECT ON galera_lease.file_snapshots TO galera_lease_reader;
 GRANT SELECT ON galera_lease.file_start TO galera_lease_reader;
 GRANT SELECT ON galera_lease.file_member TO galera_lease_reader;
 GRANT SELECT ON galera_lease.selftest TO galera_lease_reader;
-GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO galera_lease_reader;
 GRANT EXECUTE ON PROCEDURE galera_lease.list_objects TO galera_lease_reader;
 -- As released: see 75_compat.sql.
 GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
+GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.first_event TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.stop_event TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.previous_leader_event TO galera_lease_reader;

@@ -184,7 +184,7 @@ static bool schema_knows_partial_hashes(const struct node *n)
     return own && own->detail.known;
 }
 
-/* An older file_drift() would take them for a difference from a sidecar of 0.3.0. */
+/* Sidecars before 0.5.0 call file_drift(). In an older schema it would take them for a difference. */
 static void drop_partial_hashes(char *digest)
 {
     char *to = digest, *rest = NULL;

@@ -10,7 +10,7 @@ libdb = static_library('db',
   'link/pxc.c', 'link/remedy.c', 'link/replication.c', 'link/session.c', 'link/worker.c',
   'report/crash_loop.c', 'report/freshness.c', 'report/lease_summary.c', 'report/reason.c',
   'report/sightings.c', 'report/sync_summary.c', 'sql/dialect.c', 'sql/dialect_mariadb.c',
-  'sql/dialect_mysql.c', 'sql/drill.c', 'sql/failback.c', 'sql/member_detail.c', 'sql/pulse.c', 'sql/rows.c',
-  'sql/shared_time.c', 'sql/statement.c', 'sql/table.c', 'sql/version.c',
+  'sql/dialect_mysql.c', 'sql/drill.c', 'sql/failback.c', 'sql/file_drift.c', 'sql/member_detail.c',
+  'sql/pulse.c', 'sql/rows.c', 'sql/shared_time.c', 'sql/statement.c', 'sql/table.c', 'sql/version.c',
   include_directories: inc_sidecar, dependencies: db_deps)
 db_dep = declare_dependency(link_with: libdb, include_directories: inc_sidecar, dependencies: db_deps)

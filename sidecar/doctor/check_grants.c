@@ -44,7 +44,6 @@ static const struct need {
     {"INSERT", "event", NULL},
     {"DELETE", "event", NULL},
     {"EXECUTE", "request_outcome", NULL},
-    {"EXECUTE", "file_drift", NULL},
 };
 
 static const struct need detail_grants[] = {

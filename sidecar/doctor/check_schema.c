@@ -64,7 +64,7 @@ static size_t check_schema_objects(const struct schema_report *r, struct finding
     return !r->known + r->missing_count + r->outdated_count;
 }
 
-/* Members compare their files with that function. If it fails, they cannot read the member table. */
+/* Sidecars before 0.5.0 call that function. If it fails, they cannot read the member table. */
 static void check_schema_parses(const struct doctor_facts *facts, struct findings *f)
 {
     const struct schema_report *r = &facts->database.schema;
@@ -75,7 +75,7 @@ static void check_schema_parses(const struct doctor_facts *facts, struct finding
         if (facts->nodes[i].reached && version_has_set_path(facts->nodes[i].server.version)) {
             findings_add(f, FINDING_FAIL, "schema", facts->nodes[i].endpoint, DOCTOR_INIT_REMEDY,
                          "MariaDB %s cannot parse the function file_drift of an earlier version of "
-                         "galera-lease: a member that reads through this server never takes the lease",
+                         "galera-lease: a sidecar before 0.5.0 never takes the lease through this server",
                          facts->nodes[i].server.version);
             return;
         }

@@ -6,8 +6,8 @@
  * A path may also be a directory or a pattern ("/etc/cmon.d/" followed by "*.cnf"). Then one hash covers the
  * names and contents of all its files.
  *
- * The digest is one line, sorted by path: "/etc/cmon.cnf:0123456789ab,/etc/x:missing". The database compares
- * two digests with galera_lease.file_drift().
+ * The digest is one line, sorted by path: "/etc/cmon.cnf:0123456789ab,/etc/x:missing". db/sql/file_drift.h
+ * compares two digests.
  *
  * Thread: any that may block, because a disk can hang.
  */
@@ -25,7 +25,7 @@
 #define DRIFT_UNREAD "?"
 
 /*
- * Begins the hash of a directory that holds a synced path. file_drift() compares it only with another such
+ * Begins the hash of a directory that holds a synced path. It is compared only with another such
  * hash, because sidecars of 0.3.0 publish none for that directory.
  */
 #define DRIFT_PARTIAL "~"

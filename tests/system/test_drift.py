@@ -8,6 +8,7 @@ import pytest
 import synced
 from member_steps import start_follower
 from sidecars import Raw, wait_for
+from sql_session import Session
 
 CONFIG_TEXT = "# the same everywhere\nhostname = {}\njobs = 4\n"
 
@@ -130,7 +131,8 @@ def test_init_replaces_function_that_the_server_cannot_parse(group):
             "WHERE db = 'galera_lease' AND name = 'file_drift'"
         )
     try:
-        assert member.cli("list").returncode == 1
+        assert isinstance(Session(member.node)("SELECT galera_lease.file_drift('', '')"), int)
+        assert member.cli("list").returncode != 1
     finally:
         done = member.cli("init", "--socket", str(member.node.socket))
     assert done.returncode == 0 and "replaced FUNCTION file_drift" in done.stdout, done

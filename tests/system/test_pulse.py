@@ -94,7 +94,6 @@ def test_member_that_cannot_read_the_pulse_unmarks_the_row(running_group):
     root.query("CREATE OR REPLACE USER no_role@'%' IDENTIFIED BY 'secret'")
     for name in ("lease", "lease_and_epoch", "member", "request", "event", "schema_version"):
         root.query(f"GRANT SELECT, INSERT, UPDATE, DELETE ON galera_lease.{name} TO no_role@'%'")
-    root.query("GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO no_role@'%'")
     other.terminate()
     successor.terminate()
     successor.options["user"] = "no_role"

@@ -387,6 +387,26 @@ def test_file_drift_describes_differences(held_lease):
         )
 
 
+@pytest.mark.deep
+@pytest.mark.full
+def test_list_describes_drift_as_the_function_does(held_lease):
+    member = held_lease.members[0]
+    heartbeat = (
+        "UPDATE galera_lease.member SET digest = IF(name = 'm2', %s, %s), heartbeat = heartbeat + 1, "
+        "incarnation = 'a', seen_at = UTC_TIMESTAMP(3) WHERE lease = %s"
+    )
+    for own_digest, leader_digest, _ in DRIFT_CASES:
+        values = own_digest, leader_digest or "", held_lease.lease
+        ((expected,),) = member.node.query("SELECT galera_lease.file_drift(%s, %s)", values[:2])
+        member.node.query(heartbeat, values)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            listed = pool.submit(member.cli, "list", "--json")
+            while concurrent.futures.wait([listed], 0.1).not_done:
+                member.node.query(heartbeat, values)
+        comment = json.loads(listed.result().stdout)["members"][1]["comment"]
+        assert comment == f"Accepting heartbeats. {expected}".strip()
+
+
 INJECTING_REASON = 'new" level=error event=lost kernel="'
 
 

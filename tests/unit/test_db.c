@@ -243,7 +243,7 @@ static void test_malformed_lease_row_is_rejected(void **state)
 static void test_members_and_requests_are_checked_and_sanitised(void **state)
 {
     const char *member[17] = {
-        "n1",       HEX, "5",   "42",  "100", "x\x1b differs.", "9501", "0", "12", "10.0.0.1\x1b[2J",
+        "n1",       HEX, "5",   "42",  "100", "x\x1b:1,,x\x1b:2", "9501", "0", "12", "10.0.0.1\x1b[2J",
         "follower", "",  "2.3", "0.1", ""};
     const char *request[8] = {"3", "step_down", "", "42", "root@x\n", "why", "0", "0"};
     struct table_cell cells[17];
@@ -255,7 +255,7 @@ static void test_members_and_requests_are_checked_and_sanitised(void **state)
     assert_true(rows_member_decode(&table, 0, &m));
     assert_true(m.member.drifted && m.member.heartbeat == 5 && m.port == 9501);
     assert_string_equal(m.address, "10.0.0.1?[2J");
-    assert_string_equal(m.drift, "x? differs.");
+    assert_string_equal(m.drift, "x? differs from the leader's.");
     assert_false(m.has_ready_column || m.has_takeover);
     member[16] = "-1";
     table = make_table(cells, member, 17);

@@ -3,9 +3,11 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-#define CHECK_SQL                                                                                            \
-    "SELECT galera_lease.count_replication_filters(), @@sql_log_bin, (SELECT cluster FROM "                  \
-    "galera_lease.selftest WHERE result = 'passed' AND version LIKE '" DIALECT_MYSQL_SERIES ".%')"
+/* R30: this statement runs a stored function, so it must open no table that DDL could need. */
+#define FILTERS_SQL "SELECT galera_lease.count_replication_filters(), @@sql_log_bin"
+#define PASSED_SQL                                                                                           \
+    "SELECT cluster FROM galera_lease.selftest WHERE result = 'passed' AND version LIKE "                    \
+    "'" DIALECT_MYSQL_SERIES ".%'"
 
 const char *pxc_binary_log_problem(const struct table *status)
 {
@@ -22,16 +24,18 @@ const char *pxc_binary_log_problem(const struct table *status)
 
 bool pxc_check_again(struct link *link, struct worker_result *result)
 {
-    enum { FILTERS, SQL_LOG_BIN, PASSED_CLUSTER };
+    enum { FILTERS, SQL_LOG_BIN };
+    _cleanup_(table_freep) struct table *passed = NULL;
     _cleanup_(table_freep) struct table *t = NULL;
     uint64_t sent_ns = clocks_boot_ns();
 
     if (!link_dialect(link)->needs_proof)
         return true;
-    if (!link_run_auxiliary(link, CHECK_SQL, result, &t))
+    if (!link_run_auxiliary(link, PASSED_SQL, result, &passed) ||
+        !link_run_auxiliary(link, FILTERS_SQL, result, &t))
         return false;
     link->facts.lacks_selftest =
-        !table_cell(t, 0, PASSED_CLUSTER) || !table_equals(t, 0, PASSED_CLUSTER, link->facts.cluster);
+        !table_cell(passed, 0, 0) || !table_equals(passed, 0, 0, link->facts.cluster);
     link->facts.selftest_read_ns = sent_ns;
     if (!table_equals(t, 0, FILTERS, "0"))
         return link_set_refused(result, WORKER_ERROR_NOT_REPLICATED, PXC_FILTER_TEXT);

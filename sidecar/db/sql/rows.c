@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "db/sql/file_drift.h"
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/strbuf.h"
@@ -154,6 +155,7 @@ static void set_barred(struct rows_member *m)
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member)
 {
     struct rows_member out = {};
+    char drift[sizeof out.drift];
     uint32_t port, http_port;
 
     if (!table || table->columns < ROWS_MEMBER_COLUMNS ||
@@ -165,7 +167,8 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
         !decode_u32(table, row, 6, UINT16_MAX, &port) || !decode_u32(table, row, 7, UINT16_MAX, &http_port) ||
         !table_u64(table, row, 8, &out.seen_ms))
         return false;
-    utf8_copy(out.drift, sizeof(out.drift), table_text(table, row, 5));
+    file_drift_describe(table_text(table, row, 5), drift, sizeof drift);
+    utf8_copy(out.drift, sizeof(out.drift), drift);
     out.member.drifted = out.drift[0] != '\0';
     out.has_pulse_column = table_cell(table, row, 15) != NULL;
     out.member.reads_pulse = table_equals(table, row, 15, "1");

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "db/sql/file_drift.h"
 #include "db/sql/pulse.h"
 #include "db/sql/rows.h"
 #include "db/sql/shared_time.h"
@@ -220,12 +221,12 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
     if (!rows_name_ok(lease))
         return -EINVAL;
     strbuf_init(&s, buffer, size);
-    strbuf_add(&s,
-               "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
-               "IF(m.digest IN ('', h.digest), '', " /* the call would cost more than the rest of a row */
-               "COALESCE(galera_lease.file_drift(m.digest, h.digest), '')), m.port, m.http_port, "
-               "GREATEST(0, %s), m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, ",
-               has_ready ? SHARED_AGE_MS : STAMP_AGE_MS);
+    strbuf_add(
+        &s,
+        "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, " FILE_DRIFT_DIGESTS_SQL
+        ", m.port, m.http_port, "
+        "GREATEST(0, %s), m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, ",
+        has_ready ? SHARED_AGE_MS : STAMP_AGE_MS);
     if (has_pulse)
         strbuf_add(&s, "m.pulses_at <=> m.seen_at ");
     else

@@ -200,7 +200,6 @@ FAULT(no_role, facts.database.role[0] = '\0'; revoke_grants("galera_lease"))
 FAULT(grant_lacks_columns, revoke_grants("`galera_lease`.`lease` TO `galera_lease_sidecar`");
       add_grant("GRANT UPDATE (`epoch`, `state`), SELECT (`counter`) ON `galera_lease`.`lease` TO `x`"))
 FAULT(no_procedure, revoke_grants("`hold` TO"))
-FAULT(no_function, revoke_grants("`file_drift` TO"))
 FAULT(grant_on_whole_table, revoke_grants("`galera_lease`.`lease` TO `galera_lease_sidecar`");
       add_grant("GRANT UPDATE ON `galera_lease`.`lease` TO `x`"))
 FAULT(grant_on_all_databases, add_grant("GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost` WITH GRANT OPTION"))
