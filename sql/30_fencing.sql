@@ -12,6 +12,9 @@ PROCEDURE galera_lease.guard_row(
     COMMENT 'for guard and the triggers of protected tables'
 BEGIN
     DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID())); -- RANDOM_BYTES() needs MariaDB 10.10
+-- only: mariadb
+    DECLARE ignored INT;
+-- end only
     DECLARE error_text TEXT DEFAULT CASE
         WHEN @@foreign_key_checks = 0 THEN 'foreign_key_checks is 0, so it would guard nothing: leave it at 1'
 -- only: mariadb pxc
@@ -34,6 +37,9 @@ BEGIN
     IF @@idle_write_transaction_timeout NOT BETWEEN 1 AND 5 THEN
         SET SESSION idle_write_transaction_timeout = 5;
     END IF;
+    -- R30. The INSERT takes no metadata lock on its parent. While an ALTER swaps that table for a copy, the
+    -- current epoch would get error 1452. This takes the lock, and reads no row.
+    SELECT COUNT(*) INTO ignored FROM galera_lease.epoch WHERE FALSE;
 -- end only
     INSERT INTO galera_lease.guard (id, name, epoch) VALUES (guard_id, lease_name, lease_epoch);
     DELETE FROM galera_lease.guard WHERE id = guard_id;
