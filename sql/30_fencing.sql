@@ -157,8 +157,9 @@ END$$
 -- inside a trigger (measured), so the verbs repeat the call, too.
 -- To lock no more than needed, they read by SELECT ... INTO (a subquery in SET, IF or DEFAULT locks what it
 -- reads), and compare names in the column's character set (with another one no index is used).
--- A write that also reads the lease row locks it FOR UPDATE. The server can lose the abort of a statement
--- that began with a shared lock, and that node then applies nothing for innodb_lock_wait_timeout (measured).
+-- A write that depends on the lease row first locks it FOR UPDATE, in a statement of its own (R30). The
+-- server can lose the abort of a transaction that began with a shared lock, and that node then applies
+-- nothing for innodb_lock_wait_timeout (measured).
 -- Galera replays a statement that is aborted at its commit for a lock on something that it did not change.
 -- ROW_COUNT() is 0 after that, so such statements set a variable, or the procedure reads the result.
 -- The handlers catch 1213 (ER_LOCK_DEADLOCK) and 1020 (ER_CHECKREAD).
@@ -187,6 +188,8 @@ BEGIN
     DECLARE tries INT;
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE error_text TEXT;
+    DECLARE own_transaction BOOLEAN;
+    DECLARE writer_epoch BIGINT UNSIGNED;
 
     SELECT MAX(name) INTO lease_key FROM galera_lease.lease WHERE name = lease_name;
     SET error_text = CASE
@@ -202,11 +205,22 @@ BEGIN
         CALL galera_lease.fail(CONCAT('galera_lease.allow_writer: ', error_text));
     END IF;
     CALL galera_lease.count_tries(tries);
+    SET own_transaction = tries > 1;
     attempt: LOOP BEGIN
-        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
-        REPLACE INTO galera_lease.writer (lease, account, member, epoch)
-            SELECT name, writer_account, member_name, IF(state <> 'free' AND holder = member_name, epoch, 0)
+        DECLARE EXIT HANDLER FOR 1213, 1020 BEGIN
+            IF own_transaction THEN ROLLBACK AND NO CHAIN NO RELEASE; END IF;
+            CALL galera_lease.after_conflict(tries);
+        END;
+        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+            IF own_transaction THEN ROLLBACK AND NO CHAIN NO RELEASE; END IF;
+            RESIGNAL;
+        END;
+        IF own_transaction THEN START TRANSACTION; END IF;
+        SELECT COALESCE(MAX(IF(state <> 'free' AND holder = member_name, epoch, 0)), 0) INTO writer_epoch
             FROM galera_lease.lease WHERE name = lease_key FOR UPDATE;
+        REPLACE INTO galera_lease.writer (lease, account, member, epoch)
+            VALUES (lease_key, writer_account, member_name, writer_epoch);
+        IF own_transaction THEN COMMIT AND NO CHAIN NO RELEASE; END IF;
         LEAVE attempt;
     END; END LOOP;
 END$$

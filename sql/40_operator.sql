@@ -331,6 +331,7 @@ BEGIN
     DECLARE wait_s DECIMAL(6,1) DEFAULT 0;
     DECLARE ttl, interval_ms INT UNSIGNED DEFAULT 0; -- ms
     DECLARE step_began DATETIME(6);
+    DECLARE own_transaction, holds BOOLEAN;
     DECLARE remaining INT;
     DECLARE tries INT;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
@@ -378,19 +379,30 @@ BEGIN
     IF error_text IS NULL THEN
         -- This also works in a caller's transaction, where the reads above see one snapshot.
         CALL galera_lease.count_tries(tries);
+        SET own_transaction = tries > 1;
         attempt: LOOP BEGIN
-            DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+            DECLARE EXIT HANDLER FOR 1213, 1020 BEGIN
+                IF own_transaction THEN ROLLBACK AND NO CHAIN NO RELEASE; END IF;
+                CALL galera_lease.after_conflict(tries);
+            END;
+            DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+                IF own_transaction THEN ROLLBACK AND NO CHAIN NO RELEASE; END IF;
+                RESIGNAL;
+            END;
             CALL galera_lease.catch_up();
-            DELETE FROM galera_lease.member
-                WHERE lease = lease_key AND name = member_key AND heartbeat = first_heartbeat
-                AND role = member_role AND NOT EXISTS (SELECT 1 FROM galera_lease.lease
-                    WHERE name = lease_key AND state <> 'free' AND holder = member_key FOR UPDATE);
-            DELETE FROM galera_lease.member_detail WHERE lease = lease_key AND member = member_key
-                AND NOT EXISTS (SELECT 1 FROM galera_lease.member
-                    WHERE lease = lease_key AND name = member_key FOR UPDATE);
+            IF own_transaction THEN START TRANSACTION; END IF;
+            SELECT COUNT(*) INTO holds FROM galera_lease.lease
+                WHERE name = lease_key AND state <> 'free' AND holder = member_key FOR UPDATE;
+            DELETE FROM galera_lease.member WHERE lease = lease_key AND name = member_key
+                AND heartbeat = first_heartbeat AND role = member_role AND NOT holds;
+            SELECT COUNT(*) INTO remaining FROM galera_lease.member
+                WHERE lease = lease_key AND name = member_key FOR UPDATE;
+            IF remaining = 0 THEN
+                DELETE FROM galera_lease.member_detail WHERE lease = lease_key AND member = member_key;
+            END IF;
+            IF own_transaction THEN COMMIT AND NO CHAIN NO RELEASE; END IF;
             LEAVE attempt;
         END; END LOOP;
-        SELECT COUNT(*) INTO remaining FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
         IF remaining > 0 THEN
             SET error_text = CONCAT(member_key, ' is alive: end its sidecar first');
         END IF;
