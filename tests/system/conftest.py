@@ -16,6 +16,7 @@ pytest.register_assert_rewrite(
     "check_report",
     "db_faults",
     "dba_page",
+    "ddl_load",
     "disks",
     "extra_servers",
     "fault_fixtures",
