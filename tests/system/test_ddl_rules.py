@@ -1,0 +1,195 @@
+"""R30, for each statement of sql/ and sidecar/. The tests find the statements and the tables themselves."""
+
+import re
+
+import pytest
+
+from member_steps import start_leader
+from mixed_versions import drop_schema, run_verb
+from sidecars import ROOT, wait_for
+from sql_session import DEADLOCK, Session
+from write_sets import c_texts, c_writes, logged_write_sets, mark_procedure_writes, routines, script_writes
+
+pytestmark = pytest.mark.deep
+
+# The writes that the workload does not commit, by the beginning of their names. Each stands for one write.
+NOT_COMMITTED = (
+    # These are always rolled back.
+    "db/sql/pulse.c: INSERT INTO galera_lease.'",
+    "db/sql/selftest_sql.h: INSERT INTO galera_lease.selftest_guard VALUES",
+    "db/sql/selftest_sql.h: UPDATE galera_lease.selftest_row SET value = value + 1 "
+    "WHERE run = %%s AND id = %u AND value",
+    "selftest_claim: UPDATE galera_lease.lease",
+    "selftest_triggers: INSERT INTO galera_lease.lease",
+    "selftest_triggers: UPDATE galera_lease.lease",
+    # These are for the trigger form, or for the way out of it.
+    "db/sql/verb_sql.h: UPDATE galera_lease.epoch",
+    "schema/sink.c: INSERT INTO galera_lease.lease",
+    "schema/form.c: UPDATE galera_lease.lease SET claimed_nonce",
+    # Only for MySQL.
+    "schema/print.c: UPDATE galera_lease.schema_code",
+    # Only after a write has not reached a node.
+    "db/sql/selftest_sql.h: DELETE FROM galera_lease.selftest_row WHERE run = %%s AND id",
+)
+FOREIGN_KEYS = (
+    "SELECT CONCAT(referenced_table_schema, '.', referenced_table_name), "
+    "CONCAT(table_schema, '.', table_name), is_nullable FROM information_schema.key_column_usage "
+    "JOIN information_schema.columns USING (table_schema, table_name, column_name) "
+    "WHERE table_schema = 'galera_lease' AND referenced_table_name IS NOT NULL"
+)
+
+
+def write_lease(epoch):
+    return (
+        "SELECT epoch, counter, nonce INTO @e, @c, @n FROM lease WHERE name = 'a'",
+        f"CALL write_lease('a', @e, @c, @n, {epoch}, 'n', 'm1', 10000, 'held', '', FALSE, 0, 0, '', TRUE)",
+    )
+
+
+# Each write of each procedure changes a row here. The other statements prepare that.
+CALLS = (
+    "CALL add_lease('a', 10000)",
+    "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, ready_at, priority) "
+    "VALUES ('a', 'm1', 'x', 1, 0, NOW(), NOW(), 0), ('a', 'm2', 'x', 1, 0, NOW(), NOW(), 0)",
+    "CALL switchover('a', 'm1', '')",
+    "CALL allow_writer('app', 'a', 'm1')",
+    "CALL exempt_writer('root', 'a')",
+    "CALL guard_account('a')",
+    "CALL protection_ack('a', 'x')",
+    "CALL forget_writer('root', 'a')",
+    *write_lease(1),
+    "BEGIN",
+    "CALL guard('a', 1)",
+    "COMMIT",
+    *["CALL write_receipt('a')"] * 2,
+    "UPDATE guard_receipt SET day = 1",
+    "CALL prune_receipts()",
+    "CALL files_write('a', 1, 0, 1, 1, CONCAT(REPEAT('c', 16), x'0000000100'), '', '', 'h', 'm1', 1, 0, 0, "
+    "1, 1, 0)",
+    "CALL files_write('a', 1, 1, 2, 0, '', REPEAT('c', 16), '1', NULL, 'm1', 1, 0, 0, NULL, 0, 0)",
+    "CALL files_record_start('a', 1, 1, 1, 0, 0)",
+    "CALL files_ask_restore('a', 2, 3, 'r', 1)",
+    "CALL files_report('a', 'm1', 1, 1, 1, 0, '', '')",
+    "CALL files_report('a', 'm2', 1, 1, 1, 0, '', '')",
+    "CALL files_off('a', 'x')",
+    "CALL drill_switchover('a', 'm2', 1)",
+    "UPDATE request SET outcome = 'done' WHERE id = LAST_INSERT_ID()",
+    "CALL drill_switchover('a', 'm2', 1)",
+    "CALL drill_progress('a', 1, 1, 0)",
+    "INSERT INTO event (lease, epoch, member, what, at, alarm) VALUES ('a', 1, 'm1', 'rogue', NOW(), TRUE)",
+    "INSERT INTO member_detail (lease, member, sidecar, start_result, start_at, edited_files, edited_digest) "
+    "VALUES ('a', 'm2', '', 'failed', NOW(), 'f', 1)",
+    "CALL alarm_ack('a', 'x')",
+    "UPDATE member SET role = 'ended' WHERE lease = 'a' AND name = 'm2'",
+    "CALL forget_member('a', 'm2', '')",
+    "CALL files_report('a', 'm1', 0, 0, 0, NULL, '', '')",
+    "CALL stop('a', 'x')",
+    *write_lease(1),
+    "CALL start('a')",
+    "CALL retire('a', 'm1')",
+    "CALL revive('a', NULL)",
+    "CALL retire('a', 'm1')",
+    "CALL revive('a', 'm1')",
+    *write_lease(1),
+    "CALL raise_epoch('a', 5)",
+    "BEGIN",
+    "INSERT INTO epoch VALUES ('a', 4)",
+    "CALL touch_guard('a', 4)",
+    "COMMIT",
+    "CALL raise_epoch('a', 5)",  # it only deletes that row
+    *write_lease(1 << 63),  # that damages the row
+    f"CALL release_stopped('a', {1 << 63}, 'x')",
+    "UPDATE request SET asked_at = '2000-01-01', finished_at = NULL",
+    "CALL prune_requests('a', 1)",
+    "CALL selftest_record('inconclusive', '', '')",
+)
+
+
+def restart(node, *options):
+    node.stop()
+    node.lab.server_options = options
+    node.lab.repair()
+
+
+@pytest.fixture
+def member(group, lab):
+    """It does not run, and there is no schema."""
+    drop_schema(lab.nodes[0])
+    return group.add(1, history_days=1)
+
+
+@pytest.fixture
+def logging_node(member):
+    """Its binary log has the events of its own write sets, with the texts of their statements."""
+    restart(member.node, f"--log-bin={member.node.binlog}/rules")
+    yield member.node
+    member.group.end()
+    drop_schema(member.node)
+    restart(member.node)
+
+
+def run_sidecar(member):
+    member.node.query(
+        "INSERT INTO galera_lease.event SET lease = %s, epoch = 0, member = '', what = 'old', at = 20000101",
+        member.group.lease,
+    )
+    start_leader(member)
+    run_verb(member, "restart", "--reason", "x")
+    old = "SELECT 1 FROM galera_lease.event WHERE what = 'old'"
+    wait_for("the cleanup", lambda: not member.node.query(old), 15)
+    assert member.terminate() == 0
+
+
+@pytest.mark.full
+def test_each_write_set_changes_all_tables_that_it_locks(group, member, logging_node):
+    group.init()
+    logging_node.query("DROP PROCEDURE galera_lease.log_less")
+    writes = c_writes() | script_writes() | mark_procedure_writes(logging_node)
+    with logging_node.connect(database="galera_lease") as connection:
+        for sql in CALLS:
+            with connection.cursor() as cursor:
+                cursor.execute(sql)
+    run_sidecar(member)
+    done = member.cli("selftest", "--timeout", "4m", inside=True, timeout=300)
+    assert done.returncode == 0, done.stdout
+
+    write_sets, keys = list(logged_write_sets(logging_node)), logging_node.query(FOREIGN_KEYS)
+    assert {nullable for _, _, nullable in keys} == {"NO"}
+    for one in write_sets:
+        locked = one.opened | {child for parent, child, _ in keys if parent in one.opened}
+        assert locked == one.changed, one.statements
+    logged = {sql for one in write_sets for sql in one.statements}
+    unseen = [name for name in writes if not any(re.search(writes[name], sql, re.S) for sql in logged)]
+    unknown = [name for name in unseen if not name.startswith(NOT_COMMITTED)]
+    assert not unknown, "let the workload commit these writes:\n" + "\n".join(unknown)
+    assert [start for start in NOT_COMMITTED if sum(name.startswith(start) for name in unseen) != 1] == []
+
+
+def test_no_statement_runs_what_an_abort_can_break(group, member):
+    """R29 has the same tests for the views."""
+    group.init()
+    assert member.node.query("SHOW TRIGGERS FROM galera_lease") == ()
+    source = "".join(path.read_text() for path in ROOT.glob("sql/*.sql"))
+    functions = set(re.findall(r"^FUNCTION galera_lease\.(\w+)", source, re.M))  # of all dialects
+    assert functions >= set(routines(member.node, "FUNCTION"))
+    call = re.compile(rf"\b({'|'.join(functions)})`?\s*\(")
+    texts = [*c_texts(), *routines(member.node, "PROCEDURE").items()]
+    statements = {sql for _, text in texts for sql in text.split(";")}
+    assert {sql for sql in statements if call.search(sql)} == {
+        "SELECT galera_lease.count_replication_filters(), @@sql_log_bin",  # it opens no table of ours
+        "SELECT galera_lease.schema_objects()",  # nor does this one, which is for an older schema
+    }
+    for sql in statements:
+        rest = sql.partition("GROUP BY")[2] if "galera_lease." in sql else ""
+        assert rest.count(")") == rest.count("("), f"a subquery groups its rows: {sql}"
+
+
+@pytest.mark.full
+def test_current_epoch_passes_beside_a_copy_of_its_table(lease, lab):
+    controller, answers = Session(lab.nodes[0]), set()
+    copy = "ALTER TABLE galera_lease.epoch FORCE, ALGORITHM = COPY"
+    ddl = Session(lab.nodes[1]).in_background(*[copy, "DO SLEEP(0.02)"] * 60)
+    while ddl.is_alive():
+        answers.add(controller("BEGIN", lease.guard_sql(1)))
+        controller("ROLLBACK")  # a commit would wait for the end of the ALTER
+    assert ddl.result == () and answers == {(), DEADLOCK}
