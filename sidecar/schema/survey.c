@@ -7,8 +7,13 @@
 #include "schema/grants.h"
 #include "schema/schema.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/format.h"
 #include "util/macro.h"
+
+/* While an ALTER swaps a table for its copy, the server lists neither that table nor its constraints. */
+#define LIST_TRIES    3
+#define LIST_PAUSE_NS (100 * LEASE_NS_PER_MS)
 
 #define EXCEPT_PULSE_TABLES " AND table_name NOT LIKE 'pulse\\_%'" /* one for each lease */
 
@@ -78,6 +83,20 @@ static int survey_exempt_epoch(struct blocking *db, struct schema_survey *ret, s
     return r == BLOCKING_FAILED && answer_table_missing(error->error) ? BLOCKING_OK : r;
 }
 
+/* A plain table without its CHECK would get the triggers. A causal read waits for the end of an ALTER. */
+static int survey_objects(struct blocking *db, const char *sql, struct table **ret,
+                          struct blocking_error *error)
+{
+    for (unsigned tries = 1;; tries++) {
+        int r = blocking_query(db, tries > 1, sql, ret, error);
+
+        if (r != BLOCKING_OK || tries == LIST_TRIES || schema_form_of(*ret) != SCHEMA_FORM_TRIGGERS ||
+            schema_names_have(*ret, "TRIGGER lease_moves_epoch"))
+            return r;
+        *ret = table_free(*ret);
+    }
+}
+
 int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
     *ret = (struct schema_survey){0};
@@ -85,7 +104,7 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
     /* Digests detect manual edits. The server rewrites the text of a view, so we cannot compute them. */
     const char *sql = FORMAT(WORKER_SQL_MAX, "%s UNION ALL %s UNION ALL %s", dialect->schema->digests,
                              dialect->schema->accounts, OTHER_OBJECTS_SQL);
-    int r = blocking_query(db, false, sql, &ret->objects, error);
+    int r = survey_objects(db, sql, &ret->objects, error);
 
     if (r == BLOCKING_OK)
         r = blocking_query(db, false, COLUMNS_SQL, &ret->columns, error);
@@ -300,7 +319,7 @@ static struct table *read_objects(struct blocking *db, bool *ret_has_constraints
     return objects;
 }
 
-void schema_report_read(struct blocking *db, struct schema_report *ret)
+static void read_report(struct blocking *db, struct schema_report *ret)
 {
     bool has_constraints;
     _cleanup_(table_freep) struct table *objects = read_objects(db, &has_constraints);
@@ -328,5 +347,15 @@ void schema_report_read(struct blocking *db, struct schema_report *ret)
             ret->outdated_count++;
             strbuf_append_item(ret->outdated, sizeof ret->outdated, part->name);
         }
+    }
+}
+
+/* No causal read: check must also work while writes are stalled. */
+void schema_report_read(struct blocking *db, struct schema_report *ret)
+{
+    read_report(db, ret);
+    for (unsigned tries = 1; tries < LIST_TRIES && ret->missing_count > 0; tries++) {
+        clocks_sleep(LIST_PAUSE_NS);
+        read_report(db, ret);
     }
 }

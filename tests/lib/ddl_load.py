@@ -131,6 +131,7 @@ class Load:
             done = subprocess.run(command, capture_output=True, text=True, timeout=120)
             text = f"{line}: exit {done.returncode}: {done.stdout}{done.stderr}"
             assert done.returncode >= 0 and (words[0], done.returncode) != ("selftest", 1), text
+            assert "part(s) are missing" not in text, text
             if done.returncode:
                 print(text.partition("\n")[0])
             yield words[0], done.returncode or "ok"

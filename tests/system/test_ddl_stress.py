@@ -104,6 +104,7 @@ def test_ddl_beside_all_our_statements(group, lab, appliers):
     for node in lab.nodes:
         assert int(node.query("SHOW STATUS LIKE 'wsrep_applier_thread_count'")[0][1]) == appliers
     load, member = Load(group), group.members[0]
+    triggers = member.node.query("SHOW TRIGGERS FROM galera_lease")
     with load.running():
         run_ddl(lab, load)
     starts, snapshots = len(group.observer.spans()), head(member)["snapshot"]
@@ -113,6 +114,7 @@ def test_ddl_beside_all_our_statements(group, lab, appliers):
     wait_for("a leader", group.leader, 60)
     group.end()
     assert lab.is_complete()
+    assert member.node.query("SHOW TRIGGERS FROM galera_lease") == triggers, "init has changed the form"
     for node in lab.nodes:
         assert load.committed == {row[0] for row in node.causal("SELECT id FROM app.beside_ddl")}
     for table in our_tables(member.node):
