@@ -23,7 +23,7 @@ PROCEDURE galera_lease.files_write(
     COMMENT 'for sidecars: stores or prunes files, under the guard'
 BEGIN
     DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID()));
-    DECLARE found_token, used_bytes, chunk_size, snapshots, sync_state BIGINT UNSIGNED;
+    DECLARE found_token, used_bytes, chunk_size, snapshots, sync_state, ignored BIGINT UNSIGNED;
     DECLARE chunk_id BINARY(16);
     DECLARE chunk_sealed MEDIUMBLOB;
     DECLARE byte_at INT UNSIGNED DEFAULT 1;
@@ -48,6 +48,7 @@ BEGIN
         UPDATE galera_lease.lease SET sync = 1 WHERE name = lease_key;
     END IF;
     -- As guard_row, which refuses a standalone server.
+    SELECT COUNT(*) INTO ignored FROM galera_lease.epoch WHERE FALSE;
     INSERT INTO galera_lease.guard (id, name, epoch) VALUES (guard_id, lease_key, lease_epoch);
     DELETE FROM galera_lease.guard WHERE id = guard_id;
     IF found_token IS NULL THEN
