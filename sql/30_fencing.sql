@@ -206,6 +206,7 @@ BEGIN
     END IF;
     CALL galera_lease.count_tries(tries);
     SET own_transaction = tries > 1;
+    SELECT COUNT(*) INTO writer_epoch FROM galera_lease.writer WHERE FALSE; -- see preload
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 BEGIN
             IF own_transaction THEN ROLLBACK AND NO CHAIN NO RELEASE; END IF;

@@ -2,6 +2,30 @@
 -- Each statement writes one table, and runs no trigger (R30).
 DELIMITER $$
 
+-- R30. The server loads a procedure at a connection's first call, and a table's statistics at its first use.
+-- An applier cannot abort that connection meanwhile, and does not try again: the node then applies nothing
+-- for innodb_lock_wait_timeout (measured). So this loads what we need under the lock of the lease row.
+-- A call without its arguments loads the procedure, and runs nothing.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.preload()
+    CONTAINS SQL
+    SQL SECURITY DEFINER
+    COMMENT 'for the other procedures, before they lock a row'
+BEGIN
+-- only: mariadb
+    DECLARE ignored INT;
+    DECLARE CONTINUE HANDLER FOR 1146, 1305, 1318 BEGIN END;
+
+    SELECT COUNT(*) INTO ignored
+        FROM galera_lease.request, galera_lease.epoch, galera_lease.guard, galera_lease.writer WHERE FALSE;
+    CALL galera_lease.obey_bars();
+    CALL galera_lease.move_epoch();
+    CALL galera_lease.touch_guard();
+    CALL galera_lease.read_view();
+    CALL galera_lease.repair_version();
+-- end only
+END$$
+
 -- An applier that changes the table epoch also locks its child. So the write set needs a row of guard.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.touch_guard(
@@ -179,6 +203,7 @@ PROCEDURE galera_lease.write_lease(
     COMMENT 'for sidecars: claims the lease'
 BEGIN
     CALL galera_lease.require_plain_form();
+    CALL galera_lease.preload();
     -- Otherwise the claims of two leases lock the same gap in the table guard, and deadlock.
     IF @@binlog_format <> 'STATEMENT' THEN
         SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
@@ -207,6 +232,7 @@ BEGIN
     DECLARE lease_epoch, last_epoch BIGINT UNSIGNED;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
+    CALL galera_lease.preload();
     START TRANSACTION;
     SELECT MAX(epoch) INTO lease_epoch FROM galera_lease.lease WHERE name = lease_key;
     SELECT MAX(epoch) INTO last_epoch FROM galera_lease.epoch WHERE name = lease_key;
@@ -230,6 +256,7 @@ PROCEDURE galera_lease.raise_epoch(
 BEGIN
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
+    CALL galera_lease.preload();
     START TRANSACTION;
     CALL galera_lease.move_epoch(lease_key, new_epoch);
     COMMIT;

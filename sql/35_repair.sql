@@ -48,6 +48,7 @@ BEGIN
     DECLARE matches, is_held BOOLEAN;
     DECLARE bad_columns TEXT;
 
+    CALL galera_lease.preload();
     CALL galera_lease.count_tries(tries);
     SET own_transaction = tries > 1;
     CALL galera_lease.ask('release', lease_name, NULL, NULL, reason);

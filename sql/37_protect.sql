@@ -24,6 +24,7 @@ BEGIN
     SELECT COUNT(*) > 0 INTO is_missing FROM galera_lease.writer
         WHERE member = '' AND NOT EXISTS (SELECT 1 FROM galera_lease.epoch WHERE name = '' AND epoch = 0);
     IF is_missing THEN
+        CALL galera_lease.preload();
         IF own_transaction THEN
             START TRANSACTION;
         END IF;

@@ -380,6 +380,7 @@ BEGIN
         -- This also works in a caller's transaction, where the reads above see one snapshot.
         CALL galera_lease.count_tries(tries);
         SET own_transaction = tries > 1;
+        SELECT COUNT(*) INTO remaining FROM galera_lease.member_detail WHERE FALSE; -- see preload
         attempt: LOOP BEGIN
             DECLARE EXIT HANDLER FOR 1213, 1020 BEGIN
                 IF own_transaction THEN ROLLBACK AND NO CHAIN NO RELEASE; END IF;

@@ -121,7 +121,7 @@ def gated(group, lab):
     create_lock_target(lab.nodes[0])
     root = Session(lab.nodes[0])
     assert root(GATE) == ()
-    add_gates(root, "write_lease", set())
+    add_gates(root, "write_lease", {"preload"})
     yield
     lab.repair()
     lab.nodes[0].query_retry("DROP DATABASE galera_lease")

@@ -1,7 +1,11 @@
 """R30, for each statement of sql/ and sidecar/. The tests find the statements and the tables themselves."""
 
+import concurrent.futures
+import random
 import re
+import time
 
+import pymysql
 import pytest
 
 from member_steps import start_leader
@@ -193,3 +197,30 @@ def test_current_epoch_passes_beside_a_copy_of_its_table(lease, lab):
         answers.add(controller("BEGIN", lease.guard_sql(1)))
         controller("ROLLBACK")  # a commit would wait for the end of the ALTER
     assert ddl.result == () and answers == {(), DEADLOCK}
+
+
+def claim_on_new_connection(node, name, version):
+    """True if the claim has won."""
+    sql = "CALL galera_lease.write_lease(%s, %s, %s, %s, %s, %s, 'm', 10000, 'held', '', 0, 0, 0, '', 1)"
+    time.sleep(random.uniform(0, 0.006))
+    try:
+        with node.connect(init_command="SET wsrep_retry_autocommit = 0") as connection:
+            with connection.cursor() as cursor:  # its end reads the answer of the COMMIT
+                cursor.execute(sql, (name, *version, version[0] + 1, node.name))
+                return cursor.fetchone() == (1,)
+    except pymysql.MySQLError as error:
+        assert error.args[0] == DEADLOCK, node.evidence()
+        return False
+
+
+@pytest.mark.full
+def test_racing_claims_stall_no_node(group, lab, member):
+    """Without preload, about 1 race in 50 does."""
+    group.init()
+    read = "SELECT epoch, counter, nonce FROM galera_lease.lease"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for _ in range(600):
+            (version,) = {node.causal(read)[0] for node in lab.nodes}
+            for node in lab.nodes:
+                node.query("FLUSH LOCAL TABLES galera_lease.guard, galera_lease.writer")  # as after DDL
+            assert sum(pool.map(lambda n: claim_on_new_connection(n, group.lease, version), lab.nodes)) == 1
