@@ -19,6 +19,7 @@ SESSION_VARIABLES = {
     "wsrep_dirty_reads": 0,
     "wsrep_trx_fragment_size": 0,
 }
+COMMITS = re.compile(r"UPDATE galera_lease.lease (?!.* AND FALSE)|CALL galera_lease.write_lease|^COMMIT$")
 COM_QUERY = b"\x03"
 
 
@@ -66,7 +67,7 @@ class PxcNode:
 
     def rewrite(self, sql, earlier):
         """As on PXC, a write moves the GTID even if the binary log filters it out."""
-        writes = sum("UPDATE galera_lease.lease " in text or text == "COMMIT" for text in earlier)
+        writes = sum(bool(COMMITS.search(text)) for text in earlier)
         sql = sql.replace("WSREP_LAST_WRITTEN_GTID()", f"'{CLUSTER}:{writes}'")
         sql = sql.replace("VERSION()", f"'{self.variables['version']}'")
         for name, value in SESSION_VARIABLES.items():

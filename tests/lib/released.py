@@ -83,7 +83,6 @@ FIRST, SECOND, THIRD, FOURTH, LATEST = ALL
 WITH_PACKAGE = ALL[1:]
 WITHOUT_PULSES = FIRST, SECOND  # they neither mark the row nor take a marked one (R15)
 WITHOUT_RESTART = WITHOUT_SYNC = FIRST, SECOND, THIRD
-WITHOUT_LINKS = FIRST, SECOND, THIRD, FOURTH  # no foreign key names the table lease
 WITH_SYNC = tuple(release for release in ALL if release not in WITHOUT_SYNC)
 
 
