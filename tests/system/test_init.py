@@ -105,7 +105,7 @@ def test_init_waits_for_schema_lock(hosts, lab):
     run_inits(hosts[:1], lab)
     lab.nodes[0].query("DROP VIEW galera_lease.leader")
     set_lock = "UPDATE galera_lease.schema_lock SET nonce = UNHEX(%s), counter = counter + 1 WHERE id = 1"
-    lab.nodes[0].query(set_lock, ("AB" * 16,))
+    lab.nodes[0].query(set_lock, ("00050000" + "AB" * 12,))
     before = [node.causal(DDL_COUNT) for node in lab.nodes]
     waiting_init = start_init(hosts[1])
     try:
@@ -114,7 +114,7 @@ def test_init_waits_for_schema_lock(hosts, lab):
             while time.monotonic() < end:
                 time.sleep(0.2)
                 assert waiting_init.poll() is None and [node.query(DDL_COUNT) for node in lab.nodes] == before
-            lab.nodes[0].query(set_lock, ("AB" * 16,))
+            lab.nodes[0].query(set_lock, ("00050000" + "AB" * 12,))
     finally:
         lab.nodes[0].query(set_lock, ("00" * 16,))
         output = waiting_init.communicate(timeout=60)[0]
