@@ -5,6 +5,7 @@
 -- One row per lease. Each write compares and sets its version: (epoch, counter, nonce).
 -- Only write_lease sets claimed_epoch and claimed_nonce. So the last CHECK refuses a claim by UPDATE, which
 -- would fence nobody. An older table gets these three only from init --lease-table plain (R31).
+-- Each renewal replicates the whole row, so claimed_nonce is short. The fence depends only on the epoch.
 CREATE TABLE IF NOT EXISTS galera_lease.lease (
     name        VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     epoch       BIGINT UNSIGNED NOT NULL DEFAULT 0
@@ -36,11 +37,12 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
     reviving    BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'retired_by may claim',
     sync        TINYINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'of files: 0 never began, 1 on, 2 off',
     claimed_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0,
-    claimed_nonce BINARY(16) NULL DEFAULT '',
+    claimed_nonce BINARY(4) NULL DEFAULT '',
     PRIMARY KEY (name),
     CONSTRAINT lease_ttl CHECK (ttl_ms BETWEEN 100 AND 86400000),
     CONSTRAINT claim_needs_galera_lease_0_5_0 CHECK (claimed_nonce IS NULL
-        OR nonce = x'00000000000000000000000000000000' OR (nonce = claimed_nonce AND epoch <= claimed_epoch))
+        OR nonce = x'00000000000000000000000000000000'
+        OR (LEFT(nonce, 4) = claimed_nonce AND epoch <= claimed_epoch))
 ) ENGINE = InnoDB;
 -- only: mariadb
 -- A sidecar that does not know the mark leaves it unchanged, so the CHECK refuses its claim.

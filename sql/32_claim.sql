@@ -140,7 +140,7 @@ BEGIN
         -- For the trigger lease_bars_claims, which exists until a change of the form is complete.
         SET @galera_lease_syncs = new_epoch;
         UPDATE galera_lease.lease SET epoch = new_epoch, claimed_epoch = new_epoch, counter = old_counter + 1,
-            nonce = new_nonce, claimed_nonce = new_nonce, holder = member_key, ttl_ms = new_ttl_ms,
+            nonce = new_nonce, claimed_nonce = LEFT(new_nonce, 4), holder = member_key, ttl_ms = new_ttl_ms,
             state = new_state, target = new_target,
             mark = CASE WHEN marks THEN new_nonce WHEN marks IS NULL THEN mark END,
             pulse_ttl_ms = CASE WHEN marks THEN NULLIF(pulse_ms, 0) WHEN marks IS NULL THEN pulse_ttl_ms END,

@@ -24,7 +24,7 @@ static const struct {
     {"repl.commit_order", "3", FINDING_FAIL, "commits may be seen out of order",
      "set repl.commit_order=3 in wsrep_provider_options, on every node"},
     {MARIADB_ONLY_SETTING, "NO", FINDING_FAIL,
-     "the applier would run the triggers of the lease again, and the node would leave the cluster",
+     "the applier would run our triggers again, and the node would leave the cluster",
      "SET GLOBAL slave_run_triggers_for_rbr = NO, and in the server's configuration"},
     {"innodb_flush_log_at_trx_commit", "1", FINDING_WARN,
      "commits that were acknowledged can be lost when all nodes go down at once; epochs could go back",

@@ -27,9 +27,9 @@
 
 /* The CHECK passes a row whose claimed_nonce is NULL. So this bars nobody yet. */
 #define ADD_CLAIM_BAR                                                                                        \
-    "ADD claimed_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0, ADD claimed_nonce BINARY(16) NULL, "              \
+    "ADD claimed_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0, ADD claimed_nonce BINARY(4) NULL, "               \
     "ADD CONSTRAINT " CLAIM_BAR " CHECK (claimed_nonce IS NULL OR nonce = " NO_NONCE                         \
-    " OR (nonce = claimed_nonce AND epoch <= claimed_epoch))"
+    " OR (LEFT(nonce, 4) = claimed_nonce AND epoch <= claimed_epoch))"
 #define BAR_NEW_LEASES     "ALTER claimed_nonce SET DEFAULT ''"
 #define DROP_CLAIM_COLUMNS "DROP claimed_epoch, DROP claimed_nonce"
 

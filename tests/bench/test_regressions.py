@@ -83,11 +83,13 @@ def test_cost_at_rest_against_release(lab, tmp_path):
 
 
 def test_renewal_against_release(lab, tmp_path):
-    """Without sidecars, so that no heartbeat counts. Their session replicates the whole row, too."""
+    """Without sidecars, so that no heartbeat counts. Their session replicates the whole row, too. So the
+    names must have the same length in each run."""
 
     def measure(group):
         session = Session(lab.nodes[0])
-        assert claim(session, group.lease, 1, "m1") == session("CALL galera_lease.log_less(FALSE)") == ()
+        session("USE galera_lease", "DELETE FROM lease", "INSERT INTO lease SET name = 'cmon', ttl_ms = 6000")
+        assert claim(session, "cmon", 1, "node1") == session("CALL galera_lease.log_less(FALSE)") == ()
         before = server_counters(lab)[1]
         assert session(*["UPDATE galera_lease.lease SET counter = counter + 1, mark = nonce"] * 100) == ()
         yield RENEWAL, (server_counters(lab)[1] - before) / 100

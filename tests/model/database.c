@@ -17,7 +17,7 @@ static bool violates_check(const struct world *w, unsigned i)
     return is_old_sidecar(i) && w->head.marked;
 }
 
-/* The trigger of R16. */
+/* The bar of R16. */
 static bool is_barred(const struct world *w, enum lease_write kind)
 {
     return w->head.stopped && (kind == LEASE_WRITE_ACQUIRE || kind == LEASE_WRITE_BUMP);
@@ -34,7 +34,7 @@ static void commit(struct world *w, const struct lease_row *wanted)
     /* R14: a running controller counts for S1 and S4 from the commit of its claim. */
     if (spec->adopts && w->hosts[0].controller.alive && strcmp(wanted->holder, host_name(0)) == 0)
         w->hosts[0].controller.ours = true;
-    /* the trigger on the lease row */
+    /* the fence of a claim */
     w->head.epoch_table = wanted->version.epoch > epoch ? wanted->version.epoch : epoch;
     /* Drop late writes that can never match. Counters fall only in a loss, which also drops them. */
     for (unsigned i = 0; i < LATE_MAX; i++)

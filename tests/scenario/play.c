@@ -103,7 +103,7 @@ void play_apply(struct play *p)
     memcpy(p->row.retired_by, before.retired_by, sizeof before.retired_by);
 }
 
-/* As the trigger does (R16). */
+/* As the database does (R16). */
 static bool write_barred(const struct play *p)
 {
     const struct lease_row *row = &p->row;

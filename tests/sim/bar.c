@@ -1,13 +1,13 @@
 /*
  * The bars of R16. An operator stops the lease, and starts it again. Or a member retires it, as `disable`
- * does, and `enable` revives it there. The trigger rejects claims meanwhile.
+ * does, and `enable` revives it there. The database rejects claims meanwhile.
  */
 #include "check.h"
 #include "world.h"
 
 #define ENABLE_POLL_NS (200 * MS)
 
-/* ------------------------------------------------------------------ the trigger */
+/* ------------------------------------------------------------------ the database */
 
 static bool is_reviver(const struct lease_row *wanted, const struct lease_row *seen)
 {
@@ -82,7 +82,7 @@ static void set_retired(struct world *w, const struct host *by, bool reviving)
     database_append(w, &row, true, false);
 }
 
-/* The other members stay, so that the trigger and the core alone keep them out. */
+/* The other members stay, so that the database and the core alone keep them out. */
 bool bar_retire(struct world *w, struct host *h)
 {
     const struct lease_row *row = &database_head(w)->row;

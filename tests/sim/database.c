@@ -111,7 +111,7 @@ void database_append(struct world *w, const struct lease_row *row, bool exists, 
     e->cluster = before.cluster;
     e->files = before.files;
     e->row.syncs = before.row.syncs;
-    /* The trigger on the lease row: the epoch table only rises. */
+    /* The fence of a claim: the epoch table only rises. */
     e->row.epoch_table = before.row.epoch_table;
     if (exists && row->version.epoch > e->row.epoch_table)
         e->row.epoch_table = row->version.epoch;

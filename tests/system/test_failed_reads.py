@@ -234,7 +234,7 @@ def dead_holder(s):
     ended(s)
     s.reset = lambda: s.sql(
         "UPDATE galera_lease.lease SET state = 'held', holder = 'gone', nonce = REPEAT('x', 16), "
-        "epoch = epoch + 1, claimed_nonce = nonce, claimed_epoch = epoch, "
+        "epoch = epoch + 1, claimed_nonce = 'xxxx', claimed_epoch = epoch, "
         "counter = counter + 1 WHERE name = LEASE"
     )
     s.effect = lambda: s.sql("SELECT state FROM galera_lease.lease WHERE name = LEASE")

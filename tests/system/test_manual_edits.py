@@ -108,7 +108,7 @@ EDITS = {
     ),
     "row_edited": (
         (
-            "UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), claimed_nonce = nonce, mark = NULL, "
+            "UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), claimed_nonce = 'xxxx', mark = NULL, "
             "counter = counter + 1 WHERE name = '{0}'",
         ),
         "silent for",

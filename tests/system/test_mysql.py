@@ -8,6 +8,7 @@ import pytest
 
 from certificates import Authority, fingerprint
 from db_faults import DDL_COUNT
+from lease_forms import claim
 from own_etc import enable
 from selftest_steps import selftest
 from sidecars import HOOK_DIR, wait_for
@@ -129,6 +130,12 @@ def test_named_privileges_are_enough_for_init(group, lab):
                 root(f"GRANT {privilege.removesuffix(' ON *.*')} ON *.* TO least@localhost")
     assert done.returncode == 0 and "schema:" not in member.cli("init").stdout
     assert root("DROP USER least@localhost") == ()
+
+
+def test_claim_works_with_a_statement_log(held_lease):
+    """Such a server refuses writes under READ COMMITTED."""
+    root = Session(held_lease.lab.nodes[0])
+    assert root("SET binlog_format = 'STATEMENT'") == claim(root, held_lease.lease, 8, "m2") == ()
 
 
 # ---- upgrades

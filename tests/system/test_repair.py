@@ -64,11 +64,10 @@ class EditableLease:
     def edit(self, assignments):
         """Edits the row like a DBA whose session checks nothing. The epoch table follows, as by a trigger."""
         row = f"WHERE name = '{self.group.lease}'"
+        claimed = "claimed_nonce = LEFT(nonce, 4), claimed_epoch = epoch"
         with self.node.connect(database="galera_lease") as connection, connection.cursor() as cursor:
             cursor.execute("SET sql_mode = '', check_constraint_checks = 0")
-            cursor.execute(
-                f"UPDATE lease SET {assignments}, claimed_nonce = nonce, claimed_epoch = epoch {row}"
-            )
+            cursor.execute(f"UPDATE lease SET {assignments}, {claimed} {row}")
             cursor.execute("CALL raise_epoch(%s, %s)", (self.group.lease, self.value("epoch")))
         self.group.init()
 

@@ -303,7 +303,7 @@ def test_step_down_reports_lost_lease(group):
     wait_for("the demote", lambda: leader.role() == "demoting", 5)
     query = leader.node.query
     query(
-        "UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), claimed_nonce = nonce, mark = NULL, "
+        "UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), claimed_nonce = 'xxxx', mark = NULL, "
         "counter = counter + 1 WHERE name = %s",
         (group.lease,),
     )
