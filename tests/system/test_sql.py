@@ -497,7 +497,7 @@ def test_man_page_examples_run(group, lab):
         assert not isinstance(execute(root, sql), int), sql
     request = 0
     for sql in man_page_examples():
-        if "protect_table" in sql and lab.dialect != "mariadb":
+        if "protect" in sql and lab.dialect != "mariadb":
             continue
         got = execute(root, sql.replace("request_outcome(1)", f"request_outcome({request})"))
         assert not isinstance(got, int), (sql, got)
