@@ -25,7 +25,7 @@
 #define ADD_INIT_BAR                                                                                         \
     "ADD CONSTRAINT " INIT_BAR " CHECK (LEFT(nonce, 4) IN (x'00000000', x'" SCHEMA_LOCK_NONCE_PREFIX "'))"
 
-/* The CHECK passes a row whose claimed_nonce is NULL. So this bars nobody yet. */
+/* The CHECK passes a row whose claimed_nonce is NULL. So it refuses no claim yet. */
 #define ADD_CLAIM_BAR                                                                                        \
     "ADD claimed_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0, ADD claimed_nonce BINARY(4) NULL, "               \
     "ADD CONSTRAINT " CLAIM_BAR " CHECK (claimed_nonce IS NULL OR nonce = " NO_NONCE                         \
