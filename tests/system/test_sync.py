@@ -209,6 +209,8 @@ def test_host_with_the_highest_record_keeps_its_files_after_a_restore(synced_pai
     assert first.terminate() == 0
     first.node.query("UPDATE galera_lease.file_head SET sealed = %s WHERE lease = %s", (sealed, *key))
     first.node.query("UPDATE galera_lease.lease SET epoch = epoch + 1, holder = '' WHERE name = %s", key)
+    # In its own epoch the host would store its files again at once, and need no rank.
+    first.node.query("CALL galera_lease.raise_epoch(%s, 2)", key)
     reload(second, priority=900)
     start_follower(first)
     assert wait_for("the alarm", lambda: alarms(first, "files-regression"), 10)
