@@ -61,11 +61,11 @@ def repeated(steps, results):
             future.result()
 
 
-def restore_released_schema(member, revision, views):
+def restore_released_schema(member, revision, objects):
     member.node.causal("DELETE FROM galera_lease.schema_code WHERE revision > %s", (revision,))
     run_init(member)
-    for name, _ in set(member.node.query("SHOW FULL TABLES FROM galera_lease")) - views:
-        member.node.query(f"DROP VIEW galera_lease.{name}")
+    for name, kind in set(member.node.query("SHOW FULL TABLES FROM galera_lease")) - objects:
+        member.node.query(f"DROP {kind.removeprefix('BASE ')} galera_lease.{name}")
 
 
 def crash_reports(lab):
@@ -86,7 +86,7 @@ def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab):
     wait_state(leader, "stored")
     for member in followers:
         start_follower(member)
-    views = set(leader.node.query("SHOW FULL TABLES FROM galera_lease"))
+    objects = set(leader.node.query("SHOW FULL TABLES FROM galera_lease"))
     revision = leader.node.query("SELECT MAX(revision) FROM galera_lease.schema_code")[0][0]
     guard = f"CALL galera_lease.guard('{group.lease}', {leader.status()['epoch']})"
     calls = "switchover('{}', 'absent', '')", "forget_member('{}', 'absent', '')", "request_outcome(1)"
@@ -103,7 +103,7 @@ def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab):
             stack.enter_context(global_variable(node, "wsrep_slave_threads", 4))
         stack.callback(lab.repair)
         for number, node in zip(range(ROUNDS), itertools.cycle(lab.nodes)):
-            restore_released_schema(leader, revision, views)
+            restore_released_schema(leader, revision, objects)
             node.causal("SELECT 1 FROM galera_lease.lease")
             with repeated(steps, results):
                 done = leader.cli("init", "--socket", str(node.socket), timeout=120)
