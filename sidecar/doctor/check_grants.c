@@ -68,6 +68,8 @@ static const struct need sync_grants[] = {
     {"EXECUTE", "files_off", NULL},
 };
 
+static const struct need claim_grant = {"EXECUTE", "write_lease", NULL};
+
 static bool is_granted(const struct doctor_database *d, const struct need *need)
 {
     char object[GRANT_OBJECT_SIZE];
@@ -89,6 +91,8 @@ static bool has_sidecar_role(const struct doctor_database *d)
 }
 
 #define MISSING_SIZE 500
+#define GRANT_REMEDY                                                                                         \
+    DOCTOR_INIT_REMEDY ": it grants the role galera_lease_sidecar, and adds the role's missing rights"
 
 /* Returns true if it has added @need to the list. */
 static bool add_if_missing(const struct doctor_database *d, const struct need *need, char list[MISSING_SIZE])
@@ -119,15 +123,24 @@ static size_t check_missing_grants(const struct doctor_facts *facts, struct find
          i++)
         count += add_if_missing(d, &detail_grants[i], missing);
     if (d->schema.revision >= SCHEMA_REVISION_FOR_PLAIN && d->schema.form != SCHEMA_FORM_TRIGGERS)
-        count += add_if_missing(d, &(struct need){"EXECUTE", "write_lease", NULL}, missing);
+        count += add_if_missing(d, &claim_grant, missing);
     for (size_t i = 0; syncs && i < ARRAY_SIZE(sync_grants); i++)
         count += add_if_missing(d, &sync_grants[i], missing);
     if (count > 0)
-        findings_add(f, FINDING_FAIL, "rights", NULL,
-                     DOCTOR_INIT_REMEDY
-                     ": it grants the role galera_lease_sidecar, and adds the role's missing rights",
-                     "the account lacks %zu right(s): %s", count, missing);
+        findings_add(f, FINDING_FAIL, "rights", NULL, GRANT_REMEDY, "the account lacks %zu right(s): %s",
+                     count, missing);
     return count;
+}
+
+/* R31: the operator must learn this before the form changes. */
+static size_t check_grant_for_plain_form(const struct doctor_database *d, struct findings *f)
+{
+    if (d->schema.revision < SCHEMA_REVISION_FOR_PLAIN || d->schema.form != SCHEMA_FORM_TRIGGERS ||
+        is_granted(d, &claim_grant))
+        return 0;
+    findings_add(f, FINDING_WARN_EXIT_0, "rights", NULL, GRANT_REMEDY,
+                 "the account lacks EXECUTE on write_lease, so it could not lead on the plain lease table");
+    return 1;
 }
 
 static bool grant_writes(const char *grant)
@@ -207,7 +220,9 @@ void doctor_check_grants(const struct doctor_facts *facts, struct findings *f)
                      "rights do not apply");
         return;
     }
-    if (check_missing_grants(facts, f) + check_excess_grants(d, f) == 0)
+    size_t missing = check_missing_grants(facts, f) + check_grant_for_plain_form(d, f);
+
+    if (missing + check_excess_grants(d, f) == 0)
         findings_add(f, FINDING_OK, "rights", NULL, NULL,
                      "the account has the rights that a sidecar needs, and no more");
 }

@@ -1,4 +1,4 @@
-"""The two forms of the lease table, and the ways between them (R31). No sidecar runs."""
+"""The two forms of the lease table, and the ways between them (R31)."""
 
 import re
 import subprocess
@@ -12,7 +12,7 @@ from db_faults import DDL_COUNT
 from extra_servers import add_member_on
 from failing_reads import LOST, Result
 from lease_forms import FORMS, call_sql, claim, form_of, update_sql
-from sidecars import BUILD
+from sidecars import BUILD, wait_for
 from sql_session import SIGNAL, Session
 
 pytestmark = pytest.mark.deep
@@ -117,6 +117,30 @@ def test_edits_are_reported_and_open_no_epoch(site):
     site.init()
     assert site.epochs() == [((5,),)] * 2
     assert site.root(f"INSERT INTO galera_lease.epoch VALUES ('{site.name}', 2)") == () and site.can_claim()
+
+
+@pytest.mark.any_server
+@pytest.mark.full
+def test_missing_privilege_for_claims_is_named(site, group):
+    """The sidecar's heartbeats succeed, and must not hide why its claims fail."""
+    revoke = "REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar"
+    site.set_form("triggers")
+    site.node.query(revoke)
+    assert CheckReport(site.member).has_finding("WARN", "rights", "could not lead on the plain lease table")
+    site.set_form("plain")
+    site.node.query(revoke)
+    site.member.start()
+
+    def names_it():
+        return "galera_lease.write_lease" in site.member.status().get("why_not_leader", "")
+
+    wait_for("the reason", names_it, 15)
+    for _ in range(100):
+        assert names_it(), site.member.status()
+        time.sleep(0.05)
+    assert "galera-lease init" in site.member.cli("status").stdout and not site.member.starts()
+    site.init()
+    group.wait_leader(15)
 
 
 @pytest.mark.any_server

@@ -189,6 +189,11 @@ static void on_lease_result(struct client *client, enum client_connection_role r
         result->error = 0;
         result->text[0] = '\0';
     }
+    if (answer_needs_procedure(result->error, result->text)) { /* the cause is the CALL before that UPDATE */
+        result->error = ER_PROCACCESS_DENIED_ERROR;
+        strcpy(result->text,
+               "the procedure galera_lease.write_lease is missing, or the account may not call it");
+    }
     route_record_result(&client->route, endpoint, result);
     if (role == CLIENT_CONTROLLER)
         controller_node_record_read(&client->controller_node, &client->route, result);

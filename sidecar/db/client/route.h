@@ -23,6 +23,7 @@ struct route_connection {
 struct route_unusable {
     unsigned error;       /* 0: no such problem */
     bool on_write;        /* a write failed; a successful read does not clear this */
+    bool on_lease;        /* the cause may be that table or its privileges; a heartbeat does not clear this */
     uint64_t at_ns;       /* as of the last tick */
     size_t prefix_length; /* length of the endpoint prefix that was added to text */
     char text[ENDPOINT_TEXT_MAX + 2 + WORKER_TEXT_MAX + 1];

@@ -27,16 +27,18 @@ static bool is_rejection(const struct worker_result *result)
 static void update_unusable(struct route *route, size_t endpoint, const struct worker_result *result)
 {
     struct route_unusable *unusable = &route->unusable[endpoint];
-    bool writes = result->kind == WORKER_LEASE_WRITE || result->kind == WORKER_WRITE ||
-                  result->kind == WORKER_EMPTY_WRITE;
+    bool writes_lease = result->kind == WORKER_LEASE_WRITE || result->kind == WORKER_EMPTY_WRITE;
+    bool writes = writes_lease || result->kind == WORKER_WRITE;
     bool clears = result->kind == WORKER_LEASE_WRITE || !unusable->on_write ||
-                  (result->kind == WORKER_WRITE && unusable->error != WORKER_ERROR_ENGINE);
+                  (result->kind == WORKER_WRITE && !unusable->on_lease);
 
     if (is_replication_error(result->error) || is_rejection(result)) {
         *unusable = (struct route_unusable){.error = result->error,
                                             .at_ns = route->now_ns,
                                             .on_write = result->error != WORKER_ERROR_OTHER_CLUSTER &&
-                                                        (writes || is_replication_error(result->error))};
+                                                        (writes || is_replication_error(result->error)),
+                                            .on_lease = result->error == WORKER_ERROR_ENGINE ||
+                                                        (writes_lease && answer_permanent(result->error))};
         if (!is_replication_error(result->error))
             unusable->prefix_length = (size_t)snprintf(unusable->text, sizeof(unusable->text),
                                                        "%s: ", route->config->endpoints[endpoint].text);

@@ -131,6 +131,12 @@ bool answer_barred(unsigned error, const char *text)
     return error == ER_SIGNAL_EXCEPTION && starts_with(text, begin);
 }
 
+bool answer_needs_procedure(unsigned error, const char *text)
+{
+    return (error == ER_CONSTRAINT_FAILED || error == MYSQL_ER_CHECK_VIOLATED) &&
+           strstr(text, "claim_needs_galera_lease"); /* as in sql/10_tables.sql */
+}
+
 bool answer_server_full(unsigned error)
 {
     return has_flag(error, SERVER_FULL);

@@ -108,6 +108,9 @@ static inline bool answer_interrupted(unsigned error)
 /* The database has rejected a claim, because the lease is stopped or retired (R16). */
 bool answer_barred(unsigned error, const char *text);
 
+/* A plain lease table has refused a claim by UPDATE (R31). */
+bool answer_needs_procedure(unsigned error, const char *text);
+
 /* The server or the account has no free connection. */
 bool answer_server_full(unsigned error);
 
