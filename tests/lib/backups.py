@@ -75,10 +75,13 @@ class MariadbDump(Job):
 
 class Mydumper(Job):
     NO_DEFAULTS = "--defaults-file=/dev/null"
+    SERVER_SCHEMAS = "information_schema", "performance_schema", "mysql", "sys"  # myloader cannot load them
 
     def save(self, node, directory):
-        scope = r"--regex=^(?!(mysql|sys)\.)"  # myloader cannot replace the server's own schemas
-        return run("mydumper", self.NO_DEFAULTS, *self.arguments(node), scope, f"--outputdir={directory}")
+        """One run for each database. With several, a thread of mydumper 0.10 can hang on a busy host."""
+        command = "mydumper", self.NO_DEFAULTS, *self.arguments(node), f"--outputdir={directory}"
+        names = [name for (name,) in node.query("SHOW DATABASES") if name not in self.SERVER_SCHEMAS]
+        return next(filter(None, (run(*command, f"--database={name}") for name in names)), 0)
 
     def load(self, directory, server):
         bootstrap(server)
