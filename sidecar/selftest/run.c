@@ -281,6 +281,16 @@ static void delete_run(const struct run *run, uint64_t id)
     write_all_at_end(run, &run->nodes[0], sql, ARRAY_SIZE(sql));
 }
 
+/* 0: unknown. The verdict does not depend on it. */
+static uint64_t find_oldest_run(struct run *run)
+{
+    uint64_t id = step_read(run, run->nodes[0].watcher, SELFTEST_OLDEST_RUN_SQL);
+
+    if (run->stop[0])
+        run->progress(FORMAT(1024, "scratch rows of an earlier run may be left: %s", run->stop));
+    return id;
+}
+
 /* A row that did not arrive is deleted where it was written, so that the DELETE takes the same way. */
 static void delete_rows(const struct run *run, uint64_t oldest_id)
 {
@@ -325,7 +335,7 @@ void selftest_run(const struct blocking_config *connection, void (*progress)(con
     connect_nodes(&run, connection, ret);
     run_cases(&run, ret);
     if (ret->verdict == SELFTEST_PASSED)
-        oldest_id = step_read(&run, run.nodes[0].watcher, SELFTEST_OLDEST_RUN_SQL);
+        oldest_id = find_oldest_run(&run);
     for (size_t i = 0; i < run.node_count; i++)
         blocking_close(run.nodes[i].db); /* that ends its transaction */
     run.end_ns = clocks_boot_ns() + CLEAN_UP_NS;
