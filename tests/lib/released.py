@@ -17,7 +17,9 @@ def installed(build, directory):
     """Installs a build into DIRECTORY, once."""
     if not directory.exists():
         subprocess.run(
-            ["meson", "install", "-C", build, "--no-rebuild", "--quiet", "--destdir", directory], check=True
+            ["meson", "install", "-C", build, "--no-rebuild", "--quiet"],
+            env=os.environ | {"DESTDIR": str(directory)},  # the meson of Debian 11 has no option for it
+            check=True,
         )
     return directory
 
@@ -67,7 +69,7 @@ class Release:
         kind, options = ("quick", "--buildtype=plain -Dwerror=false") if self in ALL[:-1] else ("tree", "")
         command = (
             f"meson setup -Dtests=false {options} src/build src; "
-            'meson install -C src/build --destdir "$PWD/root"'
+            'DESTDIR="$PWD/root" meson install -C src/build'
         )
         return self.build(kind, command) / "root"
 
