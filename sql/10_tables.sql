@@ -273,6 +273,19 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
     KEY request_age (lease, asked_at),
     KEY request_epoch (lease, epoch)
 ) ENGINE = InnoDB;
+-- only: mariadb
+-- With triggers, each renewal locks this table. So its foreign key must be the first change: see
+-- 78_triggers.sql. init does the same in schema/form.c.
+DELIMITER $$
+IF NOT EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease'
+    AND (table_name, column_name) IN (('lease', 'claimed_nonce'), ('request', 'lease_link'))) THEN
+ALTER TABLE galera_lease.request
+    ADD COLUMN lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE
+        COMMENT 'always NULL',
+    ADD CONSTRAINT request_lease_link FOREIGN KEY (lease_link) REFERENCES galera_lease.lease (name);
+END IF$$
+DELIMITER ;
+-- end only
 ALTER TABLE galera_lease.request ADD COLUMN IF NOT EXISTS (
     origin      VARCHAR(15) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
                 COMMENT 'operator, stop, failback or drill; empty: not said',

@@ -231,7 +231,7 @@ def test_upgrade_keeps_the_triggers(site, release, printed):
     assert ("schema:" in changes) != printed and ("TRIGGER" not in changes or release is not released.LATEST)
     after = site.tables()
     assert all(after[name] == before[name] for name in ("epoch", "writer"))
-    assert "lease_link" in str(after["request"]) or printed, "DDL on it must be ordered with the renewals"
+    assert "lease_link" in str(after["request"]), "DDL on it must be ordered with the renewals"
     assert form_of(site.node) == "triggers" and "init_needs" not in str(after)
     assert site.can_claim() and site.can_claim(old=True)
     assert CheckReport(site.member).has_finding("WARN", "schema", "has triggers", fix="--lease-table plain")

@@ -20,7 +20,7 @@ def run_printed_sql(member):
     sql = member.cli("init", "--print-sql", "--dialect", "mysql" if mysql else "mariadb").stdout
     program = member.group.lab.client if mysql else "mariadb"
     client = [program, "--no-defaults", f"--socket={member.node.socket}", "--user=root"]
-    subprocess.run(client, input=sql.replace("<password>", "'secret'"), text=True, check=True)
+    subprocess.run(client, input=sql.replace("<password>", "'secret'"), text=True, check=True, timeout=120)
 
 
 def use_release(member):
