@@ -161,7 +161,8 @@ def test_old_sidecars_obey_stop(group, mixed_members):
     done = new.cli("stop", *REASON_ARGS)
     assert done.returncode == 1 and "run galera-lease init once" in done.stderr
     run_init(new)
-    run_verb(old, "hold", "--for", "10m", "--reason", "disks")
+    # The first release distrusts a server that is younger than the hold, and tests restart servers.
+    run_verb(old, "hold", "--for", "20s", "--reason", "disks")
     assert "m1 runs an earlier version" in run_verb(new, "stop", *REASON_ARGS)
     assert not group.observer.watched and "reason=step-down" in old.log_text()
     run_init(old)
