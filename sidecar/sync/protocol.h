@@ -202,7 +202,8 @@ struct sync_protocol {
 
     struct problem problem;          /* of the last push */
     struct problem save_problem;     /* state_dir cannot be written */
-    struct problem store_problem;    /* the database does not answer */
+    struct problem store_problem;    /* the database does not answer, or keeps refusing our commits */
+    unsigned failed_commits;         /* since all was stored */
     struct problem start_problem;    /* of the last start ... */
     uint64_t start_problem_until_ns; /* ... which keeps this member unfit until then */
     uint64_t pushes, failures;

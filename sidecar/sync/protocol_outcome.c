@@ -113,7 +113,8 @@ void protocol_mark_stored(struct sync_protocol *p)
     p->scan.fresh = p->unstored_noted = p->rate_limited = false;
     p->scan.first_ns = p->unstored_since_ns = p->blocked_since_ns = 0;
     protocol_note_unstored(p, p->scan.change_ns);
-    p->problem = no_problem;
+    p->problem = p->store_problem = no_problem;
+    p->failed_commits = 0;
     protocol_judge_stored(p);
     p->seed_spent = p->seed.present && p->scan.has_all_paths;
     if (p->flush_ns != 0 && p->scan.began_ns >= p->flush_ns && !preparing(p))
@@ -187,7 +188,11 @@ static void record_own_head(struct sync_protocol *p)
 
 static void apply_read(struct sync_protocol *p, const struct sync_step *step, const struct sync_stored *s)
 {
-    p->store_problem = no_problem;
+    /* A database that keeps refusing our commits may answer each read. One failure can be a conflict. */
+    if (p->unstored_since_ns == 0)
+        p->failed_commits = 0;
+    if (p->failed_commits < 2)
+        p->store_problem = no_problem;
     p->needs_causal_read = !step->causal && !plain_read_counts(p, s);
     if (p->needs_causal_read)
         return;
@@ -410,6 +415,7 @@ void protocol_done(struct sync_protocol *p, const struct sync_step *step, const 
             p->problem = no_problem;
         p->rate_limited = false;
         p->failures += step->kind == SYNC_COMMIT;
+        p->failed_commits += step->kind == SYNC_COMMIT;
         if (p->blocked_since_ns == 0 && p->unstored_since_ns != 0)
             p->blocked_since_ns = now_ns;
         start_over(p);

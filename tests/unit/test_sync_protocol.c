@@ -146,7 +146,7 @@ static struct host {
     struct sync_id disk;
     uint64_t now_ns, change_every_ns, changed_ns, new_bytes, sent_bytes, scan_ns;
     unsigned commits, scans, backups;
-    bool unreachable, backup_fails;
+    bool unreachable, commits_fail, backup_fails;
     struct sync_pause pause; /* the answer to a request */
     unsigned pauses, torn_commits;
     bool outside_writer, restores_torn, head_damaged;
@@ -166,6 +166,8 @@ static void perform(const struct sync_step *step)
 
     if (t.unreachable && step->kind != SYNC_SAVE) {
         o = (struct sync_outcome){.result = SYNC_RETRY, .problem = {"no connection", "connect"}};
+    } else if (t.commits_fail && step->kind == SYNC_COMMIT) {
+        o = (struct sync_outcome){.result = SYNC_RETRY, .problem = {"full", "free space"}};
     } else if (t.backup_fails && step->kind == SYNC_SET_ASIDE) {
         o = (struct sync_outcome){.result = SYNC_FAILED, .problem = {"too large", "remove it"}};
     } else if (step->kind == SYNC_COMMIT) {
@@ -254,6 +256,27 @@ static void test_single_change_needs_two_scans_and_no_pause(void **state)
     assert_true(t.scans == 1 && t.commits == 0);
     run(100 * MS);
     assert_true(t.scans == 2 && t.commits == 1 && t.pauses == 0 && !t.db.head.torn);
+}
+
+static void test_good_reads_do_not_hide_failing_commits(void **state)
+{
+    struct sync_status s;
+
+    (void)state;
+    t.commits_fail = true;
+    change();
+    run(3 * S);
+    for (int step = 0; step < 300; step++) {
+        run(1);
+        protocol_status(&t.p, &s);
+        assert_string_equal(s.problem.reason, "full");
+    }
+    t.commits_fail = false;
+    while (t.commits == 0)
+        run(1);
+    change();
+    protocol_status(&t.p, &s);
+    assert_string_equal(s.problem.reason, "");
 }
 
 static void test_constant_change_is_stored_as_torn_after_a_second(void **state)
@@ -807,6 +830,7 @@ int main(void)
         cmocka_unit_test(test_interrupted_apply_is_an_unfinished_start),
         cmocka_unit_test(test_retention),
         cmocka_unit_test_setup(test_single_change_needs_two_scans_and_no_pause, lead),
+        cmocka_unit_test_setup(test_good_reads_do_not_hide_failing_commits, lead),
         cmocka_unit_test_setup(test_constant_change_is_stored_as_torn_after_a_second, lead),
         cmocka_unit_test_setup(test_steady_change_is_paced, lead),
         cmocka_unit_test_setup(test_steady_change_without_events_is_stored_within_3_s, lead),
