@@ -6,6 +6,7 @@
 #include "config/reader.h"
 #include "db/blocking/blocking.h"
 #include "util/parse.h"
+#include "util/wordlist.h"
 
 #define FIRST_LISTED_PRIORITY 2000
 
@@ -177,12 +178,35 @@ const char *config_controller_endpoint(const struct config *config)
     return config->controller_endpoint[0] ? config->controller_endpoint : config->endpoints[0];
 }
 
-bool config_promotes_with(const struct config *config, const char *name)
+static bool is_shipped_as(const char *hook, const char *name)
 {
     char tail[CONFIG_PATH_MAX];
-    size_t length = strlen(config->promote), wanted = (size_t)snprintf(tail, sizeof tail, "/hooks/%s", name);
+    size_t length = strlen(hook), wanted = (size_t)snprintf(tail, sizeof tail, "/hooks/%s", name);
 
-    return length >= wanted && strcmp(config->promote + length - wanted, tail) == 0;
+    return length >= wanted && strcmp(hook + length - wanted, tail) == 0;
+}
+
+bool config_promotes_with(const struct config *config, const char *name)
+{
+    return is_shipped_as(config->promote, name);
+}
+
+static bool is_shipped(const char *hook)
+{
+    WORDLIST_FOREACH (name, "address-only event-scheduler floating-ip process scripts systemd")
+        if (is_shipped_as(hook, name.word))
+            return true;
+    return false;
+}
+
+bool config_has_own_check(const struct config *c)
+{
+    return c->scripts.check_command[0] || (c->check[0] && !is_shipped(c->check));
+}
+
+bool config_has_own_fence(const struct config *c)
+{
+    return c->scripts.fence_command[0] || (c->fence[0] && !is_shipped(c->fence));
 }
 
 bool config_is_address_only(const struct config *config)

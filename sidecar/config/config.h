@@ -85,6 +85,8 @@ struct config {
     char controller_unit[CONFIG_UNITS_SIZE], controller_exclude[CONFIG_UNITS_SIZE]; /* util/wordlist.h */
     bool controller_accept_risk;
     char controller_command[CONFIG_URL_MAX];
+    struct hook_scripts scripts;
+    bool controller_untracked;
     char http_listen[CONFIG_TEXT_MAX], http_redirect[CONFIG_TEXT_MAX];
     char http_tls_cert[CONFIG_PATH_MAX], http_tls_key[CONFIG_PATH_MAX];
     char promote[CONFIG_PATH_MAX], demote[CONFIG_PATH_MAX], fence[CONFIG_PATH_MAX], check[CONFIG_PATH_MAX];
@@ -180,6 +182,10 @@ struct hook_facts config_hook_facts(const struct config *config);
 
 /* Is the promote hook the shipped hook @name, such as "systemd"? */
 bool config_promotes_with(const struct config *config, const char *name);
+
+/* Has the user written the check, or the fence? A copy of a shipped hook counts as the user's. */
+bool config_has_own_check(const struct config *config);
+bool config_has_own_fence(const struct config *config);
 
 /* Has the lease no controller, so that only its addresses move (R26)? */
 bool config_is_address_only(const struct config *config);

@@ -33,6 +33,7 @@
 #include <stdint.h>
 
 #include "hook/output.h"
+#include "hook/scripts.h"
 #include "proc/child.h"
 #include "util/problem.h"
 
