@@ -19,6 +19,8 @@ void adoption_begin(struct lease *l, const struct lease_saved_state *saved)
     if (!saved->adopt || l->stop.required || saved->mid_promote)
         return;
     l->adoption.state = LEASE_ADOPTION_CHECKING;
+    l->adoption.graceful = saved->adopt_graceful;
+    l->adoption.restart = saved->adopt_restart;
     l->adoption.until_fast_ns = from_now(l, lease_adoption_timeout_ns(&l->config.timing));
 }
 
@@ -138,11 +140,25 @@ bool adoption_decide(struct lease *l, struct lease_commands *out)
     return true;
 }
 
+/* R14.8: the start that follows is the first under the lease, so it decides about the files (R18). */
+static void begin_restart(struct lease *l, struct lease_commands *out)
+{
+    l->adoption.state = LEASE_ADOPTION_RESTARTED;
+    l->adoption.epoch = 0;
+    l->sync.used = false;
+    l->restart.wanted = true;
+    leave_demote(l, out, LEASE_REASON_RESTART);
+}
+
 /* Takes the place of the promote hook. */
 void adoption_begin_leading(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.epoch != l->own.epoch) /* raised since the claim (R8) */
         deadline_arm(l, out, l->own.epoch, &l->own.nonce);
+    if (l->adoption.restart) {
+        begin_restart(l, out);
+        return;
+    }
     if (l->adoption.epoch != 0 && l->adoption.epoch != l->own.epoch) {
         l->restart.wanted = true;
         leave_demote(l, out, LEASE_REASON_HIGHER_EPOCH);

@@ -226,6 +226,8 @@ static void apply_part_ended(struct lease *l, const struct lease_event *e)
     l->restart.upgrading = l->restart.upgrading || e->ended.upgrading;
     if (e->ended.requested && (l->role == LEASE_LEADER || l->role == LEASE_PROMOTING))
         l->restart.requested = true;
+    if (l->stop.phase == LEASE_STOP_WAIT)
+        l->controller.next_check_fast_ns = l->now.fast_ns;
     if (l->role != LEASE_LEADER)
         return;
     l->controller.next_check_fast_ns = l->now.fast_ns;

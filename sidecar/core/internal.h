@@ -84,6 +84,12 @@ static inline bool claim_under_way(const struct lease *l)
     return write_under_way(l) && l->claim.open;
 }
 
+/* The stop under way may take longer than D, until R5.6 cuts it short. */
+static inline bool stop_is_long(const struct lease *l)
+{
+    return l->stop.phase == LEASE_STOP_LONG_DEMOTE || l->stop.phase == LEASE_STOP_WAIT;
+}
+
 /* lease.c */
 struct lease_command *lease_emit(struct lease_commands *out, enum lease_command_type type);
 void lease_emit_note(struct lease *l, struct lease_commands *out, enum lease_note note,

@@ -259,7 +259,8 @@ static uint64_t fast_wakeup_ns(const struct lease *l)
     wake = earlier_wakeup(l, wake, l->op.id != 0 ? settle_op_timeout_fast_ns(l) : l->next_send_fast_ns);
     if (l->hook.id != 0)
         wake = earlier_wakeup(l, wake, l->hook.until_fast_ns);
-    else if (is_follower || is_leader || l->stop.phase == LEASE_STOP_CONFIRMED)
+    else if (is_follower || is_leader || l->stop.phase == LEASE_STOP_CONFIRMED ||
+             l->stop.phase == LEASE_STOP_WAIT)
         wake = earlier_wakeup(l, wake, l->controller.next_check_fast_ns);
     if (l->holding && l->op.id == 0)
         wake = earlier_wakeup(l, wake, add_ns(l->writes.renewal_sent_fast_ns, l->config.timing.renew_ns));
@@ -269,9 +270,8 @@ static uint64_t fast_wakeup_ns(const struct lease *l)
     }
     if (l->shutting_down && l->stop.phase == LEASE_STOP_FENCE)
         wake = earlier_wakeup(l, wake, stop_fence_end_fast_ns(l));
-    if (!l->guardian.up &&
-        (is_leader || l->role == LEASE_PROMOTING || l->stop.phase == LEASE_STOP_LONG_DEMOTE ||
-         l->adoption.state == LEASE_ADOPTION_CLAIMING))
+    if (!l->guardian.up && (is_leader || l->role == LEASE_PROMOTING || stop_is_long(l) ||
+                            l->adoption.state == LEASE_ADOPTION_CLAIMING))
         wake = earlier_wakeup(l, wake, deadline_unenforced_fast_ns(l));
     if (l->handover.active && is_leader)
         wake = earlier_wakeup(l, wake, l->handover.due_fast_ns);

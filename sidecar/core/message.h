@@ -93,6 +93,7 @@ enum lease_hook_result {
     LEASE_HOOK_DONE,    /* exit 0; of a check: the controller runs */
     LEASE_HOOK_STOPPED, /* check, exit 3: nothing of the controller is left */
     LEASE_HOOK_FAILED,  /* other exit, killed, could not be started, out of time */
+    LEASE_HOOK_NOT_RUN, /* demote only: it could not be started, so it has signalled nothing */
 };
 
 enum lease_guardian_event {
@@ -199,8 +200,10 @@ struct lease_saved_state {
     uint64_t remaining_ns;          /* until the stored deadline, in this boot; 0: passed or erased */
     struct lease_nonce incarnation; /* of the sidecar before us on this host, in this boot; zero: not known */
     bool mid_promote;               /* that sidecar ended during a promote: a part may be missing (R9) */
-    bool rebooted; /* the nonce is from an earlier boot of this host: its controller is dead */
-    bool adopt;    /* an operator asks to keep the running controller (R14) */
+    bool rebooted;       /* the nonce is from an earlier boot of this host: its controller is dead */
+    bool adopt;          /* an operator asks to keep the running controller (R14) */
+    bool adopt_graceful; /* ... or to give it stop_timeout, if that is refused in BOOT */
+    bool adopt_restart;  /* ... to restart it under the lease instead */
 };
 
 /* What an operator asks of a leader. */

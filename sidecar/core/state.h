@@ -74,6 +74,7 @@ enum lease_stop_phase {
     LEASE_STOP_NONE,
     LEASE_STOP_LONG_DEMOTE, /* the demote hook runs, and has longer than D (R5) */
     LEASE_STOP_DEMOTE,      /* ... and has D */
+    LEASE_STOP_WAIT,        /* it has returned early, and the controller gets the rest of that time (R5.11) */
     LEASE_STOP_CHECK,
     LEASE_STOP_FENCE,
     LEASE_STOP_CONFIRMED
@@ -103,6 +104,7 @@ enum lease_adoption_state {
     LEASE_ADOPTION_WAITING,  /* BOOT: it runs, and the row may not be claimed yet */
     LEASE_ADOPTION_CLAIMING, /* ACQUIRING */
     LEASE_ADOPTION_DONE,
+    LEASE_ADOPTION_RESTARTED, /* the lease is claimed, and the requested restart has begun */
     /* refusals: see lease_adoption_refusal() */
     LEASE_ADOPTION_CONTESTED,
     LEASE_ADOPTION_ROW_UNREAD,
@@ -119,6 +121,7 @@ struct lease_adoption {
     enum lease_adoption_state state;
     uint64_t until_fast_ns; /* BOOT: the claim must be sent by then; 0: no adoption waits */
     uint64_t epoch;         /* CLAIMING: the controller has this epoch from before a retirement; 0: none */
+    bool graceful, restart; /* as in the request */
 };
 
 /* What the reads of the row have shown, and since when (R4). */
@@ -224,6 +227,8 @@ struct lease_stop {
     enum lease_stop_phase phase;
     bool required; /* this or the previous sidecar started a controller; stop not confirmed */
     uint64_t fence_ordered_fast_ns; /* when the fence under way was ordered */
+    uint64_t wait_since_fast_ns;    /* WAIT: when the demote hook returned */
+    uint64_t wait_until_fast_ns;    /* the end of a graceful stop's budget; 0: this stop does not wait */
 };
 
 /* A restart of the controller on this host. */

@@ -1,14 +1,21 @@
 /* Stopping the controller, and confirming that it is and stays stopped (R5, R6, R9, R13). */
 #include "core/internal.h"
 
-#define MIN_DEMOTE_NS       (1 * LEASE_NS_PER_S) /* a shell script needs this long on a busy host */
-#define UNHEALTHY_DEMOTE_NS (3 * LEASE_NS_PER_S) /* to stop a failed controller, which may hang */
+#define MIN_DEMOTE_NS       (1 * LEASE_NS_PER_S)  /* a shell script needs this long on a busy host */
+#define UNHEALTHY_DEMOTE_NS (3 * LEASE_NS_PER_S)  /* to stop a failed controller, which may hang */
+#define MIN_PAUSE_NS        (5 * LEASE_NS_PER_MS) /* between the checks of a wait */
+#define MAX_PAUSE_NS        (500 * LEASE_NS_PER_MS)
 
 bool stop_is_planned(const struct lease *l)
 {
     return l->reason == LEASE_REASON_SHUTDOWN || l->reason == LEASE_REASON_STEP_DOWN ||
            l->reason == LEASE_REASON_SWITCHOVER || l->reason == LEASE_REASON_RESTART ||
            l->reason == LEASE_REASON_ADDRESS || l->reason == LEASE_REASON_TRACKED_UNIT;
+}
+
+bool lease_stop_is_graceful(const struct lease *l)
+{
+    return l->role == LEASE_BOOT ? l->adoption.graceful : stop_is_planned(l);
 }
 
 /*
@@ -18,6 +25,8 @@ bool stop_is_planned(const struct lease *l)
  */
 static uint64_t long_demote_budget_ns(const struct lease *l)
 {
+    if (l->role == LEASE_BOOT && l->adoption.graceful) /* R14.7: no lease has ever covered this controller */
+        return l->config.settings.stop_timeout_ns;
     if (!l->holding || deadline_demote_due(l) || deadline_unenforced(l) || l->epoch_seen > l->own.epoch)
         return 0;
     if (l->stop.phase == LEASE_STOP_CONFIRMED) /* we did not start the controller that runs now (R13) */
@@ -44,6 +53,7 @@ void stop_begin_demote(struct lease *l, struct lease_commands *out)
         budget = max_u64(budget, MIN_DEMOTE_NS);
     l->stop.phase = long_budget > budget ? LEASE_STOP_LONG_DEMOTE : LEASE_STOP_DEMOTE;
     lease_start_hook(l, out, LEASE_HOOK_DEMOTE, max_u64(long_budget, budget));
+    l->stop.wait_until_fast_ns = long_budget != 0 && lease_stop_is_graceful(l) ? l->hook.until_fast_ns : 0;
 }
 
 /* Only the guardian fences; it repeats until its check confirms the stop. */
@@ -83,27 +93,60 @@ static void finish_stop(struct lease *l, struct lease_commands *out)
     deadline_disarm(l, out);
 }
 
-void stop_drive(struct lease *l, struct lease_commands *out)
+static bool may_wait(const struct lease *l)
 {
-    if (l->stop.phase == LEASE_STOP_LONG_DEMOTE && !l->hook.ended && long_demote_budget_ns(l) == 0) {
-        stop_begin_demote(l, out); /* run the demote hook again, within D */
-        return;
-    }
-    if (l->stop.phase != LEASE_STOP_LONG_DEMOTE && l->stop.phase != LEASE_STOP_DEMOTE &&
-        l->stop.phase != LEASE_STOP_CHECK)
-        return;
+    return l->now.fast_ns < l->stop.wait_until_fast_ns && long_demote_budget_ns(l) != 0;
+}
+
+/* The pause grows with the wait, so the end is noticed at most an eighth later. */
+static void start_check(struct lease *l, struct lease_commands *out)
+{
+    uint64_t pause_ns = (l->now.fast_ns - l->stop.wait_since_fast_ns) / 8;
+
+    l->stop.phase = may_wait(l) ? LEASE_STOP_WAIT : LEASE_STOP_CHECK;
+    if (l->stop.phase == LEASE_STOP_WAIT)
+        l->controller.next_check_fast_ns = min_u64(
+            from_now(l, min_u64(max_u64(pause_ns, MIN_PAUSE_NS), MAX_PAUSE_NS)), l->stop.wait_until_fast_ns);
+    lease_start_check(l, out);
+}
+
+/* The exit code does not count: many stop scripts fail after they have sent their signal. */
+static void drive_demote(struct lease *l, struct lease_commands *out)
+{
     if (!lease_reap_hook(l, out))
         return;
-    if (l->stop.phase != LEASE_STOP_CHECK) {
-        /* The demote hook's result does not count: the check decides. */
-        l->stop.phase = LEASE_STOP_CHECK;
-        lease_start_check(l, out);
-    } else if (l->hook.result == LEASE_HOOK_STOPPED) {
+    if (l->hook.result == LEASE_HOOK_NOT_RUN)
+        l->stop.wait_until_fast_ns = 0;
+    l->stop.wait_since_fast_ns = l->now.fast_ns;
+    start_check(l, out);
+}
+
+/* A check that hangs may be asking a controller that is busy with its stop. So it does not end a wait. */
+static void drive_check(struct lease *l, struct lease_commands *out)
+{
+    bool answered = l->hook.ended;
+
+    if (!lease_reap_hook(l, out))
+        return;
+    if (l->hook.result == LEASE_HOOK_STOPPED) {
         finish_stop(l, out);
-    } else {
+    } else if (l->stop.phase != LEASE_STOP_WAIT || (answered && l->hook.result != LEASE_HOOK_DONE)) {
         lease_emit_note(l, out, LEASE_NOTE_UNSTOPPED, l->reason);
         stop_begin_fence(l, out);
     }
+}
+
+void stop_drive(struct lease *l, struct lease_commands *out)
+{
+    if (l->stop.phase == LEASE_STOP_WAIT || l->stop.phase == LEASE_STOP_CHECK)
+        drive_check(l, out);
+    if (stop_is_long(l) && !l->hook.ended && long_demote_budget_ns(l) == 0)
+        stop_begin_demote(l, out); /* run the demote hook again, within D */
+    else if (l->stop.phase == LEASE_STOP_LONG_DEMOTE || l->stop.phase == LEASE_STOP_DEMOTE)
+        drive_demote(l, out);
+    else if (l->stop.phase == LEASE_STOP_WAIT && l->hook.id == 0 &&
+             l->now.fast_ns >= l->controller.next_check_fast_ns)
+        start_check(l, out);
 }
 
 /*

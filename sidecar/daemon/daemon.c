@@ -157,6 +157,15 @@ static void swap_incarnation(const struct node *n, struct lease_saved_state *sav
             "Check run_dir", "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-r));
 }
 
+static void take_adoption_request(const struct config *c, struct lease_saved_state *saved)
+{
+    unsigned flags;
+
+    saved->adopt = adoption_take_request(c->run_dir, &flags);
+    saved->adopt_graceful = flags & ADOPTION_GRACEFUL;
+    saved->adopt_restart = flags & ADOPTION_RESTART;
+}
+
 /* 0 or an exit code. */
 static int prepare_node(struct node *n, struct lease_saved_state *saved)
 {
@@ -172,7 +181,7 @@ static int prepare_node(struct node *n, struct lease_saved_state *saved)
     n->machine = machine_read_mark(MACHINE_SYS, c->state_dir);
     load_state(c, saved, &n->state_read_at);
     swap_incarnation(n, saved);
-    saved->adopt = adoption_take_request(c->run_dir);
+    take_adoption_request(c, saved);
     freezer_end(c->run_dir); /* R23: the last sidecar may have died in a pause */
     cgroups_init(&n->cgroups, c);
     saved->mid_promote = crash_cleanup_kill_promote(n);

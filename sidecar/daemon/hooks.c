@@ -123,6 +123,13 @@ static bool confirms_stop(const struct node *n, enum hook_outcome outcome)
     return outcome == HOOK_STOPPED && n->lease.role != LEASE_LEADER && !n->lease.controller.stopped;
 }
 
+/* A shell has the launcher's exit code for a program that it cannot find. */
+static bool ran_nothing(const struct hook_run *run, enum hook_outcome outcome)
+{
+    return run->part_count <= 1 && run->extra_part == 0 &&
+           (outcome == HOOK_NOT_RUN || (outcome == HOOK_FAILED && run->code == CHILD_EXIT_EXEC));
+}
+
 static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
 {
     struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = id, .result = LEASE_HOOK_FAILED}};
@@ -139,6 +146,8 @@ static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
     if (outcome == HOOK_OK || outcome == HOOK_STOPPED)
         e.hook.result = outcome == HOOK_OK ? LEASE_HOOK_DONE : LEASE_HOOK_STOPPED;
     count_hook_end(n, e.hook.result == LEASE_HOOK_FAILED);
+    if (n->hooks.kind == LEASE_HOOK_DEMOTE && ran_nothing(&n->hooks.run, outcome))
+        e.hook.result = LEASE_HOOK_NOT_RUN;
     event_queue_push(&n->events, &e);
 }
 
@@ -178,6 +187,7 @@ static void kill_leftovers(void *userdata)
         finish_hook(n, HOOK_STOPPED);
         return;
     }
+    stops_record_killed_leftovers(n);
     controller_kill(&ref);
     loop_set_timer(n->loop, NODE_TIMER_LEFTOVERS, LEASE_NS_PER_MS, kill_leftovers, n);
 }
@@ -193,6 +203,8 @@ static void on_hook_ready(void *userdata)
 
     if (outcome == HOOK_PENDING) {
         watch_hook(n);
+    } else if (stops_keeps_waiting(n, outcome)) {
+        finish_hook(n, HOOK_OK);
     } else if (outcome == HOOK_STOPPED) {
         controller_watch_record_exit(n);
         n->hooks.killing_leftovers = true;
@@ -331,6 +343,8 @@ void hooks_start(struct node *n, const struct lease_command *c)
     n->hooks.extra_hooks_done = n->hooks.extra_hooks_done && c->hook.hook == LEASE_HOOK_CHECK;
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
     counters_hook_started(&n->counters, hook_kinds[c->hook.hook].counter, clocks_boot_ns());
+    if (c->hook.hook == LEASE_HOOK_DEMOTE && c->hook.reason == n->lease.reason) /* else a rogue's (R13) */
+        stops_begin_demote(n);
     if (choose_quick_check(n, c)) {
         bool scan_rogue =
             command_rogue_possible(lease_role_name(n->lease.role), lease_reason_name(c->hook.reason));

@@ -36,6 +36,7 @@
 #include "daemon/starts.h"
 #include "daemon/status.h"
 #include "daemon/children/sync_child.h"
+#include "daemon/stops.h"
 #include "daemon/tracing.h"
 #include "daemon/tracking.h"
 #include "daemon/unit_watch.h"
@@ -101,6 +102,7 @@ struct node {
     struct history history;
     struct crashes crashes;
     struct starts starts;
+    struct stops stops;
     struct detail detail;
     struct known_facts facts;
     struct status status;

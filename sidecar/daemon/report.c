@@ -185,6 +185,7 @@ void report_note(struct node *n, const struct lease_command *c)
                                     .alarm = is_alarm(c)};
 
     crashes_detect_and_report(n, c, event.at_ms);
+    stops_apply_note(n, c);
     starts_apply_note(n, c);
     log_note(n, c);
     counters_count_note(&n->counters, c->note.note, c->note.role, event.alarm);

@@ -212,6 +212,9 @@ void starts_apply_note(struct node *n, const struct lease_command *c)
     bool resumes = c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_LEADER &&
                    c->note.reason == LEASE_REASON_RESUME;
 
+    if (c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_DEMOTING &&
+        c->note.reason == LEASE_REASON_RESTART)
+        mark_up(s, c->note.epoch); /* R14.8: it has worked until now */
     if (c->note.role == LEASE_PROMOTING || resumes) {
         s->open_epoch = c->note.epoch;
         s->resumed = resumes;

@@ -114,6 +114,8 @@ static void collect_details(struct node *n, struct view_details *d)
     d->last_error_at_s = n->errors.last_at_s;
     d->adoption.state = l->adoption.state;
     utf8_copy(d->adoption.refusal, sizeof d->adoption.refusal, lease_adoption_refusal(l));
+    d->adoption.stopped = n->stops.any_confirmed;
+    utf8_copy(d->forced_stop, sizeof d->forced_stop, n->stops.last_force);
     d->adoption.watch_left_ns = lease_adoption_watch_left_ns(l);
     guardian_watchdog_status(n, &d->watchdog);
     d->reload = *reload_status(n->reload);

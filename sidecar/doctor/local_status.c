@@ -76,12 +76,15 @@ static struct local_status decode(const json_t *json)
                              .names_units = json_is_string(json_object_get(json, "units")),
                              .adoption = {.asked = adoption != NULL,
                                           .done = is_true(adoption, "done"),
+                                          .restarted = is_true(adoption, "restarted"),
+                                          .stopped = is_true(adoption, "stopped"),
                                           .watch_left_ms = number_of(adoption, "watch_left_ms")}};
 
     COPY_TEXT(s.role, json, "role");
     COPY_TEXT(s.holder, json, "holder");
     COPY_TEXT(s.why_not, json, "why_not_leader");
     COPY_TEXT(s.remedy, json, "action");
+    COPY_TEXT(s.forced_stop, json, "forced_stop");
     COPY_TEXT(s.units, json, "units");
     COPY_TEXT(s.adoption.refusal, adoption, "refusal");
     COPY_TEXT(s.watchdog_fault, json_object_get(json, "watchdog"), "fault");

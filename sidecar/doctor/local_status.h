@@ -23,10 +23,11 @@ struct local_status {
     struct view_floating_ips floating_ips;
 
     struct {
-        bool asked, done;
+        bool asked, done, restarted, stopped;
         char refusal[VIEW_TEXT_MAX];
         long long watch_left_ms;
     } adoption;
+    char forced_stop[VIEW_TEXT_MAX]; /* why the last planned stop needed force; empty: it did not */
 
     struct local_sync {
         bool runs, owner, missed_flush, push_ok;

@@ -95,7 +95,9 @@ struct view_details {
         enum lease_adoption_state state;
         char refusal[VIEW_TEXT_MAX]; /* empty: none */
         uint64_t watch_left_ns;
+        bool stopped; /* the stop that a refusal or a restart began is confirmed */
     } adoption;
+    char forced_stop[VIEW_TEXT_MAX]; /* why the last stop needed force, although it was planned */
     struct view_watchdog watchdog;
     struct view_reload reload;
     struct view_failback failback;

@@ -221,11 +221,15 @@ static void add_optional_fields(const struct view *v, json_t *o)
         json_object_set_new(o, "health_url",
                             json_pack("{s:s, s:s}", "state", health_names[v->health], "why",
                                       v->health == VIEW_HEALTH_UNKNOWN ? "" : d->health_text));
+    if (d->forced_stop[0])
+        json_object_set_new(o, "forced_stop", json_string(d->forced_stop));
     if (d->adoption.state != LEASE_ADOPTION_NONE) /* `enable` waits for this */
-        json_object_set_new(o, "adoption",
-                            json_pack("{s:b, s:s?, s:o}", "done", d->adoption.state == LEASE_ADOPTION_DONE,
-                                      "refusal", d->adoption.refusal[0] ? d->adoption.refusal : NULL,
-                                      "watch_left_ms", ms_json(d->adoption.watch_left_ns)));
+        json_object_set_new(
+            o, "adoption",
+            json_pack("{s:b, s:b, s:b, s:s?, s:o}", "done", d->adoption.state == LEASE_ADOPTION_DONE,
+                      "restarted", d->adoption.state == LEASE_ADOPTION_RESTARTED, "stopped",
+                      d->adoption.stopped, "refusal", d->adoption.refusal[0] ? d->adoption.refusal : NULL,
+                      "watch_left_ms", ms_json(d->adoption.watch_left_ns)));
     if (d->sync.state != SYNC_STATE_NONE)
         json_object_set_new(o, "sync", sync_json(v));
     if (d->failback.state != VIEW_FAILBACK_OFF)

@@ -8,7 +8,7 @@
 #define EVENT_OFFSET(member)  offsetof(struct lease_event, member)
 #define MEMBER_OFFSET(member) offsetof(struct lease_member, member)
 
-static const char *const hook_result_words[] = {"done", "stopped", "failed", NULL};
+static const char *const hook_result_words[] = {"done", "stopped", "failed", "not-run", NULL};
 static const char *const guardian_words[] = {"up", "down", "fencing", "stopped", NULL};
 static const char *const request_words[] = {"leave", "hold", "unhold", "restart", NULL};
 
@@ -26,6 +26,8 @@ static const struct field start_fields[] = {{"epoch_seen", FIELD_U64, EVENT_OFFS
                                             {"unfinished", FIELD_BOOL, EVENT_OFFSET(start.mid_promote)},
                                             {"rebooted", FIELD_BOOL, EVENT_OFFSET(start.rebooted)},
                                             {"adopt", FIELD_BOOL, EVENT_OFFSET(start.adopt)},
+                                            {"graceful", FIELD_BOOL, EVENT_OFFSET(start.adopt_graceful)},
+                                            {"restart", FIELD_BOOL, EVENT_OFFSET(start.adopt_restart)},
                                             {NULL}};
 static const struct field read_fields[] = {
     {"op", FIELD_U32, EVENT_OFFSET(read.op)},

@@ -124,6 +124,8 @@ static void normalise_lease_times(struct lease *l, const struct host *h)
     canon_deadline(&l->deadline_ns, fast);
     canon_deadline(&l->writes.retry_limit_ns, fast);
     canon_deadline(&l->adoption.until_fast_ns, fast);
+    canon_deadline(&l->stop.wait_until_fast_ns, fast);
+    l->stop.wait_since_fast_ns = 0; /* only for the pause between checks */
     canon_deadline(&l->hold.until_fast_ns, fast);
     canon_deadline(&l->save.deadline_ns, fast);
     canon_deadline(&l->disk.deadline_ns, fast);
@@ -178,6 +180,8 @@ static void clear_dead_fields(struct lease *l)
         l->restart.due_fast_ns = 0;
     if (memcmp(&l->abandoned.nonce, &(struct lease_nonce){{0}}, sizeof l->abandoned.nonce) == 0)
         l->abandoned.release_sent = false;
+    if (l->stop.phase == LEASE_STOP_NONE || l->stop.phase > LEASE_STOP_WAIT)
+        l->stop.wait_until_fast_ns = 0;
     if (l->stop.phase != LEASE_STOP_FENCE)
         l->stop.fence_ordered_fast_ns = 0;
     if (l->disk.deadline_erased)
@@ -189,7 +193,7 @@ static void clear_dead_fields(struct lease *l)
     if (!is_follower && l->role != LEASE_BOOT)
         l->election.next_poll_fast_ns = 0;
     if (!is_follower && !is_leader && l->stop.phase != LEASE_STOP_CONFIRMED &&
-        !(l->role == LEASE_ACQUIRING && l->controller.stopped))
+        l->stop.phase != LEASE_STOP_WAIT && !(l->role == LEASE_ACQUIRING && l->controller.stopped))
         l->controller.next_check_fast_ns = 0;
     if (l->role != LEASE_DEMOTING && l->role != LEASE_FENCED)
         l->reason = LEASE_REASON_NONE; /* only for reports */

@@ -32,11 +32,11 @@ static int verb_answer(struct play *p, char *words[], unsigned count, const char
 
 static int verb_hook(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
-    static const char *const results[] = {"done", "stopped", "failed", NULL};
+    static const char *const results[] = {"done", "stopped", "failed", "not-run", NULL};
     int result = count == 1 ? verb_choose(words[0], results) : -1;
 
     if (result < 0)
-        return verb_error("done, stopped or failed", ret_error);
+        return verb_error("done, stopped, failed or not-run", ret_error);
     if (p->lease.hook.id == 0)
         return verb_error("no hook runs", ret_error);
     play_end_hook(p, (enum lease_hook_result)result);

@@ -1,9 +1,13 @@
 """A sidecar takes over a controller that runs without a lease (R14). tests/fleet does it with `enable`."""
 
+import signal
+
 import pytest
 
-from adoption import BOOT_ID
+from adoption import BOOT_ID, GRACEFUL, RESTART
+from service_network import V4, present
 from sidecars import wait_for
+from synced import add_member, mark_as_seed, wait_state, write
 
 pytestmark = pytest.mark.any_server
 
@@ -54,3 +58,26 @@ def test_stale_adoption_request_is_ignored(group, adoptable_controller, defect):
     controller = adoptable_controller(member, **defect)
     group.init().start().wait_leader(10)
     assert "adoption" not in member.status() and controller.poll() is not None
+
+
+@pytest.mark.deep
+def test_refused_controller_gets_stop_timeout(group, adoptable_controller):
+    member = group.add(1, priority=0, stop_timeout="20s")
+    controller = adoptable_controller(member, flags=GRACEFUL)
+    group.init().start()
+    wait_for("the stop", lambda: member.status().get("adoption", {}).get("stopped"), 10)
+    assert controller.wait(5) != -signal.SIGKILL and "forced_stop" not in member.status()
+
+
+@pytest.mark.deep
+def test_controller_is_restarted_under_the_lease(group, adoptable_controller, network):
+    member = add_member(group, 1, restarts=0, stop_timeout="20s", floating_ip=f"{V4}/24")
+    write(member, "etc/state", "1\n")
+    mark_as_seed(member)
+    controller = adoptable_controller(member, flags=GRACEFUL | RESTART)
+    group.init().start().wait_leader(10)
+    status = member.status()
+    assert (status["reason"], status["epoch"]) == ("restart", 2) and controller.wait(0) != -signal.SIGKILL
+    assert status["adoption"].items() >= {"done": False, "restarted": True, "stopped": True}.items()
+    assert wait_state(member, "stored")["snapshot"] == 1 and present(member) == {V4}
+    assert "level=error" not in member.log_text() and "event=crashed" not in member.log_text()

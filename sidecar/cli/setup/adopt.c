@@ -7,7 +7,6 @@
 #include "cli/setup/plan.h"
 #include "cli/service.h"
 #include "doctor/local_status.h"
-#include "state/adoption.h"
 #include "state/state.h"
 #include "util/cleanup.h"
 
@@ -36,6 +35,8 @@ static bool print_outcome(const struct config *c, const struct local_status *sta
         printf("the controller is not taken over while it runs: %s. It is stopped now, and the leader will "
                "start it\n",
                status->adoption.refusal);
+    else if (status->adoption.restarted)
+        printf("this host has the lease now, and restarts %s under it\n", name);
     else if (status->adoption.done)
         printf("%s %s, and the lease controls it now, with epoch %lld\n", name,
                is_address ? "stays here" : "keeps running", status->epoch);
@@ -58,7 +59,28 @@ static bool print_watch_notice(const struct local_status *status)
     return true;
 }
 
-static void await_outcome(const struct config *c, const char *name)
+static void await_stop(const struct config *c, const char *name)
+{
+    uint64_t until = clocks_boot_ns() + c->stop_timeout_ns + c->timing.ttl_ns; /* the ttl is for a fence */
+    struct local_status status = local_status_running(c);
+
+    fflush(stdout);
+    while (status.adoption.asked && !status.adoption.stopped && clocks_boot_ns() < until) {
+        poll(NULL, 0, POLL_MS);
+        status = local_status_running(c);
+    }
+    if (!status.adoption.stopped)
+        printf(
+            "the stop of %s is not confirmed, so it may still run. To see why: galera-lease status --lease "
+            "%s\n",
+            name, c->name);
+    else if (status.forced_stop[0])
+        printf("%s was stopped by force: %s\n", name, status.forced_stop);
+    else
+        printf("%s has stopped%s\n", name, status.adoption.restarted ? ", and starts again" : "");
+}
+
+static void await_outcome(const struct config *c, const char *name, unsigned flags)
 {
     /* The claim may take a ttl. The second ttl is for the sidecar's start. */
     uint64_t until = clocks_boot_ns() + lease_adoption_timeout_ns(&c->timing) + 2 * c->timing.ttl_ns;
@@ -69,8 +91,11 @@ static void await_outcome(const struct config *c, const char *name)
         const struct local_status status = local_status_fresh(c);
 
         if (status.exists) {
-            if (print_outcome(c, &status, name))
+            if (print_outcome(c, &status, name)) {
+                if (flags != 0 && status.adoption.asked && !status.adoption.done)
+                    await_stop(c, name);
                 return;
+            }
             watch_printed = watch_printed || print_watch_notice(&status);
         } else if (!service_read(c).running) {
             break;
@@ -88,11 +113,11 @@ static int enable_service(const char *service)
     return plan_run_command_now(line);
 }
 
-int adopt_and_start(const struct config *c, const char *service, const char *controller_name)
+int adopt_and_start(const struct config *c, const char *service, const char *controller_name, unsigned flags)
 {
     if (sidecar_runs(c))
         return enable_service(service);
-    int r = adoption_write_request(c->run_dir);
+    int r = adoption_write_request(c->run_dir, flags);
 
     if (r < 0)
         return output_fail(CLI_FAILED,
@@ -101,11 +126,11 @@ int adopt_and_start(const struct config *c, const char *service, const char *con
                            c->run_dir, strerror(-r), controller_name);
     r = enable_service(service);
     if (r == CLI_OK)
-        await_outcome(c, controller_name);
+        await_outcome(c, controller_name, flags);
     else
         output_error("the sidecar did not start, so %s is stopped or runs without a lease. Enable this host "
                      "again before any other. To see what failed: journalctl -u %s",
                      controller_name, service);
-    adoption_take_request(c->run_dir); /* withdraws a request that no sidecar took */
+    adoption_take_request(c->run_dir, &flags); /* withdraws a request that no sidecar took */
     return r;
 }

@@ -5,6 +5,11 @@
  */
 #include "config/config.h"
 #include "cli/cli.h"
+#include "state/adoption.h"
 
-/* Enables and starts the sidecar's @service. CLI_OK, also if the controller is stopped, or CLI_FAILED. */
-int adopt_and_start(const struct config *config, const char *service, const char *controller_name);
+/*
+ * Enables and starts the sidecar's @service. @flags: enum adoption_flags; with any, it also waits for the end
+ * of a stop. CLI_OK, also if the controller is stopped, or CLI_FAILED.
+ */
+int adopt_and_start(const struct config *config, const char *service, const char *controller_name,
+                    unsigned flags);

@@ -227,7 +227,7 @@ static int adopt_controller(void *context)
     const struct enable *e = context;
 
     return adopt_and_start(&e->config, e->service.name,
-                           e->units.set.count > 0 ? e->units.set.units[0].id : "the floating IP");
+                           e->units.set.count > 0 ? e->units.set.units[0].id : "the floating IP", 0);
 }
 
 static int await_start(void *context)
