@@ -35,6 +35,7 @@ STRAIGHT_JOIN (SELECT 0 AS n UNION ALL SELECT 1) later;
 -- If that member led for longer than history_days, only its end is left.
 -- A history can have very many restarts, so the CASE drops them before any join. A restart is a change only
 -- if it interrupted a new leader's first start. Then a claim is near, and the epoch before it has no start.
+-- The same holds for the restart that takes the place of an adoption (R14.8).
 CREATE OR REPLACE ALGORITHM = MERGE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.handover_facts AS
 SELECT l.at, l.lease, l.epoch, l.member AS to_member, l.reason AS start_reason,
@@ -90,7 +91,11 @@ WHERE l.what = 'leading' AND l.epoch > 0
              ELSE l.id = (SELECT e.id FROM galera_lease.events_by_kind e
                           WHERE e.lease = l.lease AND e.what = 'leading' AND e.epoch = l.epoch
                           AND e.member = l.member ORDER BY e.at LIMIT 1) END
-    AND (l.reason IN ('free', 'expired', 'adopt') OR p.member <> l.member);
+    AND (l.reason IN ('free', 'expired', 'adopt') OR p.member <> l.member
+         OR (SELECT COUNT(*) FROM galera_lease.events_by_kind e WHERE e.lease = l.lease
+             AND e.what = 'acquired' AND e.epoch = GREATEST(l.epoch, 1) - 1 AND e.reason = 'adopt') > 0
+         AND (SELECT COUNT(*) FROM galera_lease.events_by_kind e WHERE e.lease = l.lease
+              AND e.what = 'demoting' AND e.epoch = GREATEST(l.epoch, 1) - 1 AND e.reason = 'restart') > 0);
 
 -- Internal: the same, with what is known about the synced files. Only a planned stop waits for its last push,
 -- and raises an alarm if that fails (R18.13). A fence ends that wait.
@@ -143,7 +148,7 @@ LEFT JOIN galera_lease.event kept ON kept.alarm AND kept.id = (
     WHERE e.lease = h.lease AND e.what = 'files-kept' AND e.epoch = h.epoch
     AND e.member = COALESCE(h.from_member, e.member) ORDER BY e.at LIMIT 1);
 
--- The downtime is an estimate unless the old leader stopped a healthy controller, and the new one was
+-- The downtime is an estimate unless the old leader stopped a healthy controller in time, and the new one was
 -- healthy at once. Recent files were stored at most 3 s before the old controller ended (R18.26).
 CREATE OR REPLACE ALGORITHM = MERGE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.handovers AS
@@ -158,12 +163,21 @@ SELECT h.at AS at, h.lease AS lease, h.epoch AS epoch, h.from_member AS from_mem
        COALESCE(CONVERT(barred.login USING utf8mb4), CONVERT(r.login USING utf8mb4), '') AS login,
        CAST(h.down_s AS DECIMAL(14,2)) AS downtime_s,
        h.down_s IS NOT NULL AND NOT (h.stop_kind <=> 'demoting' AND h.ran_well AND h.began_well
+           AND late.id IS NULL
            AND h.stop_reason NOT IN ('unhealthy', 'address', 'tracked-unit')) AS downtime_estimated,
        h.files AS files,
        CAST(CASE h.files WHEN 'complete' THEN 0 WHEN 'old' THEN h.files_age_ms / 1000
                          WHEN 'recent' THEN h.down_s + 3 END AS DECIMAL(14,1)) AS files_age_s,
-       h.files <=> 'recent' AS files_age_estimated, h.files_note AS files_note
+       h.files <=> 'recent' AS files_age_estimated, h.files_note AS files_note,
+       forced.reason AS forced_stop, late.reason AS late_fence
 FROM galera_lease.handover_files h
+LEFT JOIN galera_lease.event forced ON forced.id = (
+    SELECT e.id FROM galera_lease.events_by_kind e
+    WHERE e.lease = h.lease AND e.what = 'forced-stop' AND e.epoch = h.from_epoch ORDER BY e.at LIMIT 1)
+LEFT JOIN galera_lease.event late ON late.id = (
+    SELECT e.id FROM galera_lease.events_by_kind e
+    WHERE e.lease = h.lease AND e.what = 'late-fence' AND e.epoch >= h.from_epoch AND e.epoch < h.epoch
+    ORDER BY e.epoch DESC, e.at DESC LIMIT 1)
 LEFT JOIN galera_lease.request r ON r.id = (
     SELECT MIN(q.id) FROM galera_lease.request q FORCE INDEX (request_epoch)
     WHERE q.lease = h.lease AND q.epoch = h.from_epoch AND q.outcome NOT LIKE 'refused%'

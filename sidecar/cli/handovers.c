@@ -34,6 +34,7 @@ static void print_text(const struct table *t, size_t rows)
         printf("%s  %-*s  %-*s  %s", text.at, (int)width, text.from, (int)width, text.to, text.downtime);
         print_detail("why", text.why);
         print_detail("asked by", text.asked_by);
+        print_detail("stopped", text.stop);
         print_detail("files", text.files);
         putchar('\n');
     }

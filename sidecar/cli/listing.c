@@ -107,6 +107,9 @@ static int add_line(struct libscols_table *t, const struct listing *l, const str
     snprintf(cell[EPOCH], CELL_MAX, "%" PRIu64, listing_member_epoch(l, m));
     format_age(m->seen_ms, cell[SEEN]);
     listing_format_comment(l, m, cell[COMMENT], CELL_MAX);
+    if (l->report && rows_member_reason(m) == ROWS_REASON_UNSTOPPED && strstr(cell[COMMENT], m->why_not) &&
+        report_quotes(l->report, m->why_not))
+        strcpy(cell[COMMENT], "Its stop is not confirmed: see below.");
     if (member_status_starting(MEMBER_CONTEXT(l), m))
         strcat(cell[COMMENT], " " ROWS_STARTING_TEXT);
     for (size_t i = 0; i < COLUMNS; i++)

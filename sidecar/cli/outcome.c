@@ -27,7 +27,10 @@ static int print_json(uint64_t request, const char *claimed_by, const char *outc
 {
     json_auto_t *j = json_pack("{s:I, s:s, s:s?, s:b}", "request", (json_int_t)request, "member", claimed_by,
                                "outcome", outcome, "done", is_done(outcome));
+    const char *forced = outcome ? strstr(outcome, ACTION_FORCED_TEXT) : NULL;
 
+    if (forced)
+        json_object_set_new(j, "forced_stop", json_string(forced + strlen(ACTION_FORCED_TEXT)));
     if (j && successor && successor_add_json(successor, j) != 0)
         return CLI_FAILED;
     return output_json(stdout, json_incref(j));

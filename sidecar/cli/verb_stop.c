@@ -28,6 +28,8 @@ struct bar_job {
     struct lease_rows latest;
     struct blocking_error read_error; /* of the last read */
     unsigned read_failures;           /* of reads: each moves us to the next endpoint */
+    char outcome[ROWS_TEXT_MAX + 1];  /* of the request that this stop has filed; empty: none */
+    const char *force;                /* why that stop needed force; NULL: it did not */
 };
 
 static void job_deinit(struct bar_job *job)
@@ -126,6 +128,8 @@ static int print_json(const struct bar_job *job, bool done, int code)
                   "leader", has_leader(job) ? row->holder : NULL, "epoch", (json_int_t)row->version.epoch,
                   "retired_by", row->retired ? row->retired_by : NULL);
 
+    if (job->force)
+        json_object_set_new(j, "forced_stop", json_string(job->force));
     return output_json(stdout, j) == CLI_OK ? code : CLI_FAILED;
 }
 
@@ -196,16 +200,24 @@ static int check_stopped(const struct bar_job *job, bool holder_alive)
                             row->holder);
 }
 
-/* The outcome of the request that this stop has filed. */
-static bool outcome_says_unstored(const struct bar_job *job, char ret_text[ROWS_TEXT_MAX + 1])
+static void read_outcome(struct bar_job *job)
 {
+    blocking_set_timeout(job->latest.db, READ_MAX_NS);
     for (uint64_t until_ns = clocks_boot_ns() + OUTCOME_LAG_NS;; poll(NULL, 0, POLL_MS)) {
         _cleanup_(table_freep) struct table *t =
             blocking_query_or_null(job->latest.db, STOP_OUTCOME_SQL, job->config->name);
 
-        if (utf8_copy(ret_text, ROWS_TEXT_MAX + 1, table_text(t, 0, 0)) > 0 || !t || t->rows == 0 ||
+        if (!t && !job->latest.row.syncs) /* else the files are unknown, too */
+            session_require_reads(job->latest.db, "warning: it is unknown whether the stop needed force");
+        if (utf8_copy(job->outcome, sizeof job->outcome, table_text(t, 0, 0)) > 0 || !t || t->rows == 0 ||
             clocks_boot_ns() >= until_ns)
-            return strstr(ret_text, ACTION_UNSTORED_TEXT) != NULL;
+            break;
+    }
+    char *forced = strstr(job->outcome, ACTION_FORCED_TEXT);
+
+    if (forced) {
+        *forced = '\0';
+        job->force = forced + strlen(ACTION_FORCED_TEXT);
     }
 }
 
@@ -229,7 +241,8 @@ static int check_files_stored(const struct bar_job *job, bool was_held)
 
     if (!t || t->rows == 0)
         return require_files_known(job);
-    if (!was_held || !outcome_says_unstored(job, text)) {
+    strcpy(text, job->outcome);
+    if (!strstr(text, ACTION_UNSTORED_TEXT)) {
         if (was_held || !table_cell(t, 0, 1))
             return require_files_known(job);
         utf8_copy(text, sizeof text, table_text(t, 0, 2));
@@ -292,11 +305,15 @@ int verb_stop(const struct cli_options *o)
     bool done =
         r == CLI_OK && job.latest_valid && job.latest.row.stopped && job.latest.row.state == LEASE_ROW_FREE;
 
+    if (done && was_held)
+        read_outcome(&job);
     if (done)
         r = check_files_stored(&job, was_held);
     if (o->json)
         return print_json(&job, done, r);
-    if (done && r == CLI_OK)
+    if (job.force)
+        printf("the controller is stopped" ACTION_FORCED_TEXT "%s\n", job.force);
+    else if (done && r == CLI_OK)
         printf("the controller is stopped\n");
     else if (r == CLI_OK)
         printf("the controller may still run: repeat this without --no-wait to be sure\n");

@@ -86,3 +86,9 @@ void controller_record_exit(const char *run_dir, uint64_t epoch, const char *tex
     /* If this fails, a warning lacks this detail. */
     fsio_replace_printf(FSIO_PATH(run_dir, CONTROLLER_EXIT_FILE), 0644, "%" PRIu64 " %.200s\n", epoch, text);
 }
+
+void controller_record_force(const char *run_dir, const char *why)
+{
+    /* If this fails, only the hook's output tells of the kill. */
+    fsio_replace_printf(FSIO_PATH(run_dir, CONTROLLER_FORCE_FILE), 0644, "%.200s", why);
+}

@@ -15,7 +15,8 @@
 #include "controller/state.h"
 #include "proc/tree.h"
 
-#define CONTROLLER_EXIT_FILE "controller.exit" /* in run_dir: "EPOCH TEXT" */
+#define CONTROLLER_EXIT_FILE  "controller.exit"   /* in run_dir: "EPOCH TEXT" */
+#define CONTROLLER_FORCE_FILE "controller.forced" /* in run_dir: "TEXT" */
 
 /* Which shipped hook checks the controller. The configuration selects it. */
 enum controller_driver {
@@ -56,3 +57,6 @@ bool controller_confirm_stop(const struct controller_ref *ref);
 
 /* Records why the controller of @epoch ended unasked: "exit status 1", "killed by signal 9". */
 void controller_record_exit(const char *run_dir, uint64_t epoch, const char *text);
+
+/* For a demote hook: tells the sidecar why it had to kill (R5.13). Call it after the kill. */
+void controller_record_force(const char *run_dir, const char *why);

@@ -39,9 +39,12 @@ static void on_hook_line(void *userdata, const char *line)
     if (n->hooks.kind == LEASE_HOOK_PROMOTE && config_promotes_with(n->config, "systemd") &&
         n->hooks.run.current_part + 1 == n->hooks.run.part_count)
         snprintf(n->hooks.last_line, sizeof n->hooks.last_line, "%s", line);
-    log_emit(check_has_failed_in_stall(n) ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output",
-             "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s", n->config->name,
-             hook_kind_name(n->hooks.run.kind), hook_part_name(&n->hooks.run), LOG_QUOTE(line));
+    bool repeats =
+        check_has_failed_in_stall(n) || (n->lease.stop.phase == LEASE_STOP_WAIT && n->stops.current.waits);
+
+    log_emit(repeats ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output", "The hook printed a line", NULL,
+             "lease=%s hook=%s step=%s line=%s", n->config->name, hook_kind_name(n->hooks.run.kind),
+             hook_part_name(&n->hooks.run), LOG_QUOTE(line));
 }
 
 static const struct {

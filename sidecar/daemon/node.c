@@ -49,6 +49,7 @@ static void step_core(struct node *n, struct lease_event *event)
     sync_child_update(n); /* before a note finishes a request: its outcome tells of unstored files */
     execute_commands(n, &commands);
     pauses_update(n);
+    late_fence_update(n);
 }
 
 /* Uses the earlier time of the two clocks. Long waits are split, because CLOCK_BOOTTIME may be slewed. */
@@ -434,6 +435,7 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
     status_post_with_details(n);
     http_child_supervise(n);
     crash_cleanup_report_fence(n);
+    late_fence_report_record(n);
     push_and_step(n, &e);
     guardian_start(n);
     run_steps(n);

@@ -23,6 +23,7 @@
 #include "daemon/history.h"
 #include "daemon/hooks.h"
 #include "daemon/children/http_child.h"
+#include "daemon/late_fence.h"
 #include "daemon/lease_facts.h"
 #include "daemon/members.h"
 #include "daemon/monitors.h"
@@ -103,6 +104,7 @@ struct node {
     struct crashes crashes;
     struct starts starts;
     struct stops stops;
+    struct late_fence late_fence;
     struct detail detail;
     struct known_facts facts;
     struct status status;

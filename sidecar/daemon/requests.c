@@ -50,7 +50,14 @@ static const struct rows_request *next_request(const struct node *n, const struc
 
 static void finish_request(struct node *n, const char *outcome)
 {
-    client_finish_request(n->client, n->requests.id, outcome);
+    char text[ROWS_TEXT_MAX + 1] = "";
+
+    if (n->requests.stopped && n->stops.last_force[0]) {
+        strbuf_append_or_cut(text, sizeof text, "%.190s" ACTION_FORCED_TEXT "%s", outcome,
+                             n->stops.last_force);
+        utf8_sanitise(text); /* a character may have been cut */
+    }
+    client_finish_request(n->client, n->requests.id, text[0] ? text : outcome);
     n->requests.id = 0;
 }
 
@@ -137,7 +144,7 @@ void requests_claim_next(struct node *n, const struct client_answer *a)
     if (!q || client_claim_request(n->client, q->id) < 0)
         return;
     n->requests.id = q->id;
-    n->requests.lease_released = false;
+    n->requests.lease_released = n->requests.stopped = false;
     n->requests.current = *q;
     n->requests.state = REQUEST_CLAIMING;
     n->requests.claim_under_way = true;
@@ -369,6 +376,7 @@ void requests_apply_note(struct node *n, const struct lease_command *c)
     if (n->requests.id == 0 || n->requests.state != REQUEST_EXECUTED)
         return;
     n->requests.lease_released = n->requests.lease_released || c->note.note == LEASE_NOTE_RELEASED;
+    n->requests.stopped = n->requests.stopped || (!hold && c->note.note == LEASE_NOTE_STOPPED);
     if (n->requests.current.action == ACTION_RESTART) {
         finish_restart(n, c);
     } else if (now_follower && hold) {

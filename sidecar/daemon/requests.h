@@ -13,6 +13,7 @@ struct requests {
     struct rows_request current; /* that request, as read */
     bool claim_under_way;        /* a claim of it is under way */
     bool lease_released;         /* the lease was released since */
+    bool stopped;                /* the controller has stopped for this request */
     enum {
         REQUEST_CLAIMING,
         REQUEST_CLAIM_UNKNOWN, /* a claim may have been applied, or may still be */

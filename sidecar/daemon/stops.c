@@ -1,10 +1,13 @@
 #include "daemon/stops.h"
 
+#include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "daemon/node.h"
 #include "util/clocks.h"
 #include "util/format.h"
+#include "util/fsio.h"
 #include "util/log.h"
 #include "util/utf8.h"
 
@@ -17,8 +20,11 @@ void stops_begin_demote(struct node *n)
 {
     if (n->stops.current.graceful || !lease_stop_is_graceful(&n->lease))
         return;
-    n->stops.current = (struct current_stop){
-        .graceful = true, .untracked = !controller_watch_any_left(n), .began_ns = clocks_boot_ns()};
+    unlink(FSIO_PATH(n->config->run_dir, CONTROLLER_FORCE_FILE));
+    n->stops.current = (struct current_stop){.epoch = n->lease.own.epoch,
+                                             .graceful = true,
+                                             .untracked = !controller_watch_any_left(n),
+                                             .began_ns = clocks_boot_ns()};
 }
 
 /* R5.12: many checks report a stopping daemon as unhealthy. Only the tracking can tell that it has ended. */
@@ -44,6 +50,7 @@ bool stops_keeps_waiting(struct node *n, enum hook_outcome outcome)
 
     if (n->lease.stop.phase != LEASE_STOP_WAIT || !still_runs(n, outcome))
         return false;
+    s->waits = true;
     if (!s->wait_logged && clocks_boot_ns() - s->began_ns >= LOG_WAIT_NS) {
         s->wait_logged = true;
         log_info("stopping", "The demote hook has returned. The stop waits until the controller has ended",
@@ -78,6 +85,24 @@ static void record_fence(struct node *n)
         record_force(n, FORMAT(64, "it had not stopped after %.1f s", seconds));
 }
 
+static void report_force(struct node *n, enum lease_reason reason)
+{
+    const struct current_stop *s = &n->stops.current;
+    struct statement_event event = {
+        .at_ms = clocks_wall_ms(), .epoch = s->epoch, .what = "forced-stop", .reason = s->force};
+    char why[DETAIL_TEXT_SIZE];
+
+    if (fsio_read(FSIO_PATH(n->config->run_dir, CONTROLLER_FORCE_FILE), why, sizeof why, NULL) == 0)
+        record_force(n, why);
+    if (!s->force[0])
+        return;
+    log_warning("forced-stop", "The controller was stopped by force, although the stop was planned",
+                "Check that the demote hook ends all of it. If it only needs more time, raise stop_timeout",
+                "lease=%s member=%s reason=%s epoch=%" PRIu64 " why=%s", n->config->name, n->config->member,
+                lease_reason_name(reason), s->epoch, LOG_QUOTE(s->force));
+    history_add(n, &event);
+}
+
 void stops_apply_note(struct node *n, const struct lease_command *c)
 {
     struct stops *s = &n->stops;
@@ -87,6 +112,8 @@ void stops_apply_note(struct node *n, const struct lease_command *c)
         record_fence(n);
     if (c->note.note != LEASE_NOTE_STOPPED)
         return;
+    if (s->current.graceful)
+        report_force(n, c->note.reason);
     strcpy(s->last_force, s->current.force);
     s->current = (struct current_stop){0};
     s->any_confirmed = n->status_due = true;

@@ -10,8 +10,9 @@ struct stops {
     struct current_stop {
         bool graceful;
         bool untracked; /* no tracked process ran when it began */
+        bool waits;     /* a check after the demote hook has found the controller */
         bool wait_logged;
-        uint64_t began_ns;
+        uint64_t epoch, began_ns;
         uint64_t leftovers_since_ns; /* the check has said "stopped" beside tracked processes; 0: never */
         char force[DETAIL_TEXT_SIZE];
     } current;

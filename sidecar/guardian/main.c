@@ -48,6 +48,7 @@
 struct guardian {
     struct page *page;
     struct hook_run hook;
+    bool quiet; /* this attempt to fence is not logged */
     int wake_fd, notify_fd, parent_fd, signal_fd, timer_fd;
     struct page_clock clock;
     struct watchdog *watchdog; /* NULL: none */
@@ -79,6 +80,8 @@ static void on_line(void *userdata, const char *line)
     const struct guardian *g = userdata;
     char quoted[HOOK_LINE_MAX * 2];
 
+    if (g->quiet)
+        return;
     log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s",
              g->page->config.lease, hook_kind_name(g->hook.kind), hook_part_name(&g->hook),
              log_quote(line, quoted, sizeof quoted));
@@ -119,6 +122,7 @@ static struct controller_ref controller_of(const struct guardian *g)
     return ref;
 }
 
+/* A fence repeats five times a second. */
 static bool is_logged(unsigned attempt)
 {
     return attempt == 1 || attempt % 50 == 0;
@@ -231,6 +235,22 @@ static void write_fence_record(const struct guardian *g, unsigned long long epoc
                     "lease=%s path=%s error=\"%s\"", g->page->config.lease, path, strerror(-r));
 }
 
+/* R5.14: the sidecar has ended, and has not raised this alarm. The next one does, also after a boot. */
+static void record_if_late(const struct guardian *g)
+{
+    const struct page_config *c = &g->page->config;
+    unsigned long long epoch = atomic_load(&g->page->epoch), late_ns = page_late_ns(g->page);
+
+    if (late_ns == 0)
+        return;
+    int r = fsio_replace_printf(FSIO_PATH(c->state_dir, PAGE_LATE_FILE), 0600, "%llu %llu %llu\n", epoch,
+                                (unsigned long long)clocks_wall_ms(), late_ns);
+
+    log_error("late-fence", "The fence has outlasted the lease, so two controllers may have run",
+              r == 0 ? "Start the sidecar: it raises the alarm" : "Check state_dir: no alarm can follow",
+              "lease=%s member=%s epoch=%llu late_ms=%llu", c->lease, c->member, epoch, late_ns / NS_PER_MS);
+}
+
 /*
  * A check hook that exits with 1 instead of 3 would keep the guardian and its flock alive for ever, even
  * after the configuration is fixed. So a signal may end the guardian, but not if the check says "running".
@@ -252,9 +272,13 @@ static bool fence_until_stopped(struct guardian *g, struct page_view *view, cons
 
     notify_sidecar(g);
     for (unsigned attempt = 1;; attempt++) {
+        g->quiet = !is_logged(attempt);
         atomic_fetch_add(&g->page->fence_attempts, 1);
 
         enum hook_outcome check_outcome = fence_once(g, reason, attempt, &fence_outcome);
+
+        if (check_outcome == HOOK_STOPPED && atomic_load(&g->page->found_stopped_ns) == 0)
+            atomic_store(&g->page->found_stopped_ns, clocks_boot_ns());
         bool undone = check_outcome == HOOK_STOPPED && run_extra_hooks(g, reason, attempt) &&
                       floating_ips_are_gone(g, attempt);
 
@@ -455,6 +479,7 @@ int main(int argc, char *argv[])
     notify_sidecar(&g); /* the previous guardian may have set "stopped" and died before notifying */
     run_guardian(&g);
     watchdog_stop_and_free(g.watchdog);
+    record_if_late(&g);
     if (g.page->config.cgroup_base[0])
         cgroup_remove(g.page->config.cgroup_base);
     return 0;

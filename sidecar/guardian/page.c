@@ -10,7 +10,7 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-#define MAGIC        UINT32_C(0x676c7038)
+#define MAGIC        UINT32_C(0x676c7039)
 #define ANCHOR_TRIES 8
 
 /* The word: deadline in us (rounded down; 0: none), 8 bits of generation, stopped, fencing. */
@@ -162,6 +162,13 @@ bool page_is_stopped(const struct page *page, uint64_t *ret_epoch)
         return false;
     *ret_epoch = atomic_load(&page->epoch);
     return true;
+}
+
+uint64_t page_late_ns(const struct page *page)
+{
+    uint64_t end_ns = atomic_load(&page->lease_end_ns), stopped_ns = atomic_load(&page->found_stopped_ns);
+
+    return end_ns == 0 ? 0 : sub_u64(stopped_ns != 0 ? stopped_ns : clocks_boot_ns(), end_ns);
 }
 
 void page_set_extra_hooks(struct page *page, const char *path)

@@ -37,6 +37,8 @@
 
 /* In run_dir: "EPOCH TIME REASON" of a fence that outlasted its sidecar. The next start reports it. */
 #define PAGE_FENCE_FILE "fenced"
+/* In state_dir: "EPOCH TIME_MS LATE_NS" of a late fence that no sidecar has reported (R5.14). */
+#define PAGE_LATE_FILE "late-fence"
 
 #define PAGE_SUPERVISORS_MAX 32 /* parts of a promote: HOOK_PARTS_MAX */
 
@@ -81,6 +83,11 @@ struct page {
     _Atomic uint64_t supervisors[PAGE_SUPERVISORS_MAX];
     /* Counts fence attempts, and so shows that a fencing guardian is alive. Only the guardian writes it. */
     _Atomic uint64_t fence_attempts;
+    /*
+     * R5.14, on CLOCK_BOOTTIME, only for reports. The deadline of the controller that may run, which also
+     * follows the renewals during a fence; 0: none runs. And when a fence first found it stopped; 0: not yet.
+     */
+    _Atomic uint64_t lease_end_ns, found_stopped_ns;
     /* enum device_state, and the generation that it is for; changed by the guardian only */
     _Atomic uint64_t watchdog;
     /* enum device_driver and the device's shortest time-out, for advice; changed by the guardian only */
@@ -108,6 +115,9 @@ bool page_is_fencing(const struct page *page);
 bool page_is_stopped(const struct page *page, uint64_t *ret_epoch);
 void page_set_extra_hooks(struct page *page, const char *path);
 void page_clear_supervisors(struct page *page); /* call when no process is left, before the next promote */
+
+/* For how long the controller may have run after the end of its lease, until now. */
+uint64_t page_late_ns(const struct page *page);
 
 /* A reader's own clock, counted on from the newest anchor it has seen. Zero-initialise it. */
 struct page_clock {

@@ -107,6 +107,7 @@ const ALARMS = {
   "double": "Two sidecars have the same name. Give one of them a name of its own.",
   "lost": "Two sidecars have the same memory, as after a clone of a host, " +
     "or the row of the lease is gone.",
+  "late-fence": "Check the controller's data. Then make the fence hook on that member kill at once.",
   "files-kept": "The leader lacks these changes. Copy to it what is still needed.",
   "files-unstored": "A leader on another host lacks those changes. Run galera-lease status on that member.",
   "files-old": "The last leader has the newer files. Copy from its backup what is still needed.",
@@ -187,7 +188,8 @@ function reasonText(e) {
 }
 
 function handoverRow(s, h) {
-  const why = h.text.why + (h.text.asked_by && `; asked by ${h.text.asked_by}`);
+  const why = h.text.why + (h.text.asked_by && `; asked by ${h.text.asked_by}`) +
+    (h.text.stop ? `; stopped ${h.text.stop}` : "");
   return ["tr", { role: "row" }, cell("short", when(h.at, s.now).replace(" UTC", "")),
     labelled("from", "short", h.from_member ?? ""), labelled("to", "short", h.to_member),
     labelled("downtime", "short", h.from_member ? h.text.downtime : ""), cell("comment", why),

@@ -313,6 +313,7 @@ static void render_alarms(struct metrics *m, const struct view *v)
     add_family(m, "alarms_total", "counter", "Alarms that this member raised.");
     for (size_t i = 0; i < ARRAY_SIZE(notes); i++)
         add_sample(m, "alarm", lease_note_name(notes[i]), v->counters.alarms[notes[i]]);
+    add_sample(m, "alarm", "late-fence", v->counters.late_fences);
     if (v->details.sync.state == SYNC_STATE_NONE)
         return;
     for (enum sync_note note = SYNC_NOTE_KEPT; note < SYNC_NOTES; note++)

@@ -13,10 +13,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "controller/controller.h"
 #include "controller/process.h"
 #include "hook/hook.h"
 #include "libexec/process_hook.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/parse.h"
 
@@ -76,6 +78,8 @@ static int demote(const struct command *c, uint64_t budget_ms)
         puts("it did not end by itself: killing what is left");
         if (!process_hook_fence(c, budget_ms * 2 / 10))
             return EXIT_FAILURE;
+        controller_record_force(
+            c->run_dir, FORMAT(64, "it had not ended %.1f s after SIGTERM", (double)budget_ms * 0.7 / 1000));
     }
     if (died && unreported)
         print_last_line(log); /* after the stop: its disk may hang */

@@ -3,10 +3,12 @@
 #include <signal.h>
 #include <string.h>
 
+#include "controller/controller.h"
 #include "controller/unit.h"
 #include "libexec/unit_hook.h"
 #include "proc/pidref.h"
 #include "util/clocks.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/wordlist.h"
 
@@ -105,6 +107,15 @@ static int kill_rest(struct unit_hook *h)
                : unit_hook_report_unknown(h);
 }
 
+/* systemd kills a unit by itself if that has a shorter time-out than we have. */
+static void record_timeouts(struct unit_hook *h)
+{
+    UNIT_SET_FOREACH (u, &h->set)
+        if (unit_name_has_type(u->id, "service") && strcmp(u->active_state, "failed") != 0 &&
+            manager_has_timed_out(&h->manager, u->id) > 0)
+            controller_record_force(h->run_dir, FORMAT(512, "%s exceeded its TimeoutStopSec=", u->id));
+}
+
 int unit_hook_demote(struct unit_hook *h)
 {
     uint64_t kill_ns = h->started_ns + h->budget_ns - min_u64(h->budget_ns / 10 * 3, KILL_PHASE_NS);
@@ -126,9 +137,17 @@ int unit_hook_demote(struct unit_hook *h)
     if (planned && clocks_boot_ns() < term_ns)
         await_leftover_children(h, term_ns);
     unit_terminate(h->run_dir);
-    if (!await_empty(h, kill_ns, NULL))
-        printf("%s did not end by itself: killing what is left\n", h->unit_names);
-    return kill_rest(h);
+    if (await_empty(h, kill_ns, NULL)) {
+        if (planned)
+            record_timeouts(h);
+        return kill_rest(h);
+    }
+    printf("%s did not end by itself: killing what is left\n", h->unit_names);
+    int code = kill_rest(h);
+
+    controller_record_force(h->run_dir, FORMAT(64, "its units still had processes after %.1f s",
+                                               (double)(kill_ns - h->started_ns) / NS_PER_S));
+    return code;
 }
 
 /* After the kill, systemd gets a moment to close sockets and to run the units' own stop commands. */

@@ -37,6 +37,7 @@ struct counters {
     uint64_t write_stalls;                /* in which this member kept leading */
     uint64_t alarms[LEASE_NOTE_LAST + 1]; /* raised here */
     uint64_t sync_alarms[SYNC_NOTES];
+    uint64_t late_fences;
     struct {
         uint64_t count, timeouts, total_ns, max_ns;
     } pauses; /* of the controller (R23) */

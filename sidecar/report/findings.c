@@ -111,3 +111,11 @@ const char *report_level_name(enum report_level level)
 
     return names[level];
 }
+
+bool report_quotes(const struct lease_report *report, const char *text)
+{
+    REPORT_FOREACH (finding, report)
+        if (text[0] && strstr(finding->text, text))
+            return true;
+    return false;
+}

@@ -98,6 +98,7 @@ __attribute__((format(printf, 5, 6))) void report_add(struct lease_report *repor
                                                       const char *member, const char *remedy,
                                                       const char *format, ...);
 
+bool report_quotes(const struct lease_report *report, const char *text); /* does a finding contain it? */
 bool report_has(const struct lease_report *report, enum report_kind kind);
 const struct report_kind_info *report_info(const struct report_finding *finding);
 bool report_is_warning(const struct report_finding *finding);

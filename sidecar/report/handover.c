@@ -78,6 +78,16 @@ static void describe_files(const struct table *t, size_t row, char ret[HANDOVER_
         strbuf_append_or_cut(ret, HANDOVER_TEXT_SIZE, ". %s", note);
 }
 
+static void describe_stop(const struct table *t, size_t row, char ret[HANDOVER_TEXT_SIZE])
+{
+    const char *force = table_text(t, row, HANDOVER_FORCED_STOP),
+               *late = table_text(t, row, HANDOVER_LATE_FENCE);
+
+    snprintf(ret, HANDOVER_TEXT_SIZE, "%s%s%s%s%s", force[0] ? "by force: " : "", force,
+             force[0] && late[0] ? "; " : "", late[0] ? "too late: " : "", late);
+    utf8_sanitise(ret);
+}
+
 void handover_describe(const struct table *t, size_t row, struct handover_text *ret)
 {
     const char *from = table_text(t, row, HANDOVER_FROM), *reason = table_text(t, row, HANDOVER_REASON),
@@ -96,6 +106,7 @@ void handover_describe(const struct table *t, size_t row, struct handover_text *
         strbuf_append_or_cut(ret->why, sizeof ret->why, ": %s", reason);
     snprintf(ret->asked_by, sizeof ret->asked_by, "%s%s%s", login, login[0] ? " as " : "",
              table_text(t, row, HANDOVER_WHO));
+    describe_stop(t, row, ret->stop);
     describe_files(t, row, ret->files);
     utf8_sanitise(ret->why);
     utf8_sanitise(ret->asked_by);
@@ -132,6 +143,8 @@ json_t *handover_json(const struct table *t, size_t row)
         [HANDOVER_FILES_AGE_MS] = "files_age_ms",
         [HANDOVER_FILES_AGE_ESTIMATED] = "files_age_estimated",
         [HANDOVER_FILES_NOTE] = "files_note",
+        [HANDOVER_FORCED_STOP] = "forced_stop",
+        [HANDOVER_LATE_FENCE] = "late_fence",
     };
     json_t *object = json_object();
     struct handover_text text;
@@ -140,7 +153,7 @@ json_t *handover_json(const struct table *t, size_t row)
         json_object_set_new(object, keys[column], cell_json(t, row, column));
     handover_describe(t, row, &text);
     json_object_set_new(object, "text",
-                        json_pack("{s:s, s:s, s:s, s:s}", "why", text.why, "asked_by", text.asked_by,
-                                  "downtime", text.downtime, "files", text.files));
+                        json_pack("{s:s, s:s, s:s, s:s, s:s}", "why", text.why, "asked_by", text.asked_by,
+                                  "downtime", text.downtime, "files", text.files, "stop", text.stop));
     return object;
 }

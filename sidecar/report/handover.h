@@ -15,6 +15,7 @@ struct handover_text {
     char downtime[48];
     char why[HANDOVER_TEXT_SIZE];
     char asked_by[HANDOVER_TEXT_SIZE]; /* empty: there was no request */
+    char stop[HANDOVER_TEXT_SIZE];     /* empty: it was neither late, nor planned and forced */
     char files[HANDOVER_TEXT_SIZE];    /* empty: none were synced */
 };
 

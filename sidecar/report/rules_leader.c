@@ -194,6 +194,8 @@ static void explain_missing_leader(const struct lease_facts *f, struct lease_rep
 
     if (!remedy)
         remedy = reason || alive > 0 ? LIST_REMEDY : "start the sidecars";
+    if (reason && report_quotes(report, reason))
+        reason = NULL;
     report_add(
         report, needs_operator ? REPORT_NO_LEADER_FOR_GOOD : REPORT_NO_LEADER, NULL, remedy,
         "%s; %zu member(s) alive%s%s",

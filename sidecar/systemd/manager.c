@@ -161,6 +161,20 @@ int manager_get_active_state(struct manager *m, const char *unit, char ret[MANAG
     return r < 0 ? r : 0;
 }
 
+int manager_has_timed_out(struct manager *m, const char *service)
+{
+    _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+    const char *result = "";
+    _cleanup_(freep) char *object = NULL;
+    int r = sd_bus_path_encode(OBJECT "/unit", service, &object);
+
+    if (r >= 0)
+        r = call(m, &(struct call){object, PROPERTIES, "Get", SERVICE ".Service", "Result"}, &reply);
+    if (r >= 0)
+        r = sd_bus_message_read(reply, "v", "s", &result);
+    return r < 0 ? r : strcmp(result, "timeout") == 0;
+}
+
 int manager_has_frozen(struct manager *m, const char *unit)
 {
     _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;

@@ -45,6 +45,9 @@ int manager_get_active_state(struct manager *manager, const char *unit, char ret
 /* 1: `systemctl freeze` applies to @unit. */
 int manager_has_frozen(struct manager *manager, const char *unit);
 
+/* 1: the last start or stop of @service has run out of its time. */
+int manager_has_timed_out(struct manager *manager, const char *service);
+
 /* 1: a job of @unit is queued or runs. */
 int manager_has_job(struct manager *manager, const char *unit);
 

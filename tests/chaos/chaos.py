@@ -54,6 +54,8 @@ TIMELINE_EVENTS = {
     "regression",
     "no-row",
     "unstopped",
+    "forced-stop",
+    "late-fence",
     "guardian",
     "lock",
     "request",

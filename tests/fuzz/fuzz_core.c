@@ -293,6 +293,8 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
         e->type = LEASE_EVENT_HOOK;
         e->hook.id = w->hook.hook.id - (how >> 6 & 1);
         e->hook.result = (enum lease_hook_result)(how % 3);
+        if (w->hook.hook.hook == LEASE_HOOK_DEMOTE && e->hook.result == LEASE_HOOK_STOPPED)
+            e->hook.result = LEASE_HOOK_NOT_RUN;
         break;
     case 9:
         how = take(in);
@@ -421,6 +423,8 @@ static void start_core(struct world *w, struct input *in)
     start.start.mid_promote = b & 4;
     start.start.rebooted = b & 8;
     start.start.adopt = b & 16;
+    start.start.adopt_graceful = b & 64;
+    start.start.adopt_restart = b & 128;
     start.start.epoch_started = b & 32 ? start.start.epoch_seen : 0;
     lease_init(&w->lease, &w->config);
     step(w, &start);

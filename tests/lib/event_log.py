@@ -12,6 +12,8 @@ EVENTS = (
     "regression",
     "no-row",
     "unstopped",
+    "forced-stop",
+    "late-fence",
     "double",
     "hold",
     "unhold",
@@ -113,7 +115,7 @@ def first_unlogged(events, log):
     """Returns the first event that is missing or out of order in the log, or None."""
     rest = iter(log)
     for what, reason in events:
-        free_text = what.startswith(("stall", "files-"))  # in the history, their reason is free text
+        free_text = what.startswith(("stall", "files-", "forced-stop", "late-fence"))  # in the history
         if not any(w == what and (free_text or reason.startswith(r)) for w, r in rest):
             return f"{what} ({reason})"
     return None

@@ -163,6 +163,9 @@ static void act_demote(struct world *w, struct host *h, unsigned slot, enum hook
         h->controller.record_removed = h->controller.supervised && random_chance(w, 50);
     else if (m == HOOKS_OK || m == HOOKS_SLOW)
         controller_stop(w, h, took);
+    /* R5.11: some hooks only send a signal. */
+    if (h->hooks[slot].budget_ns > w->options.timing.demote_budget_ns && took % 2 == 0)
+        took = 0;
     /* A lying hook reports success without stopping anything. */
     if (m != HOOKS_HANG)
         report_result(w, h, slot, took + MS, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
@@ -180,6 +183,8 @@ static void act_check(struct world *w, struct host *h, unsigned slot, enum hook_
     if (!finds_nothing_running &&
         (h->promote.alive || h->controller.stopping || w->now < h->controller.healthy_at))
         true_result = LEASE_HOOK_FAILED;
+    if (sees_controller && slot == SLOT_SIDECAR && h->sidecar.lease.stop.phase == LEASE_STOP_WAIT)
+        true_result = LEASE_HOOK_DONE; /* R5.12 */
     if (m == HOOKS_HANG && slot == SLOT_SIDECAR)
         return;
     uint64_t took =

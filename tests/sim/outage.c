@@ -97,13 +97,18 @@ static void on_hook(struct world *w, struct outage_member *m, enum lease_hook ho
         m->promoted_at = w->now;
         w->outage.starts += !faults_lasted(w, w->now);
     }
+    if (hook == LEASE_HOOK_CHECK) {
+        m->hook_until = 0;
+        return;
+    }
     bool ends_for_a_stop = hook == LEASE_HOOK_DEMOTE && database_head(w)->row.stopped;
 
-    if (hook == LEASE_HOOK_CHECK || (w->outage.starts > (hook == LEASE_HOOK_PROMOTE) && !ends_for_a_stop))
+    if (w->outage.starts > (hook == LEASE_HOOK_PROMOTE) && !ends_for_a_stop)
         m->hook_until = 0; /* without a fault, the first start must work */
     else
         m->hook_until =
             end_of(w, w->now, hook == LEASE_HOOK_PROMOTE ? o->timing.promote_budget_ns : o->stop_timeout_ns);
+    m->stop_until = hook == LEASE_HOOK_DEMOTE ? m->hook_until : 0;
 }
 
 static void on_role(struct world *w, struct outage_member *m, const struct lease_command *c)
@@ -174,6 +179,8 @@ static enum delay host_delay(const struct world *w, const struct host *h)
     const struct outage_member *m = &w->outage.members[h->index];
 
     if (h->hooks[SLOT_SIDECAR].active && w->now < m->hook_until)
+        return DELAY_HOOK;
+    if (h->sidecar.alive && h->controller.alive && w->now < m->stop_until) /* R5.11 */
         return DELAY_HOOK;
     if (h->sidecar.alive && faults_lasted(w, m->sent_at) &&
         w->now < end_of(w, m->sent_at, lost_statement_ns(w, h)))

@@ -422,6 +422,8 @@ void sidecar_start(struct world *w, struct host *h)
     e.start.mid_promote = h->promote.alive; /* recorded in run_dir */
     files_amend_saved_state(w, h, &e.start);
     e.start.adopt = h->adoption_requested;
+    e.start.adopt_graceful = e.start.adopt && h->controller.gen % 3 != 0;
+    e.start.adopt_restart = e.start.adopt && h->controller.gen % 3 == 1;
     h->adoption_requested = false;
     simlog(w, host_name(h->index), "the sidecar starts%s, %s", s->old_version ? " (released)" : "",
            e.start.remaining_ns ? "maybe to resume" : "no resume");

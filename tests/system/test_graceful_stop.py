@@ -1,5 +1,7 @@
 """A planned stop waits for a controller whose demote hook returns early, and names any force (R5.11-13)."""
 
+import json
+
 import pytest
 
 from member_steps import write_script
@@ -54,3 +56,52 @@ def test_daemon_gets_its_time(group, hooks):
     group.init().start().wait_leader(10)
     assert "force" not in run(member, "restart")
     assert (member.dir / "clean").exists() and "event=fence " not in member.log_text()
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize(
+    "hooks, cause",
+    [
+        pytest.param({"demote": ":", "stop_timeout": "1s"}, "it had not stopped after", id="ignored"),
+        pytest.param({"demote": "/no/such/ctl", "stop_timeout": "10m"}, "exit status 127", id="not-run"),
+        pytest.param(
+            {"helper": "sleep 600", "stop_timeout": "10m"},
+            "processes were left",
+            id="leftover",
+            marks=pytest.mark.full,
+        ),
+    ],
+)
+def test_stop_names_the_force(group, hooks, cause):
+    member = add_daemon(group, **hooks)
+    group.init().start().wait_leader(10)
+    assert cause in run(member, "stop", "--reason", "test").partition("stopped by force: ")[2]
+
+
+@pytest.mark.deep
+@pytest.mark.full
+@pytest.mark.any_server
+def test_verbs_and_history_name_a_killed_command(group):
+    first, second = group.add(1, stop_timeout="1s"), group.add(2, stop_timeout="1s")
+    first.command += " --ends-after 60000"
+    group.init()
+    first.start()
+    group.wait_leader(10)
+    second.start().wait_joined()
+    words = "by force: it had not ended 0.7 s after SIGTERM"
+
+    def stop_with(member, *verb):
+        wait_for("a tick", lambda: member.status()["epoch"] in [s[1] for s in member.starts()], 10)
+        return run(member, *verb)
+
+    assert words in stop_with(first, "restart")
+    assert json.loads(stop_with(first, "switchover", "--to", "m2", "--json"))["forced_stop"] in words
+    assert "force" not in stop_with(second, "step-down")
+    wait_for("three rows", lambda: run(first, "history", "--handovers").count("why:") == 3, 10)
+    _, forced, clean = json.loads(run(first, "history", "--handovers", "--json"))
+    assert forced["forced_stop"] in words and clean["forced_stop"] is None
+    assert run(first, "history", "--handovers").count(words) == 1
+    wait_for("a healthy lease", lambda: "Accepting heartbeats" in run(first, "list"), 10)
+    wait_for("a good start", lambda: "starting" not in run(first, "list", "--long"), 10)
+    drill = first.cli("drill", "--yes", timeout=120)
+    assert f"on m1 the controller was stopped {words}" in drill.stderr and drill.stderr.count("force") == 1

@@ -74,6 +74,11 @@ HISTORIES = {
         "a b expired ~10 recent ~13",
     ),
     "cut off": (IS_LOST + "15 a 1 demoting deadline", "a b deadline 5 recent ~8"),
+    "late fence": (IS_LOST + "15 a 1 demoting deadline; 29 a 1 late-fence x", "a b deadline ~5 recent ~8"),
+    "restarted by enable": (
+        "0 a 1 acquired adopt; 0 a 1 demoting restart; 2 a 2 leading restart",
+        "a a restart 2 complete 0",
+    ),
     "rebooted": (IS_LOST + "15 a 1 demoting start", "a b expired ~10 recent ~13"),
     "lost in its stop": (IS_LOST + "11 a 1 demoting shutdown", "a b shutdown 9 recent ~12"),
     "crash": (LEADS + "10 a 1 demoting unhealthy; 11 b 2 leading free", "a b unhealthy ~1 recent ~4"),

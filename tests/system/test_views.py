@@ -214,15 +214,18 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
     views = set(views) & set(public_views(root))
     roles = "owner@localhost", "reader", "operator", "sidecar", "controller"
     root("SET timestamp = UNIX_TIMESTAMP() + 100")
+    widths = {view: len(root(f"SHOW COLUMNS FROM {view}")) for view in views}  # new columns come last
 
     def state():
-        found = {view: sorted(map(str, root(f"SELECT * FROM {view}"))) for view in views}
+        found = {v: sorted(str(row[: widths[v]]) for row in root(f"SELECT * FROM {v}")) for v in views}
         found |= {role: set(root(f"SHOW GRANTS FOR galera_lease_{role}")) for role in roles}
         tables = catalog(root, "table_name", "tables", "table_type = 'BASE TABLE'")
         return found | {name: root(f"SHOW CREATE TABLE {name}") for (name,) in tables}
 
     run_init(member)  # it takes the old renewal for a restore, once
     before = state()
+    older = member.cli("history", "--handovers")
+    assert older.returncode == 0, older.stderr
     group.init()
     after = state()
     drop_schema(member.node)

@@ -100,6 +100,8 @@ static void random_start(struct lease_event *e)
     random_nonce(e->start.next.bytes);
     random_nonce(e->start.incarnation.bytes);
     e->start.adopt = random_below(2);
+    e->start.adopt_graceful = random_below(2);
+    e->start.adopt_restart = random_below(2);
 }
 
 static void random_probe(struct lease_event *e)
@@ -183,7 +185,7 @@ static void random_event(struct trace_event *t)
     case LEASE_EVENT_PROBE: random_probe(e); break;
     case LEASE_EVENT_HOOK:
         e->hook.id = (uint32_t)random_number();
-        e->hook.result = random_below(3);
+        e->hook.result = random_below(4);
         break;
     case LEASE_EVENT_GUARDIAN:
         e->guardian.kind = random_below(4);

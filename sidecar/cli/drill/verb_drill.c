@@ -9,6 +9,7 @@
 #include "cli/terminal.h"
 #include "db/blocking/report_read.h"
 #include "db/sql/version.h"
+#include "db/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
@@ -265,6 +266,25 @@ static void run(struct job *j)
     record_end(j);
 }
 
+/* R5.13. Such a move still passes: the next host has started well. */
+static void warn_of_forced_stops(struct job *j)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    const char *sql = FORMAT(512, FORCED_STOPS_SQL, j->config.name, (unsigned long long)j->drill.first_epoch);
+    char member[LEASE_NAME_MAX + 1], why[ROWS_TEXT_MAX + 1];
+
+    fflush(stdout);
+    if (!j->db || !ensure_connected(j) || blocking_query(j->db, false, sql, &t, &j->error) != BLOCKING_OK) {
+        output_error("warning: it is unknown whether a stop needed force: %s", j->error.text);
+        return;
+    }
+    for (size_t i = 0; i < t->rows; i++) {
+        utf8_copy(member, sizeof member, table_text(t, i, 0));
+        utf8_copy(why, sizeof why, table_text(t, i, 1));
+        output_error("warning: on %s the controller was stopped by force: %s", member, why);
+    }
+}
+
 static int plan_and_run(struct job *j)
 {
     struct drill *d = &j->drill;
@@ -282,6 +302,8 @@ static int plan_and_run(struct job *j)
     if (drill_moves(d) > 0)
         run(j);
     r = j->options.json ? drill_print_json(d, lease, worst_outage_ns) : drill_print_table(d, lease);
+    if (j->asked)
+        warn_of_forced_stops(j);
     return drill_passed(d) ? r : CLI_FAILED;
 }
 

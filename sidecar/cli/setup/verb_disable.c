@@ -361,6 +361,14 @@ static void print_result(const struct disable *d, bool changed)
         print_next_step(d);
 }
 
+static void warn_of_forced_stop(const struct config *c)
+{
+    const struct local_status status = local_status_last(c);
+
+    if (status.forced_stop[0])
+        output_error("warning: the controller was stopped by force: %s", status.forced_stop);
+}
+
 /* The administrator is needed only for an old schema. An error in these options is refused in any case. */
 static int check_admin_login(const struct cli_options *o, const struct config *c)
 {
@@ -376,7 +384,7 @@ static int check_admin_login(const struct cli_options *o, const struct config *c
 static int disable(const struct cli_options *o, json_t *lines, const struct config **ret_config)
 {
     static struct disable d;
-    bool changed = false;
+    bool changed = false, led = false;
 
     *ret_config = &d.config;
     d = (struct disable){.options = o};
@@ -395,6 +403,7 @@ static int disable(const struct cli_options *o, json_t *lines, const struct conf
         else
             plan_leave_to_others(&plan, &d);
         changed = changed || plan_has_changes(&plan);
+        led = led || (d.facts.leads && d.facts.service_enabled);
         r = plan_run(&plan, o->dry_run);
         if (r != PLAN_AGAIN)
             break;
@@ -404,6 +413,8 @@ static int disable(const struct cli_options *o, json_t *lines, const struct conf
     if (r == CLI_OK) {
         print_result(&d, changed);
         fflush(stdout);
+        if (led && !o->dry_run)
+            warn_of_forced_stop(&d.config);
         r = report_unstored_files(&d);
     }
     units_deinit(&d.units);

@@ -80,3 +80,6 @@ static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop"
 
 /* In the outcome of a handover. */
 #define ACTION_UNSTORED_TEXT "files are not stored"
+
+/* The outcome of a request ends with this and a cause, if its stop needed force (R5.13). */
+#define ACTION_FORCED_TEXT ". It was stopped by force: "

@@ -17,13 +17,20 @@ enum handover_column {
     HANDOVER_FILES_AGE_MS,
     HANDOVER_FILES_AGE_ESTIMATED,
     HANDOVER_FILES_NOTE,
+    HANDOVER_FORCED_STOP,
+    HANDOVER_LATE_FENCE,
     HANDOVER_COLUMNS
 };
 
 #define HANDOVERS_SINCE_SQL " AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND"
 
-/* The lease; nothing or HANDOVERS_SINCE_SQL; the number of rows. */
+/*
+ * The lease; nothing or HANDOVERS_SINCE_SQL; the number of rows. The join supplies the columns that the view
+ * lacks before revision 18.
+ */
 #define HANDOVERS_SQL                                                                                        \
     "SELECT at, epoch, from_member, to_member, cause, reason, who, login, ROUND(downtime_s * 1000), "        \
-    "downtime_estimated, files, ROUND(files_age_s * 1000), files_age_estimated, files_note "                 \
-    "FROM galera_lease.handovers WHERE lease = '%s'%s ORDER BY epoch DESC LIMIT %d"
+    "downtime_estimated, files, ROUND(files_age_s * 1000), files_age_estimated, files_note, "                \
+    "forced_stop, late_fence FROM galera_lease.handovers "                                                   \
+    "NATURAL LEFT JOIN (SELECT NULL AS forced_stop, NULL AS late_fence) older "                              \
+    "WHERE lease = '%s'%s ORDER BY epoch DESC LIMIT %d"

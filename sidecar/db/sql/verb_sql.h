@@ -54,6 +54,11 @@
     "l.name = '%s' AND r.epoch = l.epoch AND r.claimed_by <> '' AND " ACTION_ORIGIN_SQL                      \
     " = 'stop' ORDER BY r.id DESC LIMIT 1"
 
+/* The lease, and the first epoch. */
+#define FORCED_STOPS_SQL                                                                                     \
+    "SELECT member, reason FROM galera_lease.event WHERE lease = '%s' AND what = 'forced-stop' "             \
+    "AND epoch >= %llu ORDER BY epoch LIMIT 256"
+
 #define DAMAGED_LEASE_SQL                                                                                    \
     "SELECT l.epoch, l.counter, COALESCE((SELECT m.name FROM galera_lease.member m WHERE m.lease = l.name "  \
     "AND m.role IN ('leader', 'promoting') ORDER BY m.seen_at DESC LIMIT 1), l.holder) "                     \
