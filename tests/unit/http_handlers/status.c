@@ -50,7 +50,8 @@ static void test_status_file_has_all_released_fields(void **state)
         "'name_confirmed':false,'rank':0,'last_error_at':0,'drift':'','units':'','write_stall':null,"
         "'stall_protection':'ready','warnings':[],'more_warnings':false,'notes':[],"
         "'health_url':{'state':'not asked','why':''},"
-        "'adoption':{'done':true,'refusal':null,'watch_left_ms':0},"
+        "'adoption':{'done':true,'restarted':false,'stopped':false,"
+"'refusal':null,'watch_left_ms':0},"
         "'watchdog':{'device':'','armed':false,'fault':'','advice':''}}");
     free(text);
 }
