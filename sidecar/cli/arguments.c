@@ -90,10 +90,22 @@ static const struct flag {
      "the controller's systemd unit, on the first host; can be repeated"},
     {FLAG_COMMAND, "command", "TEXT", STORE_TEXT, FIELD(command),
      "or the command that runs it in the foreground"},
+    {FLAG_SCRIPTS, "promote", "TEXT", STORE_TEXT, FIELD(scripts[SCRIPT_PROMOTE]),
+     "or the command that starts it in the background"},
+    {FLAG_SCRIPTS, "demote", "TEXT", STORE_TEXT, FIELD(scripts[SCRIPT_DEMOTE]), "the command that stops it"},
+    {FLAG_SCRIPTS, "pid-file", "FILE", STORE_TEXT, FIELD(scripts[SCRIPT_PID_FILE]),
+     "its pid file; --promote needs this or --check"},
+    {FLAG_SCRIPTS, "check", "TEXT", STORE_TEXT, FIELD(scripts[SCRIPT_CHECK]),
+     "your own check: exit code 0 if it runs, and 3 if it is stopped"},
+    {FLAG_SCRIPTS, "fence", "TEXT", STORE_TEXT, FIELD(scripts[SCRIPT_FENCE]), "your own stop by force"},
+    {FLAG_SCRIPTS, "untracked", NULL, STORE_TRUE, FIELD(untracked),
+     "with --fence: the start leaves no process, as with docker start"},
+    {FLAG_SCRIPTS, "run-as", "USER", STORE_TEXT, FIELD(scripts[SCRIPT_RUN_AS]),
+     "who runs these commands, or that of --command; root if not given"},
     {FLAG_EXCLUDE_UNIT, "exclude-unit", "UNIT", STORE_UNIT, FIELD(excluded_units),
      "a unit that is tied to the controller, but may run on every host"},
     {FLAG_ACCEPT_RISK, "accept-risk", NULL, STORE_TRUE, FIELD(accept_risk),
-     "accept units whose stop cannot be proved: their work may run twice"},
+     "accept units or scripts whose stop cannot be proved: their work may run twice"},
     {FLAG_SYNC, "sync", "PATH", STORE_LIST, FIELD(sync),
      "a file or directory that moves with the lease; can be repeated", .option = "sync"},
     {FLAG_SYNC_EXCLUDE, "sync-exclude", "PATTERN", STORE_LIST, FIELD(sync_exclude),
@@ -157,7 +169,8 @@ static const struct {
     const char *title;
     uint64_t flags;
 } flag_groups[] = {
-    {"The controller", FLAG_UNIT | FLAG_COMMAND | FLAG_EXCLUDE_UNIT | FLAG_TRACK_UNIT | FLAG_EXTRA_HOOKS},
+    {"The controller",
+     FLAG_UNIT | FLAG_COMMAND | FLAG_SCRIPTS | FLAG_EXCLUDE_UNIT | FLAG_TRACK_UNIT | FLAG_EXTRA_HOOKS},
     {"Its files and its address", FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_NEIGHBOUR},
     {"Options", 0},
     {"The database", FLAG_SOCKET | FLAG_USER | FLAG_PASSWORD_FILE | FLAG_ACCOUNT_HOST | FLAG_ENDPOINT |

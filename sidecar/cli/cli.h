@@ -38,6 +38,7 @@ struct cli_options {
     char tracked_units[CONFIG_UNITS_SIZE];                                   /* the same */
     const char *command, *endpoint, *tls_ca, *tls_fingerprint, *extra_hooks; /* of enable */
     struct config_list sync, sync_exclude, floating_ip, neighbours;          /* of enable */
+    const char *scripts[SCRIPT_OPTIONS];                                     /* of enable */
     uint64_t timeout_ns; /* the verb's default, unless timeout_given */
     bool timeout_given;
     uint64_t hold_ns;               /* 0: not given */
@@ -45,11 +46,16 @@ struct cli_options {
     bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, run_check_hook,
         watch, handovers;
     bool change_password, accept_cluster, restored, accept_risk, dry_run, no_tls, force, all, yes;
-    bool experimental_pxc, no_selftest, reload; /* of enable */
-    const char *dialect;                        /* of init --print-sql */
-    bool bulk;                                  /* connect for file sync: see struct blocking_config */
-    enum action action;                         /* of the verb */
+    bool experimental_pxc, no_selftest, reload, untracked; /* of enable */
+    const char *dialect;                                   /* of init --print-sql */
+    bool bulk;          /* connect for file sync: see struct blocking_config */
+    enum action action; /* of the verb */
 };
+
+static inline bool cli_names_controller(const struct cli_options *o)
+{
+    return o->units[0] || o->command || o->scripts[SCRIPT_PROMOTE];
+}
 
 /* Finds the verb, reads its options and runs it. Returns the exit code of the process. */
 int cli_main(int argc, char *argv[]);

@@ -10,6 +10,7 @@
 
 #include "cli/cli.h"
 #include "cli/hook_conf.h"
+#include "cli/hook_lint.h"
 #include "cli/sandbox.h"
 #include "cli/service.h"
 #include "cli/terminal.h"
@@ -192,6 +193,20 @@ static void check_hook_configs(const struct config *c, struct findings *f)
                      "may not start again");
 }
 
+/* A call of another daemon may concern something else. The leader reports a controller that has escaped. */
+static void lint_hooks(const struct config *c, struct findings *f)
+{
+    struct hook_lint lint;
+
+    hook_lint_run(c, &lint);
+    for (size_t i = 0; i < lint.error_count; i++)
+        findings_add(f, FINDING_FAIL, "hooks", NULL, lint.errors[i].remedy, "%s", lint.errors[i].reason);
+    if (lint.escape.reason[0])
+        findings_add(
+            f, c->controller_untracked || c->controller_accept_risk ? FINDING_NOTE : FINDING_WARN_EXIT_0,
+            "hooks", NULL, lint.escape.remedy, "%s", lint.escape.reason);
+}
+
 /* Hooks, password file, certificates: as this user sees them. */
 static void check_files(const struct cli_options *o, const struct config *c, struct findings *f)
 {
@@ -202,6 +217,7 @@ static void check_files(const struct cli_options *o, const struct config *c, str
         findings_add(f, FINDING_OK, "config", c->file, NULL,
                      "no mistakes; hooks, password file and certificates can be used");
     check_hook_configs(c, f);
+    lint_hooks(c, f);
     for (size_t i = 0; i < errors.count; i++)
         findings_add(f, FINDING_FAIL, "config", NULL, "fix it: the sidecar does not start like this", "%s",
                      errors.list[i]);

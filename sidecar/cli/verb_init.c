@@ -155,7 +155,7 @@ static int check_server(const struct config *c, struct blocking *db)
 /* Only enable has these flags. On the first host it gives init a temporary configuration. */
 static bool is_called_by_enable(const struct cli_options *o)
 {
-    return o->units[0] || o->command || o->tracked_units[0];
+    return cli_names_controller(o) || o->tracked_units[0];
 }
 
 static int report_failure(const struct cli_options *o, int r, bool timed_out, bool password, const char *step,

@@ -1,7 +1,9 @@
 #include <jansson.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "cli/hook_lint.h"
 #include "daemon/daemon.h"
 #include "cli/cli.h"
 #include "cli/hook_conf.h"
@@ -9,6 +11,7 @@
 #include "config/watchdog.h"
 #include "cli/sandbox.h"
 #include "db/link/worker.h"
+#include "util/fsio.h"
 
 /* Warns about settings that are allowed but risky. */
 static void warn_about_risks(const struct config *c)
@@ -44,13 +47,42 @@ static int print_errors_json(const char *path, const struct config *c, const str
     return errors->count + errors->nonfatal_count == 0 ? CLI_OK : CLI_USAGE;
 }
 
+static void lint_hooks(const struct config *c, struct config_errors *errors)
+{
+    struct hook_lint lint;
+
+    hook_lint_run(c, &lint);
+    for (size_t i = 0; i < lint.error_count; i++)
+        config_errors_add(errors, CONFIG_NONFATAL, "%s: %s: %s", c->file, lint.errors[i].reason,
+                          lint.errors[i].remedy);
+    if (lint.escape.reason[0] && !c->controller_untracked && !c->controller_accept_risk)
+        config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s: %s", c->file, lint.escape.reason,
+                          lint.escape.remedy);
+}
+
+static void check_directory(const struct config *c, const char *option, const char *path,
+                            struct config_errors *errors)
+{
+    int r = fsio_check_writable(FSIO_PATH(path, "probe"));
+
+    if (r < 0)
+        config_errors_add(
+            errors, CONFIG_NONFATAL,
+            "%s: %s: this user cannot write to %s: %s. Choose another directory, or check as the "
+            "sidecar's user",
+            c->file, option, path, strerror(-r));
+}
+
 /* The checks that depend on this host. */
 static void check_host(const struct config *c, struct config_errors *errors)
 {
     size_t nonfatal = errors->nonfatal_count, warnings = errors->warning_count;
     struct problem problem;
 
+    check_directory(c, "state_dir", c->state_dir, errors);
+    check_directory(c, "run_dir", c->run_dir, errors);
     hook_conf_check(c, errors);
+    lint_hooks(c, errors);
     if (sandbox_is_outdated(c))
         config_errors_add(errors, CONFIG_WARNING,
                           "%s: warning: a hook, command, directory or floating IP does not fit the sandbox "

@@ -31,9 +31,10 @@ static int verb_version(const struct cli_options *o)
 static const struct cli_verb verbs[] = {
     {"enable",
      CONFIG_FLAGS | INIT_FLAGS | FLAG_UNIT | FLAG_EXCLUDE_UNIT | FLAG_ACCEPT_RISK | FLAG_COMMAND |
-         FLAG_TIMEOUT | FLAG_ENDPOINT | FLAG_TLS_CA | FLAG_NO_TLS | FLAG_I_STOPPED_IT | FLAG_DRY_RUN |
-         FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS | FLAG_EXPERIMENTAL_PXC |
-         FLAG_TLS_FINGERPRINT | FLAG_NO_SELFTEST | FLAG_TRACK_UNIT | FLAG_NEIGHBOUR | FLAG_RELOAD | FLAG_JSON,
+         FLAG_SCRIPTS | FLAG_TIMEOUT | FLAG_ENDPOINT | FLAG_TLS_CA | FLAG_NO_TLS | FLAG_I_STOPPED_IT |
+         FLAG_DRY_RUN | FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS |
+         FLAG_EXPERIMENTAL_PXC | FLAG_TLS_FINGERPRINT | FLAG_NO_SELFTEST | FLAG_TRACK_UNIT | FLAG_NEIGHBOUR |
+         FLAG_RELOAD | FLAG_JSON,
      30, verb_enable, "put a service under the lease, or add this host to it", .group = "Set up",
      .example = "--unit app --sync /srv/app --floating-ip 10.0.0.100/24"},
     {"disable", CONFIG_FLAGS | ADMIN_FLAGS | FLAG_DRY_RUN | FLAG_JSON, 10, verb_disable,
@@ -251,7 +252,7 @@ static size_t lease_verb_length(const char *text)
 
 static void choose_config(const struct cli_verb *v, struct cli_options *o)
 {
-    bool names_controller = o->units[0] || o->command || o->tracked_units[0];
+    bool names_controller = cli_names_controller(o) || o->tracked_units[0];
 
     if (!o->all && !o->config_path[0] && (v->flags & FLAG_CONFIG) && !names_controller)
         strcpy(o->config_path, session_default_config());

@@ -191,7 +191,7 @@ bool config_promotes_with(const struct config *config, const char *name)
     return is_shipped_as(config->promote, name);
 }
 
-static bool is_shipped(const char *hook)
+bool config_hook_is_shipped(const char *hook)
 {
     WORDLIST_FOREACH (name, "address-only event-scheduler floating-ip process scripts systemd")
         if (is_shipped_as(hook, name.word))
@@ -201,12 +201,12 @@ static bool is_shipped(const char *hook)
 
 bool config_has_own_check(const struct config *c)
 {
-    return c->scripts.check_command[0] || (c->check[0] && !is_shipped(c->check));
+    return c->scripts.check_command[0] || (c->check[0] && !config_hook_is_shipped(c->check));
 }
 
 bool config_has_own_fence(const struct config *c)
 {
-    return c->scripts.fence_command[0] || (c->fence[0] && !is_shipped(c->fence));
+    return c->scripts.fence_command[0] || (c->fence[0] && !config_hook_is_shipped(c->fence));
 }
 
 bool config_is_address_only(const struct config *config)
@@ -265,5 +265,6 @@ struct hook_facts config_hook_facts(const struct config *c)
                                .libexec_dir = config_libexec_dir(c),
                                .promote_cgroup = "",
                                .unit = c->controller_unit,
+                               .scripts = &c->scripts,
                                .nonce = no_nonce};
 }

@@ -184,6 +184,7 @@ struct hook_facts config_hook_facts(const struct config *config);
 bool config_promotes_with(const struct config *config, const char *name);
 
 /* Has the user written the check, or the fence? A copy of a shipped hook counts as the user's. */
+bool config_hook_is_shipped(const char *path);
 bool config_has_own_check(const struct config *config);
 bool config_has_own_fence(const struct config *config);
 

@@ -1,6 +1,6 @@
 # The option table, and how a configuration is read and validated.
 conf_deps = [core_dep, util_dep, db_dep, device_dep, handlers_dep, http_client_dep, monitor_dep, units_dep,
-  net_dep, dep_config]
+  hook_dep, net_dep, dep_config]
 libconf = static_library('conf',
   'config.c', 'files.c', 'lists.c', 'local.c', 'options.c', 'options_webhook.c', 'pem.c', 'reader.c',
   'running.c', 'sandbox.c', 'suspicious.c', 'sync.c', 'syntax.c', 'text.c', 'timing.c', 'tokens.c',

@@ -17,6 +17,8 @@ const char *sandbox_custom_driver_option(const struct config *c)
 
     if (c->controller_command[0])
         return "controller_command";
+    if (c->scripts.promote_command[0])
+        return "promote_command";
     if (c->extra_hooks[0])
         return "extra_hooks";
     snprintf(shipped, sizeof shipped, "%s/hooks/%s", config_libexec_dir(c),

@@ -45,7 +45,7 @@ void config_warn_about_text(struct config_reader *r, const struct option_row *o,
                             const config_setting_t *where)
 {
     const char *scheme_end = strstr(text, "://");
-    bool free_text = strcmp(o->name, "health_text") == 0 || strcmp(o->name, "controller_command") == 0;
+    bool free_text = strcmp(o->name, "health_text") == 0 || strstr(o->name, "_command");
 
     if (!text[0] || free_text)
         return;

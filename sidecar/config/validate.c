@@ -11,26 +11,58 @@
 #include "util/parse.h"
 #include "util/wordlist.h"
 
+static bool names_hook(const struct config_reader *r)
+{
+    return config_find_setting(r, "promote") || config_find_setting(r, "demote") ||
+           config_find_setting(r, "fence") || config_find_setting(r, "check");
+}
+
 /*
- * A unit or a command needs no custom hooks: the shipped hook serves as all four. It knows only the
- * controllers that it started, so it cannot be mixed with custom hooks.
+ * A unit, a command or a start script needs no custom hooks: the shipped hook serves as all four. It knows
+ * only the controllers that it started, so it cannot be mixed with custom hooks.
  */
 static void set_shipped_hooks(struct config_reader *r)
 {
     struct config *c = r->config;
     char *const hooks[] = {c->promote, c->demote, c->fence, c->check};
+    const char *shipped = c->controller_unit[0]           ? "systemd"
+                          : c->controller_command[0]      ? "process"
+                          : c->scripts.promote_command[0] ? "scripts"
+                          : c->track_unit[0]              ? "address-only"
+                                                          : NULL;
 
     if (c->controller_unit[0] && c->controller_command[0])
         config_reject_option(r, "controller_command", "controller_unit is also set: remove one of them");
-    if ((c->controller_unit[0] == '\0' && c->controller_command[0] == '\0' && c->track_unit[0] == '\0') ||
-        config_find_setting(r, "promote") || config_find_setting(r, "demote") ||
-        config_find_setting(r, "fence") || config_find_setting(r, "check"))
+    for (size_t i = 0; shipped && !names_hook(r) && i < ARRAY_SIZE(hooks); i++)
+        snprintf(hooks[i], CONFIG_PATH_MAX, "%s/hooks/%s", config_libexec_dir(c), shipped);
+}
+
+static void check_scripts(struct config_reader *r)
+{
+    const struct config *c = r->config;
+    const struct hook_scripts *s = &c->scripts;
+
+    if (c->controller_untracked && !config_has_own_fence(c))
+        config_reject_option(r, "controller_untracked",
+                             "needs a fence of your own: ours kills only the processes that it tracks");
+    if (s->run_as[0] && !s->promote_command[0] && !config_promotes_with(c, "process"))
+        config_reject_option(r, "run_as", "has no effect without promote_command or controller_command");
+    for (enum script_option o = SCRIPT_DEMOTE; !s->promote_command[0] && o <= SCRIPT_PID_FILE; o++)
+        if (scripts_value(s, o)[0])
+            config_reject_option(r, script_options[o].name, "has no effect without promote_command");
+    if (!s->promote_command[0])
         return;
-    for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
-        snprintf(hooks[i], CONFIG_PATH_MAX, "%s/hooks/%s", config_libexec_dir(c),
-                 c->controller_unit[0]      ? "systemd"
-                 : c->controller_command[0] ? "process"
-                                            : "address-only");
+    if (!config_promotes_with(c, "scripts") || c->controller_unit[0] || c->controller_command[0] ||
+        strcmp(c->promote, c->demote) != 0 || strcmp(c->promote, c->check) != 0 ||
+        strcmp(c->promote, c->fence) != 0)
+        config_reject_option(r, "promote_command",
+                             "replaces controller_unit, controller_command and the four hooks: remove those");
+    if (!s->demote_command[0])
+        config_reject_option(r, "promote_command", "needs demote_command");
+    if (!s->pid_file[0] && !s->check_command[0])
+        config_reject_option(
+            r, "promote_command",
+            "needs pid_file or check_command, to find a copy that galera-lease did not start");
 }
 
 /* The members compare these names, so "haproxy" must equal "haproxy.service". */
@@ -284,6 +316,7 @@ void config_complete_and_check(struct config_reader *r)
     struct config *c = r->config;
 
     set_shipped_hooks(r);
+    check_scripts(r);
     complete_tracked_units(r);
     complete_address_only(r);
     check_each_option(r);

@@ -76,7 +76,8 @@ int command_record_start(const char *run_dir, uint64_t first, int part, const ch
     int r = write_started(run_dir, fields);
 
     write_line(run_dir, COMMAND_LOG_PATH_FILE, log);
-    write_line(run_dir, COMMAND_UNREPORTED_LOG_FILE, log);
+    if (log[0])
+        write_line(run_dir, COMMAND_UNREPORTED_LOG_FILE, log);
     return r;
 }
 

@@ -35,7 +35,7 @@ struct command_start {
 
 struct command_start command_read_start(const char *run_dir);
 
-/* @part is the number of the command's tree, or -1. Returns 0 or a negative errno. */
+/* @part is the number of the command's tree, or -1. @log may be empty. Returns 0 or a negative errno. */
 int command_record_start(const char *run_dir, uint64_t first, int part, const char *log);
 
 /* Nothing is left, so later checks need no search. */

@@ -28,6 +28,8 @@ enum controller_driver controller_driver_of(const char *hook, const char *libexe
 {
     if (is_shipped(hook, libexec_dir, "process"))
         return CONTROLLER_DRIVER_PROCESS;
+    if (is_shipped(hook, libexec_dir, "scripts"))
+        return CONTROLLER_DRIVER_SCRIPTS;
     if (is_shipped(hook, libexec_dir, "address-only"))
         return CONTROLLER_DRIVER_ADDRESS_ONLY;
     return is_shipped(hook, libexec_dir, "systemd") ? CONTROLLER_DRIVER_UNIT : CONTROLLER_DRIVER_CUSTOM;

@@ -104,7 +104,7 @@ static bool is_first_in_scope(uint64_t process, char ret_scope[CGROUP_PATH_MAX])
     return true;
 }
 
-void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *escaped)
+void escaped_update(const char *run_dir, uint64_t deadline_ns, enum escaped_reach reach, struct pids *escaped)
 {
     char links[PATH_MAX], scope[CGROUP_PATH_MAX];
     struct stat st;
@@ -120,7 +120,8 @@ void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *esca
         if (!pidref_alive(process))
             continue;
         write_link(links, process, "-");
-        if (clocks_boot_ns() < deadline_ns && is_first_in_scope(process, scope) && stat(scope, &st) == 0) {
+        if (reach == ESCAPED_SCOPES && clocks_boot_ns() < deadline_ns && is_first_in_scope(process, scope) &&
+            stat(scope, &st) == 0) {
             write_link(links, st.st_ino, scope);
             pids_add_cgroup(escaped, scope);
         }

@@ -17,8 +17,12 @@
 /* Adds what has left @unit to @escaped. The search for descendants ends at @deadline_ns (CLOCK_BOOTTIME). */
 void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct pids *escaped);
 
+/* A copy that was started by hand (R32) shares its scope with an administrator's other processes. */
+enum escaped_reach { ESCAPED_PROCESSES, ESCAPED_SCOPES };
+
 /* Adds the recorded processes and their descendants to @escaped, and records all of them. */
-void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *escaped);
+void escaped_update(const char *run_dir, uint64_t deadline_ns, enum escaped_reach reach,
+                    struct pids *escaped);
 
 /* Removes all links. */
 void escaped_clear(const char *run_dir);

@@ -146,7 +146,8 @@ static void signal_all(const char *run_dir, int signal)
         escaped_find(&c.entry, deadline_ns, &escaped);
         signal_cgroup(c.entry.cgroup, signal);
     }
-    escaped_update(run_dir, deadline_ns, &escaped);
+    escaped_update(run_dir, deadline_ns, unit_has_record(run_dir) ? ESCAPED_SCOPES : ESCAPED_PROCESSES,
+                   &escaped);
     pids_signal(&escaped, signal);
 }
 

@@ -185,6 +185,7 @@ static int prepare_node(struct node *n, struct lease_saved_state *saved)
     freezer_end(c->run_dir); /* R23: the last sidecar may have died in a pause */
     cgroups_init(&n->cgroups, c);
     saved->mid_promote = crash_cleanup_kill_promote(n);
+    escapes_init(n, saved);
     const struct sync_record record = load_sync_record(c);
 
     protocol_amend_saved_state(&record, saved);

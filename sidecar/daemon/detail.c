@@ -110,6 +110,8 @@ static void describe_pending(const struct node *n, struct member_pending *ret)
     if (path[0] && n->lease.role == LEASE_LEADER) {
         ret->step = PENDING_SEED;
         utf8_copy(ret->what, sizeof ret->what, path);
+    } else if (n->escapes.untracked && !n->config->controller_untracked) {
+        *ret = (struct member_pending){PENDING_DECLARATION, "controller_untracked"};
     } else if (ret->step == PENDING_NONE && n->hooks.extra_hooks_missed && n->lease.role == LEASE_LEADER) {
         *ret = (struct member_pending){PENDING_CONTROLLER_RESTART, "extra_hooks"};
     }
@@ -184,7 +186,10 @@ void detail_publish(struct node *n)
 
     if (n->lease.name.state != LEASE_NAME_OURS) /* R10 */
         return;
-    describe_controller(c, &d.settings[SETTING_CONTROLLER]);
+    if (c->scripts.promote_command[0])
+        escapes_describe_scripts(n, &d.settings[SETTING_CONTROLLER]);
+    else
+        describe_controller(c, &d.settings[SETTING_CONTROLLER]);
     describe_addresses(c, &d.settings[SETTING_ADDRESSES]);
     describe_sync(c, &d.settings[SETTING_SYNC]);
     describe_sync_state(n, &d.files);

@@ -35,6 +35,7 @@ static int make_page(struct node *n)
     snprintf(p.run_dir, sizeof p.run_dir, "%s", c->run_dir);
     snprintf(p.state_dir, sizeof p.state_dir, "%s", c->state_dir);
     snprintf(p.unit, sizeof p.unit, "%s", c->controller_unit);
+    p.scripts = c->scripts;
     snprintf(p.watchdog_device, sizeof p.watchdog_device, "%s", c->watchdog_device);
     if (config_enables_watchdog(c))
         p.watchdog = config_requires_watchdog(c) ? PAGE_WATCHDOG_REQUIRED : PAGE_WATCHDOG_AUTOMATIC;

@@ -35,6 +35,7 @@ static void on_hook_line(void *userdata, const char *line)
 {
     struct node *n = userdata;
 
+    escapes_take_line(n, line);
     /* Other hooks may print secrets, and the cause of a failure goes into the database. */
     if (n->hooks.kind == LEASE_HOOK_PROMOTE && config_promotes_with(n->config, "systemd") &&
         n->hooks.run.current_part + 1 == n->hooks.run.part_count)
@@ -109,7 +110,8 @@ static void record_outcome(struct node *n, enum hook_outcome outcome)
     if (is_check)
         n->hooks.bad_check_code = outcome == HOOK_FAILED ? n->hooks.run.code : 0;
     else
-        starts_record_hook(n, &n->hooks.run, outcome, n->hooks.last_line);
+        starts_record_hook(n, &n->hooks.run, outcome,
+                           n->escapes.notice[0] ? n->escapes.notice : n->hooks.last_line);
 }
 
 /* Detached units keep what these hooks have set up. */
@@ -157,6 +159,7 @@ static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
 static void finish_hook(struct node *n, enum hook_outcome outcome)
 {
     record_outcome(n, outcome);
+    escapes_end_hook(n, outcome);
     if (n->hooks.kind == LEASE_HOOK_DEMOTE)
         n->hooks.extra_hooks_done = outcome == HOOK_OK && n->hooks.run.extra_part != 0;
     if (n->hooks.kind == LEASE_HOOK_PROMOTE && outcome != HOOK_OK)
@@ -343,6 +346,7 @@ void hooks_start(struct node *n, const struct lease_command *c)
 {
     n->hooks.kind = c->hook.hook;
     n->hooks.last_line[0] = '\0';
+    escapes_begin_hook(n);
     n->hooks.extra_hooks_done = n->hooks.extra_hooks_done && c->hook.hook == LEASE_HOOK_CHECK;
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
     counters_hook_started(&n->counters, hook_kinds[c->hook.hook].counter, clocks_boot_ns());
@@ -402,9 +406,10 @@ void hooks_kill(struct node *n, uint32_t id)
     if (n->hooks.id == 0 || n->hooks.id != id)
         return;
     bool timed_out = n->lease.now.fast_ns >= n->hooks.until_fast_ns;
+    const char *hint = timed_out ? starts_timeout_hint(n, &n->hooks.run) : NULL;
 
     if (n->hooks.kind != LEASE_HOOK_CHECK && !is_deferred(n))
-        log_warning("hook-kill", "The hook was killed", NULL,
+        log_warning("hook-kill", "The hook was killed", hint,
                     "lease=%s hook=%s step=%s epoch=%llu why=\"%s\"", n->config->name,
                     hook_kind_name(n->hooks.run.kind), hook_part_name(&n->hooks.run),
                     (unsigned long long)n->hooks.run.epoch,

@@ -17,7 +17,7 @@ daemon_deps = [
 libdaemon = static_library('daemon',
   'cgroups.c', 'children/http_child.c', 'children/http_main.c', 'children/process.c', 'children/sync_child.c',
   'children/sync_main.c', 'children/sync_pause.c', 'confinement.c', 'controller_watch.c', 'crash_cleanup.c',
-  'crashes.c', 'daemon.c', 'detail.c', 'directories.c', 'endpoints.c', 'errors.c', 'event_queue.c',
+  'crashes.c', 'daemon.c', 'detail.c', 'directories.c', 'endpoints.c', 'errors.c', 'escapes.c', 'event_queue.c',
   'execute.c', 'failback.c', 'fitness.c', 'floating_ips.c', 'guardian.c', 'history.c', 'hooks.c',
   'ip_keeper.c', 'lease_facts.c', 'members.c', 'monitors.c', 'node.c', 'notifications.c', 'packages.c',
   'pauses.c', 'quick_check.c', 'reload.c', 'report.c', 'requests.c', 'stall_status.c', 'start_check.c',

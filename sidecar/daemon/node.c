@@ -221,6 +221,7 @@ static void on_members(struct node *n, const struct client_answer *a)
             members_send_heartbeat(n); /* so that the others see us at once */
         requests_query_unfinished(n);
         starts_observe_members(n);
+        escapes_observe_members(n);
         detail_publish(n);
         floating_ips_compare_networks(n);
     }
@@ -437,6 +438,7 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
     crash_cleanup_report_fence(n);
     late_fence_report_record(n);
     push_and_step(n, &e);
+    escapes_report_start(n);
     guardian_start(n);
     run_steps(n);
     on_heartbeat_timer(n);

@@ -15,6 +15,7 @@
 #include "daemon/crashes.h"
 #include "daemon/detail.h"
 #include "daemon/errors.h"
+#include "daemon/escapes.h"
 #include "daemon/event_queue.h"
 #include "daemon/failback.h"
 #include "daemon/fitness.h"
@@ -93,6 +94,7 @@ struct node {
     struct cgroups cgroups;
     struct controller_watch controller;
     struct hooks hooks;
+    struct escapes escapes;
     struct floating_ips floating_ips;
     struct unit_watch unit_watch;
     struct packages packages;

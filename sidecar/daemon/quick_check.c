@@ -3,10 +3,24 @@
 #include <errno.h>
 #include <sys/eventfd.h>
 
+#include "controller/pid_file.h"
 #include "controller/unit.h"
+#include "util/fsio.h"
 #include "util/thread.h"
 
 #define STACK_SIZE ((size_t)256 * 1024)
+
+static bool pid_file_agrees(const struct quick_check *q)
+{
+    const struct pid_file f =
+        pid_file_probe(q->scripts->pid_file, q->scripts->run_as, q->command.run_dir, "");
+
+    if (f.owner == PID_TRACKED)
+        pid_file_learn_if_young(q->command.run_dir, f.process);
+    if (q->outcome == HOOK_OK)
+        return f.owner == PID_TRACKED;
+    return f.owner == PID_NONE && !fsio_exists(FSIO_PATH(q->command.run_dir, PID_FILE_COPY_RECORD));
+}
 
 static bool is_as_expected(const struct quick_check *q)
 {
@@ -16,6 +30,8 @@ static bool is_as_expected(const struct quick_check *q)
         return unit_gate_is_open(c->run_dir) == (q->outcome == HOOK_OK);
     if (q->driver == CONTROLLER_DRIVER_UNIT)
         return q->outcome == HOOK_OK ? unit_known_running(c->run_dir) : unit_known_stopped(c->run_dir);
+    if (q->driver == CONTROLLER_DRIVER_SCRIPTS && !pid_file_agrees(q))
+        return false;
     return q->outcome == HOOK_OK ? command_known_running(c) : command_known_stopped(c);
 }
 
@@ -32,7 +48,9 @@ static void *check_thread(void *userdata)
 int quick_check_init(struct quick_check *q, const struct config *c)
 {
     *q = (struct quick_check){
-        .driver = controller_driver_of(c->check, config_libexec_dir(c)),
+        .scripts = &c->scripts,
+        .driver = c->scripts.check_command[0] ? CONTROLLER_DRIVER_CUSTOM
+                                              : controller_driver_of(c->check, config_libexec_dir(c)),
         .command = {.run_dir = c->run_dir, .state_dir = c->state_dir, .lease = c->name, .member = c->member}};
     q->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     return q->fd < 0 ? -errno : 0;

@@ -21,6 +21,7 @@ struct quick_check {
     uint32_t id;
     enum controller_driver driver;
     struct command command;
+    const struct hook_scripts *scripts;
     enum hook_outcome outcome; /* owned by the thread until fd is readable */
 };
 

@@ -103,6 +103,8 @@ static void format_reason(const struct node *n, const struct lease_command *c, c
 
         get_host_names(n, own_host, sizeof own_host, &other_host);
         snprintf(buf, size, "%s: on %s and on %s", lease_reason_name(reason), own_host, other_host);
+    } else if (c->note.note == LEASE_NOTE_ROGUE && n->escapes.rogue[0]) {
+        snprintf(buf, size, "%s: %s", lease_reason_name(reason), n->escapes.rogue);
     } else if (c->note.note == LEASE_NOTE_STALLED) {
         snprintf(buf, size, "writes are stalled; %s keeps %s", n->config->member,
                  n->lease.role == LEASE_DEMOTING ? "the lease while it stops" : "leading");
@@ -157,6 +159,8 @@ static void log_note(const struct node *n, const struct lease_command *c)
 
     if (c->note.note == LEASE_NOTE_STALLED && c->note.role == LEASE_DEMOTING)
         text.msg = "Writes are stalled; this member keeps the lease while it stops";
+    if (c->note.note == LEASE_NOTE_ROGUE && (c->note.role == LEASE_LEADER || c->note.role == LEASE_PROMOTING))
+        text.msg = "A controller runs here that this leader has not started. It is being stopped";
     if (c->note.note == LEASE_NOTE_ROLE)
         log_role(n, c);
     else if (c->note.note == LEASE_NOTE_DUPLICATE)
@@ -203,6 +207,16 @@ void report_note(struct node *n, const struct lease_command *c)
     requests_apply_note(n, c);
     if (c->note.note == LEASE_NOTE_STOPPED)
         guardian_mark_stop_confirmed(n);
+}
+
+void report_rogue(struct node *n, const char *origin)
+{
+    memmove(n->escapes.rogue, origin, strlen(origin) + 1);
+    report_note(n, &(struct lease_command){.type = LEASE_COMMAND_NOTE,
+                                           .note = {.note = LEASE_NOTE_ROGUE,
+                                                    .reason = LEASE_REASON_ROGUE,
+                                                    .from = n->lease.role,
+                                                    .role = n->lease.role}});
 }
 
 /* If it started no controller, the sidecar ends even though the check hook has not confirmed a stop. */

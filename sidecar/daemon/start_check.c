@@ -122,9 +122,11 @@ bool start_check_fails(struct start_check *s, const struct config *c, struct pro
     if (config_promotes_with(c, "systemd"))
         return run_dir_broken(c, ret) ||
                start_watch_find_problem(&s->units, c->controller_unit, c->run_dir, ret);
+    if (scripts_find_problem(&c->scripts, ret))
+        return true;
     if (config_promotes_with(c, "process"))
         return (!has_process_record(c) && run_dir_broken(c, ret)) || command_would_fail(c, ret);
-    return config_is_address_only(c) && run_dir_broken(c, ret);
+    return (config_is_address_only(c) || config_promotes_with(c, "scripts")) && run_dir_broken(c, ret);
 }
 
 void start_check_deinit(struct start_check *s)

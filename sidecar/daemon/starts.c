@@ -58,6 +58,17 @@ void starts_observe_members(struct node *n)
 
 /* ---------------------------------------------------------------- causes */
 
+const char *starts_timeout_hint(const struct node *n, const struct hook_run *run)
+{
+    const struct config *c = n->config;
+
+    if (n->hooks.kind != LEASE_HOOK_PROMOTE || run->current_part + 1 != run->part_count ||
+        (config_hook_is_shipped(c->promote) && !c->scripts.promote_command[0]))
+        return NULL;
+    return "A start must return. For a program that stays in the foreground, use --command "
+           "(controller_command)";
+}
+
 void starts_record_hook(struct node *n, const struct hook_run *run, enum hook_outcome outcome,
                         const char *detail)
 {
@@ -72,13 +83,18 @@ void starts_record_hook(struct node *n, const struct hook_run *run, enum hook_ou
     if (outcome == HOOK_OK)
         return;
     if (path) {
-        snprintf(text, DETAIL_TEXT_SIZE, "the %s hook %s ", is_extra ? "extra" : hook_kind_name(run->kind),
-                 path);
+        if (n->config->scripts.promote_command[0] && !is_extra)
+            snprintf(text, DETAIL_TEXT_SIZE, "%s ", hook_kind_name(run->kind));
+        else
+            snprintf(text, DETAIL_TEXT_SIZE, "the %s hook %s ",
+                     is_extra ? "extra" : hook_kind_name(run->kind), path);
         if (outcome == HOOK_FAILED)
             strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, "failed with exit status %d", run->code);
         else
             strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, "%s",
                                  outcome == HOOK_TIMED_OUT ? "did not end in time" : "could not be run");
+        if (outcome == HOOK_TIMED_OUT && !detail[0] && starts_timeout_hint(n, run))
+            strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, ". %s", starts_timeout_hint(n, run));
     }
     strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, "%s%s", path && detail[0] ? ": " : "", detail);
     utf8_sanitise(text);

@@ -35,3 +35,6 @@ void starts_record_hook(struct node *node, const struct hook_run *run, enum hook
 
 /* This member leads, and its start has no result yet. */
 bool starts_is_unproven(const struct node *node);
+
+/* The likely mistake behind a hook that has not ended in time; NULL: none. */
+const char *starts_timeout_hint(const struct node *node, const struct hook_run *run);

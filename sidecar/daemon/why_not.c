@@ -68,7 +68,9 @@ enum rows_reason why_not_code(const struct node *n)
 /* The guardian runs the hooks of a fence, so only its log has their results. */
 static const char *explain_failed_stop(const struct node *n, const char *reason, char *buf, size_t size)
 {
-    if (check_hook_misbehaves(n))
+    if (n->escapes.notice[0])
+        snprintf(buf, size, "%s That is not confirmed: %s.", reason, n->escapes.notice);
+    else if (check_hook_misbehaves(n))
         snprintf(buf, size,
                  "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXIT_CODES_TEXT
                  ".",

@@ -81,7 +81,7 @@ static void read_last_output(struct doctor_facts *facts)
 
 static void format_libexec_path(const struct doctor_facts *facts, const char *name, char *buf, size_t size)
 {
-    snprintf(buf, size, "%s/%s", facts->host.libexec_dir, name);
+    snprintf(buf, size, "%s/%s", config_libexec_dir(facts->config), name);
 }
 
 static void probe_executables(struct doctor_facts *facts)
@@ -139,11 +139,12 @@ void doctor_collect_check_hook(struct doctor_facts *facts)
                              .page_fd = -1,
                              .budget_ns = c->timing.check_budget_ns};
     uint64_t start_ns = clocks_boot_ns();
+    struct hook_run run;
 
     hook_facts.role = h->role;
     hook_facts.reason = "doctor";
     format_libexec_path(facts, "galera-lease-launch", launcher, sizeof launcher);
-    enum hook_outcome outcome = hook_run_blocking(&spec, &hook_facts, keep_first_line, line);
+    enum hook_outcome outcome = hook_run_blocking_into(&run, &spec, &hook_facts, keep_first_line, line);
 
     h->check_elapsed_ns = clocks_boot_ns() - start_ns;
     h->check = outcome == HOOK_OK        ? DOCTOR_HOOK_RUNNING
@@ -152,7 +153,8 @@ void doctor_collect_check_hook(struct doctor_facts *facts)
     if (outcome == HOOK_TIMED_OUT)
         snprintf(h->check_error, sizeof h->check_error, "no answer within check_budget");
     else if (outcome == HOOK_NOT_RUN)
-        snprintf(h->check_error, sizeof h->check_error, "it cannot be run");
+        snprintf(h->check_error, sizeof h->check_error, "no answer, because it cannot be run");
     else if (h->check == DOCTOR_HOOK_UNHEALTHY)
-        snprintf(h->check_error, sizeof h->check_error, "%s", line[0] ? line : "it failed without output");
+        snprintf(h->check_error, sizeof h->check_error, "exit code %d%s%s", run.code,
+                 line[0] ? ": " : ", and no output", line);
 }

@@ -101,6 +101,7 @@ static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const
                                .libexec_dir = c->libexec_dir,
                                .promote_cgroup = c->promote_cgroup,
                                .unit = c->unit,
+                               .scripts = &c->scripts,
                                .epoch = atomic_load(&g->page->epoch)};
     struct hook_spec spec = {.kind = kind,
                              .path = path,

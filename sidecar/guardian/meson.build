@@ -13,8 +13,9 @@ guardian_process_dep = declare_dependency(link_with: libguardian_process, includ
 exe_launch = executable('galera-lease-launch', 'launch.c', 'supervise.c',
   dependencies: [page_dep, device_dep, controller_dep], install: true, install_dir: pkglibexecdir)
 exe_process = executable('galera-lease-process',
-  files('../libexec/process_main.c', '../libexec/process_start.c', '../libexec/process_stop.c'),
-  dependencies: controller_dep, install: true, install_dir: pkglibexecdir)
+  files('../libexec/process_main.c', '../libexec/process_scripts.c', '../libexec/process_start.c',
+    '../libexec/process_stop.c'),
+  dependencies: hook_dep, install: true, install_dir: pkglibexecdir)
 exe_guardian = executable('galera-lease-guardian', 'main.c', 'orphan.c', 'watchdog.c',
   dependencies: [page_dep, device_dep, hook_dep, net_dep, proc_dep, util_dep], install: true,
   install_dir: pkglibexecdir)

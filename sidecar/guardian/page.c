@@ -10,7 +10,7 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-#define MAGIC        UINT32_C(0x676c7039)
+#define MAGIC        UINT32_C(0x676c703a)
 #define ANCHOR_TRIES 8
 
 /* The word: deadline in us (rounded down; 0: none), 8 bits of generation, stopped, fencing. */

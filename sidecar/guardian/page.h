@@ -28,6 +28,7 @@
 #include <sys/types.h>
 
 #include "guardian/feed.h"
+#include "hook/scripts.h"
 #include "util/clocks.h"
 
 #define PAGE_TEXT_MAX 64
@@ -63,6 +64,7 @@ struct page_config {
     char guardian_cgroup[PAGE_PATH_MAX * 2];
     char run_dir[PAGE_PATH_MAX], state_dir[PAGE_PATH_MAX];
     char unit[PAGE_PATH_MAX * 8]; /* a list; empty: the controller is no systemd unit */
+    struct hook_scripts scripts;
     enum page_watchdog watchdog;
     char watchdog_device[PAGE_PATH_MAX];
     struct feed_lease watchdog_lease;

@@ -24,11 +24,17 @@
 #include "util/compat.h"
 #include "util/macro.h"
 
+#define FAILURE_COUNTS_NS (10 * NS_PER_S)
+
 struct supervisor {
     const char *run_dir;
     pid_t hook_pid;
     uint64_t main_pidref; /* controller/process.h; 0: none */
     bool main_died;
+    struct {
+        uint64_t pidref, until_ns;
+        int status;
+    } failure; /* of the oldest child that has failed lately */
     int record_fd, report_fd, standby_fd, signal_fd;
     int output_fd; /* what the hook and all below it print */
     struct child_report report;
@@ -141,6 +147,18 @@ static void on_main_exit(struct supervisor *s, pid_t pid, int status)
     process_set_main(s->run_dir, s->main_pidref);
 }
 
+/* A killed daemon's children outlive it, and then exit with 0. Its own end is the one to report. */
+static void note_failure(struct supervisor *s, pid_t pid, int status)
+{
+    uint64_t pidref = pidref_from_pid(pid), now_ns = clocks_boot_ns(); /* pidrefs sort by start time */
+
+    if (now_ns < s->failure.until_ns && s->failure.pidref < pidref)
+        return;
+    s->failure.pidref = pidref;
+    s->failure.until_ns = now_ns + FAILURE_COUNTS_NS;
+    s->failure.status = status;
+}
+
 /* Call before the child is reaped. */
 static void on_child_exit(struct supervisor *s, pid_t pid, int status)
 {
@@ -153,7 +171,10 @@ static void on_child_exit(struct supervisor *s, pid_t pid, int status)
         s->hook_pid = 0;
         s->unread_bytes = ioctl(s->output_fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
     } else if (pid == pidref_pid(s->main_pidref) && pidref_from_pid(pid) == s->main_pidref) {
+        s->failure.until_ns = 0;
         on_main_exit(s, pid, status);
+    } else if (status != 0 && s->main_pidref == 0) {
+        note_failure(s, pid, status);
     }
 }
 
@@ -175,7 +196,8 @@ static bool reap_children(struct supervisor *s)
         handle_signals(s); /* a stream of orphans must not delay a kill */
     }
     if (last >= 0 && !s->main_died)
-        tree_record_exit(s->record_fd, TREE_EXIT_LAST, last);
+        tree_record_exit(s->record_fd, TREE_EXIT_LAST,
+                         clocks_boot_ns() < s->failure.until_ns ? s->failure.status : last);
     return false;
 }
 

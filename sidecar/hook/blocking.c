@@ -19,7 +19,10 @@ enum hook_outcome hook_run_blocking_into(struct hook_run *run, const struct hook
         ppoll(fds, 2, &wait, NULL);
         outcome = hook_dispatch(run);
     }
+    int code = run->code;
+
     hook_deinit(run);
+    run->code = code;
     return outcome;
 }
 

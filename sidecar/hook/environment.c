@@ -60,6 +60,9 @@ void hook_environment_fill(struct hook_run *run, const struct hook_spec *s, cons
         add_variable(run, "GALERA_LEASE_COMMAND", f->command);
     if (f->address && f->address[0])
         add_variable(run, "GALERA_LEASE_ADDRESS", f->address);
+    for (enum script_option o = 0; f->scripts && o < SCRIPT_OPTIONS; o++)
+        if (scripts_value(f->scripts, o)[0])
+            add_variable(run, script_options[o].variable, scripts_value(f->scripts, o));
     if (f->event) {
         add_variable(run, "GALERA_LEASE_EVENT", f->event);
         add_variable(run, "GALERA_LEASE_FROM", f->from);

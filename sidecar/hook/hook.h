@@ -38,7 +38,7 @@
 #include "util/problem.h"
 
 #define HOOK_PARTS_MAX    32
-#define HOOK_ENV_MAX      24
+#define HOOK_ENV_MAX      32
 #define HOOK_EXIT_STOPPED 3
 
 enum hook_kind {
@@ -64,10 +64,11 @@ enum hook_outcome {
 struct hook_facts {
     const char *lease, *member, *role, *reason, *previous;
     const char *run_dir, *state_dir, *libexec_dir;
-    const char *promote_cgroup; /* where the controller lives; "" without cgroups */
-    const char *unit;           /* the controller's systemd unit; NULL or "": none was given */
-    const char *command;        /* promote only: the controller's command; NULL or "": none */
-    const char *address;        /* promote only: the option of that name */
+    const char *promote_cgroup;         /* where the controller lives; "" without cgroups */
+    const char *unit;                   /* the controller's systemd unit; NULL or "": none was given */
+    const char *command;                /* promote only: the controller's command; NULL or "": none */
+    const char *address;                /* promote only: the option of that name */
+    const struct hook_scripts *scripts; /* may be NULL */
     uint64_t epoch;
     const uint8_t *nonce;     /* 16 bytes */
     const char *event, *from; /* notify: what happened; the role before. NULL otherwise */
@@ -122,6 +123,9 @@ enum hook_verdict {
  * reason for an operator unless it is HOOK_VERDICT_GOOD. */
 int hook_verify(const char *path, char *ret_reason, unsigned size);
 
+/* Only owner, mode and parents of one file, which need not be executable. */
+int hook_verify_owner(const char *path, char *ret_reason, unsigned size);
+
 /* Would a promote surely fail to start a part? It lists them as hook_start() does, and runs none. */
 bool hook_promote_would_fail(const char *path, const char *extra, struct problem *ret);
 
@@ -164,7 +168,7 @@ const char *hook_part_name(const struct hook_run *run);
 void hook_kill(struct hook_run *run);
 void hook_deinit(struct hook_run *run);
 
-/* Runs the whole hook, and blocks. The caller provides @run, so that @line_fn can call hook_part_name(). */
+/* Runs the whole hook, and blocks. @line_fn can call hook_part_name() on @run, which keeps its code. */
 enum hook_outcome hook_run_blocking_into(struct hook_run *run, const struct hook_spec *spec,
                                          const struct hook_facts *facts, hook_line_fn line_fn,
                                          void *userdata);

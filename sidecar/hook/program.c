@@ -49,15 +49,22 @@ static int check_interpreter(const char *path, char *line, char *reason, unsigne
     return 1;
 }
 
+static ssize_t read_head(const char *path, char ret[HEAD_SIZE + 1])
+{
+    _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    ssize_t length = fd < 0 ? -1 : read(fd, ret, HEAD_SIZE);
+
+    ret[length < 0 ? 0 : length] = '\0';
+    return length;
+}
+
 int program_check(const char *path, char *reason, unsigned size)
 {
     char head[HEAD_SIZE + 1];
-    _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    ssize_t length = fd < 0 ? -1 : read(fd, head, HEAD_SIZE);
+    ssize_t length = read_head(path, head);
 
     if (length < 0) /* an unreadable file may still be executable */
         return 0;
-    head[length] = '\0';
     if (starts_with(head, "#!")) {
         head[strcspn(head, "\n")] = '\0';
         return check_interpreter(path, head + 2, reason, size);
@@ -72,6 +79,24 @@ int program_check(const char *path, char *reason, unsigned size)
     if (error)
         snprintf(reason, size, "%s cannot be started: it %s", path, error);
     return error != NULL;
+}
+
+int program_check_interpreter(const char *path, char *reason, unsigned size)
+{
+    char head[HEAD_SIZE + 1], env[HEAD_SIZE], program[HEAD_SIZE];
+
+    if (read_head(path, head) < 0 || !starts_with(head, "#!"))
+        return 0;
+    if (program_check(path, reason, size) != 0)
+        return 1;
+    head[strcspn(head, "\n")] = '\0';
+    if (sscanf(head, "#! %255s %255s", env, program) != 2 || strcmp(basename(env), "env") != 0 ||
+        program[0] == '-' || !executable_find_problem(program))
+        return 0;
+    snprintf(reason, size,
+             "%s cannot be started: its first line names \"%s\", which is not in " EXECUTABLE_PATH, path,
+             program);
+    return 1;
 }
 
 bool program_would_fail(const char *what, const char *path, bool first, struct problem *ret)

@@ -8,6 +8,9 @@
 /* Returns 0, or 1 with the problem and its remedy in @ret_reason. */
 int program_check(const char *path, char *ret_reason, unsigned size);
 
+/* The same only for a file with a "#!" line. It also looks for the program after /usr/bin/env. */
+int program_check_interpreter(const char *path, char *ret_reason, unsigned size);
+
 /* Returns 1 with @ret_reason for a shell script that has some Windows line endings. Else 0. */
 int program_check_line_ends(const char *path, char *ret_reason, unsigned size);
 

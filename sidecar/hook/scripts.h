@@ -1,7 +1,14 @@
 #pragma once
 /* The options for the user's own start and stop scripts. hooks/scripts gets them in its environment (R32). */
+#include <stddef.h>
+
+#include "util/problem.h"
 
 #define HOOK_COMMAND_SIZE 1024
+
+/* These begin the hook's own lines. Only they go into the database: the scripts may print secrets. */
+#define SCRIPTS_NOTICE       "galera-lease: "
+#define SCRIPTS_ROGUE_NOTICE SCRIPTS_NOTICE "rogue: "
 
 /* Empty: not given. The commands are lines for /bin/sh. */
 struct hook_scripts {
@@ -10,3 +17,34 @@ struct hook_scripts {
     char pid_file[256];
     char run_as[64]; /* also for hooks/process */
 };
+
+enum script_option {
+    SCRIPT_PROMOTE,
+    SCRIPT_DEMOTE,
+    SCRIPT_CHECK,
+    SCRIPT_FENCE,
+    SCRIPT_COMMANDS,
+    SCRIPT_PID_FILE = SCRIPT_COMMANDS,
+    SCRIPT_RUN_AS,
+    SCRIPT_OPTIONS
+};
+
+extern const struct script_option_row {
+    const char *name, *flag, *variable;
+    size_t offset, size;
+} script_options[SCRIPT_OPTIONS];
+
+static inline const char *scripts_value(const struct hook_scripts *scripts, enum script_option option)
+{
+    return (const char *)scripts + script_options[option].offset;
+}
+
+/* Removes the variables, so that the controller does not inherit them. */
+void scripts_take_from_environment(struct hook_scripts *ret);
+
+/* Would root run a file that another user can change? It sees only the files that the line itself names. */
+bool scripts_command_is_unsafe(const struct hook_scripts *scripts, enum script_option command,
+                               struct problem *ret);
+
+/* The same for all commands. It also finds a missing program or user. Can block. */
+bool scripts_find_problem(const struct hook_scripts *scripts, struct problem *ret);

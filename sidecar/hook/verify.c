@@ -12,6 +12,7 @@
 #include "hook/backup.h"
 #include "hook/hook.h"
 #include "hook/program.h"
+#include "util/format.h"
 #include "util/fsio.h"
 
 #define REASON_MAX 1024
@@ -98,18 +99,41 @@ static int verify_parents(const char *path, char *reason, unsigned size)
     return r;
 }
 
-static int verify_file(const char *path, char *reason, unsigned size)
+int hook_verify_owner(const char *path, char *reason, unsigned size)
 {
     struct stat st;
 
     if (stat(path, &st) < 0) /* also catches link loops, so verify_parents() needs no limit */
         return refuse(reason, size, "%s: %s", path, strerror(errno));
-    if (!S_ISREG(st.st_mode) || access(path, X_OK) < 0)
-        return refuse(reason, size, "%s is not an executable file", path);
     if (!has_trusted_owner(&st) || (st.st_mode & (S_IWGRP | S_IWOTH)))
         return refuse(reason, size,
                       "%s must belong to root or the running user and be writable only by its owner", path);
-    if (verify_parents(path, reason, size) != 0)
+    return verify_parents(path, reason, size);
+}
+
+static bool has_arguments(const char *path)
+{
+    size_t length = strcspn(path, " ");
+    struct stat st;
+
+    return path[length + strspn(path + length, " ")] &&
+           stat(FORMAT(PATH_MAX, "%.*s", (int)length, path), &st) == 0 && S_ISREG(st.st_mode);
+}
+
+static int verify_file(const char *path, char *reason, unsigned size)
+{
+    struct stat st;
+    int error = stat(path, &st) < 0 ? errno : 0;
+
+    if (error != 0)
+        return refuse(reason, size, "%s: %s%s", path, strerror(error),
+                      has_arguments(path)
+                          ? ". A hook is a path, and takes no arguments: write a script around "
+                            "it, or use promote_command and demote_command"
+                          : "");
+    if (!S_ISREG(st.st_mode) || access(path, X_OK) < 0)
+        return refuse(reason, size, "%s is not an executable file", path);
+    if (hook_verify_owner(path, reason, size) != 0)
         return HOOK_VERDICT_REFUSED;
     if (program_check(path, reason, size) != 0)
         return HOOK_VERDICT_NO_PROGRAM;

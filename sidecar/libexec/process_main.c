@@ -3,6 +3,7 @@
  *
  *     galera-lease-process promote COMMAND LOG
  *     galera-lease-process demote | fence | check
+ *     galera-lease-process scripts                    (for hooks/scripts)
  *
  * The rest comes from the variables of the hook contract. Users copy the hook, so these arguments must stay.
  */
@@ -101,9 +102,11 @@ int main(int argc, char *argv[])
     const char *hook = argc > 1 ? argv[1] : "", *budget = getenv_or_empty("GALERA_LEASE_BUDGET_MS");
     const char *tagged = getenv("GALERA_LEASE_MARKED");
     struct command c = command_from_environment();
+    struct hook_scripts scripts;
     uint64_t budget_ms;
 
     setlinebuf(stdout);
+    scripts_take_from_environment(&scripts);
     if (!c.run_dir[0] || !c.state_dir[0] || !c.lease[0] || !c.member[0]) {
         puts("GALERA_LEASE_NAME, _MEMBER, _RUNDIR and _STATEDIR must be set: see galera-lease.conf(5)");
         return EXIT_FAILURE;
@@ -111,10 +114,10 @@ int main(int argc, char *argv[])
     if (tagged && !tagged[0])
         c.scan_rogue = false; /* the launcher has just searched */
     if (strcmp(hook, "promote") == 0 && argc == 4)
-        return process_hook_promote(&c, argv[2], argv[3]);
+        return process_hook_promote(&c, argv[2], argv[3], scripts.run_as);
     if (strcmp(hook, "check") == 0)
         return check(&c);
-    if (strcmp(hook, "demote") != 0 && strcmp(hook, "fence") != 0) {
+    if (strcmp(hook, "demote") != 0 && strcmp(hook, "fence") != 0 && strcmp(hook, "scripts") != 0) {
         printf("unknown hook %s\n", hook);
         return EXIT_FAILURE;
     }
@@ -122,5 +125,7 @@ int main(int argc, char *argv[])
         puts("GALERA_LEASE_BUDGET_MS must be a number of milliseconds. Nothing is stopped");
         return EXIT_FAILURE;
     }
+    if (strcmp(hook, "scripts") == 0)
+        return process_hook_scripts(&c, &scripts, getenv_or_empty("GALERA_LEASE_HOOK"), budget_ms);
     return strcmp(hook, "demote") == 0 ? demote(&c, budget_ms) : fence(&c, budget_ms);
 }

@@ -10,21 +10,8 @@
 #include "libexec/process_hook.h"
 #include "proc/child.h"
 #include "proc/pidref.h"
+#include "proc/user.h"
 #include "util/cleanup.h"
-
-/* The number of the tree that this process is in. -1: none, as in a run by hand. */
-static int find_own_tree(const char *run_dir)
-{
-    struct pidref_stat stat = {.parent = getppid()};
-    struct tree tree;
-
-    for (pid_t pid; (pid = stat.parent) > 1 && pidref_read_stat(pid, &stat) == 0;)
-        for (unsigned i = 0; i < TREE_MAX; i++)
-            if (tree_probe(run_dir, i, &tree) == TREE_RUNNING &&
-                tree.supervisor == pidref_make(pid, stat.start_ticks))
-                return (int)i;
-    return -1;
-}
 
 static bool scan_is_empty(const struct scan *scan)
 {
@@ -49,11 +36,41 @@ static bool may_start(const struct command *c, bool supervised)
     return scan_is_empty(&tagged) && scan_is_empty(&(struct scan){.session = command_session(&last)});
 }
 
-static _Noreturn void exec_command(const char *line, int log_fd)
+static bool record_start(const struct command *c, uint64_t first, int part, const char *log)
+{
+    int r = command_record_start(c->run_dir, first, part, log);
+
+    if (r < 0)
+        printf("%s/" COMMAND_STARTED_FILE " cannot be written: %s\n", c->run_dir, strerror(-r));
+    return r == 0;
+}
+
+bool process_hook_begin_start(const struct command *c)
+{
+    int part = tree_find_part(c->run_dir, getpid());
+
+    if (part < 0)
+        printf(SCRIPTS_NOTICE "%s has no record of the supervisors, so nothing is started\n", c->run_dir);
+    return part >= 0 && may_start(c, true) && record_start(c, 0, part, "");
+}
+
+void process_hook_become_user(const char *user)
+{
+    int r = user_become(user);
+
+    if (r == 0)
+        return;
+    printf(SCRIPTS_NOTICE "cannot run as %s: %s\n", user,
+           r == -ESRCH ? "there is no such user" : strerror(-r));
+    _exit(CHILD_EXIT_SETUP);
+}
+
+static _Noreturn void exec_command(const char *line, int log_fd, const char *user)
 {
     char *script;
 
     setsid();
+    process_hook_become_user(user);
     if (dup2(log_fd, STDOUT_FILENO) >= 0 && dup2(log_fd, STDERR_FILENO) >= 0 &&
         freopen("/dev/null", "r", stdin) && setenv("GALERA_LEASE_CONTROLLER", "1", 1) == 0 &&
         asprintf(&script, "exec %s", line) >= 0)
@@ -62,9 +79,9 @@ static _Noreturn void exec_command(const char *line, int log_fd)
     _exit(CHILD_EXIT_EXEC);
 }
 
-int process_hook_promote(const struct command *c, const char *line, const char *log)
+int process_hook_promote(const struct command *c, const char *line, const char *log, const char *user)
 {
-    int part = find_own_tree(c->run_dir);
+    int part = tree_find_part(c->run_dir, getpid()); /* -1 in a run by hand */
     _cleanup_(closep) int log_fd = open(log, O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY | O_CLOEXEC, 0666);
 
     if (log_fd < 0) {
@@ -76,20 +93,18 @@ int process_hook_promote(const struct command *c, const char *line, const char *
     pid_t pid = fork();
 
     if (pid == 0)
-        exec_command(line, log_fd);
+        exec_command(line, log_fd, user);
     if (pid < 0) {
         printf("cannot fork: %s. Nothing is started. Check the limit on processes\n", strerror(errno));
         return EXIT_FAILURE;
     }
     /* We never reap the child. So the supervisor sees its end only after these records are written. */
     uint64_t first = pidref_from_pid(pid);
-    int r = command_record_start(c->run_dir, first, part, log);
 
-    if (r < 0) {
-        printf("%s/" COMMAND_STARTED_FILE " cannot be written: %s\n", c->run_dir, strerror(-r));
+    if (!record_start(c, first, part, log))
         return EXIT_FAILURE;
-    }
-    r = process_write_record(c->run_dir, c->cgroup, first);
+    int r = process_write_record(c->run_dir, c->cgroup, first);
+
     if (r < 0)
         printf("%s/" PROCESS_RECORD
                " cannot be written: %s. The controller counts as running while any of its processes lives\n",

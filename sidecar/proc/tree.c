@@ -22,6 +22,8 @@
 #define RETRY_MIN_NS 1000000
 #define RETRY_MAX_NS 100000000
 
+#define WALKS_MAX 8
+
 const char *tree_record_path(const char *run_dir, unsigned part, char ret[PATH_MAX])
 {
     snprintf(ret, PATH_MAX, "%s/" TREE_RECORD "%u", run_dir, part);
@@ -68,6 +70,36 @@ enum tree_state tree_probe(const char *run_dir, unsigned part, struct tree *ret)
     char path[PATH_MAX];
 
     return tree_probe_path(tree_record_path(run_dir, part, path), ret);
+}
+
+/* An ancestor can end during the walk. Its children then have a new parent. */
+static bool is_below(pid_t pid, const struct tree *tree)
+{
+    struct pidref_stat stat;
+
+    for (unsigned tries = 0; tries < WALKS_MAX; tries++) {
+        pid_t at = pid;
+
+        for (; at > 1 && pidref_read_stat(at, &stat) == 0; at = stat.parent) {
+            uint64_t ancestor = pidref_make(at, stat.start_ticks);
+
+            if (ancestor == tree->supervisor || ancestor == tree->standby)
+                return at != pid;
+        }
+        if (at == 1)
+            break;
+    }
+    return false;
+}
+
+int tree_find_part(const char *run_dir, pid_t pid)
+{
+    struct tree tree;
+
+    for (unsigned i = 0; i < TREE_MAX; i++)
+        if (tree_probe(run_dir, i, &tree) == TREE_RUNNING && is_below(pid, &tree))
+            return (int)i;
+    return -1;
 }
 
 enum tree_state tree_probe_all(const char *run_dir)

@@ -54,6 +54,9 @@ const char *tree_record_path(const char *run_dir, unsigned part, char ret[PATH_M
 enum tree_state tree_probe(const char *run_dir, unsigned part, struct tree *ret_tree);
 enum tree_state tree_probe_path(const char *path, struct tree *ret_tree);
 
+/* The number of the running tree that has the process @pid. -1: none. */
+int tree_find_part(const char *run_dir, pid_t pid);
+
 /* The worst of all parts. A running part is the worst: it must be waited for. */
 enum tree_state tree_probe_all(const char *run_dir);
 bool tree_any_lost(const char *run_dir);

@@ -77,6 +77,16 @@ static void check_pending(const struct lease_facts *f, const struct rows_member 
         report_add(report, REPORT_PENDING, name, REMEDY("galera-lease restart --lease %s", f->lease),
                    "its new %s first run at the next start of the controller", what);
         break;
+    case PENDING_DECLARATION:
+        report_add(
+            report, REPORT_UNTRACKED, name,
+            REMEDY(
+                "if systemd runs it, set controller_unit in place of the hooks. Else prove your fence "
+                "(galera-lease drill --force-stop --lease %s), set controller_untracked = true, and reload",
+                f->lease),
+            "its promote hook has left no process, so galera-lease cannot kill the controller or see its "
+            "death");
+        break;
     case PENDING_NONE:
     case PENDING_STEPS: break;
     }

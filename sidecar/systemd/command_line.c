@@ -2,6 +2,7 @@
 
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "util/fsio.h"
 #include "util/wordlist.h"
@@ -123,4 +124,71 @@ bool command_line_opens_session(const char *commands, bool in_scripts)
 {
     return (in_scripts ? search_text_and_scripts(commands, login_programs)
                        : search_text(commands, login_programs)) != NULL;
+}
+
+/* The shared functions of the distribution do that. With a masked unit, Debian's exit at once. */
+static bool init_script_redirects(const char *path)
+{
+    char text[SCRIPT_SIZE];
+
+    return strstr(path, "/init.d/") && access(path, X_OK) == 0 &&
+           fsio_read_beginning(path, text, sizeof text) &&
+           (strstr(text, "/init-functions") || strstr(text, "init-d-script") ||
+            strstr(text, "init.d/functions"));
+}
+
+static bool next_operand(struct wordlist_cursor *c)
+{
+    while (wordlist_next(c))
+        if (c->word[0] != '-')
+            return true;
+    return false;
+}
+
+/* @c is at the program. */
+static const char *match_unit_call(struct wordlist_cursor c, const char *verbs,
+                                   char ret_unit[WORDLIST_WORD_SIZE])
+{
+    struct wordlist_cursor first = c;
+
+    if (!next_operand(&first))
+        return NULL;
+    struct wordlist_cursor second = first;
+    bool has_second = next_operand(&second);
+
+    if (wordlist_has(verbs, first.word) && init_script_redirects(c.word)) {
+        strcpy(ret_unit, basename(c.word));
+        return "an init script";
+    }
+    if (has_second && wordlist_has(verbs, first.word) && strcmp(basename(c.word), "systemctl") == 0) {
+        strcpy(ret_unit, second.word);
+        return "systemctl";
+    }
+    if (has_second && wordlist_has(verbs, second.word) &&
+        wordlist_has("service invoke-rc.d", basename(c.word))) {
+        strcpy(ret_unit, first.word);
+        return "service";
+    }
+    return NULL;
+}
+
+const char *command_line_find_unit(const char *text, bool starts, char ret_unit[WORDLIST_WORD_SIZE])
+{
+    bool skips_redirect = strstr(text, "SYSTEMCTL_SKIP_REDIRECT=") != NULL;
+    char line[LINE_SIZE];
+
+    while (*text) {
+        text = normalise_line(text, line, false);
+        for (struct wordlist_cursor c = {.rest = line};
+             wordlist_next(&c) && c.word[0] != '#' && !wordlist_has("echo printf", c.word);) {
+            const char *tool = match_unit_call(c, starts ? "start restart" : "stop", ret_unit);
+
+            if (!tool || (skips_redirect && strstr(c.word, "/init.d/")))
+                continue;
+            if (!strpbrk(ret_unit, "abcdefghijklmnopqrstuvwxyz"))
+                strcpy(ret_unit, "NAME");
+            return tool;
+        }
+    }
+    return NULL;
 }

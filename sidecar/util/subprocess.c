@@ -15,19 +15,24 @@
 #define LINE_SIZE 8192 /* enough for all units of a set */
 #define WORDS_MAX 128
 
-/* Returns the pid, or a negative errno. */
+/* Both return the pid, or a negative errno. */
+static pid_t spawn_words(char *const argv[], const posix_spawn_file_actions_t *actions, char *const envp[])
+{
+    pid_t pid;
+    int error = argv[0] ? posix_spawnp(&pid, argv[0], actions, NULL, argv, envp) : ENOENT;
+
+    return error != 0 ? -error : pid;
+}
+
 static pid_t spawn(const char *line, const posix_spawn_file_actions_t *actions, char *const envp[])
 {
     char words[LINE_SIZE], *argv[WORDS_MAX + 1] = {0}, **next = argv, *rest = NULL;
-    pid_t pid;
 
     if (snprintf(words, sizeof words, "%s", line) >= (int)sizeof words || wordlist_count(line) > WORDS_MAX)
         return -E2BIG;
     for (char *word = strtok_r(words, " ", &rest); word; word = strtok_r(NULL, " ", &rest))
         *next++ = word;
-    int error = posix_spawnp(&pid, words, actions, NULL, argv, envp);
-
-    return error != 0 ? -error : pid;
+    return spawn_words(argv, actions, envp);
 }
 
 static int await_exit(pid_t pid)
@@ -57,7 +62,8 @@ static bool read_output(int fd, int timeout_ms, char *buf, size_t size)
     return true;
 }
 
-int subprocess_capture(const char *line, int timeout_ms, char *ret_output, size_t size)
+/* Reads the stdout of @line, or else the stderr of @argv. */
+static int capture(const char *line, const char *const argv[], int timeout_ms, char *ret_output, size_t size)
 {
     char *const envp[] = {(char *)"PATH=/usr/sbin:/usr/bin:/sbin:/bin", (char *)"LC_ALL=C", NULL};
     posix_spawn_file_actions_t actions;
@@ -67,9 +73,10 @@ int subprocess_capture(const char *line, int timeout_ms, char *ret_output, size_
     if (pipe2(ends, O_CLOEXEC) < 0)
         return -errno;
     posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    pid_t pid = spawn(line, &actions, envp);
+    posix_spawn_file_actions_adddup2(&actions, ends[1], line ? STDOUT_FILENO : STDERR_FILENO);
+    posix_spawn_file_actions_addopen(&actions, line ? STDERR_FILENO : STDOUT_FILENO, "/dev/null", O_WRONLY,
+                                     0);
+    pid_t pid = line ? spawn(line, &actions, envp) : spawn_words((char *const *)argv, &actions, envp);
 
     posix_spawn_file_actions_destroy(&actions);
     close(ends[1]);
@@ -81,4 +88,14 @@ int subprocess_capture(const char *line, int timeout_ms, char *ret_output, size_
     kill(pid, SIGKILL);
     await_exit(pid);
     return -ETIMEDOUT;
+}
+
+int subprocess_capture(const char *line, int timeout_ms, char *ret_output, size_t size)
+{
+    return capture(line, (const char *const[]){NULL}, timeout_ms, ret_output, size);
+}
+
+int subprocess_capture_errors(const char *const argv[], int timeout_ms, char *ret_output, size_t size)
+{
+    return capture(NULL, argv, timeout_ms, ret_output, size);
 }

@@ -13,3 +13,6 @@ int subprocess_run(const char *line);
  * on the user. A program that is silent for @timeout_ms is killed: -ETIMEDOUT.
  */
 int subprocess_capture(const char *line, int timeout_ms, char *ret_output, size_t size);
+
+/* The same for stderr, and with arguments that may have blanks. */
+int subprocess_capture_errors(const char *const argv[], int timeout_ms, char *ret_output, size_t size);

@@ -9,6 +9,7 @@
 #include "db/blocking/cluster.h"
 #include "schema/login.h"
 #include "util/address.h"
+#include "util/format.h"
 #include "util/wordlist.h"
 
 static bool is_refused_hook(const char *path, char ret_reason[CONFIG_MESSAGE_SIZE])
@@ -18,12 +19,42 @@ static bool is_refused_hook(const char *path, char ret_reason[CONFIG_MESSAGE_SIZ
     return verdict == HOOK_VERDICT_REFUSED || verdict == HOOK_VERDICT_NO_PROGRAM;
 }
 
+static const char *find_scripts_problem(const struct cli_options *o)
+{
+    const char *const *s = o->scripts;
+
+    for (enum script_option i = 0; i < SCRIPT_OPTIONS; i++)
+        if (s[i] && !s[i][strspn(s[i], " ")])
+            return "--promote, --demote, --check, --fence, --pid-file and --run-as must not be empty";
+    if (s[SCRIPT_RUN_AS] && !s[SCRIPT_PROMOTE] && !o->command)
+        return "--run-as is for --promote and --command. A unit has User=";
+    if (!s[SCRIPT_PROMOTE])
+        return s[SCRIPT_DEMOTE] || s[SCRIPT_CHECK] || s[SCRIPT_FENCE] || s[SCRIPT_PID_FILE] || o->untracked
+                   ? "--demote, --check, --fence, --pid-file and --untracked need --promote"
+                   : NULL;
+    if (o->units[0] || o->command || o->excluded_units[0])
+        return "--unit, --command or --promote: give one of them";
+    if (!o->config_path[0])
+        return "--promote needs a name for the lease: add --lease NAME";
+    if (!s[SCRIPT_DEMOTE])
+        return "--promote needs --demote, the command that stops the controller";
+    if (!s[SCRIPT_PID_FILE] && !s[SCRIPT_CHECK])
+        return "--promote needs --pid-file or --check, to find a copy that galera-lease did not start";
+    if (s[SCRIPT_PID_FILE] && s[SCRIPT_PID_FILE][0] != '/')
+        return "--pid-file needs an absolute path";
+    if (o->untracked && !s[SCRIPT_FENCE])
+        return "--untracked needs --fence: our fence kills only the processes that it tracks";
+    return NULL;
+}
+
 int enable_options_check_usage(const struct cli_options *o)
 {
     const char *problem = NULL;
     char reason[CONFIG_MESSAGE_SIZE];
 
-    if (o->units[0] && o->command)
+    if (find_scripts_problem(o))
+        problem = find_scripts_problem(o);
+    else if (o->units[0] && o->command)
         problem = "--unit or --command: give one of them";
     else if (o->command && (o->excluded_units[0] || o->accept_risk))
         problem = "--exclude-unit and --accept-risk are for units, not for --command";
@@ -93,6 +124,12 @@ int enable_options_match_config(const struct cli_options *o, const struct config
 {
     if (o->command && strcmp(o->command, c->controller_command) != 0)
         return refuse_other_controller(c, "command", c->controller_command, "command", o->command);
+    for (enum script_option i = 0; i < SCRIPT_OPTIONS; i++)
+        if (o->scripts[i] && strcmp(o->scripts[i], scripts_value(&c->scripts, i)) != 0)
+            return refuse_other_setting(c, script_options[i].flag,
+                                        FORMAT(64, "set %s", script_options[i].name));
+    if (o->untracked && !c->controller_untracked)
+        return refuse_other_setting(c, "untracked", "set controller_untracked = true");
     WORDLIST_FOREACH (unit, o->units)
         if (!unit_set_find(&units->set, unit.word))
             return refuse_other_controller(c, "unit", c->controller_unit, "unit", unit.word);

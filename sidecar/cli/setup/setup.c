@@ -26,7 +26,8 @@
 #define LOGIN_PAUSE_MS   200
 #define INIT_TIMEOUT_NS  (60 * LEASE_NS_PER_S)
 
-void setup_extract_program(const char *command, char *buf, size_t size)
+/* Its first word, or a path after it, such as a script after its interpreter. */
+static void extract_program(const char *command, char *buf, size_t size)
 {
     size_t length = strcspn(command, " ");
 
@@ -45,7 +46,7 @@ void setup_derive_lease_name(const struct cli_options *o, char *buf, size_t size
     if (!o->command)
         snprintf(program, sizeof program, "%.*s", (int)strcspn(units, " "), units);
     else
-        setup_extract_program(o->command, program, sizeof program);
+        extract_program(o->command, program, sizeof program);
     const char *slash = strrchr(program, '/');
 
     snprintf(buf, size, "%s", slash ? slash + 1 : program);
@@ -302,6 +303,8 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
                         .tracked_units = o->tracked_units,
                         .sync = &o->sync,
                         .sync_exclude = &o->sync_exclude,
+                        .scripts = o->scripts,
+                        .untracked = o->untracked,
                         .command = o->command};
     int r = setup_probe(o, s, &f->db, ca, sizeof ca);
 

@@ -11,9 +11,6 @@
 
 #define SETUP_PASSWORD_FILE "/etc/galera-lease/password"
 
-/* The program of a command: its first word, or a path after it, such as a script after its interpreter. */
-void setup_extract_program(const char *command, char *buf, size_t size);
-
 /* The default lease name, by a unit or the command: "cmon.service" and "/usr/sbin/cmon -d" give cmon. */
 void setup_derive_lease_name(const struct cli_options *options, char *buf, size_t size);
 
@@ -29,7 +26,8 @@ struct setup {
     const char *name, *unit, *command; /* at most one of the last two is set */
     const char *excluded_units;        /* a list, like unit */
     const char *tracked_units;         /* the same; may be NULL */
-    bool accept_risk, experimental_pxc;
+    const char *const *scripts;        /* as in struct cli_options; may be NULL */
+    bool accept_risk, untracked, experimental_pxc;
     const char *extra_hooks;                                                  /* may be NULL */
     const struct config_list *sync, *sync_exclude, *floating_ip, *neighbours; /* may be NULL */
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];

@@ -261,7 +261,7 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
                            "%s is not a member of a Galera cluster. Nothing was changed. %s must be in the "
                            "cluster: name one of its nodes with --endpoint HOST:3306 --tls-ca FILE",
                            blocking_endpoint(db),
-                           o->units[0] || o->command ? "The controller's own database" : "The lease");
+                           cli_names_controller(o) ? "The controller's own database" : "The lease");
     if (o->experimental_pxc && blocking_facts(db)->server != SERVER_PXC)
         return output_fail(
             CLI_USAGE, "%s is not Percona XtraDB Cluster: leave out --experimental-pxc. Nothing was changed",

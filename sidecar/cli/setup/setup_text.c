@@ -31,6 +31,11 @@ bool setup_format_config(const struct setup *s, char *buf, size_t size)
     add_units(f, "track_unit", s->tracked_units);
     if (s->command)
         config_edit_print_string(f, "controller_command", s->command);
+    for (enum script_option o = 0; s->scripts && o < SCRIPT_OPTIONS; o++)
+        if (s->scripts[o])
+            config_edit_print_string(f, script_options[o].name, s->scripts[o]);
+    if (s->untracked)
+        fprintf(f, "controller_untracked = true;\n");
     if (s->extra_hooks)
         config_edit_print_string(f, "extra_hooks", s->extra_hooks);
     if (s->floating_ip && s->floating_ip->count > 0)

@@ -1,5 +1,12 @@
 #pragma once
-/* hooks/process knows only what it has started itself. So enable refuses a command that runs already. */
+/* Searches all processes for a controller's program. Only enable does that, and it signals none. */
+#include "config/config.h"
 
-/* CLI_OK, or CLI_FAILED after a line on stderr. */
-int stray_command_refuse(const char *command);
+/*
+ * hooks/process knows only what it has started itself. So enable refuses a command that runs already.
+ * CLI_OK, or CLI_FAILED after a line on stderr. *@ret_unknown: its program could not be told.
+ */
+int stray_command_refuse(const char *command, bool *ret_unknown);
+
+/* The same for scripts whose check says "stopped". With a wrong pid file, a second copy would start. */
+int stray_command_refuse_for_scripts(const struct config *config);

@@ -6,6 +6,7 @@
 
 #include "cli/setup/adopt.h"
 #include "cli/setup/enable_config.h"
+#include "cli/setup/enable_hooks.h"
 #include "cli/setup/enable_options.h"
 #include "cli/setup/enable_reload.h"
 #include "cli/setup/enable_result.h"
@@ -18,7 +19,6 @@
 #include "cli/service.h"
 #include "cli/setup/service_files.h"
 #include "cli/setup/setup.h"
-#include "cli/setup/stray_command.h"
 #include "config/running.h"
 #include "controller/unit.h"
 #include "doctor/check.h"
@@ -43,6 +43,7 @@ struct enable {
     struct service service;
     struct membership lease;
     struct enable_config edit;
+    struct enable_hooks hooks;
     struct enable_sync sync;
     struct enable_selftest selftest;
     struct enable_reload reload;
@@ -80,7 +81,7 @@ static int choose_config(struct enable *e)
         setup_derive_lease_name(o, name, sizeof name);
         snprintf(o->config_path, sizeof o->config_path, SERVICE_CONFIG_DIR "%s.conf", name);
     }
-    e->is_first_host = !fsio_exists(o->config_path) && (o->units[0] || o->command || o->tracked_units[0]) &&
+    e->is_first_host = !fsio_exists(o->config_path) && (cli_names_controller(o) || o->tracked_units[0]) &&
                        starts_with(o->config_path, SERVICE_CONFIG_DIR);
     r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
     if (r == CLI_OK && e->is_first_host && o->units[0])
@@ -121,8 +122,8 @@ static int read_and_check_host(struct enable *e)
         r = service_refuse_other_sidecar(c, &e->service);
     if (r == CLI_OK)
         r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
-    if (r == CLI_OK && c->controller_command[0] && !e->service.running)
-        r = stray_command_refuse(c->controller_command);
+    if (r == CLI_OK)
+        r = enable_hooks_check_host(&e->hooks);
     return r;
 }
 
@@ -170,6 +171,8 @@ static int check_duplicate_name(const struct enable *e, struct blocking *db)
 /* A sidecar whose units are detached is stopped first. Without a controller, it adopts the addresses. */
 static bool will_adopt(const struct enable *e)
 {
+    if (enable_hooks_adoption_flags(&e->hooks) != 0)
+        return true;
     if (config_is_address_only(&e->config))
         return !e->service.running && !e->lease.stopped && e->floating_ips.taken_over.count > 0;
     return (!e->service.running || unit_is_detached(e->config.run_dir)) && !e->lease.stopped &&
@@ -195,6 +198,8 @@ static int read_and_check_lease(struct enable *e, struct plan *plan)
     if (r == CLI_OK)
         r = membership_read(db, &e->config, &e->lease);
     e->is_alone = r == CLI_OK && !e->lease.held && !e->lease.retired && !e->lease.has_other_members;
+    if (r == CLI_OK)
+        r = enable_hooks_find_controller(&e->hooks, db);
     if (r == CLI_OK)
         r = check_retirement(e);
     if (r == CLI_OK)
@@ -227,7 +232,8 @@ static int adopt_controller(void *context)
     const struct enable *e = context;
 
     return adopt_and_start(&e->config, e->service.name,
-                           e->units.set.count > 0 ? e->units.set.units[0].id : "the floating IP", 0);
+                           e->units.set.count > 0 ? e->units.set.units[0].id : setup_subject(&e->config),
+                           enable_hooks_adoption_flags(&e->hooks));
 }
 
 static int await_start(void *context)
@@ -304,6 +310,7 @@ static void plan_start(struct plan *plan, struct enable *e)
     bool adopts = will_adopt(e);
 
     e->units.config = c;
+    enable_hooks_plan_identity(plan, &e->hooks);
     if (adopts && config_is_address_only(c))
         plan_call_quietly(plan, units_open_gate_for_adoption, &e->units);
     if (retired_here(e) && adopts)
@@ -337,6 +344,7 @@ static void plan_host(struct plan *plan, struct enable *e)
     floating_ip_setup_plan_takeover(plan, &e->floating_ips);
     if (!e->options.reload)
         plan_start(plan, e);
+    enable_hooks_plan_wait(plan, &e->hooks);
     enable_sync_plan_wait(plan, &e->sync);
     floating_ip_setup_plan_wait(plan, &e->floating_ips);
 }
@@ -346,19 +354,21 @@ static void warn_about_side_effects(const struct enable *e)
 {
     const struct config *c = &e->config;
     const char *controller = c->controller_unit[0] ? e->units.set.units[0].id : setup_subject(c);
+    bool may_run = units_any_active(&e->units) || e->hooks.state != CONTROLLER_STOPPED;
 
     if (e->service.running)
         return;
+    enable_hooks_announce(&e->hooks);
     if (e->lease.stopped)
         output_error("warning: the lease %s is stopped, so %s %s\n"
                      "      do: to end the stop: galera-lease start --lease %s",
                      c->name, controller,
-                     config_is_address_only(c)     ? "is on no host"
-                     : units_any_active(&e->units) ? "is stopped here, too"
-                                                   : "does not run",
+                     config_is_address_only(c) ? "is on no host"
+                     : may_run                 ? "is stopped here, too"
+                                               : "does not run",
                      c->name);
-    else if (!e->lease.held && !e->lease.has_other_members && !config_is_address_only(c) &&
-             !units_any_active(&e->units) && c->priority > 0)
+    else if (!e->lease.held && !e->lease.has_other_members && !config_is_address_only(c) && !may_run &&
+             c->priority > 0)
         output_error("warning: %s does not run here, and no other host is enabled. This host will start it. "
                      "If it runs on another host, two run until you enable that host, too",
                      controller);
@@ -383,6 +393,7 @@ static void warn_about_two_controllers(const struct enable *e, const struct unit
     _cleanup_(units_deinit) struct units now = {0};
     char role[ROWS_WORD_MAX + 1];
 
+    enable_hooks_warn_about_two(&e->hooks);
     if (!units_any_active(units) || retired_here(e) ||
         (e->config.name[0] &&
          (service_read_role(&e->config, role)[0] || status_file_is_unreadable(&e->config))) ||
@@ -491,6 +502,7 @@ static int enable(const struct cli_options *given, json_t *lines, const struct c
         .first_host = {.options = &e.options, .config = &e.config},
         .edit = {.options = &e.options, .config = &e.config},
         .floating_ips = {.config = &e.config, .lease = &e.lease, .service = &e.service},
+        .hooks = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service},
         .selftest = {.options = &e.options, .config = &e.config},
         .reload = {.config = &e.config, .service = &e.service},
         .sync = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service}};

@@ -12,6 +12,7 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
+#define SCRIPTS          "scripts"
 #define HASH_SUFFIX_SIZE 16
 #define DOWN_MAX_MS      (INT64_C(1) << 48) /* more than DATETIME spans */
 
@@ -20,7 +21,8 @@ enum { EDITED = DOWN + 1, SUSPECTS_SINCE, SUSPECTS, SUSPECT_PATHS, ACCESS };
 enum { OLD_PROGRAM = ACCESS + 1, STEP, STEP_FOR, ANSWERED, SILENT, NEIGHBOURS, CONFLICT };
 
 static const char *const step_names[PENDING_STEPS] = {
-    "", "correction", "enable", "files-off", "seed", "sidecar-restart", "handover", "controller-restart"};
+    "",         "correction",         "enable",     "files-off", "seed", "sidecar-restart",
+    "handover", "controller-restart", "declaration"};
 
 const char *setting_name(enum setting setting)
 {
@@ -166,6 +168,19 @@ void member_setting_set(struct member_setting *setting, const char *items[], siz
         snprintf(setting->text + text.length, HASH_SUFFIX_SIZE, " ... #%08" PRIx32, (uint32_t)hash);
 }
 
+void member_setting_set_scripts(struct member_setting *setting, const char *identity)
+{
+    *setting = (struct member_setting){.known = true};
+    snprintf(setting->text, sizeof setting->text, SCRIPTS "%s%s", identity[0] ? ": " : "", identity);
+}
+
+const char *member_setting_identity(const struct member_setting *setting)
+{
+    if (starts_with(setting->text, SCRIPTS ": "))
+        return setting->text + strlen(SCRIPTS ": ");
+    return strcmp(setting->text, SCRIPTS) == 0 ? "" : NULL;
+}
+
 unsigned member_detail_differences(const struct member_detail *a, const struct member_detail *b)
 {
     unsigned bits = 0;
@@ -174,5 +189,8 @@ unsigned member_detail_differences(const struct member_detail *a, const struct m
         if (a->settings[i].known && b->settings[i].known &&
             strcmp(a->settings[i].text, b->settings[i].text) != 0)
             bits |= 1U << i;
+    if (member_setting_identity(&a->settings[SETTING_CONTROLLER]) &&
+        member_setting_identity(&b->settings[SETTING_CONTROLLER]))
+        bits &= ~(1U << SETTING_CONTROLLER);
     return bits;
 }

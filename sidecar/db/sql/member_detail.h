@@ -52,6 +52,7 @@ enum pending_step {
     PENDING_SIDECAR_RESTART,
     PENDING_HANDOVER,           /* after it, the sidecar restarts by itself */
     PENDING_CONTROLLER_RESTART, /* new extra hooks have not run yet */
+    PENDING_DECLARATION,        /* the promote hook has left no process, without controller_untracked (R32) */
     PENDING_STEPS
 };
 
@@ -112,6 +113,13 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
 
 /* Sorts and joins @items. A list that does not fit ends with a hash of the whole. */
 void member_setting_set(struct member_setting *setting, const char *items[], size_t count);
+
+/*
+ * The controller of a member with promote_command. Its identity (controller/pid_file.h) may be empty, and
+ * does not count as a difference. The second function returns NULL for another kind of controller.
+ */
+void member_setting_set_scripts(struct member_setting *setting, const char *identity);
+const char *member_setting_identity(const struct member_setting *setting);
 
 /* One bit for each setting that both have published, and that differs. */
 unsigned member_detail_differences(const struct member_detail *a, const struct member_detail *b);

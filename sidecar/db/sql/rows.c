@@ -297,3 +297,16 @@ const char *rows_state_name(enum lease_row_state state)
     }
     return "?";
 }
+
+const char *rows_controller_identity(const struct rows_member *members, size_t count)
+{
+    const char *found = "";
+
+    for (size_t i = 0; i < count; i++) {
+        const char *identity = member_setting_identity(&members[i].detail.settings[SETTING_CONTROLLER]);
+
+        if (identity && identity[0] && (members[i].held_last || !found[0]))
+            found = identity;
+    }
+    return found;
+}

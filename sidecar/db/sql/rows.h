@@ -123,6 +123,9 @@ struct rows_request {
 
 /* Versions up to 0.3.0 publish no code. Then the sentence in why_not decides. */
 enum rows_reason rows_member_reason(const struct rows_member *member);
+
+/* See member_setting_identity(): that of the last holder, else of any member, else "". */
+const char *rows_controller_identity(const struct rows_member *members, size_t count);
 const char *rows_reason_code(enum rows_reason reason); /* as in member.reason_code */
 
 /*

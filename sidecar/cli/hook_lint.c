@@ -1,0 +1,191 @@
+#include "cli/hook_lint.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+
+#include "hook/backup.h"
+#include "hook/program.h"
+#include "hook/shell_line.h"
+#include "systemd/command_line.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+#include "util/fsio.h"
+#include "util/macro.h"
+#include "util/subprocess.h"
+#include "util/utf8.h"
+#include "util/wordlist.h"
+
+#define SCRIPT_SIZE       65536
+#define SYNTAX_TIMEOUT_MS 5000
+
+/* ---------------------------------------------------------------- the files of a hook */
+
+static void list_programs(const struct config *c, enum script_option hook, struct shell_line *ret)
+{
+    const char *const paths[SCRIPT_COMMANDS] = {[SCRIPT_PROMOTE] = c->promote,
+                                                [SCRIPT_DEMOTE] = c->demote,
+                                                [SCRIPT_CHECK] = c->check,
+                                                [SCRIPT_FENCE] = c->fence};
+    _cleanup_(globfree) glob_t parts = {0};
+    char original[NAME_MAX + 1];
+    struct stat st;
+
+    shell_line_parse(scripts_value(&c->scripts, hook), ret);
+    if (config_hook_is_shipped(paths[hook]) || stat(paths[hook], &st) < 0 ||
+        fsio_glob(paths[hook], S_ISDIR(st.st_mode) ? "/*" : "", 0, &parts) != 0)
+        return;
+    for (size_t i = 0; i < parts.gl_pathc && ret->count < SHELL_LINE_PROGRAMS_MAX; i++)
+        if (!S_ISDIR(st.st_mode) || !backup_parse_name(basename(parts.gl_pathv[i]), original))
+            snprintf(ret->programs[ret->count++].path, SHELL_LINE_WORD_SIZE, "%s", parts.gl_pathv[i]);
+}
+
+static bool first_line_names(const char *text, const char *programs)
+{
+    const char *line = FORMAT(256, "%.*s", (int)strcspn(text, "\n"), text);
+
+    WORDLIST_FOREACH (word, starts_with(line, "#!") ? line : "")
+        if (wordlist_has(programs, basename(word.word)))
+            return true;
+    return false;
+}
+
+/* A script with an archive at its end is left out. */
+static bool read_shell_script(const char *path, char ret[SCRIPT_SIZE])
+{
+    struct stat st;
+    size_t length;
+
+    return stat(path, &st) == 0 && S_ISREG(st.st_mode) && fsio_read(path, ret, SCRIPT_SIZE, &length) == 0 &&
+           strlen(ret) == length && first_line_names(ret, "sh dash bash");
+}
+
+bool hook_lint_search(const struct config *c, enum script_option hook, hook_lint_text_fn fn, void *userdata)
+{
+    const char *command = scripts_value(&c->scripts, hook);
+    struct shell_line line;
+    char text[SCRIPT_SIZE];
+
+    if (command[0] && fn(command, NULL, userdata))
+        return true;
+    list_programs(c, hook, &line);
+    SHELL_LINE_FOREACH (p, &line)
+        if (read_shell_script(p->path, text) && fn(text, p->path, userdata))
+            return true;
+    return false;
+}
+
+/* ---------------------------------------------------------------- errors */
+
+/* One script often serves as all hooks. */
+static void add_error(struct hook_lint *lint, const struct problem *problem)
+{
+    for (size_t i = 0; i < lint->error_count; i++)
+        if (strstr(lint->errors[i].reason, problem->reason))
+            return;
+    if (lint->error_count < HOOK_LINT_MAX)
+        lint->errors[lint->error_count++] = *problem;
+}
+
+struct syntax_check {
+    const char *option;
+    struct problem problem;
+};
+
+/* The shell only parses. A script for Tcl and its like begins as a shell script, and then runs itself. */
+static bool has_syntax_error(const char *text, const char *path, void *userdata)
+{
+    struct syntax_check *check = userdata;
+    const char *name = path ? path : check->option;
+    const char *const sh[] = {"/bin/sh", "-nc", text, name, NULL};
+    const char *const bash[] = {"/bin/bash", "-O", "extglob", "-nc", text, name, NULL};
+    char output[PROBLEM_TEXT_SIZE];
+    int status = subprocess_capture_errors(first_line_names(text, "bash") ? bash : sh, SYNTAX_TIMEOUT_MS,
+                                           output, sizeof output);
+
+    output[strcspn(output, "\n")] = '\0';
+    utf8_sanitise(output);
+    return status > 0 && WIFEXITED(status) && !strstr(text, " \"$0\" ") &&
+           problem_set(&check->problem, "%s\ncorrect that line: the shell stops there", output);
+}
+
+static void check_hook(const struct config *c, enum script_option hook, struct hook_lint *lint)
+{
+    struct syntax_check check = {script_options[hook].name};
+    char reason[PROBLEM_TEXT_SIZE];
+    struct shell_line line;
+
+    if (hook_lint_search(c, hook, has_syntax_error, &check))
+        add_error(lint, &check.problem);
+    list_programs(c, hook, &line);
+    SHELL_LINE_FOREACH (p, &line)
+        if (!c->scripts.promote_command[0] && program_check(p->path, reason, sizeof reason) == 0 &&
+            program_check_interpreter(p->path, reason, sizeof reason) != 0 &&
+            problem_set(&check.problem, "%s\ninstall that program, or correct the line", reason))
+            add_error(lint, &check.problem);
+}
+
+/* While the daemon runs, no try can show that. Its stop would never be confirmed. */
+static void check_exit_code(const char *command, struct hook_lint *lint)
+{
+    struct wordlist_cursor first = {.rest = command};
+    struct problem problem;
+
+    if (wordlist_next(&first) && !strstr(command, "exit") &&
+        wordlist_has("[ curl kill killall nc pgrep pidof pkill ps ss test true wget", basename(first.word)) &&
+        problem_set(&problem,
+                    "check_command must exit with 3 for a stopped controller, and %s does not\n"
+                    "use --pid-file instead, or translate the code: "
+                    "pgrep -x NAME; case $? in 0) ;; 1) exit 3 ;; *) exit 1 ;; esac",
+                    first.word))
+        add_error(lint, &problem);
+}
+
+/* ---------------------------------------------------------------- escapes */
+
+struct escape_check {
+    const char *hook;
+    struct problem *problem;
+};
+
+static bool hands_work_over(const char *text, const char *path, void *userdata)
+{
+    const struct escape_check *check = userdata;
+    bool starts = strcmp(check->hook, "promote") == 0;
+    char unit[WORDLIST_WORD_SIZE];
+    const char *tool = NULL;
+
+    if (path && strstr(text, "GALERA_LEASE_UNIT")) /* a copy of the first hooks/systemd */
+        return false;
+    if (access("/run/systemd/system", F_OK) == 0)
+        tool = command_line_find_unit(text, starts, unit);
+    if (tool)
+        return problem_set(check->problem,
+                           "%s calls %s, which hands the work to systemd. galera-lease cannot follow or kill "
+                           "such a daemon, and that stop can outlast the lease\n"
+                           "use the unit, which needs no hooks: galera-lease enable --unit %s",
+                           path ? path : check->hook, tool, unit);
+    tool = starts ? command_line_find_delegator(text) : NULL;
+    return tool &&
+           problem_set(check->problem,
+                       "%s calls %s, which has another daemon do the work. galera-lease cannot follow "
+                       "or kill such a controller\n"
+                       "start it directly, or give a fence that kills it (--fence and --untracked)",
+                       path ? path : check->hook, tool);
+}
+
+void hook_lint_run(const struct config *c, struct hook_lint *ret)
+{
+    struct problem problem;
+
+    *ret = (struct hook_lint){0};
+    if (scripts_find_problem(&c->scripts, &problem))
+        add_error(ret, &problem);
+    for (enum script_option hook = 0; hook < SCRIPT_COMMANDS; hook++)
+        check_hook(c, hook, ret);
+    check_exit_code(c->scripts.check_command, ret);
+    if (!hook_lint_search(c, SCRIPT_PROMOTE, hands_work_over,
+                          &(struct escape_check){"promote", &ret->escape}))
+        hook_lint_search(c, SCRIPT_FENCE, hands_work_over, &(struct escape_check){"the fence", &ret->escape});
+}

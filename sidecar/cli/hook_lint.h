@@ -1,0 +1,18 @@
+#pragma once
+/* Reads the user's hooks and scripts for the mistakes that show without a run (R32). */
+#include "config/config.h"
+
+#define HOOK_LINT_MAX 8
+
+struct hook_lint {
+    size_t error_count;
+    struct problem errors[HOOK_LINT_MAX]; /* a hook cannot work */
+    struct problem escape;                /* another daemon seems to run the controller */
+};
+
+void hook_lint_run(const struct config *config, struct hook_lint *ret);
+
+/* Calls @fn with the command, and with the text of each shell script of that hook, until it returns true. */
+typedef bool (*hook_lint_text_fn)(const char *text, const char *path, void *userdata); /* @path may be NULL */
+bool hook_lint_search(const struct config *config, enum script_option hook, hook_lint_text_fn fn,
+                      void *userdata);

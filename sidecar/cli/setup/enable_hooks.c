@@ -1,0 +1,330 @@
+#include "cli/setup/enable_hooks.h"
+
+#include <poll.h>
+#include <string.h>
+
+#include "cli/hook_lint.h"
+#include "cli/setup/stray_command.h"
+#include "doctor/collect.h"
+#include "doctor/local_status.h"
+#include "state/adoption.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+#include "util/fsio.h"
+#include "util/macro.h"
+#include "util/wordlist.h"
+
+#define POLL_MS         250
+#define READ_TIMEOUT_NS (5 * LEASE_NS_PER_S)
+
+static bool uses_scripts(const struct config *c)
+{
+    return c->scripts.promote_command[0] != '\0';
+}
+
+/* hooks/process finds only what it has started, and systemd knows the units. */
+static bool can_ask_check(const struct config *c)
+{
+    return !c->controller_unit[0] && !config_is_address_only(c) &&
+           (config_has_own_check(c) || !config_promotes_with(c, "process"));
+}
+
+static int refuse(const struct problem *problem, const char *more)
+{
+    return output_fail(CLI_FAILED, "%s. Nothing was changed\n      do: %s%s", problem->reason,
+                       problem->remedy, more);
+}
+
+/* ---------------------------------------------------------------- mistakes */
+
+/* Earlier releases have accepted such hooks, and a reload must not fail for them. */
+static int check_mistakes(const struct enable_hooks *h)
+{
+    const struct config *c = h->config;
+    bool refuses = !h->service->running && (uses_scripts(c) || c->scripts.run_as[0]);
+    struct hook_lint lint;
+
+    hook_lint_run(c, &lint);
+    if (lint.error_count > 0 && refuses)
+        return refuse(&lint.errors[0], "");
+    for (size_t i = 0; i < lint.error_count; i++)
+        output_error("warning: %s\n      do: %s", lint.errors[i].reason, lint.errors[i].remedy);
+    if (!lint.escape.reason[0])
+        return CLI_OK;
+    if (refuses && !c->controller_accept_risk && !c->controller_untracked)
+        return refuse(&lint.escape, ". If that call does not concern the controller, add --accept-risk");
+    printf("Note: %s\n      do: %s\n", lint.escape.reason, lint.escape.remedy);
+    return CLI_OK;
+}
+
+int enable_hooks_check_host(struct enable_hooks *h)
+{
+    const struct config *c = h->config;
+    bool unknown = true; /* the command is in process.conf */
+    int r = check_mistakes(h);
+
+    if (r != CLI_OK || h->service->running)
+        return r;
+    if (c->controller_command[0])
+        r = stray_command_refuse(c->controller_command, &unknown);
+    if (unknown && config_promotes_with(c, "process")) {
+        h->state = CONTROLLER_UNKNOWN;
+        strcpy(h->unknown_reason, "the configuration does not show its program");
+    }
+    return r;
+}
+
+/* ---------------------------------------------------------------- does it run? */
+
+static const struct rows_member *find_self(const struct config *c, const struct membership_rows *members)
+{
+    for (size_t i = 0; i < members->count; i++)
+        if (strcmp(members->list[i].member.name, c->member) == 0)
+            return &members->list[i];
+    return NULL;
+}
+
+/* As a program, and not as a part of the pid file's path. The kernel cuts a name after 15 characters. */
+static bool names_program(const char *text, const char *path, void *name)
+{
+    size_t length = strlen(name);
+
+    if (path)
+        text += strcspn(text, "\n");
+    for (const char *at = text; (at = strstr(at, name)); at++)
+        if ((at == text || strchr(" \t\n/=\"'", at[-1])) &&
+            (length == 15 || strchr(" \t\n\"';&", at[length])))
+            return true;
+    return false;
+}
+
+/* No host has started it yet. Its program fits if the start script names it. */
+static bool start_script_names(const struct config *c, const struct pid_file *f)
+{
+    char name[64];
+
+    return sscanf(f->identity, "%*s %63s", name) == 1 &&
+           hook_lint_search(c, SCRIPT_PROMOTE, names_program, name);
+}
+
+static int read_pid_file(struct enable_hooks *h, const char *identity)
+{
+    const struct hook_scripts *s = &h->config->scripts;
+    struct pid_file *f = &h->pid_file;
+    struct problem problem;
+
+    *f = pid_file_probe(s->pid_file, s->run_as, h->config->run_dir, identity);
+    if (f->owner == PID_NONE || f->owner == PID_FOREIGN)
+        return CLI_OK;
+    h->state = CONTROLLER_RUNNING;
+    if (f->owner == PID_UNKNOWN || !f->evidence.user_fits) {
+        h->state = CONTROLLER_UNKNOWN;
+        pid_file_explain(f, s->pid_file, &problem);
+        return refuse(&problem, f->error == 0 ? ". Or correct --pid-file or --run-as" : "");
+    }
+    if (f->owner == PID_PROBABLE && start_script_names(h->config, f))
+        f->owner = PID_COPY;
+    return CLI_OK;
+}
+
+static void ask_check(struct enable_hooks *h)
+{
+    static struct doctor_facts facts;
+
+    facts.config = h->config;
+    strcpy(facts.host.role, lease_role_name(LEASE_BOOT));
+    doctor_collect_check_hook(&facts);
+    h->state = facts.host.check == DOCTOR_HOOK_RUNNING   ? CONTROLLER_RUNNING
+               : facts.host.check == DOCTOR_HOOK_STOPPED ? CONTROLLER_STOPPED
+                                                         : CONTROLLER_UNKNOWN;
+    snprintf(h->unknown_reason, sizeof h->unknown_reason, "its check gave %s", facts.host.check_error);
+}
+
+int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
+{
+    _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+    const struct config *c = h->config;
+
+    if (h->service->running || !can_ask_check(c))
+        return CLI_OK;
+    int r =
+        h->lease->exists ? session_read_members(db, false, c->name, &members.list, &members.count) : CLI_OK;
+    const struct rows_member *self = find_self(c, &members);
+
+    h->last_start_epoch = self ? self->detail.start.epoch : 0;
+    if (r == CLI_OK && c->scripts.pid_file[0])
+        r = read_pid_file(h, rows_controller_identity(members.list, members.count));
+    if (r != CLI_OK)
+        return r;
+    if (!c->scripts.pid_file[0] || (c->scripts.check_command[0] && h->state == CONTROLLER_STOPPED))
+        ask_check(h);
+    if (!uses_scripts(c) || h->state == CONTROLLER_RUNNING)
+        return CLI_OK;
+    if (h->state == CONTROLLER_STOPPED)
+        return stray_command_refuse_for_scripts(c);
+    return output_fail(CLI_FAILED,
+                       "cannot tell whether the controller runs here: %s. Nothing was changed\n"
+                       "      do: let it exit with 0 if the controller runs, and with 3 if it is stopped. If "
+                       "a stale pid file is the cause, add --pid-file",
+                       h->unknown_reason);
+}
+
+/* ---------------------------------------------------------------- what happens to it */
+
+static bool mentions_force(const char *text, const char *path, void *userdata)
+{
+    (void)userdata;
+    return strstr(text, "KILL") || strstr(text, " -9") || strstr(text, "signal 9") || strstr(text, "-s 9") ||
+           (!path && strstr(text, " kill"));
+}
+
+/* A fence may leave the killing to us, and we cannot kill an adopted controller. In doubt it is restarted. */
+static bool can_adopt(const struct enable_hooks *h)
+{
+    const struct config *c = h->config;
+    struct hook_lint lint;
+
+    if (h->state != CONTROLLER_RUNNING || !config_has_own_check(c) || !config_has_own_fence(c) ||
+        (uses_scripts(c) && strcmp(c->scripts.fence_command, c->scripts.demote_command) == 0))
+        return false;
+    hook_lint_run(c, &lint);
+    return lint.error_count == 0 &&
+           (c->controller_untracked || hook_lint_search(c, SCRIPT_FENCE, mentions_force, NULL));
+}
+
+unsigned enable_hooks_adoption_flags(const struct enable_hooks *h)
+{
+    if (h->state == CONTROLLER_STOPPED || !can_ask_check(h->config))
+        return 0;
+    return can_adopt(h) ? ADOPTION_GRACEFUL : ADOPTION_GRACEFUL | ADOPTION_RESTART;
+}
+
+static bool will_lead(const struct enable_hooks *h)
+{
+    return !h->lease->held && !h->lease->has_other_members && !h->lease->stopped && h->config->priority > 0;
+}
+
+static void announce_running(const struct enable_hooks *h)
+{
+    const char *limit = FORMAT_DURATION(h->config->stop_timeout_ns);
+    bool has_pid = h->pid_file.owner == PID_COPY || h->pid_file.owner == PID_PROBABLE;
+    char process[PROBLEM_TEXT_SIZE];
+
+    printf("Note: the controller runs here%s%s. ", has_pid ? " as " : "",
+           has_pid ? pid_file_describe(&h->pid_file, process) : "");
+    if (!will_lead(h))
+        printf("It will be stopped, because only the leader may run it. The stop may take %s\n", limit);
+    else if (can_adopt(h))
+        printf("It will keep running under the lease. Until its next start, your own fence must stop it\n");
+    else
+        printf("It will be restarted once, under the lease, so that a fence can find all its processes. The "
+               "stop may take %s\n",
+               limit);
+}
+
+void enable_hooks_announce(const struct enable_hooks *h)
+{
+    const struct config *c = h->config;
+
+    if (h->service->running || c->controller_unit[0] || config_is_address_only(c))
+        return;
+    if (h->state == CONTROLLER_RUNNING)
+        announce_running(h);
+    if (h->state == CONTROLLER_UNKNOWN)
+        output_error("warning: cannot tell whether the controller runs here: %s. If it does, %s",
+                     h->unknown_reason,
+                     can_ask_check(c) ? "it will be stopped" : "stop it first, or two will run");
+    printf("Note: only galera-lease may start the controller from now on\n"
+           "      do: turn its old start off on each host: a unit, an init script, rc.local or a cron job\n");
+    fflush(stdout);
+}
+
+void enable_hooks_warn_about_two(const struct enable_hooks *h)
+{
+    if (h->state == CONTROLLER_RUNNING && membership_other_holds(h->lease, h->config) &&
+        !local_status_running(h->config).exists)
+        output_error(
+            "WARNING: the controller runs on this host, and the lease does not control it. Another host "
+            "holds the lease, so TWO CONTROLLERS MAY RUN NOW\n"
+            "      do: fix the above and enable again at once, or stop it here");
+}
+
+static int record_identity(void *context)
+{
+    const struct enable_hooks *h = context;
+
+    if (fsio_mkdir_p(h->config->run_dir, 0755) == 0)
+        pid_file_learn(h->config->run_dir, h->pid_file.process);
+    return CLI_OK;
+}
+
+void enable_hooks_plan_identity(struct plan *plan, struct enable_hooks *h)
+{
+    if (h->pid_file.owner == PID_COPY)
+        plan_call_quietly(plan, record_identity, h);
+}
+
+/* ---------------------------------------------------------------- the first start */
+
+static int report_failure(const struct config *c, const char *what, const char *cause)
+{
+    return output_fail(CLI_FAILED,
+                       "%s: %s\n"
+                       "      do: the sidecar keeps trying. Its log has the scripts' output: journalctl -u "
+                       "galera-lease@%s\n"
+                       "          After a change of %s: systemctl restart galera-lease@%s",
+                       what, cause, c->name, c->file, c->name);
+}
+
+/* -1: there is no result yet. */
+static int judge_start(const struct enable_hooks *h, const struct rows_member *self)
+{
+    const struct member_start *start = &self->detail.start;
+    const struct local_status status = local_status_running(h->config);
+
+    if (status.adoption.restarted && !status.adoption.stopped)
+        return report_failure(h->config, "the restart has failed", self->why_not);
+    if (start->epoch <= h->last_start_epoch)
+        return -1;
+    if (start->result == START_FAILED)
+        return report_failure(h->config, "the controller's start has failed", start->cause);
+    if (self->detail.pending.step == PENDING_DECLARATION)
+        output_error("warning: the start has left no process that galera-lease can follow\n"
+                     "      do: see galera-lease check --lease %s",
+                     h->config->name);
+    return CLI_OK;
+}
+
+static int await_first_start(void *context)
+{
+    const struct enable_hooks *h = context;
+    const struct config *c = h->config;
+    uint64_t until_ns =
+        clocks_boot_ns() + lease_adoption_timeout_ns(&c->timing) + c->timing.promote_budget_ns;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    int r = session_open(h->options, c, false, &db);
+
+    for (; r == CLI_OK && clocks_boot_ns() < until_ns; poll(NULL, 0, POLL_MS)) {
+        _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+
+        blocking_set_timeout(db, READ_TIMEOUT_NS);
+        r = session_read_members(db, false, c->name, &members.list, &members.count);
+        const struct rows_member *self = find_self(c, &members);
+        int verdict = self ? judge_start(h, self) : -1;
+
+        if (verdict >= 0)
+            return verdict;
+    }
+    output_error("warning: the controller has not passed its check yet\n"
+                 "      do: see galera-lease status --lease %s",
+                 c->name);
+    return CLI_OK;
+}
+
+void enable_hooks_plan_wait(struct plan *plan, struct enable_hooks *h)
+{
+    if (h->service->running || !uses_scripts(h->config) || !will_lead(h) || can_adopt(h))
+        return;
+    plan_call(plan, await_first_start, h, "wait for the controller's start");
+    plan_set_progress(plan, "starting the controller");
+}

@@ -1,0 +1,39 @@
+#pragma once
+/*
+ * enable for a controller that is no unit: a command, scripts or hooks. It refuses their mistakes, finds out
+ * whether the controller runs, and says what will happen to it (R14, R32).
+ */
+#include "cli/membership.h"
+#include "cli/service.h"
+#include "cli/setup/plan.h"
+#include "controller/pid_file.h"
+#include "controller/state.h"
+
+/* The caller sets the first four fields. */
+struct enable_hooks {
+    const struct cli_options *options;
+    const struct config *config;
+    const struct membership *lease;
+    const struct service *service;
+    enum controller_state state; /* of a controller that runs without a sidecar */
+    char unknown_reason[PROBLEM_TEXT_SIZE];
+    struct pid_file pid_file;
+    uint64_t last_start_epoch; /* of this member, before the plan */
+};
+
+/* These return CLI_OK, or an exit code after a line on stderr. They change nothing. */
+int enable_hooks_check_host(struct enable_hooks *hooks);
+int enable_hooks_find_controller(struct enable_hooks *hooks, struct blocking *db); /* once lease is read */
+
+/* For adopt_and_start(). 0: there is nothing to adopt or to stop. */
+unsigned enable_hooks_adoption_flags(const struct enable_hooks *hooks);
+
+/* Before the plan runs. */
+void enable_hooks_announce(const struct enable_hooks *hooks);
+
+/* Before the sidecar's start, and after it: the first host waits for the result of its start. */
+void enable_hooks_plan_identity(struct plan *plan, struct enable_hooks *hooks);
+void enable_hooks_plan_wait(struct plan *plan, struct enable_hooks *hooks);
+
+/* After a refusal, if the controller runs beside another host's. */
+void enable_hooks_warn_about_two(const struct enable_hooks *hooks);

@@ -1,0 +1,166 @@
+#include "daemon/escapes.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "controller/process.h"
+#include "controller/unit.h"
+#include "daemon/node.h"
+#include "daemon/report.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/log.h"
+#include "util/macro.h"
+#include "util/utf8.h"
+
+static bool uses_scripts(const struct node *n)
+{
+    return n->config->scripts.promote_command[0] != '\0';
+}
+
+/* ---------------------------------------------------------------- a promote that leaves no process */
+
+/* A copy or a wrapper of such a hook names it, or the variable for its configuration. */
+static bool part_needs_no_process(const char *path)
+{
+    static const char *const marks[] = {"GALERA_LEASE_EVENT_SCHEDULER_CONF", "GALERA_LEASE_FLOATING_IP_CONF",
+                                        "hooks/event-scheduler", "hooks/floating-ip"};
+    char text[8192];
+
+    for (size_t i = 0; i < ARRAY_SIZE(marks) && fsio_read_beginning(path, text, sizeof text); i++)
+        if (strstr(text, marks[i]))
+            return true;
+    return false;
+}
+
+static bool needs_no_process(const char *hook)
+{
+    _cleanup_(globfree) glob_t parts = {0};
+    struct stat st;
+
+    if (stat(hook, &st) < 0 || fsio_glob(hook, S_ISDIR(st.st_mode) ? "/*" : "", 0, &parts) != 0)
+        return false;
+    for (size_t i = 0; i < parts.gl_pathc; i++)
+        if (!part_needs_no_process(parts.gl_pathv[i]))
+            return false;
+    return true;
+}
+
+/* An adopted controller has had no promote, and so has no record of a tree. */
+static bool is_untracked(const struct node *n)
+{
+    const struct config *c = n->config;
+    const struct controller_ref ref = controller_watch_ref(n);
+
+    if (n->escapes.needs_no_process || !(config_has_own_check(c) || config_has_own_fence(c)))
+        return false;
+    return !process_running(&ref) && tree_probe_all(c->run_dir) == TREE_STOPPED &&
+           !unit_has_record(c->run_dir) && !unit_gate_is_open(c->run_dir);
+}
+
+static void update_untracked(struct node *n)
+{
+    bool untracked = is_untracked(n);
+
+    if (untracked && !n->escapes.untracked && !n->config->controller_untracked)
+        log_warning("untracked",
+                    "The promote hook has left no process. Only the fence hook can stop this controller",
+                    "For a systemd unit, use controller_unit. Else prove the fence, and set "
+                    "controller_untracked = true",
+                    "lease=%s member=%s", n->config->name, n->config->member);
+    n->escapes.untracked = untracked;
+}
+
+/* ---------------------------------------------------------------- rogues */
+
+void escapes_begin_hook(struct node *n)
+{
+    n->escapes.rogue[0] = n->escapes.notice[0] = '\0';
+    n->escapes.untracked = n->escapes.untracked && n->lease.role == LEASE_LEADER;
+}
+
+void escapes_take_line(struct node *n, const char *line)
+{
+    if (!uses_scripts(n) || !starts_with(line, SCRIPTS_NOTICE))
+        return;
+    if (starts_with(line, SCRIPTS_ROGUE_NOTICE))
+        utf8_copy(n->escapes.rogue, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_ROGUE_NOTICE));
+    utf8_copy(n->escapes.notice, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_NOTICE));
+}
+
+static void on_line(void *userdata, const char *line)
+{
+    escapes_take_line(userdata, line);
+}
+
+static bool expects_controller(const struct lease_saved_state *saved)
+{
+    static const struct lease_nonce none;
+
+    return saved->adopt || saved->mid_promote ||
+           (!saved->rebooted && memcmp(&saved->nonce, &none, sizeof none) != 0);
+}
+
+void escapes_init(struct node *n, const struct lease_saved_state *saved)
+{
+    const struct config *c = n->config;
+    const struct hook_spec spec =
+        hooks_make_spec(n, HOOK_CHECK, c->check, n->cgroups.hook, c->timing.check_budget_ns);
+    struct hook_facts facts = hooks_make_facts(n);
+
+    n->escapes.needs_no_process = config_has_own_check(c) && needs_no_process(c->promote);
+    if (expects_controller(saved) || n->escapes.needs_no_process ||
+        !(uses_scripts(n) || config_has_own_check(c)) ||
+        controller_probe(&(struct controller_ref){.run_dir = c->run_dir}) != CONTROLLER_STOPPED)
+        return;
+    facts.role = lease_role_name(LEASE_BOOT);
+    facts.reason = lease_reason_name(LEASE_REASON_START);
+    n->escapes.has_rogue_at_start = hook_run_blocking(&spec, &facts, on_line, n) == HOOK_OK;
+    strcpy(n->escapes.rogue_at_start, n->escapes.rogue);
+}
+
+void escapes_report_start(struct node *n)
+{
+    if (n->escapes.has_rogue_at_start)
+        report_rogue(n, n->escapes.rogue_at_start);
+}
+
+void escapes_end_hook(struct node *n, enum hook_outcome outcome)
+{
+    bool checks_leader = n->hooks.kind == LEASE_HOOK_CHECK && n->lease.role == LEASE_LEADER;
+
+    if (checks_leader && outcome == HOOK_OK)
+        update_untracked(n);
+    if (!n->escapes.rogue[0] || outcome != HOOK_FAILED ||
+        !(checks_leader || n->hooks.kind == LEASE_HOOK_PROMOTE))
+        return;
+    report_rogue(n, n->escapes.rogue);
+    if (checks_leader) /* both copies are stopped at once, and ours starts again */
+        event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
+                                                           .ended = {.parts_left = true, .dead = true}});
+}
+
+/* ---------------------------------------------------------------- identities */
+
+void escapes_describe_scripts(const struct node *n, struct member_setting *ret)
+{
+    char own[PID_FILE_IDENTITY_SIZE];
+    bool has_own =
+        fsio_read(FSIO_PATH(n->config->run_dir, PID_FILE_OWN_IDENTITY), own, sizeof own, NULL) == 0;
+
+    member_setting_set_scripts(ret, has_own ? own : n->escapes.holder_identity);
+}
+
+void escapes_observe_members(struct node *n)
+{
+    size_t count;
+    const struct rows_member *members = client_members(n->client, &count);
+    const char *identity = rows_controller_identity(members, count);
+
+    if (!n->config->scripts.pid_file[0] || !identity[0] || strlen(identity) >= PID_FILE_IDENTITY_SIZE ||
+        strcmp(identity, n->escapes.holder_identity) == 0)
+        return;
+    if (fsio_replace_printf(FSIO_PATH(n->config->run_dir, PID_FILE_HOLDER_IDENTITY), 0644, "%s", identity) ==
+        0)
+        strcpy(n->escapes.holder_identity, identity);
+}

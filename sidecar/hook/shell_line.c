@@ -1,0 +1,191 @@
+#include "hook/shell_line.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "util/executable.h"
+#include "util/wordlist.h"
+
+#define OPERATORS ";&|()`\n"
+#define KEYWORDS  "! { } if then elif else fi while until do done esac exec command eval"
+#define BUILTINS                                                                                             \
+    ": [ break case continue echo exit export false for kill printf read return set test trap "              \
+    "true ulimit umask unset wait"
+#define WRAPPERS                                                                                             \
+    "chpst chrt daemon daemonize doas env flock gosu ionice nice nohup numactl prlimit runuser "             \
+    "setpriv setsid setuidgid start-stop-daemon stdbuf su sudo taskset timeout unshare"
+#define INTERPRETERS "ash bash dash java ksh lua node nodejs perl php python ruby sh zsh"
+#define USER_FLAGS   "-u -g --user --group --reuid --regid --chuid --name"
+#define DEPTH_MAX    3 /* of sh -c within sh -c */
+
+enum expected { EXPECT_COMMAND, EXPECT_DIRECTORY, EXPECT_WRAPPED, EXPECT_SCRIPT, EXPECT_ARGUMENT };
+
+struct parser {
+    struct shell_line *line;
+    char directory[SHELL_LINE_WORD_SIZE];
+    char wrapper[WORDLIST_WORD_SIZE]; /* the name of the last one */
+    size_t words;
+};
+
+/* Copies a word without its quotes. Returns the rest. */
+static const char *read_word(const char *text, char ret[SHELL_LINE_WORD_SIZE])
+{
+    size_t length = 0;
+
+    for (char quote = 0; *text && (quote || !strchr(" \t" OPERATORS, *text)); text++) {
+        if (quote ? *text == quote : *text == '"' || *text == '\'') {
+            quote = (char)(quote ^ *text);
+            continue;
+        }
+        if (length < SHELL_LINE_WORD_SIZE - 1)
+            ret[length++] = text[*text == '\\' && quote != '\'' && text[1]];
+        if (*text == '\\' ? quote != '\'' && text[1] : !quote && *text == '>' && text[1] == '&')
+            text++; /* the & of 2>&1 is no operator */
+    }
+    ret[length] = '\0';
+    return text;
+}
+
+/* Without its version: python3.11 is python. */
+static bool is_interpreter(const char *path)
+{
+    char name[WORDLIST_WORD_SIZE];
+
+    snprintf(name, sizeof name, "%s", basename(path));
+    for (size_t n = strlen(name); n > 0 && strchr("0123456789.", name[n - 1]); n--)
+        name[n - 1] = '\0';
+    return wordlist_has(INTERPRETERS, name);
+}
+
+bool shell_line_is_wrapper(const char *path)
+{
+    return wordlist_has(WRAPPERS, basename(path)) || is_interpreter(path);
+}
+
+static void make_absolute(const struct parser *p, const char *word, char ret[SHELL_LINE_WORD_SIZE])
+{
+    if (word[0] == '/')
+        strcpy(ret, word);
+    else
+        snprintf(ret, SHELL_LINE_WORD_SIZE, "%s/%s", p->directory, word + (strncmp(word, "./", 2) ? 0 : 2));
+}
+
+static void find_program(const struct parser *p, const char *word, char ret[SHELL_LINE_WORD_SIZE])
+{
+    char dirs[] = EXECUTABLE_PATH, *rest = dirs;
+
+    if (strchr(word, '/')) {
+        make_absolute(p, word, ret);
+        return;
+    }
+    for (const char *dir; (dir = strsep(&rest, ":"));) {
+        snprintf(ret, SHELL_LINE_WORD_SIZE, "%s/%s", dir, word);
+        if (!executable_find_problem(ret))
+            return;
+    }
+    strcpy(ret, word);
+}
+
+static enum expected add_program(struct parser *p, const char *path)
+{
+    if (p->line->count < SHELL_LINE_PROGRAMS_MAX) {
+        struct shell_program *program = &p->line->programs[p->line->count++];
+
+        strcpy(program->path, path);
+        program->is_wrapper = shell_line_is_wrapper(path);
+        program->always_runs = p->words == 1;
+    }
+    snprintf(p->wrapper, sizeof p->wrapper, "%s", basename(path));
+    return is_interpreter(path)          ? EXPECT_SCRIPT
+           : shell_line_is_wrapper(path) ? EXPECT_WRAPPED
+                                         : EXPECT_ARGUMENT;
+}
+
+static enum expected take_command(struct parser *p, const char *word)
+{
+    char path[SHELL_LINE_WORD_SIZE];
+
+    if (wordlist_has(KEYWORDS, word) || word[strcspn(word, "=/")] == '=')
+        return EXPECT_COMMAND;
+    if (strcmp(word, "cd") == 0)
+        return EXPECT_DIRECTORY;
+    if (wordlist_has(". source", word))
+        return EXPECT_SCRIPT;
+    if (wordlist_has(BUILTINS, word) || strpbrk(word, "$*?~<>#"))
+        return EXPECT_ARGUMENT;
+    find_program(p, word, path);
+    return add_program(p, path);
+}
+
+/* A user often has the name of its program. */
+static enum expected take_wrapped(struct parser *p, const char *word, const char *previous)
+{
+    char path[SHELL_LINE_WORD_SIZE];
+    bool is_user =
+        !strchr(word, '/') &&
+        (wordlist_has(USER_FLAGS, previous) || wordlist_has("gosu setuidgid", basename(previous)) ||
+         (wordlist_has("su runuser", p->wrapper) && strcmp(previous, "--") != 0));
+
+    if (word[0] == '-' || is_user || wordlist_has("-s --shell", previous))
+        return EXPECT_WRAPPED;
+    find_program(p, word, path);
+    return executable_find_problem(path) ? EXPECT_WRAPPED : add_program(p, path);
+}
+
+static enum expected take_word(struct parser *p, enum expected expected, const char *word,
+                               const char *previous)
+{
+    char path[SHELL_LINE_WORD_SIZE];
+    struct stat st;
+
+    if (expected == EXPECT_COMMAND)
+        return take_command(p, word);
+    if (expected == EXPECT_ARGUMENT || strpbrk(word, "<>"))
+        return EXPECT_ARGUMENT;
+    if (expected == EXPECT_WRAPPED)
+        return take_wrapped(p, word, previous);
+    make_absolute(p, word, path);
+    if (expected == EXPECT_SCRIPT)
+        return stat(path, &st) == 0 && S_ISREG(st.st_mode) ? add_program(p, path) : EXPECT_SCRIPT;
+    strcpy(p->directory, path);
+    return EXPECT_ARGUMENT;
+}
+
+static bool is_shell_line(const struct parser *p, enum expected expected, const char *previous)
+{
+    return (expected == EXPECT_WRAPPED || expected == EXPECT_SCRIPT) &&
+           wordlist_has("-c -ec -lc --command", previous) &&
+           wordlist_has("ash bash dash flock ksh runuser sh su zsh", p->wrapper);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it
+static void parse(struct parser *p, const char *text, unsigned depth)
+{
+    char word[SHELL_LINE_WORD_SIZE], previous[SHELL_LINE_WORD_SIZE] = "";
+    enum expected expected = EXPECT_COMMAND;
+
+    while (*(text += strspn(text, " \t"))) {
+        if (strchr(OPERATORS, *text)) {
+            expected = *text++ == ')' ? EXPECT_ARGUMENT : EXPECT_COMMAND;
+            continue;
+        }
+        text = read_word(text, word);
+        p->words++;
+        if (*text == '(') { /* a function, or $( */
+            expected = EXPECT_ARGUMENT;
+        } else if (depth < DEPTH_MAX && is_shell_line(p, expected, previous)) {
+            parse(p, word, depth + 1);
+            expected = EXPECT_ARGUMENT;
+        } else {
+            expected = take_word(p, expected, word, previous);
+        }
+        strcpy(previous, word);
+    }
+}
+
+void shell_line_parse(const char *text, struct shell_line *ret)
+{
+    ret->count = 0;
+    parse(&(struct parser){.line = ret}, text, 0);
+}

@@ -1,0 +1,30 @@
+#pragma once
+/*
+ * Finds the programs that a line for /bin/sh runs, also behind wrappers such as env, su or an interpreter. It
+ * runs nothing, and expands no variable. The line begins in the directory "/". Can block on a file system.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+
+#define SHELL_LINE_PROGRAMS_MAX 32
+#define SHELL_LINE_WORD_SIZE    1024
+
+struct shell_program {
+    char path[SHELL_LINE_WORD_SIZE]; /* absolute, or a bare name that is not in the PATH of hooks */
+    bool is_wrapper;                 /* it only runs another program or a script */
+    bool always_runs;                /* it is the first word of the line */
+};
+
+struct shell_line {
+    size_t count;
+    struct shell_program programs[SHELL_LINE_PROGRAMS_MAX];
+};
+
+// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @p
+#define SHELL_LINE_FOREACH(p, line)                                                                          \
+    for (const struct shell_program *p = (line)->programs; (p) < (line)->programs + (line)->count; (p)++)
+
+void shell_line_parse(const char *text, struct shell_line *ret);
+
+/* Is @path a wrapper or an interpreter? */
+bool shell_line_is_wrapper(const char *path);
