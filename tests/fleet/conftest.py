@@ -24,6 +24,7 @@ from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG, UNIT, Hosts
 from floating_lease import FloatingLease
 from leases import Lease
 from machines import SYNCED_SERVICES, Fleet
+from script_lease import ScriptLease
 from steps import write
 from synced_lease import SyncedLease
 
@@ -234,8 +235,8 @@ def install(fleet):
     """Installs a shape, and returns its Lease. After the test, its work must show no overlap."""
     leases = []
 
-    def add(shape):
-        kind = SyncedLease if shape.synced else FloatingLease if shape.floating_ips else Lease
+    def add(shape, kind=None):
+        kind = kind or (SyncedLease if shape.synced else FloatingLease if shape.floating_ips else Lease)
         leases.append(kind(fleet, shape))
         return leases[-1].install()
 
@@ -248,6 +249,12 @@ def install(fleet):
         for lease in leases:
             lease.remove()
     Hosts(fleet).assert_exclusive()
+
+
+@pytest.fixture
+def scripts(install):
+    """Installs the README's scripts under a name."""
+    return lambda name: install(name, ScriptLease)
 
 
 @pytest.fixture

@@ -43,32 +43,48 @@ def _cluster_size(machine):
     return int(machine.run(CLUSTER_SIZE).stdout.split()[1])
 
 
-def _first_promote(machines, after):
-    journal = f"journalctl -q -o short-unix --since @{after:.6f} -u galera-lease@cmon"
+def _first_promote(machines, after, lease):
+    journal = f"journalctl -q -o short-unix --since @{after:.6f} -u galera-lease@{lease}"
     text = "".join(machine.run(journal).stdout for machine in machines)
     times = re.findall(r"(?m)^(\S+) .*: hook-start .* hook=promote ", text)
     return min(map(float, times), default=None)
 
 
+@contextlib.contextmanager
+def failing_over(hosts, leader, leases, fault):
+    """After fault(), another member must begin each start in time. The bound counts from the end of Galera's
+    own stall. The host returns after the block."""
+    others = [machine for machine in hosts.machines if machine is not leader]
+    configs = {
+        lease: leader.run(f"galera-lease run --print-config --lease {lease}").stdout for lease in leases
+    }
+    began = time.time()
+    fault()
+    try:
+        wait_for("a cluster of two", lambda: all(_cluster_size(m) == 2 for m in others), 60)
+        healthy = time.time()
+        for lease, config in configs.items():
+            bound_s = failover.bound_of_config_s(config)
+            promoted = wait_for("a promote hook", lambda: _first_promote(others, began, lease), 3 * bound_s)
+            print(
+                f"{lease}: replaced after {promoted - began:.1f} s; the cluster took {healthy - began:.1f} s"
+            )
+            assert promoted - healthy <= bound_s
+        yield began
+    finally:
+        leader.set_link(True)
+        if not leader.pid1():
+            leader.boot()
+            leader.wait_up()
+    wait_for("a cluster of three", lambda: _cluster_size(leader) == 3, 120)
+    hosts.wait_database()
+
+
 def cut_leader_off(hosts, endpoints):
-    """Another member must begin its start in time. The bound counts from the end of Galera's own stall."""
     if endpoints == "no-cut":
         return
     hosts.wait_database()
     leader = hosts.wait_leader()
-    others = [machine for machine in hosts.machines if machine is not leader]
     wait_for("a follower", hosts.followers, 30)
-    bound_s = failover.bound_of_config_s(leader.run("galera-lease run --print-config").stdout)
-    cut = time.time()
-    leader.set_link(False)
-    try:
-        wait_for("a cluster of two", lambda: all(_cluster_size(m) == 2 for m in others), 60)
-        healthy = time.time()
-        promoted = wait_for("a promote hook", lambda: _first_promote(others, cut), 3 * bound_s)
-        print(f"replaced {promoted - cut:.1f} s after the cut; the cluster took {healthy - cut:.1f} s")
-        assert promoted - healthy <= bound_s
+    with failing_over(hosts, leader, ["cmon"], lambda: leader.set_link(False)) as cut:
         wait_for("its controller", lambda: activity.spans(hosts.machines)[-1].begin > cut * 1e6, 30)
-    finally:
-        leader.set_link(True)
-    wait_for("a cluster of three", lambda: _cluster_size(leader) == 3, 120)
-    hosts.wait_database()

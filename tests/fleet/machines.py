@@ -243,10 +243,14 @@ class Machine:
             self.nspawn.wait(30)
         self.nspawn = None
 
-    def reboot(self):
-        """Shuts down cleanly, then starts the next boot."""
+    def shut_down(self):
+        """The first half of a reboot."""
         self.run("systemctl reboot", check=False)  # the shutdown may kill this shell
         self.nspawn.wait(120)  # with --keep-unit, nspawn does not boot again
+
+    def reboot(self):
+        """Shuts down cleanly, then starts the next boot."""
+        self.shut_down()
         self.boot()
 
 

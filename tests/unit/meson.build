@@ -59,6 +59,7 @@ unit_tests = {
   'schema': {'deps': [schema_dep]},
   'service': {'deps': [util_dep]},
   'session': {'deps': [cli_dep], 'link_args': ['-Wl,--wrap=blocking_read_lease']},
+  'scripts': {'deps': [hook_dep, units_dep]},
   'setup': {'deps': [cli_dep]},
   'quick_check': {'deps': [hook_dep],
     'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOKS': build_hooksdir},

@@ -1,0 +1,50 @@
+"""The README's controller: a daemon with a start script, a stop script and a pid file."""
+
+import re
+
+from cmon_site import code_blocks
+from leases import Lease
+from product import ROOT
+from shapes import WORK, Shape
+
+README = (ROOT / "README.md").read_text()
+[CTL] = re.findall(r"(?ms)^```sh\n(.*?)^```", README)
+[ENABLE] = [block for block in code_blocks(README) if "--promote" in block]
+JOIN = code_blocks(README)[code_blocks(README).index(ENABLE) + 1]
+STOP_S = 2  # how long the daemon needs after SIGTERM
+
+
+class ScriptLease(Lease):
+    """Each test has its own name in place of the README's "app"."""
+
+    def __init__(self, fleet, name):
+        self.name = name
+        self.ctl, self.pid_file = f"/opt/{name}/ctl", f"/run/{name}/{name}.pid"
+        files = {
+            self.ctl: self.renamed(CTL),
+            f"/opt/{name}/appd": f"#!/bin/sh\nexec /opt/{name}/lib/appd {name}.main {STOP_S}\n",
+        }
+        prepare = f"useradd -r {name}; install -D {WORK} /opt/{name}/lib/appd; chown -R {name} /opt/{name}"
+        super().__init__(fleet, Shape(name, [], files, prepare=prepare))
+
+    def renamed(self, text):
+        return re.sub(r"\bapp\b", self.name, text)
+
+    def start_copy(self, machine, user=None):
+        """As the old start at boot would."""
+        machine.run(
+            f"install -d -o {self.name} /run/{self.name}; systemd-run --collect --wait -u old-{self.name} "
+            f"-p KillMode=process -p User={user or self.name} {self.ctl} start"
+        )
+        self.wait_work(machine)
+
+    def runs(self, machine):
+        return machine.run(f"pgrep -f '^/opt/{self.name}/lib/appd'", check=False).stdout.split()
+
+    def remove(self):
+        self.paths.add(f"etc/galera-lease/{self.name}.key")
+        for machine in self.machines:  # a stale pid file can keep a test's own check from confirming the stop
+            machine.run(f"pkill -KILL -f '^/opt/{self.name}/'; rm -f {self.pid_file}", check=False)
+        super().remove()
+        for machine in self.machines:
+            machine.run(f"rm -rf /opt/{self.name} /run/{self.name}; userdel -f {self.name}")

@@ -1,0 +1,280 @@
+"""A controller with a start script, a stop script and a pid file, without systemd (R32)."""
+
+import os
+import pathlib
+import pwd
+import shutil
+import signal
+import subprocess
+import time
+
+import pytest
+
+from check_report import CheckReport
+from member_steps import hook_script, published_priority, reload, start_follower, start_leader
+from observer import spans
+from scripted import START, STOP, USER, add_scripted, is_alive, main_pid, start_by_hand
+from sidecars import TICKER, boottime_ns, wait_for
+from synced import switch_to
+
+IGNORES_SIGTERM = "--ends-after 600000"
+
+
+def slow(test):
+    return pytest.mark.deep(pytest.mark.full(test))
+
+
+def start_pair(group, **options):
+    first, second = (add_scripted(group, index, **options) for index in (1, 2))
+    group.init()
+    start_leader(first)
+    start_follower(second)
+    return first, second
+
+
+def wait_identity(member):
+    file = member.run / "identity.holder"
+    wait_for("the leader's program", lambda: file.exists() and file.read_text() == f"{USER} appd appd", 10)
+
+
+def rogue_alarms(member):
+    sql = "SELECT reason FROM galera_lease.event WHERE lease = %s AND what = 'rogue' AND alarm"
+    return [reason for (reason,) in member.node.causal(sql, (member.group.lease,))]
+
+
+def wait_reason(member, text):
+    wait_for(text, lambda: text in published_priority(member)[1], 15)
+
+
+def wait_start_failure(member):
+    sql = "SELECT start_cause FROM galera_lease.member_detail WHERE lease = %s AND start_result = 'failed'"
+    wait_for("the end of the start", lambda: "event=crashed" in member.log_text(), 15)
+    wait_for("the release", lambda: member.role() == "follower", 15)
+    assert member.terminate() == 0
+    return member.node.causal(sql, (member.group.lease,))[0][0]
+
+
+@pytest.fixture
+def bystander():
+    process = subprocess.Popen(["sleep", "600"], user=USER)
+    yield process
+    process.kill()
+    process.wait()
+
+
+def test_scripts_restart_hand_over_and_fence(group):
+    first, second = start_pair(group, daemon_options="--ends-after 700", restarts=1)
+    process = pathlib.Path(f"/proc/{main_pid(first)}")
+    assert process.stat().st_uid == pwd.getpwnam(USER).pw_uid
+    assert f"HOME={pwd.getpwnam(USER).pw_dir}" in (process / "environ").read_text().split("\0")
+
+    os.kill(main_pid(first), signal.SIGKILL)
+    wait_for("a start beside the stale pid file", lambda: len(first.starts()) == 2, 10)
+    assert 'exit="killed by signal 9"' in first.log_text()
+
+    group.wait_leader()
+    asked = boottime_ns()
+    switch_to(second)
+    assert first.starts()[-1][3] - asked > 0.6e9, "the stop was cut short"
+    wait_for("its controller", second.starts, 5)
+    assert "event=fence" not in first.log_text() and rogue_alarms(first) == []
+
+    second.kill()
+    wait_for("the fence", lambda: not is_alive(main_pid(second)), 5)
+
+
+@pytest.mark.deep
+def test_reused_pid_gets_no_signal_and_blocks_nothing(group, bystander):
+    first, second = start_pair(group, start=f'[ ! -e "$pid" ] || exit 1; {START}')
+    wait_identity(second)
+    second.pid_file.write_text(f"{bystander.pid}\n")
+    assert second.terminate() == 0
+    start_follower(second)  # it runs the stop script
+    second.pid_file.write_text(f"{bystander.pid}\n")
+    switch_to(second)
+    wait_for("its controller", second.starts, 5)
+    assert bystander.poll() is None and rogue_alarms(first) == []
+
+
+@pytest.mark.deep
+def test_rogue_is_killed_with_its_worker_on_a_host_that_never_led(group):
+    start = '(sleep 600 & echo $! >"$pid.worker"; exec "$daemon" "$ticks" $options) & echo $! >"$pid"'
+    first, second = start_pair(group, start=start, stop=f'{STOP}; rm "$pid"')
+    wait_identity(second)
+    pid = start_by_hand(second, IGNORES_SIGTERM)
+    worker = int((second.home / "pid.worker").read_text())
+    wait_for("the end of both", lambda: not is_alive(pid) and not is_alive(worker), 10)
+    [alarm] = wait_for("the alarm", lambda: rogue_alarms(first), 5)
+    assert f"process {pid} (appd, user {USER})" in alarm
+
+
+@slow
+def test_copy_of_another_user_is_reported_and_not_killed(group):
+    _, second = start_pair(group)
+    wait_identity(second)
+    pid = start_by_hand(second, user="root")
+    wait_reason(second, f"process {pid} (appd, user root) may be the controller, but its user does not fit")
+    wait_for("a fence", lambda: "event=fence-unconfirmed" in second.log_text(), 10)
+    assert is_alive(pid)
+    os.kill(pid, signal.SIGKILL)
+    second.wait_joined()
+
+
+@slow
+def test_unproved_copy_blocks_the_start_after_its_pid_file_is_gone(group):
+    member = add_scripted(group, 1, stop=f'{STOP}; rm "$pid"')
+    pid = start_by_hand(member, IGNORES_SIGTERM)
+    group.init().start()
+    wait_reason(member, f"process {pid} may be the controller")
+    assert is_alive(pid) and not member.pid_file.exists() and not member.starts()
+    os.kill(pid, signal.SIGKILL)
+    wait_for("its controller", member.starts, 15)
+
+
+@slow
+@pytest.mark.parametrize("found_by", ["pid_file", "check_command"])
+def test_copy_from_the_boot_raises_rogue(group, found_by):
+    member = add_scripted(group, 1)
+    if found_by == "check_command":
+        member.options |= {"pid_file": "", "check_command": f"pgrep -f {member.home}/appd || exit 3"}
+    pid = start_by_hand(member)
+    group.init()
+    start_leader(member)
+    assert not is_alive(pid)
+    [alarm] = wait_for("the alarm", lambda: rogue_alarms(member), 5)
+    assert (f"process {pid} " in alarm) == (found_by == "pid_file")
+
+
+@slow
+def test_second_copy_on_the_leader_is_stopped(group):
+    member = add_scripted(group, 1, restarts=1)
+    group.init()
+    start_leader(member)
+    wait_identity(member)
+    pid = start_by_hand(member)
+    wait_for("the next start", lambda: len(member.starts()) == 2, 10)
+    assert not is_alive(pid)
+    assert f"process {pid} " in wait_for("the alarm", lambda: rogue_alarms(member), 5)[0]
+
+
+@slow
+def test_lsb_status_with_a_stale_pid_file_blocks_nothing(group):
+    member = add_scripted(group, 1, restarts=1)
+    member.options["check_command"] = f"{member.ctl} status"
+    group.init()
+    start_leader(member)
+    os.kill(main_pid(member), signal.SIGKILL)
+    wait_for("the next start", lambda: len(member.starts()) == 2, 10)
+
+
+@slow
+def test_lost_pid_file_neither_restarts_nor_kills(group):
+    first, second = start_pair(group, daemon_options="--ends-after 700")
+    first.pid_file.unlink()
+    time.sleep(2.5)  # five checks
+    asked = boottime_ns()
+    switch_to(second)
+    [start] = first.starts()
+    assert start[3] - asked > 0.6e9 and "event=fence" not in first.log_text()
+
+
+@slow
+@pytest.mark.parametrize(
+    "start, options, cause",
+    [
+        ("true", {}, "left no process"),
+        ("true", {"pid_file": "", "check_command": "exit 3"}, "left no process"),
+        ('"$daemon" "$ticks" &', {}, "has not written its pid to"),
+        ('"$daemon" "$ticks"', {}, "stays in the foreground, use --command"),
+    ],
+    ids=["no_process", "no_process_with_check", "no_pid_file", "foreground"],
+)
+def test_failed_start_names_its_cause(group, start, options, cause):
+    member = add_scripted(group, 1, start=start, promote_budget="4s", **options)
+    group.init().start()
+    assert cause in wait_start_failure(member)
+    assert "to=leader" not in member.log_text()
+
+
+@slow
+def test_root_does_not_run_a_script_that_has_become_writable(group):
+    member = add_scripted(group, 1, run_as="", stop=f'touch "$pid.stop"; {STOP}', restarts=1)
+    for path in member.home, member.ctl:
+        shutil.chown(path, "root")
+    group.init()
+    start_leader(member)
+    (member.home / "pid.stop").unlink()
+    shutil.chown(member.ctl, USER)
+    os.kill(main_pid(member), signal.SIGKILL)
+    wait_reason(member, "root does not run promote_command")
+    assert not (member.home / "pid.stop").exists() and len(member.starts()) == 1
+
+
+@slow
+def test_command_runs_as_its_user(group):
+    member = add_scripted(group, 1, promote_command="", demote_command="", pid_file="")
+    member.command = member.options["controller_command"] = f"{member.home}/appd {member.ticks}"
+    group.init()
+    start_leader(member)
+    assert pathlib.Path(f"/proc/{member.starts()[0][0]}").owner() == USER
+
+
+def use_one_hook(member, text):
+    member.hook = dict.fromkeys(
+        member.hook, hook_script(member, "hook", f"case $GALERA_LEASE_HOOK in {text} esac")
+    )
+
+
+@slow
+def test_promote_without_a_process_warns_until_it_is_declared(group):
+    member = group.add(1)
+    flag = member.dir / "runs"
+    use_one_hook(member, f"promote) touch {flag} ;; check) [ -e {flag} ] || exit 3 ;; *) rm -f {flag} ;;")
+    group.init().start()
+
+    def warns():
+        return any(finding["code"] == "untracked" for finding in CheckReport(member).problems())
+
+    wait_for("the warning", warns, 15)
+    reload(member, controller_untracked=True)
+    wait_for("its end", lambda: not warns(), 10)
+    assert member.role() == "leader"
+
+
+@slow
+def test_killed_daemon_is_not_reported_by_its_last_child(group):
+    member = group.add(1, check_interval="60s", ttl="20s")
+    child = "while kill -0 $PPID; do sleep 0.1; done 2>&-; sleep 0.2"
+    daemon = hook_script(member, "daemon", f"sh -c '{child}' & exec {TICKER} {member.ticks}")
+    use_one_hook(member, f"promote) {daemon} & ;; check) pgrep -f {member.ticks} || exit 3 ;;")
+    group.init()
+    start_leader(member)
+    os.kill(spans(group)[0].pid, signal.SIGKILL)
+    wait_for("the report", lambda: "event=crashed" in member.log_text(), 10)
+    assert 'exit="killed by signal 9"' in member.log_text()
+
+
+def test_checks_name_broken_hooks(group):
+    member = group.add(1)
+
+    def mistake(**hooks):
+        before, member.hook = member.hook, member.hook | hooks
+        member.write_config()
+        member.hook, done = before, member.cli("run --check-config")
+        assert done.returncode == 2, done.stdout
+        return done.stderr
+
+    fence = hook_script(member, "fence", "true\nif true; then\n")
+    assert f"{fence}: 4: Syntax error" in mistake(fence=fence)
+    assert "takes no arguments" in mistake(fence=f"{fence} stop")
+    pathlib.Path(fence).write_text("#!/usr/bin/env no-such-shell\n")
+    assert 'names "no-such-shell"' in mistake(fence=fence)
+    member.hook["check"] = hook_script(member, "check", "exit 4")
+    member.write_config()
+    assert CheckReport(member, "--hooks", inside=True).has_finding(
+        "FAIL", "hooks", "exit code 4, and no output"
+    )
+
+    member.prefix = ["setpriv", "--bounding-set=-dac_override"]
+    shutil.chown(member.state, USER)
+    assert f"state_dir: this user cannot write to {member.state}" in mistake()

@@ -1,0 +1,159 @@
+/* The pid file's verdict, and the programs of a shell line (R32). */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <utime.h>
+
+#include <cmocka.h>
+
+#include "controller/pid_file.h"
+#include "hook/shell_line.h"
+#include "proc/pidref.h"
+#include "systemd/command_line.h"
+#include "util/format.h"
+#include "util/fsio.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+
+static char dir[] = "/tmp/galera-lease-scripts-XXXXXX";
+
+static void only_full_evidence_allows_a_signal(void **state)
+{
+    /* For each program: neither fits, only the start, only the user, both. */
+    static const enum pid_owner expected[][4] = {
+        [PID_PROGRAM_UNKNOWN] = {PID_FOREIGN, PID_UNKNOWN, PID_FOREIGN, PID_PROBABLE},
+        [PID_PROGRAM_OTHER] = {PID_FOREIGN, PID_FOREIGN, PID_FOREIGN, PID_FOREIGN},
+        [PID_PROGRAM_SIMILAR] = {PID_FOREIGN, PID_UNKNOWN, PID_FOREIGN, PID_UNKNOWN},
+        [PID_PROGRAM_SAME] = {PID_FOREIGN, PID_PROBABLE, PID_UNKNOWN, PID_COPY},
+    };
+
+    (void)state;
+    for (enum pid_program program = 0; program <= PID_PROGRAM_SAME; program++)
+        for (unsigned i = 0; i < 4; i++)
+            assert_int_equal(pid_file_judge((struct pid_evidence){program, i >= 2, i % 2}),
+                             expected[program][i]);
+}
+
+static struct pid_file probe(void)
+{
+    return pid_file_probe(FSIO_PATH(dir, "pid"), "", dir, "");
+}
+
+static void write_pid(const char *text)
+{
+    assert_int_equal(fsio_replace(FSIO_PATH(dir, "pid"), text, strlen(text), 0644, false), 0);
+}
+
+static void another_kind_of_file_is_unknown_and_stays(void **state)
+{
+    static const char *const texts[] = {"port = 1\n", "-1\n", "12abc", "99999999999\n", "\nname\n"};
+
+    (void)state;
+    assert_int_equal(probe().owner, PID_NONE);
+    assert_int_equal(mkfifo(FSIO_PATH(dir, "pid"), 0600), 0);
+    assert_int_equal(probe().owner, PID_UNKNOWN);
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+        write_pid(texts[i]);
+        assert_int_equal(probe().owner, PID_UNKNOWN);
+        assert_false(probe().removable);
+    }
+    write_pid("");
+    assert_true(probe().owner == PID_NONE && probe().removable);
+    write_pid("1\n/var/lib/data\n");
+    assert_true(probe().owner == PID_FOREIGN && !probe().removable);
+}
+
+static void process_is_judged_by_its_start_and_program(void **state)
+{
+    const struct utimbuf before = {.modtime = time(NULL) - 60};
+    pid_t pid = fork();
+
+    (void)state;
+    if (pid == 0)
+        _exit((int)sleep(20));
+    write_pid(FORMAT(32, "  %d\r\n", (int)pid));
+    assert_int_equal(probe().owner, PID_PROBABLE);
+    assert_int_equal(utime(FSIO_PATH(dir, "pid"), &before), 0);
+    assert_int_equal(probe().owner, PID_FOREIGN);
+    pid_file_learn(dir, pidref_from_pid(pid));
+    assert_int_equal(probe().owner, PID_UNKNOWN);
+    assert_int_equal(utime(FSIO_PATH(dir, "pid"), NULL), 0);
+    assert_int_equal(probe().owner, PID_COPY);
+    if (chown(FSIO_PATH(dir, "pid"), getuid() + 1, (gid_t)-1) == 0) /* only root can */
+        assert_int_equal(probe().owner, PID_PROBABLE);
+    kill(pid, SIGKILL);
+    assert_int_equal(waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOWAIT), 0);
+    assert_int_equal(probe().owner, PID_NONE);
+    waitpid(pid, NULL, 0);
+}
+
+static void programs_are_found_behind_wrappers(void **state)
+{
+    static const char *const rows[][2] = {
+        {"/opt/app/ctl start /bin/cat", "/opt/app/ctl"},
+        {"'/opt/my app/ctl' start >/dev/null 2>&1", "/opt/my app/ctl"},
+        {"cd /opt/app && A=/bin/cat ./ctl start; exit 0", "/opt/app/ctl"},
+        {"setpriv --reuid id --regid id --init-groups env HOME=/ nice -n 5 /bin/cat -v", "/bin/cat"},
+        {"su -s /bin/sh id -c 'exec /opt/app/ctl start'", "/opt/app/ctl"},
+        {"runuser -u id -- /bin/cat", "/bin/cat"},
+        {"sh -e /etc/passwd start", "/etc/passwd"},
+        {". /etc/passwd; kill $(/bin/cat /run/pid) x", "/etc/passwd, /bin/cat"},
+        {"python3 -m app", ""},
+        {"$APP/ctl start", ""},
+        {"no-such-program 'open", "no-such-program"},
+    };
+    struct shell_line line;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        char found[256] = "";
+
+        shell_line_parse(rows[i][0], &line);
+        SHELL_LINE_FOREACH (p, &line)
+            if (!p->is_wrapper)
+                strbuf_append_item(found, sizeof found, p->path);
+        assert_string_equal(found, rows[i][1]);
+    }
+}
+
+static void calls_of_systemd_name_their_unit(void **state)
+{
+    static const char *const rows[][2] = {
+        {"/usr/sbin/service App start", "App"},
+        {"promote) systemctl --no-block start app.service ;;", "app.service"},
+        {"invoke-rc.d \"$NAME\" restart", "NAME"},
+        {"service app stop", ""},
+        {"# service app start\necho use systemctl start app", ""},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        char unit[WORDLIST_WORD_SIZE];
+
+        assert_string_equal(command_line_find_unit(rows[i][0], true, unit) ? unit : "", rows[i][1]);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_full_evidence_allows_a_signal),
+        cmocka_unit_test(another_kind_of_file_is_unknown_and_stays),
+        cmocka_unit_test(process_is_judged_by_its_start_and_program),
+        cmocka_unit_test(programs_are_found_behind_wrappers),
+        cmocka_unit_test(calls_of_systemd_name_their_unit),
+    };
+
+    if (!mkdtemp(dir))
+        return 1;
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+
+    fsio_empty_dir(dir);
+    rmdir(dir);
+    return failed;
+}
