@@ -147,7 +147,8 @@ groups:
       summary: "The network of a floating IP of {{ $labels.lease }} has a fault: {{ $labels.code }}"
       action: Run "galera-lease list --lease {{ $labels.lease }}". It says why, and what to do.
   - alert: GaleraLeaseChangeUnfinished
-    expr: max by (lease, member, code) (galera_lease_finding{code=~"old-program|version-differs|pending"})
+    expr: max by (lease, member, code)
+      (galera_lease_finding{code=~"old-program|version-differs|pending|untracked"})
     for: 30m
     labels: {severity: warning}
     annotations:

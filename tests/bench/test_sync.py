@@ -12,11 +12,11 @@ import threading
 import time
 
 import pytest
+from handover import other_group, time_handover_ms
 from measure import exact_cpu_s, log_times, memory_mb, server_counters
 from member_http import HTTP_PORT, metrics
 from member_steps import start_follower, start_leader
-from observer import Observer
-from sidecars import Group, wait_for
+from sidecars import wait_for
 from synced import (
     add_member,
     head,
@@ -71,20 +71,6 @@ def start_pair(group, size=USUAL, **options):
     return first, second
 
 
-@contextlib.contextmanager
-def other_group(group, name):
-    """One more lease on the same cluster."""
-    (group.dir / name).mkdir()
-    other = Group(group.lab, group.dir / name, f"{name}.{group.lab.tag}")
-    other.observer = Observer(other)
-    try:
-        yield other
-    finally:
-        other.end()
-        other.observer.stop()
-    assert other.observer.violations() == []
-
-
 def start_pair_without_sync(group):
     first, second = add_pair(group, paths=())
     group.init()
@@ -110,14 +96,6 @@ def time_change_ms(leader, follower, files):
             assert time.monotonic() - began < 30, "the change was not stored"
             time.sleep(0.005)
         return (time.monotonic() - began) * 1000
-
-
-def time_handover_ms(old, new):
-    """From the last action of one controller to the first of the next."""
-    count = len(new.starts())
-    switch_to(new)
-    wait_for("its first action", lambda: len(new.starts()) > count, 10)
-    return (new.starts()[-1][2] - old.starts()[-1][3]) / 1e6
 
 
 def last_start_ms(member):

@@ -53,7 +53,8 @@ DAEMONS = {
     ),
     # Its pid file outlasts a power cut.
     "own-redis": Daemon(
-        'daemonize yes\nport 6389\nbind 127.0.0.1\nsave ""\nloglevel verbose\nlogfile DIR/log\npidfile DIR/pid\n',
+        'daemonize yes\nport 6389\nbind 127.0.0.1\nsave ""\nloglevel verbose\n'
+        "logfile DIR/log\npidfile DIR/pid\n",
         "redis-server DIR/conf",
         "redis-cli -p 6389 shutdown",
         "DIR/pid",
@@ -65,7 +66,8 @@ DAEMONS = {
     "own-named": Daemon(
         'options { directory "DIR"; pid-file "/run/own-named/pid"; listen-on port 5363 { 127.0.0.1; };'
         "listen-on-v6 { none; }; recursion no; dnssec-validation no; }; controls { };"
-        'logging { channel c { file "log"; print-time yes; }; category queries { c; }; category security { null; }; };',
+        'logging { channel c { file "log"; print-time yes; }; category queries { c; };'
+        "category security { null; }; };",
         "install -d -o bind /run/own-named && named -u bind -c DIR/conf",
         "pkill -F /run/own-named/pid",
         "/run/own-named/pid",
