@@ -222,6 +222,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.member_detail (
     silent_ips     INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the same: none answers',
     neighbours     VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the silent ones, else all that it asks',
     ip_conflict    VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'another machine answers for a floating IP',
+    proven_fence   INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'digest of the hooks that passed a forced stop',
     PRIMARY KEY (lease, member)
 ) ENGINE = InnoDB;
 
@@ -243,6 +244,10 @@ ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
     silent_ips     INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the same: none answers',
     neighbours     VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the silent ones, else all that it asks',
     ip_conflict    VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'another machine answers for a floating IP'
+);
+
+ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
+    proven_fence   INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'digest of the hooks that passed a forced stop'
 );
 
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.

@@ -162,6 +162,29 @@ BEGIN
     CALL galera_lease.write_request('switchover', lease_name, to_member, NULL, 'drill', 'drill', drill);
 END$$
 
+-- R33: a restart that comes from a drill uses the fence. Only the named member obeys it.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.drill_force_stop(IN lease_name TEXT, IN on_member TEXT, IN drill BIGINT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'a restart by the fence that galera-lease drill asks for'
+BEGIN
+    CALL galera_lease.write_request('restart', lease_name, on_member, NULL, 'forced stop', 'drill', drill);
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.drill_record_fence(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin,
+        IN member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN hooks INT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for galera-lease drill: these hooks have passed a forced stop; 0: it has failed'
+BEGIN
+    UPDATE galera_lease.member_detail SET proven_fence = hooks
+        WHERE lease = lease_key AND member = member_key;
+    SELECT 1 AS recorded;
+END$$
+
 -- R20: a drill says which epochs it has caused, and for how long no failback is to come. With 0 seconds it
 -- ends, and withdraws a request that no leader has claimed. Its first answered request keeps these facts,
 -- because no leader writes that row any more.

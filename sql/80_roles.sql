@@ -64,6 +64,8 @@ GRANT EXECUTE ON PROCEDURE galera_lease.start TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.files_off TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.drill_switchover TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.drill_progress TO galera_lease_operator;
+GRANT EXECUTE ON PROCEDURE galera_lease.drill_force_stop TO galera_lease_operator;
+GRANT EXECUTE ON PROCEDURE galera_lease.drill_record_fence TO galera_lease_operator;
 
 -- Competes for existing leases. It cannot create or remove one, and changes the epoch table only by a claim.
 GRANT galera_lease_operator TO galera_lease_sidecar;

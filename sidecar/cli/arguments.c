@@ -77,6 +77,8 @@ static const struct flag {
     {FLAG_REASON, "reason", "TEXT", STORE_REASON, FIELD(reason), "why; kept in the history"},
     {FLAG_PATH, "path", "PATH", STORE_PATH, FIELD(paths), "only this file or directory; can be repeated"},
     {FLAG_FORCE, "force", NULL, STORE_TRUE, FIELD(force), "hand over although synced files are not stored"},
+    {FLAG_FORCE_STOP, "force-stop", NULL, STORE_TRUE, FIELD(force_stop),
+     "also prove the fence: kill the controller on each host"},
     {FLAG_YES, "yes", NULL, STORE_TRUE, FIELD(yes), "do not ask for a confirmation"},
     {FLAG_SOCKET, "socket", "PATH", STORE_TEXT, FIELD(socket),
      "unix socket of the database; else the first endpoint"},
@@ -334,6 +336,12 @@ static int store_flag(const struct cli_verb *v, const struct flag *f, const char
     return CLI_OK;
 }
 
+/* getopt accepts each prefix of a flag, and users know --force from other verbs. */
+static bool is_dangerous_prefix(const struct flag *flag, const char *word)
+{
+    return strcmp(flag->name, "force-stop") == 0 && strcmp(word, "--force-stop") != 0;
+}
+
 static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct cli_options *o)
 {
     enum { FIRST_FLAG = 256 }; /* above the characters that getopt returns */
@@ -350,7 +358,10 @@ static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct 
     argv[0] = name; /* the name in getopt's messages */
     optind = 0;
     for (int option_id; r == CLI_OK && (option_id = getopt_long(argc, argv, "h", opts, NULL)) != -1;)
-        if (option_id >= FIRST_FLAG)
+        if (option_id >= FIRST_FLAG && is_dangerous_prefix(&flags[option_id - FIRST_FLAG], argv[optind - 1]))
+            r = output_verb_fail(CLI_USAGE, v->name,
+                                 "--force-stop kills the controller, so write it in full");
+        else if (option_id >= FIRST_FLAG)
             r = store_flag(v, &flags[option_id - FIRST_FLAG], optarg, o);
         else
             r = option_id == 'h' ? ARGUMENTS_HELP_REQUESTED : CLI_USAGE; /* getopt has printed the error */

@@ -56,6 +56,7 @@ enum cli_flag {
     FLAG_RELOAD = 1ULL << 50,
     FLAG_HANDOVERS = 1ULL << 51,
     FLAG_LEASE_TABLE = 1ULL << 52,
+    FLAG_FORCE_STOP = 1ULL << 53,
     FLAG_SCRIPTS = 1ULL << 55, /* --promote, and those that go with it */
 };
 

@@ -50,6 +50,7 @@ struct cli_options {
     const char *dialect;                                   /* of init --print-sql */
     bool bulk;          /* connect for file sync: see struct blocking_config */
     enum action action; /* of the verb */
+    bool force_stop;                            /* of drill */
 };
 
 static inline bool cli_names_controller(const struct cli_options *o)

@@ -75,7 +75,7 @@ static const struct cli_verb verbs[] = {
     {"step-down", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON | FLAG_FORCE, 30, verb_request,
      "ask the leader to stop its controller and let another lead", .stops_controller = true,
      .action = ACTION_STEP_DOWN, .example = "--reason 'new kernel'"},
-    {"drill", QUERY_FLAGS | FLAG_YES, 0, verb_drill,
+    {"drill", QUERY_FLAGS | FLAG_YES | FLAG_FORCE_STOP, 0, verb_drill,
      "prove the standbys: move the controller to each one, and back",
      .timeout_help = "for each start (the configured limits if not given)",
      .exit_codes_help = "0 all hosts passed, 1 a host failed, or refused or interrupted,\n"

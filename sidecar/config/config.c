@@ -5,6 +5,8 @@
 
 #include "config/reader.h"
 #include "db/blocking/blocking.h"
+#include "util/hash.h"
+#include "util/macro.h"
 #include "util/parse.h"
 #include "util/wordlist.h"
 
@@ -207,6 +209,16 @@ bool config_has_own_check(const struct config *c)
 bool config_has_own_fence(const struct config *c)
 {
     return c->scripts.fence_command[0] || (c->fence[0] && !config_hook_is_shipped(c->fence));
+}
+
+uint32_t config_fence_digest(const struct config *c)
+{
+    const char *const texts[] = {c->check, c->fence, c->scripts.check_command, c->scripts.fence_command};
+    uint64_t hash = HASH_INIT + c->timing.kill_budget_ns;
+
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
+        hash = hash_bytes(hash, texts[i], strlen(texts[i]) + 1);
+    return (uint32_t)(hash % UINT32_MAX) + 1;
 }
 
 bool config_is_address_only(const struct config *config)

@@ -188,6 +188,9 @@ bool config_hook_is_shipped(const char *path);
 bool config_has_own_check(const struct config *config);
 bool config_has_own_fence(const struct config *config);
 
+/* Of the options that `drill --force-stop` proves (R33). Never 0. */
+uint32_t config_fence_digest(const struct config *config);
+
 /* Has the lease no controller, so that only its addresses move (R26)? */
 bool config_is_address_only(const struct config *config);
 

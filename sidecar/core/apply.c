@@ -185,6 +185,7 @@ static void apply_request(struct lease *l, const struct lease_event *e)
         return;
     if (e->request.kind == LEASE_REQUEST_RESTART) {
         l->restart.requested = true;
+        l->restart.forced = e->request.forced;
         return;
     }
     if (e->request.kind != LEASE_REQUEST_LEAVE) {

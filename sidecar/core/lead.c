@@ -70,7 +70,14 @@ static void handle_requested_stop(struct lease *l, struct lease_commands *out)
 
     l->restart.wanted = !l->handover.active;
     l->restart.due_fast_ns = l->now.fast_ns;
-    leave_demote(l, out, reason);
+    if (!l->restart.forced || l->handover.active) {
+        leave_demote(l, out, reason);
+        return;
+    }
+    /* R33: not the role FENCED, which would release the lease. */
+    lease_set_role(l, out, LEASE_DEMOTING, reason);
+    l->restart.forced = true;
+    stop_begin_fence(l, out);
 }
 
 /*

@@ -70,7 +70,7 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
     l->role = role;
     l->reason = reason;
     l->role_since_fast_ns = l->now.fast_ns;
-    l->restart.requested = false;
+    l->restart.requested = l->restart.forced = false;
     l->sync.task = LEASE_SYNC_NONE;
     lease_emit_note(l, out, LEASE_NOTE_ROLE, reason);
     out->list[out->count - 1].note.from = from;

@@ -313,7 +313,7 @@ struct lease_event {
             enum lease_reason reason; /* of LEAVE: that of a planned stop */
             uint64_t hold_ns;         /* of HOLD; capped at LEASE_HOLD_MAX_NS */
             char target[LEASE_NAME_MAX + 1];
-            bool forced; /* of LEAVE: also if files are not stored (R18) */
+            bool forced; /* of LEAVE: also if files are not stored (R18). Of RESTART: by the fence (R33) */
         } request;
         struct {
             bool fit;

@@ -234,6 +234,7 @@ struct lease_stop {
 /* A restart of the controller on this host. */
 struct lease_restart {
     bool requested;  /* by an operator or the host, in this step */
+    bool forced;     /* that request, and then its stop, uses the fence (R33) */
     bool wanted;     /* after this stop */
     bool impossible; /* as the shell last reported */
     bool upgrading;  /* the same: it must wait for a package (R25) */

@@ -65,7 +65,7 @@ bool sync_drive_flush(struct lease *l)
  */
 bool sync_drive_restart(struct lease *l)
 {
-    if (!l->config.settings.syncs || !l->sync.used || l->reason != LEASE_REASON_RESTART)
+    if (!l->config.settings.syncs || !l->sync.used || l->reason != LEASE_REASON_RESTART || l->restart.forced)
         return true;
     if (l->sync.task == LEASE_SYNC_NONE)
         begin_task(l, LEASE_SYNC_CATCH_UP, RESTART_FLUSH_NS);

@@ -22,7 +22,7 @@ libdaemon = static_library('daemon',
   'ip_keeper.c', 'lease_facts.c', 'members.c', 'monitors.c', 'node.c', 'notifications.c', 'packages.c',
   'pauses.c', 'quick_check.c', 'reload.c', 'report.c', 'requests.c', 'stall_status.c', 'start_check.c',
   'starts.c', 'status.c', 'tracing.c', 'tracking.c', 'unit_watch.c', 'warnings.c', 'why_not.c',
-  'late_fence.c', 'stops.c',
+  'force_stop.c', 'late_fence.c', 'stops.c',
   include_directories: inc_sidecar, dependencies: daemon_deps,
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir)])
 daemon_dep = declare_dependency(link_with: libdaemon, include_directories: inc_sidecar,

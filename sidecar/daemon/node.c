@@ -50,6 +50,7 @@ static void step_core(struct node *n, struct lease_event *event)
     execute_commands(n, &commands);
     pauses_update(n);
     late_fence_update(n);
+    requests_advance_force_stop(n);
 }
 
 /* Uses the earlier time of the two clocks. Long waits are split, because CLOCK_BOOTTIME may be slewed. */
@@ -73,6 +74,7 @@ static void run_steps(void *userdata)
     struct node *n = userdata;
     struct lease_event event;
 
+    requests_advance_force_stop(n);
     while (event_queue_pop(&n->events, &event)) {
         if (n->lease.exited)
             continue;

@@ -20,6 +20,7 @@
 #include "daemon/failback.h"
 #include "daemon/fitness.h"
 #include "daemon/floating_ips.h"
+#include "daemon/force_stop.h"
 #include "daemon/guardian.h"
 #include "daemon/history.h"
 #include "daemon/hooks.h"
@@ -101,6 +102,7 @@ struct node {
     struct tracking tracking;
     struct members members;
     struct requests requests;
+    struct force_stop force_stop;
     struct failback failback;
     struct history history;
     struct crashes crashes;

@@ -279,6 +279,22 @@ static bool refuse_if_unstored(struct node *n)
     return true;
 }
 
+static void begin_force_stop(struct node *n)
+{
+    if (refuse_in_maintenance(n) || refuse_if_unfit(n))
+        return;
+    n->requests.state = REQUEST_FORCE_STOP;
+    force_stop_begin(n);
+}
+
+void requests_advance_force_stop(struct node *n)
+{
+    char outcome[ROWS_TEXT_MAX + 1];
+
+    if (force_stop_advance(n, outcome))
+        finish_request(n, outcome);
+}
+
 static void execute_request(struct node *n)
 {
     const struct rows_request *q = &n->requests.current;
@@ -344,6 +360,8 @@ void requests_execute_if_claimed(struct node *n, const struct client_answer *a)
         finish_request(n, n->requests.current.action == ACTION_RESTART /* see ACTION_OUTCOME_SQL */
                               ? "refused: the controller was started again after this was asked"
                               : "refused: it was meant for another epoch");
+    else if (n->requests.current.action == ACTION_RESTART && n->requests.current.origin == ORIGIN_DRILL)
+        begin_force_stop(n);
     else
         execute_request(n);
 }

@@ -158,6 +158,22 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
                      FORMAT_DURATION(facts->config->timing.check_budget_ns));
 }
 
+/* R33: a switchover uses no fence, so a broken one shows only when it is needed. */
+static void note_unproven_fences(const struct doctor_facts *facts, struct findings *f)
+{
+    if (facts->database.unproven_fences[0])
+        findings_add(
+            f, FINDING_NOTE, "hooks", NULL,
+            FORMAT(192,
+                   "when a crash of the service is acceptable: galera-lease drill --force-stop --lease %s",
+                   facts->config->name),
+            "no forced stop has proved your own %s on %s",
+            !config_has_own_check(facts->config)  ? "fence"
+            : config_has_own_fence(facts->config) ? "fence and check"
+                                                  : "check",
+            facts->database.unproven_fences);
+}
+
 static void check_health_url(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
@@ -183,6 +199,7 @@ void doctor_check_host(const struct doctor_facts *facts, struct findings *f)
     doctor_check_units(facts, f);
     check_hook_result(facts, f);
     check_health_url(facts, f);
+    note_unproven_fences(facts, f);
 }
 
 void doctor_check_all(const struct doctor_facts *facts, struct findings *f)

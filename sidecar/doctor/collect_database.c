@@ -4,15 +4,18 @@
 #include <string.h>
 
 #include "db/blocking/cluster.h"
+#include "db/sql/drill.h"
 #include "db/sql/node_sql.h"
 #include "db/sql/pulse.h"
 #include "db/blocking/report_read.h"
 #include "db/link/answer.h"
 #include "db/blocking/blocking.h"
 #include "db/sql/verb_sql.h"
+#include "db/sql/version.h"
 #include "doctor/collect.h"
 #include "doctor/lease_facts.h"
 #include "util/cleanup.h"
+#include "util/strbuf.h"
 #include "util/utf8.h"
 
 /* A node that hangs in DDL on our tables shows nothing. The others show the stall that it causes. */
@@ -118,6 +121,21 @@ static void watch_members(struct blocking *db, const struct doctor_login *l, str
     blocking_set_timeout(db, left_ns);
 }
 
+/* Only this host's options are known, so another member's pass counts with any hooks. */
+static void query_fences(struct blocking *db, const struct config *c, struct doctor_database *d)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+
+    if (!config_has_own_fence(c) && !config_has_own_check(c))
+        return;
+    if (d->server.revision_unknown || d->server.revision >= SCHEMA_REVISION_FOR_FENCES)
+        t = blocking_query_or_null(db, DRILL_UNPROVEN_FENCES_SQL, c->name, c->member, config_fence_digest(c));
+    else
+        utf8_copy(d->unproven_fences, sizeof d->unproven_fences, c->member);
+    for (size_t i = 0; t && i < t->rows; i++)
+        strbuf_append_item(d->unproven_fences, sizeof d->unproven_fences, table_text(t, i, 0));
+}
+
 static void query_lease(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
 {
     const char *lease = l->config->name;
@@ -136,6 +154,7 @@ static void query_lease(struct blocking *db, const struct doctor_login *l, struc
     blocking_require_objects(db, true);
     blocking_read_members(db, false, lease, &d->members, &d->member_count, &error);
     blocking_require_objects(db, false);
+    query_fences(db, l->config, d);
     finish_part(db, d, DOCTOR_PART_MEMBERS);
     lease_facts_read(db, l->config, &d->row, &d->summary, &d->files);
     finish_part(db, d, DOCTOR_PART_SUMMARY);

@@ -116,8 +116,9 @@ struct doctor_database {
     bool *http_unreachable; /* malloc'ed, per member: its HTTP port is unreachable */
     struct lease_summary summary;
     struct sync_summary files;
-    bool cluster_recorded;       /* the database says which cluster the leases belong to */
-    struct schema_report schema; /* compared with this program's schema */
+    char unproven_fences[DOCTOR_TEXT_MAX]; /* the members that have passed no forced stop (R33) */
+    bool cluster_recorded;                 /* the database says which cluster the leases belong to */
+    struct schema_report schema;           /* compared with this program's schema */
     bool tables_read;
     size_t table_count;
     struct {

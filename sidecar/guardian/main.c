@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -54,6 +55,8 @@ struct guardian {
     struct watchdog *watchdog; /* NULL: none */
     bool parent_dead, got_stop_signal;
     int floating_ip_error; /* of the last attempt to fence */
+    struct page_hook last_hook;
+    struct page_fence attempt;
 };
 
 static void notify_sidecar(struct guardian *g)
@@ -75,13 +78,32 @@ static void read_signal(struct guardian *g)
         g->got_stop_signal = true;
 }
 
+/* The exit code can hide these: Python exits with 1, and a shell goes on after an unknown command. */
+static bool is_script_error(const char *line)
+{
+    static const char *const signs[] = {"syntax error",        "SyntaxError", "IndentationError",
+                                        "ModuleNotFoundError", ": not found", "command not found"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(signs); i++)
+        if (strcasestr(line, signs[i]))
+            return true;
+    return false;
+}
+
 static void on_line(void *userdata, const char *line)
 {
-    const struct guardian *g = userdata;
+    struct guardian *g = userdata;
     char quoted[HOOK_LINE_MAX * 2];
 
     if (g->quiet)
         return;
+    if (line[0] && !g->last_hook.script_error) {
+        const char *words = line[0] == '/' ? strstr(line, ": ") : NULL; /* a shell begins with the path */
+
+        snprintf(g->last_hook.line, sizeof g->last_hook.line, "%s",
+                 words ? (char *)memrchr(line, '/', (size_t)(words - line)) + 1 : line);
+        g->last_hook.script_error = is_script_error(line);
+    }
     log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s",
              g->page->config.lease, hook_kind_name(g->hook.kind), hook_part_name(&g->hook),
              log_quote(line, quoted, sizeof quoted));
@@ -109,8 +131,15 @@ static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const
                              .cgroup = c->guardian_cgroup[0] ? c->guardian_cgroup : NULL,
                              .page_fd = -1,
                              .budget_ns = budget_ns};
+    uint64_t began_ns = clocks_boot_ns();
 
-    return hook_run_blocking_into(&g->hook, &spec, &facts, on_line, g);
+    g->last_hook = (struct page_hook){0};
+    enum hook_outcome outcome = hook_run_blocking_into(&g->hook, &spec, &facts, on_line, g);
+
+    g->last_hook.outcome = outcome;
+    g->last_hook.code = g->hook.highest_code;
+    g->last_hook.took_ns = clocks_boot_ns() - began_ns;
+    return outcome;
 }
 
 static struct controller_ref controller_of(const struct guardian *g)
@@ -180,11 +209,14 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
         fence_ns = left - min_u64(check_ns, left / 2);
     }
     *ret_fence_outcome = run_hook(g, HOOK_FENCE, c->fence_hook, fence_ns, reason);
+    g->attempt.fence = g->last_hook;
     g->floating_ip_error = remove_floating_ips(c);
     if (first)
         check_ns = min_u64(check_ns, clocks_until_ns(end));
     enum hook_outcome check_outcome = run_hook(g, HOOK_CHECK, c->check_hook, check_ns, reason);
 
+    g->attempt.check = g->last_hook;
+    g->attempt.ended_ns = clocks_boot_ns();
     /* The check hook and our own view of the processes must both say "stopped". */
     return check_outcome == HOOK_STOPPED && !kill_and_confirm(g) ? HOOK_FAILED : check_outcome;
 }
@@ -209,6 +241,14 @@ static bool run_extra_hooks(struct guardian *g, const char *reason, unsigned att
                   "lease=%s member=%s epoch=%llu attempt=%u extra_hooks=%s outcome=%s", c->lease, c->member,
                   (unsigned long long)g->hook.epoch, attempt, path, hook_outcome_name(outcome));
     return outcome == HOOK_OK;
+}
+
+static void publish_attempt(struct guardian *g, bool confirmed)
+{
+    g->attempt.confirmed = confirmed;
+    g->page->last_fence = g->attempt;
+    atomic_fetch_add(&g->page->fences, 1);
+    notify_sidecar(g);
 }
 
 /* Call only after the first attempt: the log may be a file on a disk that hangs. */
@@ -283,8 +323,10 @@ static bool fence_until_stopped(struct guardian *g, struct page_view *view, cons
         bool undone = check_outcome == HOOK_STOPPED && run_extra_hooks(g, reason, attempt) &&
                       floating_ips_are_gone(g, attempt);
 
-        if (attempt == 1)
+        if (attempt == 1) {
+            publish_attempt(g, undone);
             log_fence(g, epoch, reason);
+        }
         if (undone)
             break;
         /* Never give up. While the page says fencing, nothing starts here and the lease is not released. */

@@ -74,6 +74,21 @@ struct page_anchor {
     _Atomic uint64_t fast_ns, boot_ns, raw_ns;
 };
 
+struct page_hook {
+    unsigned outcome;  /* enum hook_outcome */
+    int code;          /* the highest exit code of its parts */
+    bool script_error; /* an interpreter has complained, in this line: */
+    char line[160];    /* else the last one that it printed */
+    uint64_t took_ns;
+};
+
+/* One attempt to fence. */
+struct page_fence {
+    struct page_hook fence, check;
+    uint64_t ended_ns; /* before the extra hooks; CLOCK_BOOTTIME */
+    bool confirmed;
+};
+
 struct page {
     uint32_t magic;
     struct page_config config;
@@ -101,6 +116,9 @@ struct page {
     _Atomic uint32_t extra_hooks_index;
     /* R23, on CLOCK_BOOTTIME: when the guardian must end a pause (0: there is none), and when it last did. */
     _Atomic uint64_t thaw_due_ns, thawed_ns;
+    /* R33: the first attempt of the last fence. The guardian writes it, and then counts it. */
+    struct page_fence last_fence;
+    _Atomic uint64_t fences;
 };
 
 int page_create(const struct page_config *config, struct page **ret_page, int *ret_fd);

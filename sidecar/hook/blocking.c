@@ -20,9 +20,11 @@ enum hook_outcome hook_run_blocking_into(struct hook_run *run, const struct hook
         outcome = hook_dispatch(run);
     }
     int code = run->code;
+    int highest_code = run->highest_code;
 
     hook_deinit(run);
     run->code = code;
+    run->highest_code = highest_code;
     return outcome;
 }
 

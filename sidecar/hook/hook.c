@@ -320,6 +320,8 @@ static void close_child(struct child *c)
 /* A part has ended. Starts the next part, or returns the outcome of the whole hook. */
 static enum hook_outcome finish_part(struct hook_run *run, int code, bool timed_out)
 {
+    if (code > run->highest_code)
+        run->highest_code = code;
     if (run->kind == HOOK_CHECK && code == HOOK_EXIT_STOPPED) {
         run->stopped_parts++;
         code = 0;

@@ -100,6 +100,7 @@ struct hook_run {
     struct child child;                 /* pid 0: none */
     struct child trees[HOOK_PARTS_MAX]; /* promote: the parts that succeeded; pid 0: none */
     int code;
+    int highest_code;       /* of all parts. hook_run_blocking_into() leaves it in place */
     int failed_code;        /* exit code of the first failed part of a stop; the other parts still ran */
     bool part_timed_out;    /* ... because it was killed at the end of its share */
     unsigned stopped_parts; /* parts of a check that exited with 3 */

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <poll.h>
 
+#include "db/sql/drill.h"
 #include "db/sql/sync_sql.h"
 #include "db/sql/node_sql.h"
 #include "sync/problem.h"
@@ -166,6 +167,27 @@ static enum sync_result keep_snapshot(struct store *s, const struct sync_id *roo
     return SYNC_OK;
 }
 
+/* R33. Only the last forced stop can have failed, so the snapshots of the others may yield to the quota. */
+static enum sync_result keep_for_drills(struct store *s, const struct sync_snapshot *list, size_t count,
+                                        enum retention *retention, struct problem *problem)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    enum sync_result r =
+        store_run(s, false, FORMAT(WORKER_SQL_MAX, DRILL_ANSWERS_SQL, s->lease), &t, problem);
+
+    for (size_t row = 0; t && count > 0 && row < t->rows; row++) {
+        const char *outcome = table_text(t, row, 0);
+        /* Before the answer, the head may already have what the kill has left. */
+        uint64_t number = outcome[0] ? drill_answer_decode(outcome).snapshot
+                                     : retention_last_whole(list, count, list[0].number - 1);
+
+        for (size_t i = 0; i < count; i++)
+            if (list[i].number == number && retention[i] != RETENTION_KEEP)
+                retention[i] = row == 0 ? RETENTION_KEEP : RETENTION_IF_ROOM;
+    }
+    return r;
+}
+
 /* Lists the snapshots to delete in @b, and adds the chunks of the others to @live. */
 static enum sync_result choose_snapshots(struct batch *b, uint64_t keep, struct chunks *live,
                                          struct problem *problem)
@@ -180,6 +202,8 @@ static enum sync_result choose_snapshots(struct batch *b, uint64_t keep, struct 
     if (r == SYNC_OK && s->stored.state == SYNC_HEAD_VALID) /* its row may be gone */
         r = keep_snapshot(s, &s->stored.head.root, &of_head, &previous, live, problem);
     retention_choose(list, count, &s->stored, keep, retention);
+    if (r == SYNC_OK)
+        r = keep_for_drills(s, list, count, retention, problem);
     for (enum retention pass = RETENTION_KEEP; pass >= RETENTION_IF_ROOM; pass--)
         for (size_t i = 0; r == SYNC_OK && i < count; i++)
             if (retention[i] == pass && list[i].valid)

@@ -51,6 +51,7 @@ void request_deliver(struct world *w, const struct event *e)
             event.request.kind = LEASE_REQUEST_UNHOLD;
         } else if (e->a == FAULT_RESTART && e->arg % 2 == 0) {
             event.request.kind = LEASE_REQUEST_RESTART;
+            event.request.forced = e->arg % 4 == 0;
         } else if (e->a == FAULT_RESTART) { /* the driver sees that systemd begins to stop the controller */
             event = (struct lease_event){
                 .type = LEASE_EVENT_PART_ENDED,

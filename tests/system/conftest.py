@@ -18,6 +18,7 @@ pytest.register_assert_rewrite(
     "dba_page",
     "ddl_load",
     "disks",
+    "drill_steps",
     "extra_servers",
     "fault_fixtures",
     "member_http",
@@ -47,6 +48,7 @@ from sidecars import Group, closest_wait, wait_for
 from adoption import adoptable_controller  # noqa: F401
 from check_report import healthy_group  # noqa: F401
 from disks import small_disk_member  # noqa: F401
+from drill_steps import begin_drill  # noqa: F401
 from extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
 from fault_fixtures import change_password, proxied_member, set_schema_version, slow_claims  # noqa: F401
 from lease_forms import each_form, trigger_form  # noqa: F401

@@ -83,6 +83,7 @@ CALLS = (
     "INSERT INTO event (lease, epoch, member, what, at, alarm) VALUES ('a', 1, 'm1', 'rogue', NOW(), TRUE)",
     "INSERT INTO member_detail (lease, member, sidecar, start_result, start_at, edited_files, edited_digest) "
     "VALUES ('a', 'm2', '', 'failed', NOW(), 'f', 1)",
+    "CALL drill_record_fence('a', 'm2', 7)",
     "CALL alarm_ack('a', 'x')",
     "UPDATE member SET role = 'ended' WHERE lease = 'a' AND name = 'm2'",
     "CALL forget_member('a', 'm2', '')",

@@ -88,6 +88,8 @@ MATRIX = [
     ("CALL galera_lease.switchover('{lease}', 'm2', '')", "operator sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.failback('{lease}', 'm2')", "sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.drill_switchover('{lease}', 'm2', 1)", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.drill_force_stop('{lease}', 'm1', 1)", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.drill_record_fence('{lease}', 'm1', 1)", "operator sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.drill_progress('{lease}', 1, 7, 0)", "operator sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.write_request('step_down', '{lease}', '', 0, '', 'stop', 0)", "", PROCEDURE_DENIED),
     ("CALL galera_lease.hold('{lease}', 60, 'disks')", "operator sidecar", PROCEDURE_DENIED),

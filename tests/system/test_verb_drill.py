@@ -1,125 +1,30 @@
 """galera-lease drill, with real members that work or fail."""
 
-import json
 import os
 import pty
 import re
 import signal
-import subprocess
 import time
 
 import pytest
 
 import write_stall
+from drill_steps import add, assert_refused, breakable, full, requests, route, run, start
 from lease_row import wait_marked
 from member_steps import hook_script, published_priority, reload
-from observer import spans
-from sidecars import BINARY, wait_for
+from sidecars import wait_for
 from stall_steps import start_members
 from synced import head, wait_state
 
 pytestmark = pytest.mark.any_server
 
-QUICK = {"check_failures": 1}  # shortens the time for which each host is watched
 
-
-def full(test):
-    return pytest.mark.deep(pytest.mark.full(test))
-
-
-class Drill:
-    """The running verb."""
-
-    def __init__(self, member, args, stdin):
-        command = [*member.node.inside(), BINARY, "drill", "--config", member.config, *args]
-        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-        self.process = subprocess.Popen(command, stdin=stdin, text=True, **pipes)
-
-    def wait_line(self, words):
-        for line in self.process.stderr:
-            print(line, end="")
-            if words in line:
-                return self
-        raise AssertionError(f"it ended without '{words}': {self.process.stdout.read()}")
-
-    def output(self, code):
-        self.process.wait(120)
-        out = self.process.stdout.read()
-        self.errors = "" if self.process.stderr.closed else self.process.stderr.read()
-        print(self.errors, out)
-        assert self.process.returncode == code
-        return out
-
-    def report(self, results, leader="m1"):
-        """RESULTS: of m1, m2 and so on."""
-        report = json.loads(self.output(0 if set(results.split()) <= {"passed", "skipped"} else 1))
-        hosts = {host["member"]: host for host in report["hosts"]}
-        assert [hosts[name]["result"] for name in sorted(hosts)] == results.split()
-        assert (report["leader"], report["returned"]) == (leader, leader == "m1")
-        return report | hosts
-
-
-@pytest.fixture
-def begin(group):
-    started = []
-
-    def start(args="--yes --json", stdin=subprocess.DEVNULL):
-        started.append(Drill(group.members[0], args.split(), stdin))
-        return started[-1]
-
-    yield start
-    for one in started:
-        one.process.kill()
-        one.process.wait()
-
-
-def add(group, count, **options):
-    return [group.add(index + 1, **QUICK | options) for index in range(count)]
-
-
-def start(group):
-    start_members(group)
-    for member in group.members:
-        if member.options.get("priority") != 0:
-            wait_for(f"{member.name} as a candidate", lambda: published_priority(member)[0], 10)
-    ranked = [member for member in group.members[1:] if member.options.get("priority") != 0]
-    wait_for("their ranks", lambda: len({member.status()["rank"] for member in ranked}) == len(ranked), 10)
-
-
-def run(member, *args):
-    done = member.cli(*args)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
-
-
-def breakable(member, hook="promote", fault="exit 7"):
-    """The hook has that fault while the returned file exists."""
-    flag = member.dir / "broken"
-    member.hook[hook] = hook_script(member, hook, f"[ -e {flag} ] && {fault}\nexec {member.hook[hook]}\n")
-    return flag
-
-
-def route(group):
-    return " ".join(span[0] for span in spans(group))
-
-
-def requests(group, origin):
-    sql = "SELECT target FROM galera_lease.request WHERE lease = %s AND origin = %s ORDER BY asked_at"
-    return [row[0] for row in group.lab.nodes[0].causal(sql, (group.lease, origin))]
-
-
-def assert_refused(member, code, words):
-    done = member.cli("drill --yes")
-    assert (done.returncode, done.stdout) == (code, "") and words in done.stderr, done
-    assert "Nothing was moved" in done.stderr
-
-
-def test_controller_visits_the_standby_and_returns(group, begin):
+def test_controller_visits_the_standby_and_returns(group, begin_drill):
     first, slow = add(group, 2)
     group.add(3, priority=0)
     breakable(slow, fault="sleep 1").touch()
     start(group)
-    drill = begin()
+    drill = begin_drill()
     report = drill.report("passed passed skipped")
     assert route(group) == "m1 m2 m1" and requests(group, "drill") == ["m2", "m1"]
     gap_ms = (slow.starts()[0][2] - first.starts()[0][3]) / 1e6
@@ -129,10 +34,10 @@ def test_controller_visits_the_standby_and_returns(group, begin):
 
 
 @pytest.mark.deep
-def test_refusals_move_nothing(group, begin):
+def test_refusals_move_nothing(group, begin_drill):
     first, second = add(group, 2)
     start(group)
-    unasked = begin("")
+    unasked = begin_drill("")
     assert unasked.output(2) == "" and "give --yes" in unasked.errors
     run(first, "hold", "--for", "1m", "--reason", "new disks")
     assert_refused(first, 1, "in a hold")
@@ -143,7 +48,7 @@ def test_refusals_move_nothing(group, begin):
     wait_for("the version", lambda: "2.4" in run(first, "list"), 5)
     assert_refused(first, 1, 'versions differ: "" on m1, and "2.4" on m2')
     second.terminate()
-    assert re.search(r"(?m)^m2 +failed +- +Its sidecar ended at", begin("").output(1))
+    assert re.search(r"(?m)^m2 +failed +- +Its sidecar ended at", begin_drill("").output(1))
     run(first, "forget --member m2")
     assert_refused(first, 1, "no member but m1")
     run(first, "stop", "--reason", "an upgrade")
@@ -152,17 +57,17 @@ def test_refusals_move_nothing(group, begin):
 
 
 @full
-def test_question_on_a_terminal(group, begin):
+def test_question_on_a_terminal(group, begin_drill):
     first, _ = add(group, 2)
     start(group)
     keyboard, terminal = pty.openpty()
     for answer, meanwhile, words in (("", "list", "not confirmed"), ("y", "restart", "changed meanwhile")):
-        drill = begin("", terminal).wait_line("snapshot")
+        drill = begin_drill("", terminal).wait_line("snapshot")
         run(first, meanwhile)
         os.write(keyboard, f"{answer}\n".encode())
         assert drill.output(1) == "" and words in drill.errors and requests(group, "drill") == []
     os.write(keyboard, b"yes\n")
-    assert "Drill passed.\nm1 leads, as before." in begin("", terminal).output(0)
+    assert "Drill passed.\nm1 leads, as before." in begin_drill("", terminal).output(0)
     os.close(keyboard)
     os.close(terminal)
 
@@ -172,7 +77,7 @@ def test_question_on_a_terminal(group, begin):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_failed_start_keeps_an_operators_choice(group, begin):
+def test_failed_start_keeps_an_operators_choice(group, begin_drill):
     """R20. m3 is the best member. It takes over from m2, without a request."""
     first, second, best = add(group, 3)
     best.options["priority"] = 200
@@ -181,7 +86,7 @@ def test_failed_start_keeps_an_operators_choice(group, begin):
     run(first, "switchover --to m3")
     run(first, "switchover --to m1")
     reload(best, failback_after="1s")
-    report = begin().report("passed failed passed")
+    report = begin_drill().report("passed failed passed")
     assert "promote" in report["m2"]["reason"] and "7" in report["m2"]["reason"]
     assert report["m2"]["downtime_ms"] > 0
     time.sleep(3)
@@ -189,12 +94,12 @@ def test_failed_start_keeps_an_operators_choice(group, begin):
 
 
 @full
-def test_failback_waits_for_the_drill_and_then_comes(group, begin):
+def test_failback_waits_for_the_drill_and_then_comes(group, begin_drill):
     """R20."""
     _, best, _ = add(group, 3)
     best.options["priority"] = 200
     start(group)
-    drill = begin().wait_line("m2: watching")
+    drill = begin_drill().wait_line("m2: watching")
     reload(best, failback_after="1s")
     drill.report("passed passed passed")
     wait_for("the failback", lambda: route(group) == "m1 m2 m3 m1 m2", 10)
@@ -202,62 +107,62 @@ def test_failback_waits_for_the_drill_and_then_comes(group, begin):
 
 
 @full
-def test_controller_dies_after_two_seconds(group, begin):
+def test_controller_dies_after_two_seconds(group, begin_drill):
     _, second = add(group, 2, restarts=100)
     second.command = hook_script(second, "dies", f"timeout 2 {second.command}\nexit 9\n")
     start(group)
-    assert "9" in begin().report("passed failed")["m2"]["reason"]
+    assert "9" in begin_drill().report("passed failed")["m2"]["reason"]
     assert len(second.starts()) <= 3
 
 
 @full
 @pytest.mark.parametrize("limit, words", [("--timeout 3s", "not healthy within 3s"), ("", "check")])
-def test_controller_is_never_healthy(group, begin, limit, words):
+def test_controller_is_never_healthy(group, begin_drill, limit, words):
     _, second = add(group, 2, start_timeout="8s")
     breakable(second, "check", f"{second.hook['check']} && exit 1").touch()
     start(group)
-    host = begin(f"--yes --json {limit}").report("passed failed")["m2"]
+    host = begin_drill(f"--yes --json {limit}").report("passed failed")["m2"]
     assert words in host["reason"] and host["downtime_ms"] > 3000
 
 
 @full
-def test_standby_is_lost_while_it_is_watched(group, begin):
+def test_standby_is_lost_while_it_is_watched(group, begin_drill):
     _, second = add(group, 2)
     start(group)
-    drill = begin().wait_line("m2: watching")
+    drill = begin_drill().wait_line("m2: watching")
     second.kill()
     drill.report("passed failed")
 
 
 @full
-def test_return_fails(group, begin):
+def test_return_fails(group, begin_drill):
     first, second = add(group, 2)
     broken = breakable(first)
     start(group)
     broken.touch()
-    out = begin("--yes").output(1)
+    out = begin_drill("--yes").output(1)
     assert re.search(r"(?m)^m1 +failed .*promote", out) and "m2 leads, NOT m1" in out
     assert group.leader() is second
 
 
 @full
-def test_no_move_to_a_host_that_is_unfit_or_differs(group, begin):
+def test_no_move_to_a_host_that_is_unfit_or_differs(group, begin_drill):
     first, unfit, other = add(group, 3)
     unfit.options["precheck"] = hook_script(unfit, "precheck", "exit 1\n")
     other.options["extra_hooks"] = hook_script(other, "mount", "exit 0\n")
     start_members(group)
     wait_for("both reasons", lambda: all(word in run(first, "list") for word in ("precheck", "extra")), 10)
-    report = begin().report("untested failed failed")
+    report = begin_drill().report("untested failed failed")
     assert "precheck" in report["m2"]["reason"] and "extra" in report["m3"]["reason"]
     assert route(group) == "m1"
 
 
 @full
-def test_unstored_files_are_never_forced(synced_pair, begin):
+def test_unstored_files_are_never_forced(synced_pair, begin_drill):
     first, second = synced_pair
     wait_state(first, "stored")
     wait_for("a candidate", lambda: published_priority(second)[0], 10)
-    drill = begin().wait_line(f"files restore {head(first)['snapshot']} ").wait_line("m2: watching")
+    drill = begin_drill().wait_line(f"files restore {head(first)['snapshot']} ").wait_line("m2: watching")
     with open(second.root / "etc/huge", "wb") as huge:
         huge.truncate(65 << 20)
     assert "files are not stored" in drill.report("untested failed", leader="m2")["reason"]
@@ -273,10 +178,10 @@ def test_unstored_files_are_never_forced(synced_pair, begin):
     "how",
     ["SIGINT", *(pytest.param(how, marks=pytest.mark.full) for how in ("SIGTERM", "SIGHUP", "restart"))],
 )
-def test_interrupted_drill_returns(group, begin, how):
+def test_interrupted_drill_returns(group, begin_drill, how):
     add(group, 3)
     start(group)
-    drill = begin().wait_line("m2: watching")
+    drill = begin_drill().wait_line("m2: watching")
     if how == "restart":
         run(group.members[0], "restart --no-wait")
     else:
@@ -287,29 +192,29 @@ def test_interrupted_drill_returns(group, begin, how):
 
 
 @full
-def test_closed_pipe_returns(group, begin):
+def test_closed_pipe_returns(group, begin_drill):
     add(group, 3)
     start(group)
-    drill = begin().wait_line("m2: asked")
+    drill = begin_drill().wait_line("m2: asked")
     drill.process.stderr.close()
     assert "pipe was closed" in drill.report("passed untested untested")["reason"]
 
 
 @full
-def test_second_ctrl_c_ends_at_once(group, begin):
+def test_second_ctrl_c_ends_at_once(group, begin_drill):
     add(group, 2)
     start(group)
-    drill = begin()
+    drill = begin_drill()
     for line in ("m2: watching", "returning to m1"):
         drill.wait_line(line).process.send_signal(signal.SIGINT)
     assert "Ctrl-C" in drill.report("untested untested", leader=None)["reason"]
 
 
 @full
-def test_drill_yields_to_an_operator(group, begin):
+def test_drill_yields_to_an_operator(group, begin_drill):
     first, _, third = add(group, 3, check_failures=10)
     start(group)
-    drill = begin().wait_line("m2: watching")
+    drill = begin_drill().wait_line("m2: watching")
     recorded = "SELECT 1 FROM galera_lease.request WHERE lease = %s AND drill_until IS NOT NULL"
     wait_for("its record", lambda: third.node.query(recorded, (group.lease,)), 5)
     assert_refused(third, 1, "another drill")
@@ -320,13 +225,13 @@ def test_drill_yields_to_an_operator(group, begin):
 
 @full
 @pytest.mark.mariadb_only("several nodes")
-def test_stall_and_lost_connection_blame_no_host(group, lab, begin):
+def test_stall_and_lost_connection_blame_no_host(group, lab, begin_drill):
     first, _ = add(group, 2)
     start(group)
     wait_marked(group)
     sessions = "SELECT id FROM information_schema.processlist WHERE user = 'sidecar'"
     before = set(first.node.query(sessions))
-    drill = begin().wait_line("m2: watching")
+    drill = begin_drill().wait_line("m2: watching")
     for (session,) in set(first.node.query(sessions)) - before:
         first.node.query(f"KILL {session}")
     wait_marked(group)

@@ -50,7 +50,7 @@ static int set_up(void **state)
     now_ns = 100 * S;
     stalled = unreadable = false;
     start_on(A);
-    return drill_plan(&times, &view, &files, &drill);
+    return drill_plan(&times, false, &view, &files, &drill);
 }
 
 /* Steps each second. Returns the target of the next switchover, "ended", or "" when the time is over. */
@@ -60,7 +60,7 @@ static const char *run(unsigned seconds)
         row.version.counter += !stalled;
         now_ns += S;
         if (drill_step(&drill, unreadable ? NULL : &view, now_ns))
-            return drill.move.to->name;
+            return drill.kill.host ? "kill" : drill.move.to->name;
     }
     return drill.ended ? "ended" : "";
 }
@@ -95,7 +95,7 @@ static void expect_end(const char *results, const char *leader, const char *reas
 
 static void expect_refusal(int code, const char *words)
 {
-    assert_int_equal(drill_plan(&times, &view, &files, &drill), code);
+    assert_int_equal(drill_plan(&times, false, &view, &files, &drill), code);
     assert_non_null(strstr(drill.reason, words));
     set_up(NULL);
 }
@@ -290,6 +290,97 @@ static void test_hold_ends_the_drill_in_place(void **state)
     expect_end("uuu", "b", "an operator began a hold");
 }
 
+/* ---- --force-stop (R33) ---- */
+
+#define PASSED DRILL_ANSWER_PREFIX "passed snapshot=9 hooks=1f: 12 ms"
+#define FAILED " has failed, so no further host is tested"
+
+static int set_up_forced(void **state)
+{
+    set_up(state);
+    for (size_t i = 0; i < HOSTS; i++)
+        strcpy(members[i].sidecar, i == A ? "0.5.0" : "0.10.0");
+    return drill_plan(&times, true, &view, &files, &drill);
+}
+
+static void test_forced_stop_on_each_host(void **state)
+{
+    (void)state;
+    for (size_t host = A; host < HOSTS; host++) {
+        expect_request("kill", PASSED);
+        start_on(host);
+        expect_move((host + 1) % HOSTS);
+    }
+    expect_end("ppp", "a", "");
+    assert_int_equal(drill.snapshot, 9);
+}
+
+static void test_graceful_restart_is_no_pass(void **state)
+{
+    (void)state;
+    expect_request("kill", "done: the controller was stopped, and starts again with epoch 2");
+    start_on(A);
+    expect_end("fuu", "a", "a" FAILED);
+}
+
+static void test_unanswered_forced_stop_is_no_pass(void **state)
+{
+    (void)state;
+    expect_request("kill", "");
+    start_on(A);
+    expect_end("fuu", "a", "a" FAILED);
+}
+
+static void test_start_on_another_host_is_no_pass(void **state)
+{
+    (void)state;
+    expect_request("kill", PASSED);
+    start_on(B);
+    expect_end("fuu", "b", "a" FAILED);
+}
+
+static void test_failed_fence_ends_the_kills(void **state)
+{
+    (void)state;
+    expect_request("kill", PASSED);
+    start_on(A);
+    expect_move(B);
+    expect_request("kill", DRILL_ANSWER_PREFIX "late snapshot=0 hooks=1f: 3000 ms");
+    assert_string_equal(run(5), "");
+    start_on(B);
+    expect_move(A);
+    expect_end("pfu", "a", "b" FAILED);
+}
+
+static void test_forced_stop_is_never_repeated(void **state)
+{
+    (void)state;
+    assert_string_equal(run(60), "kill");
+    expect_end("uuu", "a", "the request for a forced stop on a was not written");
+}
+
+static void test_interrupt_waits_for_the_forced_stop(void **state)
+{
+    (void)state;
+    expect_request("kill", "");
+    drill_interrupt(&drill, "told");
+    assert_string_equal(run(10), "");
+    strcpy(view.facts.outcome, PASSED);
+    start_on(A);
+    expect_end("puu", "a", "told");
+}
+
+static void test_no_kill_beside_an_old_or_lost_standby(void **state)
+{
+    (void)state;
+    members[C].pace = ROWS_PACE_STOPPED;
+    assert_int_equal(drill_plan(&times, true, &view, &files, &drill), CLI_OK);
+    assert_int_equal(drill_kills(&drill) + drill_moves(&drill), 0);
+    strcpy(members[B].sidecar, "0.4.0+git912");
+    assert_int_equal(drill_plan(&times, true, &view, &files, &drill), CLI_FAILED);
+    assert_non_null(strstr(drill.reason, "on b is too old"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -308,6 +399,14 @@ int main(void)
         cmocka_unit_test_setup(test_new_epoch_fails_only_a_host_that_has_started, set_up),
         cmocka_unit_test_setup(test_lost_first_host_ends_the_drill, set_up),
         cmocka_unit_test_setup(test_hold_ends_the_drill_in_place, set_up),
+        cmocka_unit_test_setup(test_forced_stop_on_each_host, set_up_forced),
+        cmocka_unit_test_setup(test_graceful_restart_is_no_pass, set_up_forced),
+        cmocka_unit_test_setup(test_unanswered_forced_stop_is_no_pass, set_up_forced),
+        cmocka_unit_test_setup(test_start_on_another_host_is_no_pass, set_up_forced),
+        cmocka_unit_test_setup(test_failed_fence_ends_the_kills, set_up_forced),
+        cmocka_unit_test_setup(test_forced_stop_is_never_repeated, set_up_forced),
+        cmocka_unit_test_setup(test_interrupt_waits_for_the_forced_stop, set_up_forced),
+        cmocka_unit_test_setup(test_no_kill_beside_an_old_or_lost_standby, set_up_forced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

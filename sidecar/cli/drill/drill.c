@@ -93,6 +93,8 @@ static void fail_host(struct drill *d, struct drill_host *h, enum drill_source s
     utf8_copy(h->reason, sizeof h->reason, reason);
     if (is_new)
         extend_deadline(d);
+    if (d->force_stop)
+        drill_interrupt(d, TEXT("%s has failed, so no further host is tested", h->name));
 }
 
 static void fail_unready_host(struct drill *d, const struct drill_view *v, struct drill_host *h)
@@ -211,8 +213,20 @@ static int plan_standby(struct drill *d, const struct drill_view *v, const struc
     return CLI_OK;
 }
 
-int drill_plan(const struct drill_times *times, const struct drill_view *v, const struct sync_summary *files,
-               struct drill *d)
+/* R33: an older sidecar takes the request for a graceful restart. */
+static int check_sidecars(struct drill *d, const struct drill_view *v)
+{
+    for (const struct rows_member *m = v->members; m < v->members + v->count; m++)
+        if (strverscmp(m->sidecar, "0.5") < 0 && rows_member_reason(m) != ROWS_REASON_NEVER_LEADS)
+            return refuse(d, CLI_FAILED,
+                          TEXT("the sidecar on %s is too old for --force-stop. Upgrade it to 0.5.0 or later, "
+                               "and restart it",
+                               m->member.name));
+    return CLI_OK;
+}
+
+int drill_plan(const struct drill_times *times, bool force_stop, const struct drill_view *v,
+               const struct sync_summary *files, struct drill *d)
 {
     memset(d, 0, sizeof *d);
     d->times = *times;
@@ -224,10 +238,15 @@ int drill_plan(const struct drill_times *times, const struct drill_view *v, cons
 
     if (r == CLI_OK)
         r = check_sync(d, v, files);
+    if (r == CLI_OK && force_stop)
+        r = check_sidecars(d, v);
     for (size_t i = 0; r == CLI_OK && i < v->count; i++)
         if (strcmp(v->members[i].member.name, v->row->holder) != 0)
             r = plan_standby(d, v, &v->members[i]);
-    if (r == CLI_OK && d->count - drill_count(d, DRILL_SKIPPED) == 1)
+    d->force_stop = force_stop;
+    if (r == CLI_OK && force_stop && drill_count(d, DRILL_FAILED) > 0)
+        drill_abandon(d, "nothing was killed, because a standby is not ready");
+    if (r == CLI_OK && !force_stop && d->count - drill_count(d, DRILL_SKIPPED) == 1)
         return refuse(
             d, CLI_FAILED,
             TEXT(
@@ -249,13 +268,19 @@ size_t drill_moves(const struct drill *d)
 {
     size_t hosts = drill_count(d, DRILL_UNTESTED);
 
-    return hosts > 1 ? hosts : 0;
+    return hosts > 1 && !d->ended ? hosts : 0;
+}
+
+size_t drill_kills(const struct drill *d)
+{
+    return d->force_stop && !d->ended ? drill_count(d, DRILL_UNTESTED) : 0;
 }
 
 uint64_t drill_worst_outage_ns(const struct drill *d)
 {
     const struct drill_times *t = &d->times;
-    uint64_t moves = drill_moves(d), failure_ns = min_u64(t->limit_ns, t->start_ns) + t->watch_ns;
+    uint64_t moves = max_u64(drill_moves(d), drill_kills(d));
+    uint64_t failure_ns = min_u64(t->limit_ns, t->start_ns) + t->watch_ns;
 
     return moves == 0 ? 0 : moves * (t->stop_ns + t->failover_ns) + (moves - 1) * failure_ns + t->start_ns;
 }
@@ -316,7 +341,7 @@ static void prove_start(struct drill *d, const struct drill_view *v)
     if (v->facts.sync_problem[0]) /* a failover from this host would lose files */
         fail_host(d, host, SOURCE_DRILL, TEXT("It has a problem with its files: %s", v->facts.sync_problem));
     d->start.proven = true;
-    if (host->result == DRILL_UNTESTED)
+    if (host->result == DRILL_UNTESTED && !d->force_stop)
         host->result = DRILL_PASSED;
     end_outage(d);
     /* A sound member can lose one election: the others may not have seen it yet (R11). */
@@ -380,6 +405,83 @@ static void yield_to_others(struct drill *d, const struct drill_view *v)
         d->move.from_proven = false;
     }
     d->restarts = v->facts.restarts;
+}
+
+/* ---- the forced stop (R33) ---- */
+
+static bool wants_kill(const struct drill *d)
+{
+    return d->force_stop && !d->returning && d->start.proven && d->start.host->result == DRILL_UNTESTED;
+}
+
+static bool try_kill(struct drill *d, const struct drill_view *v)
+{
+    if (v->facts.busy || !is_up(v) || leads_with_reason(v, ROWS_REASON_UNPROVEN))
+        return false;
+    d->kill = (struct drill_kill){
+        .host = d->start.host, .epoch = d->start.epoch, .requests = v->facts.requests, .asked_ns = d->now_ns};
+    extend_deadline(d);
+    end_outage(d);
+    d->outage.host = d->start.host;
+    return true;
+}
+
+/* Only the member's own answer shows that the fence was used. The request is never repeated. */
+static void read_answer(struct drill *d, const struct drill_view *v)
+{
+    struct drill_kill *k = &d->kill;
+    struct drill_host *h = k->host;
+    bool written = v->facts.requests > k->requests;
+
+    if (!h || k->answered_ns != 0 || (written ? !v->facts.outcome[0] : d->now_ns - k->asked_ns < RETRY_NS))
+        return;
+    if (!written || starts_with(v->facts.outcome, "refused")) {
+        drill_interrupt(d, written ? TEXT("%s %s", h->name, v->facts.outcome)
+                                   : TEXT("the request for a forced stop on %s was not written", h->name));
+        k->host = NULL;
+        return;
+    }
+    k->answered_ns = d->now_ns;
+    k->epoch = v->facts.request_epoch;
+    h->stop = drill_answer_decode(v->facts.outcome);
+    h->moved = true;
+    if (h->stop.snapshot != 0)
+        d->snapshot = h->stop.snapshot;
+    if (h->stop.verdict == VERDICT_NONE)
+        fail_host(d, h, SOURCE_FENCE,
+                  TEXT("Its sidecar did not report a forced stop, but \"%s\".", v->facts.outcome));
+    else if (h->stop.verdict != VERDICT_PASSED)
+        fail_host(d, h, SOURCE_FENCE, h->stop.text);
+    extend_deadline(d);
+}
+
+/* True while the forced stop, or the start after it, goes on. */
+static bool follow_kill(struct drill *d, const struct drill_view *v)
+{
+    struct drill_kill *k = &d->kill;
+    struct drill_host *h = k->host;
+
+    if (!h)
+        return false;
+    if (d->start.host == h && d->start.epoch <= k->epoch) {
+        d->unstopped = k->answered_ns != 0 && d->now_ns - k->answered_ns >= d->times.failover_ns &&
+                       holder_has_role(v, "demoting") &&
+                       rows_member_reason(find_member(v, h->name)) == ROWS_REASON_UNSTOPPED;
+        d->ended = d->unstopped;
+        return true;
+    }
+    if (d->start.host != h)
+        fail_host(d, h, SOURCE_DRILL, "It did not keep the lease. See galera-lease history.");
+    if (!d->start.proven && (h->result != DRILL_FAILED || (k->answered_ns == 0 && d->start.host == h)))
+        return true;
+    if (k->answered_ns == 0)
+        fail_host(d, h, SOURCE_DRILL, "Its sidecar did not answer. See galera-lease history.");
+    /* After an operator's restart, the demote hook may have cleaned up. */
+    h->recovered = h->result == DRILL_UNTESTED && d->restarts == 0;
+    if (h->recovered)
+        h->result = DRILL_PASSED;
+    k->host = NULL;
+    return false;
 }
 
 /* ---- where it goes ---- */
@@ -469,14 +571,17 @@ static bool observe_and_decide(struct drill *d, const struct drill_view *v)
     bool steady = track_renewals(d, v);
 
     utf8_copy(d->leader, sizeof d->leader, steady && is_up(v) ? v->row->holder : "");
+    read_answer(d, v);
     collect_failures(d, v);
     yield_to_others(d, v);
     if (d->ended)
         return false;
     follow_holder(d, v);
     judge_start(d, v);
-    if (!steady || follow_request(d, v) || d->ended)
+    if (!steady || follow_kill(d, v) || follow_request(d, v) || d->ended)
         return false;
+    if (wants_kill(d))
+        return try_kill(d, v);
     struct drill_host *to = choose_target(d);
 
     d->ended = !to && d->start.proven && is_up(v);
@@ -503,6 +608,8 @@ bool drill_step(struct drill *d, const struct drill_view *v, uint64_t now_ns)
         drill_abandon(d, !v ? "the database could not be read"
                          : d->start.host && now_ns - d->renewed_ns > d->times.silence_ns
                              ? "no renewal of the lease was seen"
+                         : d->start.proven && (d->kill.host || wants_kill(d))
+                             ? "the forced stop did not end in time"
                          : d->start.proven ? "the leader did not hand over in time"
                                            : "no controller became healthy in time");
     return false;
@@ -537,5 +644,6 @@ bool drill_returned(const struct drill *d)
 
 bool drill_passed(const struct drill *d)
 {
-    return drill_returned(d) && drill_count(d, DRILL_FAILED) + drill_count(d, DRILL_UNTESTED) == 0;
+    return drill_returned(d) && d->start.proven &&
+           drill_count(d, DRILL_FAILED) + drill_count(d, DRILL_UNTESTED) == 0;
 }

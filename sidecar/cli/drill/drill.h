@@ -2,7 +2,8 @@
 /*
  * The decisions of `galera-lease drill`. The verb reads the database, calls drill_step(), and files the
  * switchover that it returns. The sidecars may move the controller at any time, too. So the drill judges each
- * start that it sees, on whichever host, and then chooses where to go from there.
+ * start that it sees, on whichever host, and then chooses where to go from there. With --force-stop,
+ * a host passes only with the start that follows its forced stop (R33).
  *
  * Pure: all times are arguments, on CLOCK_BOOTTIME.
  */
@@ -24,7 +25,7 @@ struct drill_view {
 enum drill_result { DRILL_UNTESTED, DRILL_PASSED, DRILL_FAILED, DRILL_SKIPPED };
 
 /* Who says why a host has failed. A later one knows more. */
-enum drill_source { SOURCE_DRILL, SOURCE_HISTORY, SOURCE_MEMBER };
+enum drill_source { SOURCE_DRILL, SOURCE_HISTORY, SOURCE_MEMBER, SOURCE_FENCE };
 
 struct drill_host {
     char name[LEASE_NAME_MAX + 1];
@@ -32,8 +33,10 @@ struct drill_host {
     char reason[DRILL_TEXT_SIZE];
     enum drill_source source;
     unsigned lost_elections;
-    bool moved;           /* it has held the lease in the drill */
-    uint64_t downtime_ns; /* caused by the move to it; 0: none, or not known */
+    bool moved;               /* it has held the lease in the drill */
+    uint64_t downtime_ns;     /* caused by the move to it; 0: none, or not known */
+    struct drill_answer stop; /* of its forced stop */
+    bool recovered;           /* a good start has followed that */
 };
 
 struct drill_times {
@@ -68,8 +71,16 @@ struct drill_move {
     char error[DRILL_TEXT_SIZE]; /* why a try has failed; the verb sets it, too */
 };
 
+/* The forced stop under way, until the start after it is judged. */
+struct drill_kill {
+    struct drill_host *host;  /* NULL: none */
+    uint64_t epoch, requests; /* as in drill_move */
+    uint64_t asked_ns, answered_ns;
+};
+
 struct drill {
     struct drill_times times;
+    bool force_stop;
     struct drill_host hosts[LEASE_MEMBERS_MAX]; /* the first is the one on which the drill began */
     size_t count;
     uint64_t first_epoch, snapshot; /* snapshot 0: none */
@@ -79,6 +90,7 @@ struct drill {
     uint64_t restarts;            /* as last seen in drill_facts */
     struct drill_start start;
     struct drill_move move;
+    struct drill_kill kill;
     struct {
         struct drill_host *host; /* gets the downtime; NULL: none is measured */
         uint64_t since_ns;
@@ -86,6 +98,7 @@ struct drill {
 
     bool returning; /* no further host is tested */
     bool ended;
+    bool unstopped;                  /* it has ended while the holder could not confirm its forced stop */
     char reason[DRILL_TEXT_SIZE];    /* why it is refused, or has ended early */
     char leader[LEASE_NAME_MAX + 1]; /* empty: none, or not known */
 };
@@ -94,15 +107,19 @@ struct drill {
 struct drill_times drill_times(const struct config *config, uint64_t stop_ns, uint64_t limit_ns);
 
 /* Returns CLI_OK, or the exit code of a refusal, with its text in @ret->reason. */
-int drill_plan(const struct drill_times *times, const struct drill_view *view,
+int drill_plan(const struct drill_times *times, bool force_stop, const struct drill_view *view,
                const struct sync_summary *files, struct drill *ret);
 bool drill_same_plan(const struct drill *a, const struct drill *b);
 
-/* Of a plan: the number of switchovers, and the outage if all starts but the last one fail slowly. */
+/* Of a plan: the switchovers, the forced stops, and the outage if all starts but the last fail slowly. */
 size_t drill_moves(const struct drill *drill);
+size_t drill_kills(const struct drill *drill);
 uint64_t drill_worst_outage_ns(const struct drill *drill);
 
-/* @view NULL: the read has failed. True: file a switchover to @drill->move.to now. */
+/*
+ * @view NULL: the read has failed. True: file a request now. That is a forced stop on @drill->kill.host, or
+ * else a switchover to @drill->move.to.
+ */
 bool drill_step(struct drill *drill, const struct drill_view *view, uint64_t now_ns);
 
 /* The first returns to the first host, and the second leaves the controller where it is. */

@@ -5,6 +5,7 @@
 /* What was printed so far. Starts zeroed. */
 struct drill_progress {
     uint64_t began_ns, printed_ns;
+    uint64_t answered_ns; /* of the last forced stop */
     char activity[DRILL_TEXT_SIZE];
     enum drill_result results[LEASE_MEMBERS_MAX];
     bool returning;

@@ -116,7 +116,8 @@ static int plan(struct job *j, struct drill *ret)
         return r;
     /* If the revision is unknown, an older schema fails our queries. */
     if (!blocking_facts(j->db)->revision_unknown &&
-        blocking_facts(j->db)->revision < SCHEMA_REVISION_FOR_DRILL)
+        blocking_facts(j->db)->revision <
+            (j->options.force_stop ? SCHEMA_REVISION_FOR_FENCES : SCHEMA_REVISION_FOR_DRILL))
         return output_verb_fail(CLI_FAILED, "drill",
                                 "the schema is too old. Run galera-lease init first. " NOTHING_MOVED);
     blocking_set_timeout(j->db, j->times.ttl_ns + QUERY_LIMIT_NS);
@@ -130,7 +131,7 @@ static int plan(struct job *j, struct drill *ret)
     r = read_view(j, j->row.version.epoch);
     if (r != BLOCKING_OK)
         return session_report_error("cannot plan the drill", r, &j->error);
-    r = drill_plan(&j->times, &j->view, &files, ret);
+    r = drill_plan(&j->times, j->options.force_stop, &j->view, &files, ret);
     return r == CLI_OK ? r : output_verb_fail(r, "drill", "%s. " NOTHING_MOVED, ret->reason);
 }
 
@@ -142,7 +143,7 @@ static int confirm(struct job *j)
     if (!isatty(STDIN_FILENO))
         return output_verb_fail(CLI_USAGE, "drill",
                                 "there is no terminal to ask: give --yes. " NOTHING_MOVED);
-    if (!terminal_confirm("Begin the drill?"))
+    if (!terminal_confirm(j->drill.force_stop ? "Crash the service on each host?" : "Begin the drill?"))
         return output_verb_fail(CLI_FAILED, "drill", "not confirmed. " NOTHING_MOVED);
     int r = plan(j, &again);
 
@@ -152,7 +153,7 @@ static int confirm(struct job *j)
         return output_verb_fail(
             CLI_FAILED, "drill",
             "the leader or the members have changed meanwhile. Run it again. " NOTHING_MOVED);
-    if (again.snapshot != j->drill.snapshot)
+    if (again.snapshot != j->drill.snapshot && !again.force_stop)
         fprintf(stderr, "The snapshot to return to is now %" PRIu64 ".\n", again.snapshot);
     j->drill.snapshot = again.snapshot;
     return CLI_OK;
@@ -193,15 +194,17 @@ static const struct drill_view *observe(struct job *j)
 static void ask(struct job *j)
 {
     struct drill_move *move = &j->drill.move;
+    const struct drill_host *victim = j->drill.kill.host;
+    const char *sql = victim ? FORMAT(256, DRILL_FORCE_STOP_SQL, j->config.name, victim->name, j->id)
+                             : FORMAT(256, DRILL_SWITCHOVER_SQL, j->config.name, move->to->name, j->id);
     uint64_t request;
-    int r = blocking_call(j->db, FORMAT(256, DRILL_SWITCHOVER_SQL, j->config.name, move->to->name, j->id),
-                          &request, &j->error);
+    int r = blocking_call(j->db, sql, &request, &j->error);
 
     j->asked = true;
     if (r == BLOCKING_OK)
         return;
     utf8_copy(move->error, sizeof move->error, j->error.text);
-    disconnect(j, "cannot ask for the switchover", r);
+    disconnect(j, victim ? "cannot ask for the forced stop" : "cannot ask for the switchover", r);
 }
 
 /* R20: tells the members which epochs are the drill's. @pause_s 0: it has ended. */
@@ -241,9 +244,30 @@ static void record_end(struct job *j)
                  "still come: see galera-lease history");
 }
 
+/* For the note of `check`. A failure takes an earlier pass back. */
+static void record_fence(struct job *j, const struct drill_host *h)
+{
+    const char *sql =
+        FORMAT(256, DRILL_RECORD_FENCE_SQL, j->config.name, h->name, h->recovered ? h->stop.hooks : 0);
+    uint64_t recorded;
+
+    if (h->stop.verdict == VERDICT_NONE || h->result == DRILL_UNTESTED)
+        return;
+    for (unsigned i = 0; i < LAST_RECORD_TRIES && ensure_connected(j); i++) {
+        int r = blocking_call(j->db, sql, &recorded, &j->error);
+
+        if (r == BLOCKING_OK)
+            return;
+        disconnect(j, "cannot record the result of a forced stop", r);
+    }
+    output_error("warning: the result of %s is not recorded, so galera-lease check does not know it",
+                 h->name);
+}
+
 static bool is_moving(const struct drill *d)
 {
-    return d->now_ns - d->move.asked_ns < QUICK_FOR_NS && (d->start.serves || d->start.up_ns == 0);
+    return d->now_ns - max_u64(d->move.asked_ns, d->kill.asked_ns) < QUICK_FOR_NS &&
+           (d->start.serves || d->start.up_ns == 0);
 }
 
 static void run(struct job *j)
@@ -264,6 +288,8 @@ static void run(struct job *j)
         clocks_sleep(!view ? NS_PER_S : is_moving(d) ? QUICK_POLL_NS : POLL_NS);
     }
     record_end(j);
+    for (size_t i = 0; i < d->count; i++)
+        record_fence(j, &d->hosts[i]);
 }
 
 /* R5.13. Such a move still passes: the next host has started well. */
@@ -291,7 +317,7 @@ static int plan_and_run(struct job *j)
     const char *lease = j->config.name;
     int r = plan(j, d);
 
-    if (r == CLI_OK && drill_moves(d) > 0) {
+    if (r == CLI_OK && drill_moves(d) + drill_kills(d) > 0) {
         drill_print_plan(d, lease);
         r = j->options.yes ? CLI_OK : confirm(j);
     }
@@ -299,7 +325,7 @@ static int plan_and_run(struct job *j)
         return r;
     uint64_t worst_outage_ns = drill_worst_outage_ns(d);
 
-    if (drill_moves(d) > 0)
+    if (drill_moves(d) + drill_kills(d) > 0)
         run(j);
     r = j->options.json ? drill_print_json(d, lease, worst_outage_ns) : drill_print_table(d, lease);
     if (j->asked)

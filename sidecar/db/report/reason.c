@@ -65,7 +65,7 @@ const char *reason_explain_row(const char *reason, const char *who)
     size_t length = strcspn(reason, ",:");
 
     if (who[0] == '\0' && has_mark(reason, ORIGIN_DRILL))
-        return "a drill moved the controller";
+        return starts_with(reason, "restart") ? "a drill tested the fence" : "a drill moved the controller";
     if (who[0] == '\0' && (has_mark(reason, ORIGIN_FAILBACK) || is_unmarked_failback(reason)))
         return "a preferred member asked for the lease";
     for (enum lease_reason r = 0; r < LEASE_REASONS && who[0] == '\0'; r++)

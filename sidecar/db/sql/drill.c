@@ -1,8 +1,11 @@
 #include "db/sql/drill.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #include "db/sql/statement.h"
+#include "util/format.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 /* The age only selects an index. */
@@ -30,8 +33,8 @@ int drill_facts_statement(char *buffer, size_t size, const char *lease, uint64_t
         "(SELECT COUNT(*) " OTHER_STOPS " AND NOT " CHOOSES_NO_LEADER "), "
         "(SELECT COUNT(*) " OTHER_STOPS " AND " CHOOSES_NO_LEADER "), "
         "(SELECT COUNT(*) " OWN_REQUESTS "), "
-        "(SELECT COALESCE(MAX(epoch), 0) " OWN_REQUESTS "), "
-        "(SELECT outcome " OWN_REQUESTS " ORDER BY epoch DESC, r.id DESC LIMIT 1), "
+        "(SELECT COALESCE(MAX(" ACTION_EPOCH_SQL "), 0) " OWN_REQUESTS "), "
+        "(SELECT outcome " OWN_REQUESTS " ORDER BY " ACTION_EPOCH_SQL " DESC, r.id DESC LIMIT 1), "
         "(SELECT problem FROM galera_lease.file_member WHERE lease = l.name AND member = l.holder AND l.sync "
         "= 1) "
         "FROM galera_lease.lease l, (SELECT %" PRIu64 " AS id, %" PRIu64 " AS first_epoch) d "
@@ -63,4 +66,39 @@ int drill_failures_statement(char *buffer, size_t size, const char *lease, uint6
         "OR what = 'demoting' AND reason IN ('files', 'unverified', 'address', 'guardian', 'deadline')) "
         "ORDER BY what <> 'crashed', epoch",
         lease, epoch);
+}
+
+static const char *const verdict_codes[VERDICTS] = {
+    "", "passed", "fence-slow", "fence-broken", "check-slow", "check-failed", "running", "leftover", "late"};
+
+const char *drill_verdict_code(enum drill_verdict verdict)
+{
+    return verdict_codes[verdict];
+}
+
+void drill_answer_encode(const struct drill_answer *a, char ret[ROWS_TEXT_MAX + 1])
+{
+    utf8_copy(ret, ROWS_TEXT_MAX + 1,
+              FORMAT(512, DRILL_ANSWER_PREFIX "%s snapshot=%" PRIu64 " hooks=%" PRIx32 ": %s",
+                     verdict_codes[a->verdict], a->snapshot, a->hooks, a->text));
+}
+
+struct drill_answer drill_answer_decode(const char *outcome)
+{
+    for (enum drill_verdict verdict = VERDICT_PASSED; verdict < VERDICTS; verdict++) {
+        const char *prefix = FORMAT(64, DRILL_ANSWER_PREFIX "%s snapshot=", verdict_codes[verdict]);
+        struct drill_answer a = {.verdict = verdict};
+        char *rest;
+
+        if (!starts_with(outcome, prefix))
+            continue;
+        a.snapshot = strtoull(outcome + strlen(prefix), &rest, 10);
+        if (starts_with(rest, " hooks="))
+            a.hooks = (uint32_t)strtoul(rest + strlen(" hooks="), &rest, 16);
+        if (a.hooks == 0 || !starts_with(rest, ": "))
+            break;
+        utf8_copy(a.text, sizeof a.text, rest + 2);
+        return a;
+    }
+    return (struct drill_answer){0};
 }

@@ -16,8 +16,9 @@
 
 /* The epochs that drills have caused. With DISTINCT, the server reads the requests only once. */
 #define DRILLS_SQL                                                                                           \
-    "SELECT DISTINCT epoch + 1 AS first_epoch, " DRILL_EPOCH " AS last_epoch FROM galera_lease.request r "   \
-    "WHERE lease = '%s' AND action = 'switchover' AND " DRILL_EPOCH " > epoch"
+    "SELECT DISTINCT " ACTION_EPOCH_SQL " + 1 AS first_epoch, " DRILL_EPOCH                                  \
+    " AS last_epoch FROM galera_lease.request r "                                                            \
+    "WHERE lease = '%s' AND " DRILL_EPOCH " > " ACTION_EPOCH_SQL
 
 /* Events have an index on their time only, and wall clocks may differ. So these are the last few. */
 #define ACQUISITIONS_SQL                                                                                     \

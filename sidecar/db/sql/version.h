@@ -33,6 +33,7 @@ enum version_result version_check(const char *text, const char **ret_wanted);
 #define SCHEMA_REVISION_FOR_DRILL    12
 #define SCHEMA_REVISION_FOR_DUMPS    16
 #define SCHEMA_REVISION_FOR_PLAIN    17
+#define SCHEMA_REVISION_FOR_FENCES   18
 
 /* From 12.3 on, SET PATH is a statement. Before this revision, file_drift() set a variable of that name. */
 #define SCHEMA_REVISION_FOR_SET_PATH 8
