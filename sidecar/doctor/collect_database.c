@@ -11,7 +11,6 @@
 #include "db/link/answer.h"
 #include "db/blocking/blocking.h"
 #include "db/sql/verb_sql.h"
-#include "db/sql/version.h"
 #include "doctor/collect.h"
 #include "doctor/lease_facts.h"
 #include "util/cleanup.h"
@@ -125,12 +124,12 @@ static void watch_members(struct blocking *db, const struct doctor_login *l, str
 static void query_fences(struct blocking *db, const struct config *c, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error;
 
     if (!config_has_own_fence(c) && !config_has_own_check(c))
         return;
-    if (d->server.revision_unknown || d->server.revision >= SCHEMA_REVISION_FOR_FENCES)
-        t = blocking_query_or_null(db, DRILL_UNPROVEN_FENCES_SQL, c->name, c->member, config_fence_digest(c));
-    else
+    t = blocking_query_or_null(db, DRILL_UNPROVEN_FENCES_SQL, c->name, c->member, config_fence_digest(c));
+    if (!t && blocking_failed_read(db, &error) == BLOCKING_OK) /* an older schema */
         utf8_copy(d->unproven_fences, sizeof d->unproven_fences, c->member);
     for (size_t i = 0; t && i < t->rows; i++)
         strbuf_append_item(d->unproven_fences, sizeof d->unproven_fences, table_text(t, i, 0));

@@ -139,9 +139,9 @@ def broken_standbys(site, damage, repair):
         yield leader, standbys
 
 
-def run_drill(site, leader):
+def run_drill(site, leader, flags=""):
     """Returns the exit status, and the row of each host."""
-    done = site.run(leader, "drill --yes --json", check=False, timeout=300)
+    done = site.run(leader, f"drill --yes --json {flags}", check=False, timeout=300)
     print(done.stderr, done.stdout)
     wait_for("the page", lambda: site.server_of_new_page(site.third) is leader, 10)
     return done.returncode, {row["member"]: row for row in json.loads(done.stdout)["hosts"]}
@@ -193,6 +193,15 @@ def test_drill_finds_damaged_contents(site):
         finally:
             leader.run(f"rm {PAGES}/logo")
             site.run(leader, ACK, check=False)
+    site.wait_no_warning(leader)
+
+
+def test_drill_kills_a_unit_on_each_host(site):
+    leader = site.wait_leader()
+    site.wait_no_warning(leader)
+    site.publish(leader)
+    status, rows = run_drill(site, leader, "--force-stop")
+    assert status == 0 and [row["forced_stop"]["verdict"] for row in rows.values()] == ["passed"] * 3
     site.wait_no_warning(leader)
 
 

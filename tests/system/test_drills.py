@@ -673,6 +673,15 @@ def test_change_the_ttl(site):
     site.cut_leader_off()
 
 
+@pytest.mark.full
+@drill("prove-the-standbys.md: Prove the fence")
+def test_prove_the_fence(site):
+    leader, second, _ = site.start()
+    done = second.cli("drill --force-stop --yes", inside=True, timeout=180)
+    assert done.returncode == 0 and f"{leader.name} leads, as before" in done.stdout, done
+    site.cut_leader_off()
+
+
 @drill("prove-the-standbys.md: Prove the standbys")
 def test_prove_the_standbys(site):
     leader, second, _ = site.start()

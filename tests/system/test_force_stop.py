@@ -12,7 +12,7 @@ from drill_steps import QUICK, add, assert_refused, breakable, full, requests, r
 from member_steps import hook_script, reload, start_leader
 from mixed_versions import install
 from sidecars import wait_for
-from synced import add_member, head, start_synced, write
+from synced import add_member, start_synced, write
 
 pytestmark = pytest.mark.any_server
 
@@ -92,7 +92,7 @@ def test_command_passes_and_an_operators_choice_stays(group, begin_drill):
 @pytest.mark.parametrize(
     "fault, verdict, words",
     [
-        pytest.param("sleep 9", "fence-slow", r"too slow: \d+ ms of kill_budget 600ms", id="slow"),
+        pytest.param("sleep 9", "fence-slow", r"too slow.*600ms.*timed out after \d+ ms", id="slow"),
         pytest.param("eval 'if then'", "fence-broken", "exit 2.*yntax error", id="syntax"),
         pytest.param("exec /usr/bin/env no-such-shell", "fence-broken", "exit 127", id="interpreter"),
         pytest.param("no-such-kill", "fence-broken", "exit 0.*no-such-kill", id="typo"),
@@ -149,6 +149,14 @@ def test_start_fails_on_a_stale_lock(group, begin_drill):
 # ---- the snapshot
 
 
+def force_stop(member):
+    """The member's answer, without the checks that the verb makes first."""
+    member.group.wait_leader()
+    (request,) = member.node.query("CALL galera_lease.drill_force_stop(%s, 'm1', 1)", (member.group.lease,))
+    sql = "SELECT outcome FROM galera_lease.request WHERE id = %s"
+    return wait_for("the answer", lambda: member.node.query(sql, request)[0][0], 30)
+
+
 @pytest.fixture
 def owner(group):
     member = add_member(group, 1, **QUICK)
@@ -173,24 +181,30 @@ def test_snapshot_is_named_and_outlasts_a_prune(owner, begin_drill):
 
 
 @full
-def test_nothing_is_killed_on_a_torn_snapshot(owner, begin_drill):
+def test_nothing_is_killed_on_a_torn_snapshot(owner):
+    """No pause stops this writer. A read may still be lucky, so the test repeats its request."""
+    lease = owner.group.lease
+    torn = "SELECT torn FROM galera_lease.file_snapshot WHERE lease = %s AND number = %s"
+
+    def refused():
+        number = re.search(r"snapshot=(\d+)", outcome := force_stop(owner))
+        assert not number or not owner.node.causal(torn, (lease, number[1]))[0][0]
+        return "keep changing" in outcome
+
     write(owner, "etc/large", bytes(8 << 20))
     loop = f"i=0; while :; do i=$((i+1)); echo $i 1<>{owner.root}/etc/large; done"
-    with subprocess.Popen(["nice", "-n", "-20", "sh", "-c", loop]) as writer:
+    with subprocess.Popen(["sh", "-c", loop]) as writer:
         try:
-            wait_for("a torn snapshot", lambda: head(owner)["torn"], 20)
-            reason = begin_drill(FORCE).report("untested")["reason"]
+            wait_for("the refusal", refused, 60)
         finally:
             writer.kill()
-    assert "no whole snapshot" in reason and route(owner.group) == "m1"
 
 
 @full
 def test_nothing_is_killed_if_the_push_fails(owner):
     with open(owner.root / "etc/huge", "wb") as huge:
         huge.truncate(65 << 20)
-    owner.node.query("CALL galera_lease.drill_force_stop(%s, 'm1', 1)", (owner.group.lease,))
-    wait_for("the refusal", lambda: "no whole snapshot" in run(owner, "history"), 10)
+    assert "no whole snapshot" in force_stop(owner)
     assert route(owner.group) == "m1"
 
 

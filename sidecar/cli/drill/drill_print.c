@@ -24,7 +24,7 @@ static const struct {
                         "After a crash or a power cut, this host could not lead. Look for a stale pid or "
                         "lock file, and let the start script remove it."},
     [VERDICT_FENCE_SLOW] =
-        {"The fence is too slow",
+        {"The fence is too slow for its share of the time",
          TWO_AT_ONCE "Let the fence send SIGKILL and wait for no graceful stop, or raise kill_budget."},
     [VERDICT_FENCE_BROKEN] = {"The fence hook is broken", TWO_AT_ONCE
                               "Correct the fence. The sidecar's log has its output, as event=hook-output."},
