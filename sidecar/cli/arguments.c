@@ -79,6 +79,8 @@ static const struct flag {
     {FLAG_FORCE, "force", NULL, STORE_TRUE, FIELD(force), "hand over although synced files are not stored"},
     {FLAG_FORCE_STOP, "force-stop", NULL, STORE_TRUE, FIELD(force_stop),
      "also prove the fence: kill the controller on each host"},
+    {FLAG_IS_LEADER, "is-leader", NULL, STORE_TRUE, FIELD(is_leader),
+     "print nothing; exit with 0 only if this host leads now"},
     {FLAG_YES, "yes", NULL, STORE_TRUE, FIELD(yes), "do not ask for a confirmation"},
     {FLAG_SOCKET, "socket", "PATH", STORE_TEXT, FIELD(socket),
      "unix socket of the database; else the first endpoint"},

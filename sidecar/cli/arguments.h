@@ -57,6 +57,7 @@ enum cli_flag {
     FLAG_HANDOVERS = 1ULL << 51,
     FLAG_LEASE_TABLE = 1ULL << 52,
     FLAG_FORCE_STOP = 1ULL << 53,
+    FLAG_IS_LEADER = 1ULL << 54,
     FLAG_SCRIPTS = 1ULL << 55, /* --promote, and those that go with it */
 };
 

@@ -51,6 +51,7 @@ struct cli_options {
     bool bulk;          /* connect for file sync: see struct blocking_config */
     enum action action; /* of the verb */
     bool force_stop;                            /* of drill */
+    bool is_leader;                             /* of status */
 };
 
 static inline bool cli_names_controller(const struct cli_options *o)
@@ -69,6 +70,7 @@ int verb_list(const struct cli_options *options);
 int verb_check(const struct cli_options *options);
 int verb_selftest(const struct cli_options *options);
 int verb_status(const struct cli_options *options);
+int verb_status_is_leader(const struct cli_options *options);
 int verb_request(const struct cli_options *options);
 int verb_drill(const struct cli_options *options);
 int verb_stop(const struct cli_options *options);

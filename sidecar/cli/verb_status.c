@@ -375,6 +375,9 @@ int verb_status(const struct cli_options *o)
     static struct config config;
     long long age_s = 0;
     bool fresh = false;
+
+    if (o->is_leader)
+        return verb_status_is_leader(o);
     int r = session_load_config(o, false, &config);
 
     if (r != CLI_OK)

@@ -53,8 +53,8 @@ static const struct cli_verb verbs[] = {
      .usage_exit_code = CHECK_UNKNOWN, .example = "--all"},
     {"history", QUERY_FLAGS | FLAG_SINCE | FLAG_HANDOVERS, 10, verb_history,
      "what happened to the lease, who asked for it and why", .example = "--handovers"},
-    {"status", QUERY_FLAGS, 10, verb_status, "this host's sidecar: role, time left, why it does not lead",
-     .example = "--json"},
+    {"status", QUERY_FLAGS | FLAG_IS_LEADER, 10, verb_status,
+     "this host's sidecar: role, time left, why it does not lead", .example = "--json"},
     {"files", QUERY_FLAGS | FLAG_REASON | FLAG_PATH, 30, verb_files,
      "show, compare and restore the files that move with the lease",
      .actions_help = "  show                   the snapshots, and what is not stored (the default)\n"

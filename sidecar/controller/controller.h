@@ -18,6 +18,9 @@
 #define CONTROLLER_EXIT_FILE  "controller.exit"   /* in run_dir: "EPOCH TEXT" */
 #define CONTROLLER_FORCE_FILE "controller.forced" /* in run_dir: "TEXT" */
 
+/* In run_dir: see state/leader_file.h. */
+#define CONTROLLER_LEADER_FILE "leads"
+
 /* Which shipped hook checks the controller. The configuration selects it. */
 enum controller_driver {
     CONTROLLER_DRIVER_CUSTOM,

@@ -182,7 +182,7 @@ void unit_remove_records(const char *run_dir)
 
 int unit_detach(const char *run_dir)
 {
-    int r = fsio_mkdir_p(run_dir, 0755);
+    int r = fsio_mkdir_public(run_dir);
 
     return r < 0 ? r : fsio_replace(FSIO_PATH(run_dir, DETACHED_FILE), "", 0, 0644, false);
 }

@@ -133,7 +133,7 @@ int directories_acquire(const struct config *c, int *ret_lock_fd)
 
     if (r < 0)
         return directories_log_start_error(c, c->state_dir, "state_dir cannot be made", r);
-    r = fsio_mkdir_p(c->run_dir, 0755);
+    r = fsio_mkdir_public(c->run_dir);
     if (r < 0)
         return directories_log_start_error(c, c->run_dir, "run_dir cannot be made", r);
     r = wait_for_lock(c, ret_lock_fd);

@@ -6,9 +6,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "controller/controller.h"
 #include "daemon/node.h"
 #include "daemon/why_not.h"
 #include "report/view_json.h"
+#include "state/leader_file.h"
 #include "util/build_version.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
@@ -152,10 +154,39 @@ static void collect_and_post(struct node *n, bool with_details)
         double_buffer_write(n->http_child.double_buffer, BUFFER_VIEW, v, view_size(v));
 }
 
+/* ---------------------------------------------------------------- for status --is-leader */
+
+/* R34. The page is read after the file is made: a guardian that fences later replaces this very file. */
+static void update_leader_file(struct node *n)
+{
+    struct status *s = &n->status;
+    const struct leader_times times = {n->clocks, s->view.leads ? s->view.lead_until_fast_ns : 0};
+
+    if (times.until_fast_ns == s->leader_until_ns)
+        return;
+    const char *path = FSIO_PATH(n->config->run_dir, CONTROLLER_LEADER_FILE);
+
+    if (s->leader_until_ns == 0)
+        s->leader_fd = leader_file_create(path);
+    bool leads = times.until_fast_ns != 0 && !page_is_fencing(n->guardian.page);
+    int r = leads && s->leader_fd >= 0 ? leader_file_write(s->leader_fd, &times) : s->leader_fd;
+
+    s->leader_until_ns = leads && r >= 0 ? times.until_fast_ns : 0;
+    if (s->leader_until_ns == 0)
+        closep(&s->leader_fd);
+    if (r < 0 && !errors_throttle(n, CONTROLLER_LEADER_FILE))
+        log_warning("status",
+                    "Cannot write a file in run_dir. This member leads, but status --is-leader says no",
+                    "Check the space and the permissions of run_dir", "lease=%s path=%s error=\"%s\"",
+                    n->config->name, path, strerror(-r));
+}
+
 /* ---------------------------------------------------------------- for the HTTP process */
 
 void status_post(struct node *n)
 {
+    collect_leadership(n, &n->status.view);
+    update_leader_file(n);
     if (n->http_child.double_buffer)
         collect_and_post(n, false);
 }

@@ -10,6 +10,8 @@
 struct node;
 
 struct status {
+    int leader_fd;                         /* of state/leader_file.h; open while the next is not 0 */
+    uint64_t leader_until_ns;              /* as in that file */
     struct view view;                      /* as collected last */
     uint64_t db_answered_fast_ns;          /* of the last answer about the lease; 0: none */
     uint64_t written_report;               /* a digest of the findings in status.json */

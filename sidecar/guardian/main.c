@@ -411,6 +411,15 @@ static uint64_t thaw_if_due(const struct guardian *g)
     return UINT64_MAX;
 }
 
+/* R34: for a fence that neither the times nor the lock of that file show. */
+static void void_leader_file(const struct guardian *g)
+{
+    const char *path = FSIO_PATH(g->page->config.run_dir, CONTROLLER_LEADER_FILE);
+
+    if (fsio_replace(path, "", 0, 0644, false) < 0)
+        unlink(path);
+}
+
 static void run_guardian(struct guardian *g)
 {
     for (;;) {
@@ -426,6 +435,8 @@ static void run_guardian(struct guardian *g)
         if (reason) {
             if (!page_begin_fence(g->page, &view))
                 continue; /* the sidecar was quicker: read the page again */
+            if (g->got_stop_signal)
+                void_leader_file(g);
             g->got_stop_signal = false;
             if (!fence_until_stopped(g, &view, reason))
                 return;

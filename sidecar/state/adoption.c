@@ -18,7 +18,7 @@ int adoption_write_request(const char *run_dir, unsigned flags)
     int r = clocks_boot_id(boot);
 
     if (r == 0)
-        r = fsio_mkdir_p(run_dir, 0755);
+        r = fsio_mkdir_public(run_dir);
     if (r < 0)
         return r;
     return fsio_replace_printf(FSIO_PATH(run_dir, REQUEST_FILE), 0600, "%s %" PRIu64 "%s", boot,

@@ -199,6 +199,15 @@ int fsio_mkdir_p(const char *path, unsigned mode)
     }
 }
 
+int fsio_mkdir_public(const char *path)
+{
+    mode_t mask = umask(022);
+    int r = fsio_mkdir_p(path, 0755);
+
+    umask(mask);
+    return r;
+}
+
 int fsio_reopen_read_only(int fd)
 {
     char path[32];

@@ -50,6 +50,9 @@ void fsio_empty_dir(const char *path);
 /* Creates @path and its missing parents, and syncs each directory that got a new entry. */
 int fsio_mkdir_p(const char *path, unsigned mode);
 
+/* The same, open to all users whatever the umask is. No other thread may make files meanwhile. */
+int fsio_mkdir_public(const char *path);
+
 /* Opens the file behind @fd again, close-on-exec. Returns the new descriptor, or a negative errno. */
 int fsio_reopen_read_only(int fd);
 

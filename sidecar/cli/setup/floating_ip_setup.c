@@ -208,7 +208,7 @@ static int take_over(void *context)
 {
     const struct floating_ip_setup *s = context;
     const char *run_dir = s->config->run_dir;
-    int r = fsio_mkdir_p(run_dir, 0755);
+    int r = fsio_mkdir_public(run_dir);
 
     for (size_t i = 0; r == 0 && i < s->taken_over.count; i++)
         r = owned_add(run_dir, &s->taken_over.list[i].address);

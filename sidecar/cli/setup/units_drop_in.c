@@ -63,7 +63,7 @@ int units_open_gate_for_adoption(void *context)
     if (r == 0 && state_lock(c->state_dir, &lock) != STATE_OK)
         return CLI_OK;
     if (r == 0)
-        r = fsio_mkdir_p(c->run_dir, 0755);
+        r = fsio_mkdir_public(c->run_dir);
     if (r == 0)
         r = unit_gate_open(c->run_dir, 0);
     if (r < 0)
