@@ -7,6 +7,7 @@ import time
 import pytest
 
 import released
+import steady_writer
 from check_report import settled_report, use_sockets
 from drill_steps import QUICK, add, assert_refused, breakable, full, requests, route, run, start
 from member_steps import hook_script, reload, start_leader
@@ -159,7 +160,7 @@ def force_stop(member):
 
 @pytest.fixture
 def owner(group):
-    member = add_member(group, 1, **QUICK)
+    member = add_member(group, 1, sync_pause=False, **QUICK)
     write(member, "etc/a", "first")
     start_synced(member)
     return member
@@ -182,7 +183,7 @@ def test_snapshot_is_named_and_outlasts_a_prune(owner, begin_drill):
 
 @full
 def test_nothing_is_killed_on_a_torn_snapshot(owner):
-    """No pause stops this writer. A read may still be lucky, so the test repeats its request."""
+    """A read may be whole by luck, so the test repeats its request."""
     lease = owner.group.lease
     torn = "SELECT torn FROM galera_lease.file_snapshot WHERE lease = %s AND number = %s"
 
@@ -191,11 +192,11 @@ def test_nothing_is_killed_on_a_torn_snapshot(owner):
         assert not number or not owner.node.causal(torn, (lease, number[1]))[0][0]
         return "keep changing" in outcome
 
-    write(owner, "etc/large", bytes(8 << 20))
-    loop = f"i=0; while :; do i=$((i+1)); echo $i 1<>{owner.root}/etc/large; done"
-    with subprocess.Popen(["sh", "-c", loop]) as writer:
+    steady_writer.create("pair", owner.root / "etc", 30)
+    command = steady_writer.command("pair", owner.root / "etc", 30, 1000, owner.dir / "report")
+    with subprocess.Popen(["nice", "-n", "-15", *command.split()]) as writer:
         try:
-            wait_for("the refusal", refused, 60)
+            wait_for("the refusal", refused, 30)
         finally:
             writer.kill()
 
