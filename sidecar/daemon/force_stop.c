@@ -27,8 +27,7 @@ void force_stop_begin(struct node *n)
 
 static bool refuse(char outcome[TEXT_SIZE], const char *why, const char *detail)
 {
-    utf8_copy(outcome, TEXT_SIZE,
-              FORMAT(2 * TEXT_SIZE, "refused: nothing was killed, because %s%s", why, detail));
+    utf8_copy(outcome, TEXT_SIZE, FORMAT(512, "refused: nothing was killed, because %s%s", why, detail));
     return true;
 }
 

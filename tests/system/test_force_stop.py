@@ -170,11 +170,13 @@ def owner(group):
 def test_snapshot_is_named_and_outlasts_a_prune(owner, begin_drill):
     write(owner, "etc/a", "before the crash")
     number = begin_drill(FORCE).report("passed")["snapshot"]
+    good = "SELECT 1 FROM galera_lease.file_start WHERE lease = %s AND epoch = %s"
     for count in range(70):
         write(owner, "etc/a", str(count))
         run(owner, "files push")
         if count < 3:  # the snapshots of the last two starts are kept anyway
             run(owner, "restart")
+            wait_for("a good start", lambda: owner.node.query(good, (owner.group.lease, count + 3)), 10)
     sql = "SELECT COUNT(*) FROM galera_lease.file_snapshot WHERE lease = %s"
     assert owner.node.causal(sql, (owner.group.lease,))[0][0] < 40
     run(owner, f"files restore {number}")
