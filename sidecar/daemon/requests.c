@@ -194,6 +194,9 @@ static bool refuse_if_silent(struct node *n, const char *target)
 
     if (!p || !is_surely_silent(&n->lease, p))
         return false;
+    if (p->heartbeat_slow_ns == 0 && info && !rows_member_has_role(info, "ended") &&
+        !rows_member_silent(info, n->config->timing.ttl_ns / LEASE_NS_PER_MS, &n->lease.row))
+        return false; /* it has just joined */
     list_candidates(&n->lease, others, sizeof others);
     snprintf(outcome, sizeof outcome,
              "refused: %s is not alive: last seen at %s (UTC). Alive and able to lead: %s", target,
