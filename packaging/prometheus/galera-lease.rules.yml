@@ -148,7 +148,7 @@ groups:
       action: Run "galera-lease list --lease {{ $labels.lease }}". It says why, and what to do.
   - alert: GaleraLeaseChangeUnfinished
     expr: max by (lease, member, code)
-      (galera_lease_finding{code=~"old-program|version-differs|pending|untracked"})
+      (galera_lease_finding{code=~"old-program|version-differs|pending|untracked|pid-file"})
     for: 30m
     labels: {severity: warning}
     annotations:

@@ -97,12 +97,11 @@ struct syntax_check {
 static bool has_syntax_error(const char *text, const char *path, void *userdata)
 {
     struct syntax_check *check = userdata;
-    const char *name = path ? path : check->option;
-    const char *const sh[] = {"/bin/sh", "-nc", text, name, NULL};
-    const char *const bash[] = {"/bin/bash", "-O", "extglob", "-nc", text, name, NULL};
+    const char *const sh[] = {"/bin/sh", path ? "-n" : "-nc", path ? path : text, check->option, NULL};
+    const char *const bash[] = {"/bin/bash", "-O", "extglob", "-n", path, NULL};
     char output[PROBLEM_TEXT_SIZE];
-    int status = subprocess_capture_errors(first_line_names(text, "bash") ? bash : sh, SYNTAX_TIMEOUT_MS,
-                                           output, sizeof output);
+    int status = subprocess_capture_errors(path && first_line_names(text, "bash") ? bash : sh,
+                                           SYNTAX_TIMEOUT_MS, output, sizeof output);
 
     output[strcspn(output, "\n")] = '\0';
     utf8_sanitise(output);
@@ -139,6 +138,20 @@ static void check_exit_code(const char *command, struct hook_lint *lint)
                     "use --pid-file instead, or translate the code: "
                     "pgrep -x NAME; case $? in 0) ;; 1) exit 3 ;; *) exit 1 ;; esac",
                     first.word))
+        add_error(lint, &problem);
+}
+
+static void check_pid_directory(const struct hook_scripts *s, struct hook_lint *lint)
+{
+    const char *directory = FORMAT(PATH_MAX, "%.*s", (int)(basename(s->pid_file) - s->pid_file), s->pid_file);
+    struct problem problem;
+
+    if (s->run_as[0] && strcmp(s->run_as, "root") != 0 && !strstr(s->promote_command, "sudo") &&
+        wordlist_has("/run/ /var/run/", directory) &&
+        problem_set(&problem,
+                    "%s cannot make %s after a boot\n"
+                    "put the pid file into a directory of its own in /run. A start makes that directory",
+                    s->run_as, s->pid_file))
         add_error(lint, &problem);
 }
 
@@ -185,6 +198,7 @@ void hook_lint_run(const struct config *c, struct hook_lint *ret)
     for (enum script_option hook = 0; hook < SCRIPT_COMMANDS; hook++)
         check_hook(c, hook, ret);
     check_exit_code(c->scripts.check_command, ret);
+    check_pid_directory(&c->scripts, ret);
     if (!hook_lint_search(c, SCRIPT_PROMOTE, hands_work_over,
                           &(struct escape_check){"promote", &ret->escape}))
         hook_lint_search(c, SCRIPT_FENCE, hands_work_over, &(struct escape_check){"the fence", &ret->escape});

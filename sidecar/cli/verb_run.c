@@ -65,7 +65,7 @@ static void check_directory(const struct config *c, const char *option, const ch
 {
     int r = fsio_check_writable(FSIO_PATH(path, "probe"));
 
-    if (r < 0)
+    if (r < 0 && (geteuid() == 0 || !c->controller_unit[0])) /* only root can run units */
         config_errors_add(
             errors, CONFIG_NONFATAL,
             "%s: %s: this user cannot write to %s: %s. Choose another directory, or check as the "

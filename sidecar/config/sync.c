@@ -13,6 +13,15 @@ static struct disk_list list_of(const struct config_list *list, const char **ite
     return (struct disk_list){items, list->count};
 }
 
+/* On another host, its number would name another process. */
+static bool syncs_pid_file(const struct config *c)
+{
+    for (size_t i = 0; c->scripts.pid_file[0] && i < c->sync.count; i++)
+        if (config_paths_overlap(c->sync.text[i], c->scripts.pid_file))
+            return true;
+    return false;
+}
+
 void config_get_sync(const struct config *c, struct config_sync *ret)
 {
     const char *reserved[] = {config_sync_key_file(c, ret->key_file),
@@ -34,6 +43,8 @@ void config_get_sync(const struct config *c, struct config_sync *ret)
     for (size_t i = 0; i < ARRAY_SIZE(reserved); i++)
         if (reserved[i][0] == '/')
             ret->reserved[ret->disk.reserved.count++] = reserved[i];
+    if (syncs_pid_file(c) && c->sync_exclude.count < CONFIG_LIST_MAX)
+        ret->excludes[ret->disk.excludes.count++] = c->scripts.pid_file;
 }
 
 static uint64_t hash_list(uint64_t digest, const struct config_list *list)

@@ -15,12 +15,15 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/wordlist.h"
 
-#define BLANKS         " \t\r\n"
-#define START_SLACK_MS 2000 /* some file systems store only seconds */
-#define EXEC_MS        1000 /* a shell writes the file before its child has become the program */
-#define YOUNG_MS       60000
-#define UNREAD_FILE    "-"
+#define BLANKS            " \t\r\n"
+#define START_SLACK_MS    2000 /* some file systems store only seconds */
+#define EXEC_MS           1000 /* a shell writes the file before its child has become the program */
+#define CLOCK_STEP_MAX_MS (24 * 3600 * UINT64_C(1000))
+#define STEM_LENGTH       3 /* an upgrade may change the version in a name */
+#define YOUNG_MS          60000
+#define UNREAD_FILE       "-"
 
 /* ---------------------------------------------------------------- identities */
 
@@ -108,7 +111,7 @@ enum pid_owner pid_file_judge(struct pid_evidence e)
     if (e.program == PID_PROGRAM_OTHER)
         return PID_FOREIGN;
     if (!e.start_fits)
-        return e.program == PID_PROGRAM_SAME && e.user_fits ? PID_UNKNOWN : PID_FOREIGN;
+        return e.program != PID_PROGRAM_SIMILAR && e.user_fits ? PID_UNKNOWN : PID_FOREIGN;
     if (e.program == PID_PROGRAM_SAME)
         return e.user_fits ? PID_COPY : PID_PROBABLE;
     return e.program == PID_PROGRAM_UNKNOWN && e.user_fits ? PID_PROBABLE : PID_UNKNOWN;
@@ -121,7 +124,8 @@ static void compare(const struct identity *id, const char *known_text, struct pi
 
     if (!parse_identity(known_text, &known))
         return;
-    bool similar = strcmp(id->file, known.file) == 0 || age_ms(f->process) < EXEC_MS;
+    bool similar = strcmp(id->file, known.file) == 0 || strncmp(id->name, known.name, STEM_LENGTH) == 0 ||
+                   wordlist_has("bash busybox dash", id->file) || age_ms(f->process) < EXEC_MS;
     enum pid_program program = strcmp(id->name, known.name) == 0 ? PID_PROGRAM_SAME
                                : similar                         ? PID_PROGRAM_SIMILAR
                                                                  : PID_PROGRAM_OTHER;
@@ -170,7 +174,7 @@ struct pid_file pid_file_probe(const char *path, const char *run_as, const char 
     struct pidref_stat process;
     struct identity id;
     struct stat st = {0};
-    uid_t uid;
+    struct user user;
     pid_t pid = read_pid(path, &st, &f.removable);
     int r = pid > 0 ? pidref_read_stat(pid, &process) : pid;
 
@@ -190,12 +194,13 @@ struct pid_file pid_file_probe(const char *path, const char *run_as, const char 
     compare(&id, load_identity(run_dir, PID_FILE_HOLDER_IDENTITY, known), &f);
     compare(&id, holder_identity, &f);
     if (run_as[0] && strcmp(run_as, "root") != 0)
-        f.evidence.user_fits = user_find(run_as, &uid, NULL) == 0 && uid == id.uid;
+        f.evidence.user_fits = user_load(run_dir, run_as, &user) == 0 && user.uid == id.uid;
     /* The file's owner must not make us kill what it could not kill itself. */
     f.evidence.user_fits = f.evidence.user_fits && (st.st_uid == 0 || st.st_uid == id.uid);
-    f.evidence.start_fits =
-        sub_u64(clocks_wall_ms(), age_ms(f.process)) <= (uint64_t)st.st_mtime * 1000 + START_SLACK_MS;
-    f.owner = pid_file_judge(f.evidence);
+    uint64_t younger_ms = sub_u64(clocks_wall_ms(), age_ms(f.process) + (uint64_t)st.st_mtime * 1000);
+
+    f.evidence.start_fits = younger_ms <= START_SLACK_MS;
+    f.owner = younger_ms > CLOCK_STEP_MAX_MS ? PID_FOREIGN : pid_file_judge(f.evidence);
     return f;
 }
 
@@ -240,9 +245,9 @@ void pid_file_explain(const struct pid_file *f, const char *path, struct problem
     parse_identity(f->identity, &id);
     problem_set(ret,
                 "process %d (%s, user %s) may be the controller, but %s\n"
-                "stop it if it is, else remove %s",
+                "kill it, or else remove %s",
                 (int)pidref_pid(f->process), id.name, id.user,
-                !f->evidence.user_fits    ? "its user does not fit"
+                !f->evidence.user_fits    ? "its user, or the pid file's, does not fit"
                 : !f->evidence.start_fits ? "it is younger than the pid file"
                                           : "its program is not proved",
                 path);

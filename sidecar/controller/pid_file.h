@@ -6,7 +6,7 @@
  * An identity is three words: a process's user, its name, and the name of its program file. A member records
  * that of its own start, and that of the last holder. So a host knows the controller before it has led.
  *
- * Any process, any thread. The functions can block on a file system or a name service.
+ * Any process, any thread. The functions can block on a file system, and see proc/user.h.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -31,7 +31,7 @@ enum pid_program { PID_PROGRAM_UNKNOWN, PID_PROGRAM_OTHER, PID_PROGRAM_SIMILAR, 
 
 /* What is known of a live process outside our trees. */
 struct pid_evidence {
-    enum pid_program program; /* similar: only the file is the same, or it may not have run exec() yet */
+    enum pid_program program; /* similar: it may be another version, or not have run exec() yet */
     bool user_fits;
     bool start_fits; /* it is not younger than the pid file */
 };

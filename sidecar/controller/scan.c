@@ -14,6 +14,8 @@
 
 #include "proc/pidref.h"
 #include "util/cleanup.h"
+#include "util/format.h"
+#include "util/fsio.h"
 #include "util/strbuf.h"
 
 #define READ_SIZE    16384 /* enough for nearly every environment, and far longer than a tag */
@@ -82,6 +84,14 @@ static int match_env_tags(struct pass *p, pid_t pid)
     return r;
 }
 
+static int match_name(const char *name, pid_t pid)
+{
+    char text[80];
+    int r = fsio_read(FORMAT(64, "/proc/%d/comm", (int)pid), text, sizeof text, NULL);
+
+    return r < 0 ? r : strcmp(text, FORMAT(32, "%.15s\n", name)) == 0 && pidref_alive(pidref_from_pid(pid));
+}
+
 static int match_session(pid_t session, pid_t pid)
 {
     struct pidref_stat stat;
@@ -114,6 +124,7 @@ static int run_pass(struct pass *p)
         if (pid == self)
             continue;
         int r = only_resource_error(p->scan->env_tags ? match_env_tags(p, pid)
+                                    : p->scan->name   ? match_name(p->scan->name, pid)
                                                       : match_session(p->scan->session, pid));
 
         if (r < 0)

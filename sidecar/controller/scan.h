@@ -11,7 +11,8 @@
 struct scan {
     const char *const *env_tags;  /* "NAME=value", ended by NULL: the environment has all of them */
     const char *optional_env_tag; /* optional: this tag may be missing, but must not have another value */
-    pid_t session;                /* without tags: the process is in this session */
+    const char *name;             /* without tags: the process has this name, as far as the kernel keeps it */
+    pid_t session;                /* without both: the process is in this session */
 };
 
 typedef void (*scan_fn)(pid_t pid, void *userdata);

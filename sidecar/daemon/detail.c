@@ -112,6 +112,9 @@ static void describe_pending(const struct node *n, struct member_pending *ret)
         utf8_copy(ret->what, sizeof ret->what, path);
     } else if (n->escapes.untracked && !n->config->controller_untracked) {
         *ret = (struct member_pending){PENDING_DECLARATION, "controller_untracked"};
+    } else if (n->escapes.pid_file_lost) {
+        ret->step = PENDING_PID_FILE;
+        utf8_copy(ret->what, sizeof ret->what, n->config->scripts.pid_file);
     } else if (ret->step == PENDING_NONE && n->hooks.extra_hooks_missed && n->lease.role == LEASE_LEADER) {
         *ret = (struct member_pending){PENDING_CONTROLLER_RESTART, "extra_hooks"};
     }

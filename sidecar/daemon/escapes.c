@@ -7,6 +7,7 @@
 #include "controller/unit.h"
 #include "daemon/node.h"
 #include "daemon/report.h"
+#include "proc/user.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/log.h"
@@ -108,6 +109,8 @@ void escapes_init(struct node *n, const struct lease_saved_state *saved)
         hooks_make_spec(n, HOOK_CHECK, c->check, n->cgroups.hook, c->timing.check_budget_ns);
     struct hook_facts facts = hooks_make_facts(n);
 
+    if (!expects_controller(saved) || saved->adopt)
+        user_forget(c->run_dir);
     n->escapes.needs_no_process = config_has_own_check(c) && needs_no_process(c->promote);
     if (expects_controller(saved) || n->escapes.needs_no_process ||
         !(uses_scripts(n) || config_has_own_check(c)) ||
@@ -131,6 +134,8 @@ void escapes_end_hook(struct node *n, enum hook_outcome outcome)
 
     if (checks_leader && outcome == HOOK_OK)
         update_untracked(n);
+    n->escapes.pid_file_lost =
+        checks_leader && outcome == HOOK_OK && starts_with(n->escapes.notice, SCRIPTS_LOST_PID_FILE);
     if (!n->escapes.rogue[0] || outcome != HOOK_FAILED ||
         !(checks_leader || n->hooks.kind == LEASE_HOOK_PROMOTE))
         return;

@@ -19,6 +19,7 @@ struct escapes {
     char rogue_at_start[DETAIL_TEXT_SIZE];
     bool needs_no_process; /* the promote hook is a shipped one that starts none, or a copy of it */
     bool untracked;        /* the last good check found no process of the promote hook */
+    bool pid_file_lost;    /* ... or a pid file that does not name the daemon */
     char holder_identity[PID_FILE_IDENTITY_SIZE]; /* as in run_dir */
 };
 

@@ -5,6 +5,7 @@
 
 #include "controller/unit.h"
 #include "daemon/node.h"
+#include "proc/user.h"
 #include "util/clocks.h"
 #include "util/format.h"
 #include "util/log.h"
@@ -66,6 +67,7 @@ static void count_hook_end(struct node *n, bool failed)
 static void prepare_promote(struct node *n)
 {
     n->hooks.extra_hooks_missed = false;
+    user_forget(n->config->run_dir); /* its groups may have changed */
     controller_watch_reset(n);
     page_clear_supervisors(n->guardian.page);
     crash_cleanup_mark_promote(n);
@@ -383,6 +385,7 @@ static void on_quick_check(void *userdata)
     n->hooks.id = 0;
     if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_watch_any_left(n))) {
         n->hooks.bad_check_code = 0;
+        escapes_end_hook(n, outcome);
         queue_result(n, id, outcome);
         return;
     }

@@ -32,20 +32,11 @@ void scripts_take_from_environment(struct hook_scripts *ret)
     }
 }
 
-static bool runs_as_root(const struct hook_scripts *s)
-{
-    uid_t uid;
-
-    return s->run_as[0] ? user_find(s->run_as, &uid, NULL) < 0 || uid == 0 : geteuid() == 0;
-}
-
 bool scripts_command_is_unsafe(const struct hook_scripts *s, enum script_option command, struct problem *ret)
 {
     char reason[PROBLEM_TEXT_SIZE];
     struct shell_line line;
 
-    if (!runs_as_root(s))
-        return false;
     shell_line_parse(scripts_value(s, command), &line);
     SHELL_LINE_FOREACH (p, &line)
         if (p->path[0] == '/' && access(p->path, F_OK) == 0 &&
@@ -83,15 +74,16 @@ static bool command_cannot_start(const struct hook_scripts *s, enum script_optio
 
 bool scripts_find_problem(const struct hook_scripts *s, struct problem *ret)
 {
-    uid_t uid;
-    int r = s->run_as[0] ? user_find(s->run_as, &uid, NULL) : 0;
+    struct user user = {.uid = geteuid()};
+    int r = s->run_as[0] ? user_find(s->run_as, &user) : 0;
 
     if (r < 0)
         return r == -ESRCH &&
                problem_set(ret, "run_as: this host has no user %s\nadd that user, or correct the name",
                            s->run_as);
     for (enum script_option command = 0; command < SCRIPT_COMMANDS; command++)
-        if (command_cannot_start(s, command, ret) || scripts_command_is_unsafe(s, command, ret))
+        if (command_cannot_start(s, command, ret) ||
+            (user.uid == 0 && scripts_command_is_unsafe(s, command, ret)))
             return true;
     return false;
 }

@@ -7,8 +7,9 @@
 #define HOOK_COMMAND_SIZE 1024
 
 /* These begin the hook's own lines. Only they go into the database: the scripts may print secrets. */
-#define SCRIPTS_NOTICE       "galera-lease: "
-#define SCRIPTS_ROGUE_NOTICE SCRIPTS_NOTICE "rogue: "
+#define SCRIPTS_NOTICE        "galera-lease: "
+#define SCRIPTS_ROGUE_NOTICE  SCRIPTS_NOTICE "rogue: "
+#define SCRIPTS_LOST_PID_FILE "the pid file does not name the daemon" /* follows SCRIPTS_NOTICE */
 
 /* Empty: not given. The commands are lines for /bin/sh. */
 struct hook_scripts {
@@ -42,7 +43,7 @@ static inline const char *scripts_value(const struct hook_scripts *scripts, enum
 /* Removes the variables, so that the controller does not inherit them. */
 void scripts_take_from_environment(struct hook_scripts *ret);
 
-/* Would root run a file that another user can change? It sees only the files that the line itself names. */
+/* For root: can another user change a file that it would run? It sees only those that the line names. */
 bool scripts_command_is_unsafe(const struct hook_scripts *scripts, enum script_option command,
                                struct problem *ret);
 

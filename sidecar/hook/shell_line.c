@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "util/executable.h"
+#include "util/macro.h"
 #include "util/wordlist.h"
 
 #define OPERATORS ";&|()`\n"
@@ -127,6 +128,10 @@ static enum expected take_wrapped(struct parser *p, const char *word, const char
         (wordlist_has(USER_FLAGS, previous) || wordlist_has("gosu setuidgid", basename(previous)) ||
          (wordlist_has("su runuser", p->wrapper) && strcmp(previous, "--") != 0));
 
+    if (starts_with(word, "--exec=") || starts_with(word, "--startas="))
+        word = strchr(word, '=') + 1;
+    if (word[0] == '/' && wordlist_has("-C -d --chdir", previous) && executable_find_problem(word))
+        strcpy(p->directory, word);
     if (word[0] == '-' || is_user || wordlist_has("-s --shell", previous))
         return EXPECT_WRAPPED;
     find_program(p, word, path);
@@ -155,7 +160,8 @@ static enum expected take_word(struct parser *p, enum expected expected, const c
 static bool is_shell_line(const struct parser *p, enum expected expected, const char *previous)
 {
     return (expected == EXPECT_WRAPPED || expected == EXPECT_SCRIPT) &&
-           wordlist_has("-c -ec -lc --command", previous) &&
+           (strcmp(previous, "--command") == 0 ||
+            (previous[0] == '-' && previous[1] != '-' && strchr(previous, 'c'))) &&
            wordlist_has("ash bash dash flock ksh runuser sh su zsh", p->wrapper);
 }
 

@@ -6,7 +6,6 @@
  * unit (controller/escaped.h).
  */
 #include <errno.h>
-#include <libgen.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,16 +18,20 @@
 #include "controller/process.h"
 #include "controller/record.h"
 #include "hook/hook.h"
+#include "hook/shell_line.h"
 #include "libexec/process_hook.h"
 #include "proc/pidref.h"
 #include "proc/user.h"
 #include "util/cleanup.h"
+#include "util/executable.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 
 #define POLL_MAX_MS   250
 #define LATE_COPY_NS  (2 * NS_PER_S) /* another daemon needs a moment to start what it was asked for */
-#define LEFTOVERS_MS  200            /* workers often end just after their main process */
+#define OTHER_RUN_NS  (15 * NS_PER_S)
+#define LEFTOVERS_MS  200 /* workers often end just after their main process */
 #define FOLLOW_MAX_NS (50 * NS_PER_MS)
 
 #define notice(format, ...) printf(SCRIPTS_NOTICE format "\n", ##__VA_ARGS__)
@@ -61,7 +64,7 @@ static pid_t fork_as_user(const struct scripts *s, bool starts_daemon)
 
     if (pid != 0)
         return pid;
-    process_hook_become_user(s->options->run_as);
+    process_hook_become_user(s->command, s->options->run_as);
     if (chdir("/") < 0 || (!starts_daemon && (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)))
         _exit(CHILD_EXIT_SETUP);
     return 0;
@@ -84,15 +87,14 @@ static int run(const struct scripts *s, enum script_option command)
     const char *line = scripts_value(s->options, command);
     bool is_one_program = line[0] == '/' && !strpbrk(line, ";&|");
     struct problem problem;
-
-    if (scripts_command_is_unsafe(s->options, command, &problem)) {
-        notice("%s", problem.reason);
-        return CHILD_EXIT_SETUP;
-    }
     pid_t pid = fork_as_user(s, command == SCRIPT_PROMOTE);
 
     if (pid != 0)
         return await_exit(pid);
+    if (geteuid() == 0 && scripts_command_is_unsafe(s->options, command, &problem)) {
+        notice("%s", problem.reason);
+        _exit(CHILD_EXIT_SETUP);
+    }
     if (setenv("_L", line, 1) == 0 &&
         (command != SCRIPT_PROMOTE || setenv("GALERA_LEASE_CONTROLLER", "1", 1) == 0))
         execl("/bin/sh", "sh", "-c",
@@ -152,15 +154,14 @@ static void remove_if_stale(const struct scripts *s)
 /* A boot empties /run, and only root can make a directory there. The old start has usually done that. */
 static void make_runtime_directory(const struct hook_scripts *o)
 {
-    char copy[sizeof o->pid_file];
-    const char *directory = dirname(strcpy(copy, o->pid_file));
+    const char *slash = strrchr(o->pid_file, '/');
+    const char *directory = FORMAT(PATH_MAX, "%.*s", slash ? (int)(slash - o->pid_file) : 0, o->pid_file);
     const char *name = directory + (starts_with(directory, "/var/") ? strlen("/var") : 0);
-    uid_t uid;
-    gid_t gid;
+    struct user user;
 
     if (!starts_with(name, "/run/") || strchr(name + strlen("/run/"), '/') || mkdir(directory, 0755) < 0)
         return;
-    if (o->run_as[0] && (user_find(o->run_as, &uid, &gid) < 0 || lchown(directory, uid, gid) < 0))
+    if (o->run_as[0] && (user_find(o->run_as, &user) < 0 || lchown(directory, user.uid, user.gid) < 0))
         rmdir(directory);
 }
 
@@ -264,8 +265,29 @@ static int await_daemon(struct scripts *s)
     }
 }
 
+/*
+ * The crash may be an administrator's "ctl restart". If both starts ran at once, ours could overwrite the
+ * only trace of the other daemon.
+ */
+static void await_other_run(struct scripts *s)
+{
+    uint64_t until_ns = clocks_boot_ns() + min_u64(OTHER_RUN_NS, clocks_until_ns(s->end_ns) / 4);
+    struct shell_line line;
+    char head[3];
+
+    shell_line_parse(s->options->promote_command, &line);
+    SHELL_LINE_FOREACH (p, &line)
+        if (!executable_find_problem(p->path) && fsio_read_beginning(p->path, head, sizeof head) &&
+            starts_with(head, "#!"))
+            while (scan_each(&(struct scan){.name = basename(p->path)}, NULL, NULL) > 0 &&
+                   pause_until(s, until_ns, 0))
+                ;
+}
+
 static int promote(struct scripts *s)
 {
+    if (strcmp(getenv_or_empty("GALERA_LEASE_REASON"), "unhealthy") == 0)
+        await_other_run(s);
     const struct pid_file f = probe(s);
 
     if (is_copy(&f)) {
@@ -304,7 +326,12 @@ static int ask_own_check(const struct scripts *s, const struct pid_file *f)
 {
     int code = run(s, SCRIPT_CHECK);
 
-    return code == 1 && f->removable ? HOOK_EXIT_STOPPED : code;
+    if (code != 1 || !f->removable)
+        return code;
+    if (strcmp(getenv_or_empty("GALERA_LEASE_REASON"), "doctor") == 0)
+        return HOOK_EXIT_STOPPED; /* a verb changes nothing, and its answer starts nothing */
+    remove_if_stale(s);
+    return run(s, SCRIPT_CHECK);
 }
 
 static int check_leader(const struct scripts *s, const struct pid_file *f)
@@ -327,8 +354,12 @@ static int check_leader(const struct scripts *s, const struct pid_file *f)
         /* A daemon that is still starting has start_timeout. "Stopped" would kill it. */
         return code == HOOK_EXIT_STOPPED && tree_runs ? EXIT_FAILURE : code;
     }
-    if (f->owner == PID_TRACKED || is_copy(f) || pidref_alive(process_read_main(run_dir)))
+    if (f->owner == PID_TRACKED || is_copy(f))
         return EXIT_SUCCESS;
+    if (pidref_alive(process_read_main(run_dir))) {
+        notice(SCRIPTS_LOST_PID_FILE);
+        return EXIT_SUCCESS;
+    }
     if (f->owner == PID_UNKNOWN)
         return report_unproved(s, f);
     notice("the process of %s has ended", s->options->pid_file);
@@ -389,11 +420,21 @@ static bool may_run_stop_script(const struct scripts *s, struct pid_file *ret)
     return ret->owner != PID_FOREIGN && ret->owner != PID_UNKNOWN;
 }
 
+/* Without a daemon, the script could only remove the pid file of a copy that starts meanwhile. */
+static bool has_daemon(const struct scripts *s, const struct pid_file *f)
+{
+    const char *run_dir = s->command->run_dir;
+    bool half_started = strcmp(getenv_or_empty("GALERA_LEASE_REASON"), "promote-failed") == 0;
+
+    return f->owner != PID_NONE || s->options->check_command[0] || s->options->fence_command[0] ||
+           half_started || pidref_alive(process_read_main(run_dir));
+}
+
 static int demote(struct scripts *s)
 {
     struct pid_file f;
 
-    if (may_run_stop_script(s, &f)) {
+    if (may_run_stop_script(s, &f) && has_daemon(s, &f)) {
         int code = run(s, SCRIPT_DEMOTE);
 
         if (!await_daemon_end(s, f.process)) {

@@ -54,23 +54,24 @@ bool process_hook_begin_start(const struct command *c)
     return part >= 0 && may_start(c, true) && record_start(c, 0, part, "");
 }
 
-void process_hook_become_user(const char *user)
+void process_hook_become_user(const struct command *c, const char *name)
 {
-    int r = user_become(user);
+    struct user user;
+    int r = name[0] ? user_load(c->run_dir, name, &user) ?: user_become(&user) : 0;
 
     if (r == 0)
         return;
-    printf(SCRIPTS_NOTICE "cannot run as %s: %s\n", user,
+    printf(SCRIPTS_NOTICE "cannot run as %s: %s\n", name,
            r == -ESRCH ? "there is no such user" : strerror(-r));
     _exit(CHILD_EXIT_SETUP);
 }
 
-static _Noreturn void exec_command(const char *line, int log_fd, const char *user)
+static _Noreturn void exec_command(const struct command *c, const char *line, int log_fd, const char *user)
 {
     char *script;
 
     setsid();
-    process_hook_become_user(user);
+    process_hook_become_user(c, user);
     if (dup2(log_fd, STDOUT_FILENO) >= 0 && dup2(log_fd, STDERR_FILENO) >= 0 &&
         freopen("/dev/null", "r", stdin) && setenv("GALERA_LEASE_CONTROLLER", "1", 1) == 0 &&
         asprintf(&script, "exec %s", line) >= 0)
@@ -93,7 +94,7 @@ int process_hook_promote(const struct command *c, const char *line, const char *
     pid_t pid = fork();
 
     if (pid == 0)
-        exec_command(line, log_fd, user);
+        exec_command(c, line, log_fd, user);
     if (pid < 0) {
         printf("cannot fork: %s. Nothing is started. Check the limit on processes\n", strerror(errno));
         return EXIT_FAILURE;

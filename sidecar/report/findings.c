@@ -49,6 +49,7 @@ static const struct report_kind_info kinds[REPORT_KINDS] = {
     [REPORT_SAME_ADDRESS] = {"same-address", REPORT_WARN, REPORT_WARN, "members"},
     [REPORT_UPGRADING] = {"upgrading", REPORT_NOTE, REPORT_NOTE, "members"},
     [REPORT_UNTRACKED] = {"untracked", REPORT_WARN, REPORT_WARN, "members"},
+    [REPORT_PID_FILE] = {"pid-file", REPORT_WARN, REPORT_WARN, "members"},
     [REPORT_OLD_PROGRAM] = {"old-program", REPORT_WARN, REPORT_WARN, "members"},
     [REPORT_VERSION_DIFFERS] = {"version-differs", REPORT_WARN, REPORT_WARN, "members"},
     [REPORT_PENDING] = {"pending", REPORT_WARN, REPORT_WARN, "members"},

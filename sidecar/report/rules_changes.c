@@ -87,6 +87,14 @@ static void check_pending(const struct lease_facts *f, const struct rows_member 
             "its promote hook has left no process, so galera-lease cannot kill the controller or see its "
             "death");
         break;
+    case PENDING_PID_FILE:
+        report_add(
+            report, REPORT_PID_FILE, name,
+            REMEDY(
+                "if the daemon forks, let it write that file itself. Then: galera-lease restart --lease %s",
+                f->lease),
+            "%s does not name the daemon that runs, so a second copy may not be found", what);
+        break;
     case PENDING_NONE:
     case PENDING_STEPS: break;
     }

@@ -29,7 +29,7 @@ REFUSED = {
     "misspelt script": ({"demote": "/opt/app/clt stop"}, (), "/opt/app/clt, which is missing"),
     "relative path": ({"promote": "./ctl start"}, (), "give the program's whole path"),
     "misspelt user": ({"run-as": "ap"}, (), "no user ap"),
-    "other user": ({"run-as": "worker"}, (), "its user does not fit"),
+    "other user": ({"run-as": "worker"}, (), "does not fit"),
     "root runs the user's script": ({"run-as": None}, (), "another user can change it"),
     "the same through sh": (
         {"run-as": None, "promote": "cd /opt/app; sh ctl start"},
@@ -40,14 +40,17 @@ REFUSED = {
     "open quote": ({"fence": "pkill -9 'appd"}, (), "fence_command: 1: Syntax error"),
     "Windows line ends": ({}, ("\n", "\r\n"), "Windows line endings"),
     "missing interpreter": ({}, ("/bin/sh", "/usr/bin/env fish"), 'names "fish"'),
-    "service": ({"promote": "service atd start"}, (), "enable --unit atd"),
-    "init script": ({}, (START, "/etc/init.d/cron start"), "enable --unit cron"),
-    "service as the fence": ({"fence": "service atd stop"}, (), "enable --unit atd"),
+    "service": ({"promote": "service atd start"}, (), "--unit atd"),
+    "init script": ({}, (START, "/etc/init.d/cron start"), "--unit cron"),
+    "service as the fence": ({"fence": "service atd stop"}, (), "--unit atd"),
     "systemd-run": (ELSEWHERE, (), "another daemon do the work"),
     "plain pgrep": ({"check": "pgrep -x appd"}, (), "must exit with 3"),
+    "pkill -f": ({"demote": "pkill -f appd"}, (), "would also find this enable"),
+    "no user": ({"run-as": None, "promote": "true", "demote": "true"}, (), "add --run-as with that user"),
+    "pid file in /run": ({"pid-file": "/run/app.pid"}, (), "after a boot"),
     "broken check": ({"pid-file": None, "check": "exit 4"}, (), "cannot tell whether"),
     "wrong pid file": (
-        {"pid-file": "/run/app.pid"},
+        {"pid-file": "/run/app/pid"},
         ("app/appd", "app/lib/appd"),
         "A second copy would start",
     ),
@@ -65,7 +68,10 @@ FAILED_DRILLS = {
 }
 HARMLESS = {
     "failing-stop": ({}, (STOP, f"{STOP}; rm /run/app/app.pid; exit 1")),
-    "pgrep-f": ({"check": "pgrep -f lib/appd || exit 3", "demote": "pkill -f lib/appd"}, ()),
+    "pgrep-f": (
+        {"check": "pgrep -f ^/opt/app/lib/appd || exit 3", "demote": "pkill -f ^/opt/app/lib/appd"},
+        (),
+    ),
     "leftover": ({"fence": "true"}, (START, f"setsid sleep 600 & {START}")),
 }
 

@@ -106,10 +106,10 @@ class Service(SyncedLease):
     def enable_while_it_runs(self):
         d = self.daemon
         for machine in self.first, self.second:
-            machine.run(f"runuser -u {d.user} -- sh -c '{d.start}' >/dev/null")
+            machine.run(f"runuser -u {d.user} -- sh -c '{d.start}' >/dev/null 2>&1")
             self.wait_request(machine)
         flags = f"--promote '{d.start}' --demote '{d.stop}' --pid-file {d.pid_file}"
-        said = self.run(self.first, f"enable {flags}" + f" --run-as {d.user}" * (d.user != "root")).stdout
+        said = self.run(self.first, f"enable {flags} --run-as {d.user}").stdout
         assert "restarted once" in said and "by force" not in said
         self.join_others(self.first)
         self.since = time.time()

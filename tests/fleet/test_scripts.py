@@ -1,5 +1,7 @@
 """enable with a start script and a stop script, while the controller runs."""
 
+import time
+
 import drills
 import pytest
 from failover import drill
@@ -54,6 +56,7 @@ def test_files_and_address_move_with_scripts(scripts):
     first.run("mkdir /opt/moving/state; echo kept >/opt/moving/state/note")
     app.start_copy(first)
     first.run(f"{app.renamed(ENABLE).strip()} --sync /opt/moving/state --floating-ip {address}/24")
+    time.sleep(10)  # a leader of more than a ttl must accept a member that has just joined
     join(app)
     app.move_to(second)  # it has no directory for the pid file yet
     app.wait_work(second)

@@ -14,6 +14,7 @@ CTL = """daemon={home}/appd ticks=${{TICKS:-{ticks}}} pid={home}/pid options=${{
 case $1 in
 start) {start} ;;
 stop) {stop} ;;
+restart) "$0" stop; sleep 1; rm -f "$pid"; "$0" start ;;
 status) start-stop-daemon --status --pidfile "$pid" ;;
 esac
 """
@@ -52,10 +53,10 @@ def main_pid(member):
     return int(member.pid_file.read_text())
 
 
-def start_by_hand(member, options="", user=USER):
+def start_by_hand(member, options="", user=USER, verb="start"):
     """Returns the pid of a copy that the observer does not see."""
     ticks = member.home / "unobserved"
     ticks.unlink(missing_ok=True)
     settings = {"GALERA_LEASE_EPOCH": "0", "TICKS": str(ticks), "OPTIONS": options}
-    subprocess.run([member.ctl, "start"], env=os.environ | settings, user=user, check=True)
+    subprocess.run([member.ctl, verb], env=os.environ | settings, user=user, check=True)
     return int(wait_for("the copy", lambda: ticks.exists() and ticks.read_text(), 5).split()[1])

@@ -113,7 +113,7 @@ def test_copy_of_another_user_is_reported_and_not_killed(group):
     _, second = start_pair(group)
     wait_identity(second)
     pid = start_by_hand(second, user="root")
-    wait_reason(second, f"process {pid} (appd, user root) may be the controller, but its user does not fit")
+    wait_reason(second, f"process {pid} (appd, user root) may be the controller, but its user")
     wait_for("a fence", lambda: "event=fence-unconfirmed" in second.log_text(), 10)
     assert is_alive(pid)
     os.kill(pid, signal.SIGKILL)
@@ -158,6 +158,18 @@ def test_second_copy_on_the_leader_is_stopped(group):
 
 
 @slow
+def test_restart_by_hand_does_not_race_with_ours(group):
+    member = add_scripted(group, 1, restarts=1)
+    group.init()
+    start_leader(member)
+    wait_identity(member)
+    pid = start_by_hand(member, verb="restart")
+    assert len(member.starts()) == 1
+    wait_for("the end of the copy", lambda: not is_alive(pid), 10)
+    assert f"process {pid} " in wait_for("the alarm", lambda: rogue_alarms(member), 5)[0]
+
+
+@slow
 def test_lsb_status_with_a_stale_pid_file_blocks_nothing(group):
     member = add_scripted(group, 1, restarts=1)
     member.options["check_command"] = f"{member.ctl} status"
@@ -171,7 +183,8 @@ def test_lsb_status_with_a_stale_pid_file_blocks_nothing(group):
 def test_lost_pid_file_neither_restarts_nor_kills(group):
     first, second = start_pair(group, daemon_options="--ends-after 700")
     first.pid_file.unlink()
-    time.sleep(2.5)  # five checks
+    wait_for("the warning", lambda: "does not name the daemon" in second.cli("list --json").stdout, 10)
+    time.sleep(2)  # more than check_failures checks
     asked = boottime_ns()
     switch_to(second)
     [start] = first.starts()
@@ -203,10 +216,10 @@ def test_root_does_not_run_a_script_that_has_become_writable(group):
         shutil.chown(path, "root")
     group.init()
     start_leader(member)
-    (member.home / "pid.stop").unlink()
     shutil.chown(member.ctl, USER)
-    os.kill(main_pid(member), signal.SIGKILL)
-    wait_reason(member, "root does not run promote_command")
+    assert "another user can change it" in member.cli("run --check-config").stderr
+    assert member.terminate() == 0
+    wait_reason(member.start(), "root does not run promote_command")
     assert not (member.home / "pid.stop").exists() and len(member.starts()) == 1
 
 

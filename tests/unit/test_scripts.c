@@ -14,6 +14,7 @@
 #include "controller/pid_file.h"
 #include "hook/shell_line.h"
 #include "proc/pidref.h"
+#include "proc/user.h"
 #include "systemd/command_line.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -26,7 +27,7 @@ static void only_full_evidence_allows_a_signal(void **state)
 {
     /* For each program: neither fits, only the start, only the user, both. */
     static const enum pid_owner expected[][4] = {
-        [PID_PROGRAM_UNKNOWN] = {PID_FOREIGN, PID_UNKNOWN, PID_FOREIGN, PID_PROBABLE},
+        [PID_PROGRAM_UNKNOWN] = {PID_FOREIGN, PID_UNKNOWN, PID_UNKNOWN, PID_PROBABLE},
         [PID_PROGRAM_OTHER] = {PID_FOREIGN, PID_FOREIGN, PID_FOREIGN, PID_FOREIGN},
         [PID_PROGRAM_SIMILAR] = {PID_FOREIGN, PID_UNKNOWN, PID_FOREIGN, PID_UNKNOWN},
         [PID_PROGRAM_SAME] = {PID_FOREIGN, PID_PROBABLE, PID_UNKNOWN, PID_COPY},
@@ -79,9 +80,11 @@ static void process_is_judged_by_its_start_and_program(void **state)
     write_pid(FORMAT(32, "  %d\r\n", (int)pid));
     assert_int_equal(probe().owner, PID_PROBABLE);
     assert_int_equal(utime(FSIO_PATH(dir, "pid"), &before), 0);
-    assert_int_equal(probe().owner, PID_FOREIGN);
+    assert_int_equal(probe().owner, PID_UNKNOWN);
     pid_file_learn(dir, pidref_from_pid(pid));
     assert_int_equal(probe().owner, PID_UNKNOWN);
+    assert_int_equal(utime(FSIO_PATH(dir, "pid"), &(struct utimbuf){.modtime = 1}), 0);
+    assert_int_equal(probe().owner, PID_FOREIGN);
     assert_int_equal(utime(FSIO_PATH(dir, "pid"), NULL), 0);
     assert_int_equal(probe().owner, PID_COPY);
     if (chown(FSIO_PATH(dir, "pid"), getuid() + 1, (gid_t)-1) == 0) /* only root can */
@@ -90,6 +93,21 @@ static void process_is_judged_by_its_start_and_program(void **state)
     assert_int_equal(waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOWAIT), 0);
     assert_int_equal(probe().owner, PID_NONE);
     waitpid(pid, NULL, 0);
+}
+
+static void recorded_user_needs_no_name_service(void **state)
+{
+    const struct user recorded = {.name = "only-in-the-record", .uid = 4711};
+    struct user user;
+
+    (void)state;
+    assert_int_equal(
+        fsio_replace(FSIO_PATH(dir, USER_RECORD), (const char *)&recorded, sizeof recorded, 0644, false), 0);
+    assert_int_equal(user_load(dir, recorded.name, &user), 0);
+    assert_int_equal(user.uid, recorded.uid);
+    assert_int_equal(user_load(dir, "root", &user), 0);
+    assert_int_equal(user.uid, 0);
+    assert_true(user_load(dir, recorded.name, &user) < 0);
 }
 
 static void programs_are_found_behind_wrappers(void **state)
@@ -103,6 +121,8 @@ static void programs_are_found_behind_wrappers(void **state)
         {"runuser -u id -- /bin/cat", "/bin/cat"},
         {"sh -e /etc/passwd start", "/etc/passwd"},
         {". /etc/passwd; kill $(/bin/cat /run/pid) x", "/etc/passwd, /bin/cat"},
+        {"start-stop-daemon -S --exec=/bin/cat", "/bin/cat"},
+        {"bash -xc 'env -C /bin ./cat'", "/bin/cat"},
         {"python3 -m app", ""},
         {"$APP/ctl start", ""},
         {"no-such-program 'open", "no-such-program"},
@@ -145,6 +165,7 @@ int main(void)
         cmocka_unit_test(only_full_evidence_allows_a_signal),
         cmocka_unit_test(another_kind_of_file_is_unknown_and_stays),
         cmocka_unit_test(process_is_judged_by_its_start_and_program),
+        cmocka_unit_test(recorded_user_needs_no_name_service),
         cmocka_unit_test(programs_are_found_behind_wrappers),
         cmocka_unit_test(calls_of_systemd_name_their_unit),
     };

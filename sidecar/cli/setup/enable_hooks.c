@@ -122,6 +122,12 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
         pid_file_explain(f, s->pid_file, &problem);
         return refuse(&problem, f->error == 0 ? ". Or correct --pid-file or --run-as" : "");
     }
+    if (f->owner == PID_PROBABLE && !s->run_as[0] && !starts_with(f->identity, "root "))
+        return output_fail(
+            CLI_FAILED,
+            "the controller runs as %s, but root would run its scripts. Nothing was changed\n"
+            "      do: add --run-as with that user. If the start changes the user itself, add --run-as root",
+            pid_file_describe(f, problem.reason));
     if (f->owner == PID_PROBABLE && start_script_names(h->config, f))
         f->owner = PID_COPY;
     return CLI_OK;
@@ -288,8 +294,8 @@ static int judge_start(const struct enable_hooks *h, const struct rows_member *s
         return -1;
     if (start->result == START_FAILED)
         return report_failure(h->config, "the controller's start has failed", start->cause);
-    if (self->detail.pending.step == PENDING_DECLARATION)
-        output_error("warning: the start has left no process that galera-lease can follow\n"
+    if (self->detail.pending.step == PENDING_DECLARATION || self->detail.pending.step == PENDING_PID_FILE)
+        output_error("warning: the daemon has escaped from galera-lease, or from its pid file\n"
                      "      do: see galera-lease check --lease %s",
                      h->config->name);
     return CLI_OK;

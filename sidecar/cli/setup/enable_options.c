@@ -19,6 +19,15 @@ static bool is_refused_hook(const char *path, char ret_reason[CONFIG_MESSAGE_SIZ
     return verdict == HOOK_VERDICT_REFUSED || verdict == HOOK_VERDICT_NO_PROGRAM;
 }
 
+/* The pattern is also in the command line of enable, and of its sudo. */
+static bool would_match_enable(const char *line)
+{
+    const char *call = line ? strstr(line, "pgrep ") ?: strstr(line, "pkill ") : NULL;
+
+    return call && (wordlist_has(call, "-f") || wordlist_has(call, "--full")) && !wordlist_has(call, "-x") &&
+           !strpbrk(call, "^[");
+}
+
 static const char *find_scripts_problem(const struct cli_options *o)
 {
     const char *const *s = o->scripts;
@@ -26,6 +35,10 @@ static const char *find_scripts_problem(const struct cli_options *o)
     for (enum script_option i = 0; i < SCRIPT_OPTIONS; i++)
         if (s[i] && !s[i][strspn(s[i], " ")])
             return "--promote, --demote, --check, --fence, --pid-file and --run-as must not be empty";
+    for (enum script_option i = 0; i < SCRIPT_COMMANDS; i++)
+        if (would_match_enable(s[i]))
+            return "pgrep -f and pkill -f would also find this enable: begin the pattern with ^, or use -x "
+                   "NAME";
     if (s[SCRIPT_RUN_AS] && !s[SCRIPT_PROMOTE] && !o->command)
         return "--run-as is for --promote and --command. A unit has User=";
     if (!s[SCRIPT_PROMOTE])

@@ -21,8 +21,8 @@ enum { EDITED = DOWN + 1, SUSPECTS_SINCE, SUSPECTS, SUSPECT_PATHS, ACCESS };
 enum { OLD_PROGRAM = ACCESS + 1, STEP, STEP_FOR, ANSWERED, SILENT, NEIGHBOURS, CONFLICT };
 
 static const char *const step_names[PENDING_STEPS] = {
-    "",         "correction",         "enable",     "files-off", "seed", "sidecar-restart",
-    "handover", "controller-restart", "declaration"};
+    "",         "correction",         "enable",      "files-off", "seed", "sidecar-restart",
+    "handover", "controller-restart", "declaration", "pid-file"};
 
 const char *setting_name(enum setting setting)
 {

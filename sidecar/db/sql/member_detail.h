@@ -53,6 +53,7 @@ enum pending_step {
     PENDING_HANDOVER,           /* after it, the sidecar restarts by itself */
     PENDING_CONTROLLER_RESTART, /* new extra hooks have not run yet */
     PENDING_DECLARATION,        /* the promote hook has left no process, without controller_untracked (R32) */
+    PENDING_PID_FILE,           /* it does not name the daemon that runs */
     PENDING_STEPS
 };
 
