@@ -76,6 +76,9 @@ def test_restart_and_stop_keep_the_host(install, shape):
     for verb in ("restart", "stop", "try-restart"):
         assert_restarts_here(lease, f"systemctl {verb} {shape.name}")
     assert_restarts_here(lease, f"galera-lease restart --lease {shape.name}")
+    if shape.name == "deaf":
+        words = "deaf.service exceeded its TimeoutStopSec="
+        wait_for("the forced stop", lambda: words in lease.run(lease.second, "history").stdout, 10)
 
 
 @full

@@ -89,7 +89,7 @@ void outage_on_event(struct world *w, const struct host *h, const struct lease_e
     }
 }
 
-static void on_hook(struct world *w, struct outage_member *m, enum lease_hook hook)
+static void on_hook(struct world *w, struct outage_member *m, enum lease_hook hook, uint64_t budget_ns)
 {
     const struct options *o = &w->options;
 
@@ -108,7 +108,7 @@ static void on_hook(struct world *w, struct outage_member *m, enum lease_hook ho
     else
         m->hook_until =
             end_of(w, w->now, hook == LEASE_HOOK_PROMOTE ? o->timing.promote_budget_ns : o->stop_timeout_ns);
-    m->stop_until = hook == LEASE_HOOK_DEMOTE ? m->hook_until : 0;
+    m->stop_until = hook == LEASE_HOOK_DEMOTE ? min_u64(m->hook_until, end_of(w, w->now, budget_ns)) : 0;
 }
 
 static void on_role(struct world *w, struct outage_member *m, const struct lease_command *c)
@@ -131,7 +131,7 @@ void outage_on_command(struct world *w, const struct host *h, const struct lease
     if (c->type == LEASE_COMMAND_READ || c->type == LEASE_COMMAND_WRITE)
         m->sent_at = w->now;
     else if (c->type == LEASE_COMMAND_HOOK)
-        on_hook(w, m, c->hook.hook);
+        on_hook(w, m, c->hook.hook, c->hook.budget_ns);
     else if (c->type == LEASE_COMMAND_NOTE && c->note.note == LEASE_NOTE_ROLE)
         on_role(w, m, c);
     else if (c->type == LEASE_COMMAND_NOTE && c->note.note == LEASE_NOTE_STALLED)

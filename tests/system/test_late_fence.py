@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from member_http import add_http_member, fetch
+from member_http import add_http_member, metrics
 from member_steps import write_script
 from sidecars import wait_for
 from synced import alarms
@@ -58,11 +58,7 @@ def assert_reported(member, other, overlap_s):
     assert re.search(pattern, row["late_fence"]) and row["downtime_estimated"]
     assert re.search(pattern, other.cli("history", "--handovers").stdout)
     wait_for("the notice", lambda: "late-fence" in (member.dir / "notices").read_text(), 5)
-    wait_for(
-        "the counter",
-        lambda: re.search(r'alarms_total.*"late-fence"} [12]', fetch(member, "/metrics").text),
-        5,
-    )
+    wait_for("the counter", lambda: metrics(member)['galera_lease_alarms_total{alarm="late-fence"}'], 5)
 
 
 @pytest.mark.full

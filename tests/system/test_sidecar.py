@@ -319,7 +319,10 @@ def test_step_down_reports_lost_lease(group):
         ),
         15,
     )
-    assert outcome == "done: the controller is stopped; the lease was not given back: it ran out or was lost"
+    assert outcome.startswith(
+        "done: the controller is stopped; the lease was not given back: it ran out or was lost. "
+        "It was stopped by force: "
+    )
     assert "event=lost " in leader.log_text() and "another member may lead" in leader.log_text()
 
 
