@@ -26,11 +26,11 @@ enum handover_column {
 
 /*
  * The lease; nothing or HANDOVERS_SINCE_SQL; the number of rows. The join supplies the columns that the view
- * lacks before revision 18.
+ * lacks before revision 18. It comes after the LIMIT, or the server would read the whole view.
  */
 #define HANDOVERS_SQL                                                                                        \
     "SELECT at, epoch, from_member, to_member, cause, reason, who, login, ROUND(downtime_s * 1000), "        \
     "downtime_estimated, files, ROUND(files_age_s * 1000), files_age_estimated, files_note, "                \
-    "forced_stop, late_fence FROM galera_lease.handovers "                                                   \
-    "NATURAL LEFT JOIN (SELECT NULL AS forced_stop, NULL AS late_fence) older "                              \
-    "WHERE lease = '%s'%s ORDER BY epoch DESC LIMIT %d"
+    "forced_stop, late_fence "                                                                               \
+    "FROM (SELECT * FROM galera_lease.handovers WHERE lease = '%s'%s ORDER BY epoch DESC LIMIT %d) h "       \
+    "NATURAL LEFT JOIN (SELECT NULL AS forced_stop, NULL AS late_fence) older ORDER BY epoch DESC"
