@@ -51,7 +51,7 @@ static void test_status_file_has_all_released_fields(void **state)
         "'stall_protection':'ready','warnings':[],'more_warnings':false,'notes':[],"
         "'health_url':{'state':'not asked','why':''},"
         "'adoption':{'done':true,'restarted':false,'stopped':false,"
-"'refusal':null,'watch_left_ms':0},"
+        "'refusal':null,'watch_left_ms':0},"
         "'watchdog':{'device':'','armed':false,'fault':'','advice':''}}");
     free(text);
 }
