@@ -194,7 +194,7 @@ static bool refuse_if_silent(struct node *n, const char *target)
 
     if (!p || !is_surely_silent(&n->lease, p))
         return false;
-    if (p->heartbeat_slow_ns == 0 && info && !rows_member_has_role(info, "ended") &&
+    if (p->heartbeat_slow_ns == 0 && info && info->pace != ROWS_PACE_UNKNOWN &&
         !rows_member_silent(info, n->config->timing.ttl_ns / LEASE_NS_PER_MS, &n->lease.row))
         return false; /* it has just joined */
     list_candidates(&n->lease, others, sizeof others);
