@@ -109,6 +109,21 @@ def test_our_own_kill_hides_no_broken_fence(group, begin_drill, fault, verdict, 
 
 
 @full
+@pytest.mark.parametrize(
+    "fence, verdict", [("false", "passed"), ("sleep 9", "fence-slow")], ids=["false", "slow"]
+)
+def test_fence_command_is_judged_like_a_hook(group, begin_drill, fence, verdict):
+    (only,) = add(group, 1, fence_command=fence)
+    pid = with_pid_file(only)
+    only.options |= {f"{name}_command": only.hook[name] for name in ("promote", "demote")}
+    only.options["pid_file"], only.hook = str(pid), {}
+    start(group)
+    host = begin_drill(FORCE).report("passed" if verdict == "passed" else "failed")["m1"]
+    assert host["forced_stop"]["verdict"] == verdict
+    assert notes(only) == ([] if verdict == "passed" else ["fence on m1"])
+
+
+@full
 def test_failure_takes_a_pass_back(group, begin_drill):
     (only,) = add(group, 1)
     breakable(only, "fence")
