@@ -52,6 +52,15 @@ static void describe_controller(const struct config *c, struct member_setting *r
         set_text(ret, "its own hooks");
 }
 
+static void describe_scripts(const struct node *n, struct member_setting *ret)
+{
+    char own[PID_FILE_IDENTITY_SIZE];
+    bool has_own =
+        fsio_read(FSIO_PATH(n->config->run_dir, PID_FILE_OWN_IDENTITY), own, sizeof own, NULL) == 0;
+
+    member_setting_set_scripts(ret, has_own ? own : n->escapes.holder_identity);
+}
+
 /* Without their interfaces, whose names may differ by host. */
 static void describe_addresses(const struct config *c, struct member_setting *ret)
 {
@@ -190,7 +199,7 @@ void detail_publish(struct node *n)
     if (n->lease.name.state != LEASE_NAME_OURS) /* R10 */
         return;
     if (c->scripts.promote_command[0])
-        escapes_describe_scripts(n, &d.settings[SETTING_CONTROLLER]);
+        describe_scripts(n, &d.settings[SETTING_CONTROLLER]);
     else
         describe_controller(c, &d.settings[SETTING_CONTROLLER]);
     describe_addresses(c, &d.settings[SETTING_ADDRESSES]);

@@ -147,15 +147,6 @@ void escapes_end_hook(struct node *n, enum hook_outcome outcome)
 
 /* ---------------------------------------------------------------- identities */
 
-void escapes_describe_scripts(const struct node *n, struct member_setting *ret)
-{
-    char own[PID_FILE_IDENTITY_SIZE];
-    bool has_own =
-        fsio_read(FSIO_PATH(n->config->run_dir, PID_FILE_OWN_IDENTITY), own, sizeof own, NULL) == 0;
-
-    member_setting_set_scripts(ret, has_own ? own : n->escapes.holder_identity);
-}
-
 void escapes_observe_members(struct node *n)
 {
     size_t count;

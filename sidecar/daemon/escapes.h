@@ -31,6 +31,5 @@ void escapes_begin_hook(struct node *node);
 void escapes_take_line(struct node *node, const char *line);
 void escapes_end_hook(struct node *node, enum hook_outcome outcome);
 
-/* Members tell each other the identity of their controller (controller/pid_file.h). */
-void escapes_describe_scripts(const struct node *node, struct member_setting *ret);
+/* Records the identity that the last holder has published (controller/pid_file.h). */
 void escapes_observe_members(struct node *node);

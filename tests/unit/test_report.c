@@ -201,9 +201,12 @@ static void test_each_unfinished_change_names_a_command(void **state)
     strcpy(holder->detail.pending.what, "sync");
     for (enum pending_step step = PENDING_NONE + 1; step < PENDING_STEPS; step++) {
         holder->detail.pending.step = step;
-        assert_string_equal(codes(), "leader, pending");
+        assert_string_equal(codes(), step == PENDING_DECLARATION ? "leader, untracked"
+                                     : step == PENDING_PID_FILE  ? "leader, pid-file"
+                                                                 : "leader, pending");
         assert_non_null(strstr(report.list[1].remedy, " --lease app"));
     }
+    holder->detail.pending.step = PENDING_SEED;
     strcpy(standby->version, "1");
     strcpy(holder->detail.old_program, "/usr/sbin/app");
     assert_string_equal(codes(), "leader, old-program, pending, version-differs");

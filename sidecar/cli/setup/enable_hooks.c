@@ -5,6 +5,7 @@
 
 #include "cli/hook_lint.h"
 #include "cli/setup/stray_command.h"
+#include "controller/command.h"
 #include "doctor/collect.h"
 #include "doctor/local_status.h"
 #include "state/adoption.h"
@@ -202,6 +203,8 @@ unsigned enable_hooks_adoption_flags(const struct enable_hooks *h)
 {
     if (h->state == CONTROLLER_STOPPED || !can_ask_check(h->config))
         return 0;
+    if (!uses_scripts(h->config) && fsio_exists(FSIO_PATH(h->config->run_dir, COMMAND_STARTED_FILE)))
+        return 0; /* the hooks call hooks/process, which searches for a copy only in an ordinary boot */
     return can_adopt(h) ? ADOPTION_GRACEFUL : ADOPTION_GRACEFUL | ADOPTION_RESTART;
 }
 
