@@ -171,6 +171,15 @@ static bool is_surely_silent(const struct lease *l, const struct lease_peer *p)
            (p->heartbeat_slow_ns != 0 || l->now.fast_ns - l->role_since_fast_ns > l->config.timing.ttl_ns);
 }
 
+/* Nor has any leader seen two heartbeats of a new member. */
+static bool has_just_joined(const struct node *n, const struct lease_peer *p, const struct rows_member *m)
+{
+    uint64_t ttl_ms = n->config->timing.ttl_ns / LEASE_NS_PER_MS;
+
+    return p->heartbeat_slow_ns == 0 && m && m->seen_ms <= rows_silence_ms(ttl_ms, &n->lease.row) &&
+           !rows_member_silent(m, ttl_ms, &n->lease.row);
+}
+
 /* The members that could take the lease now: "m2, m3". */
 static void list_candidates(const struct lease *l, char *buf, size_t size)
 {
@@ -192,11 +201,8 @@ static bool refuse_if_silent(struct node *n, const char *target)
     const struct rows_member *info = client_member_info(n->client, target);
     char others[ROWS_TEXT_MAX / 2], outcome[ROWS_TEXT_MAX + 1];
 
-    if (!p || !is_surely_silent(&n->lease, p))
+    if (!p || !is_surely_silent(&n->lease, p) || has_just_joined(n, p, info))
         return false;
-    if (p->heartbeat_slow_ns == 0 && info && info->pace != ROWS_PACE_UNKNOWN &&
-        !rows_member_silent(info, n->config->timing.ttl_ns / LEASE_NS_PER_MS, &n->lease.row))
-        return false; /* it has just joined */
     list_candidates(&n->lease, others, sizeof others);
     snprintf(outcome, sizeof outcome,
              "refused: %s is not alive: last seen at %s (UTC). Alive and able to lead: %s", target,
