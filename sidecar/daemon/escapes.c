@@ -6,7 +6,6 @@
 #include "controller/process.h"
 #include "controller/unit.h"
 #include "daemon/node.h"
-#include "daemon/report.h"
 #include "proc/user.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
@@ -89,6 +88,12 @@ void escapes_take_line(struct node *n, const char *line)
     utf8_copy(n->escapes.notice, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_NOTICE));
 }
 
+static void queue_alarm(struct node *n)
+{
+    n->escapes.alarm_due = true;
+    strcpy(n->escapes.alarm_text, n->escapes.rogue);
+}
+
 static void on_line(void *userdata, const char *line)
 {
     escapes_take_line(userdata, line);
@@ -118,14 +123,8 @@ void escapes_init(struct node *n, const struct lease_saved_state *saved)
         return;
     facts.role = lease_role_name(LEASE_BOOT);
     facts.reason = lease_reason_name(LEASE_REASON_START);
-    n->escapes.has_rogue_at_start = hook_run_blocking(&spec, &facts, on_line, n) == HOOK_OK;
-    strcpy(n->escapes.rogue_at_start, n->escapes.rogue);
-}
-
-void escapes_report_start(struct node *n)
-{
-    if (n->escapes.has_rogue_at_start)
-        report_rogue(n, n->escapes.rogue_at_start);
+    if (hook_run_blocking(&spec, &facts, on_line, n) == HOOK_OK)
+        queue_alarm(n);
 }
 
 void escapes_end_hook(struct node *n, enum hook_outcome outcome)
@@ -139,7 +138,7 @@ void escapes_end_hook(struct node *n, enum hook_outcome outcome)
     if (!n->escapes.rogue[0] || outcome != HOOK_FAILED ||
         !(checks_leader || n->hooks.kind == LEASE_HOOK_PROMOTE))
         return;
-    report_rogue(n, n->escapes.rogue);
+    queue_alarm(n);
     if (checks_leader) /* both copies are stopped at once, and ours starts again */
         event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
                                                            .ended = {.parts_left = true, .dead = true}});

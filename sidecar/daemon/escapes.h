@@ -15,8 +15,8 @@ struct node;
 struct escapes {
     char rogue[DETAIL_TEXT_SIZE];  /* what the last hook has said of a rogue; empty: nothing */
     char notice[DETAIL_TEXT_SIZE]; /* its last SCRIPTS_NOTICE */
-    bool has_rogue_at_start;
-    char rogue_at_start[DETAIL_TEXT_SIZE];
+    bool alarm_due;                /* for report_rogue_if_due() */
+    char alarm_text[DETAIL_TEXT_SIZE];
     bool needs_no_process; /* the promote hook is a shipped one that starts none, or a copy of it */
     bool untracked;        /* the last good check found no process of the promote hook */
     bool pid_file_lost;    /* ... or a pid file that does not name the daemon */
@@ -25,7 +25,6 @@ struct escapes {
 
 /* Before the core's first demote. Blocks for check_budget at most. */
 void escapes_init(struct node *node, const struct lease_saved_state *saved);
-void escapes_report_start(struct node *node); /* once the history is ready */
 
 void escapes_begin_hook(struct node *node);
 void escapes_take_line(struct node *node, const char *line);

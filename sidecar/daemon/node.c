@@ -10,6 +10,7 @@
 
 #include "daemon/confinement.h"
 #include "daemon/endpoints.h"
+#include "daemon/report.h"
 #include "db/link/worker.h"
 #include "util/clocks.h"
 #include "util/log.h"
@@ -92,6 +93,7 @@ static void run_steps(void *userdata)
         stall_status_update(n);
         schedule_wake(n);
     }
+    report_rogue_if_due(n);
     if (n->heartbeat_due)
         members_send_heartbeat(n);
     if (n->status_due)
@@ -440,7 +442,6 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
     crash_cleanup_report_fence(n);
     late_fence_report_record(n);
     push_and_step(n, &e);
-    escapes_report_start(n);
     guardian_start(n);
     run_steps(n);
     on_heartbeat_timer(n);

@@ -159,8 +159,8 @@ static void log_note(const struct node *n, const struct lease_command *c)
 
     if (c->note.note == LEASE_NOTE_STALLED && c->note.role == LEASE_DEMOTING)
         text.msg = "Writes are stalled; this member keeps the lease while it stops";
-    if (c->note.note == LEASE_NOTE_ROGUE && (c->note.role == LEASE_LEADER || c->note.role == LEASE_PROMOTING))
-        text.msg = "A controller runs here that this leader has not started. It is being stopped";
+    if (c->note.note == LEASE_NOTE_ROGUE && n->lease.holding)
+        text.msg = "A controller runs here that this member has not started. It is being stopped";
     if (c->note.note == LEASE_NOTE_ROLE)
         log_role(n, c);
     else if (c->note.note == LEASE_NOTE_DUPLICATE)
@@ -209,9 +209,12 @@ void report_note(struct node *n, const struct lease_command *c)
         guardian_mark_stop_confirmed(n);
 }
 
-void report_rogue(struct node *n, const char *origin)
+void report_rogue_if_due(struct node *n)
 {
-    memmove(n->escapes.rogue, origin, strlen(origin) + 1);
+    if (!n->escapes.alarm_due)
+        return;
+    n->escapes.alarm_due = false;
+    strcpy(n->escapes.rogue, n->escapes.alarm_text);
     report_note(n, &(struct lease_command){.type = LEASE_COMMAND_NOTE,
                                            .note = {.note = LEASE_NOTE_ROGUE,
                                                     .reason = LEASE_REASON_ROGUE,
