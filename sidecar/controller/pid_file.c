@@ -238,14 +238,14 @@ void pid_file_explain(const struct pid_file *f, const char *path, struct problem
     struct identity id = {0};
 
     if (f->error != 0) {
-        problem_set(ret, "%s: %s\ncorrect pid_file, or remove that file if no controller runs here", path,
+        problem_set(ret, "%s: %s\ncorrect pid_file, or repair that file", path,
                     f->error == EBADMSG ? "it does not begin with a pid" : strerror(f->error));
         return;
     }
     parse_identity(f->identity, &id);
     problem_set(ret,
                 "process %d (%s, user %s) may be the controller, but %s\n"
-                "kill it, or else remove %s",
+                "stop it if it is, else remove %s",
                 (int)pidref_pid(f->process), id.name, id.user,
                 !f->evidence.user_fits    ? "its user, or the pid file's, does not fit"
                 : !f->evidence.start_fits ? "it is younger than the pid file"

@@ -110,9 +110,12 @@ static bool expects_controller(const struct lease_saved_state *saved)
 void escapes_init(struct node *n, const struct lease_saved_state *saved)
 {
     const struct config *c = n->config;
-    const struct hook_spec spec =
-        hooks_make_spec(n, HOOK_CHECK, c->check, n->cgroups.hook, c->timing.check_budget_ns);
-    struct hook_facts facts = hooks_make_facts(n);
+    const struct hook_spec spec = {.kind = HOOK_CHECK,
+                                   .path = c->check,
+                                   .launcher = n->launcher_path,
+                                   .page_fd = -1,
+                                   .budget_ns = c->timing.check_budget_ns};
+    struct hook_facts facts = config_hook_facts(c);
 
     if (!expects_controller(saved) || saved->adopt)
         user_forget(c->run_dir);
@@ -121,6 +124,7 @@ void escapes_init(struct node *n, const struct lease_saved_state *saved)
         !(uses_scripts(n) || config_has_own_check(c)) ||
         controller_probe(&(struct controller_ref){.run_dir = c->run_dir}) != CONTROLLER_STOPPED)
         return;
+    facts.promote_cgroup = n->cgroups.controller;
     facts.role = lease_role_name(LEASE_BOOT);
     facts.reason = lease_reason_name(LEASE_REASON_START);
     if (hook_run_blocking(&spec, &facts, on_line, n) == HOOK_OK)

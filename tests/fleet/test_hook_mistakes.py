@@ -48,6 +48,7 @@ REFUSED = {
     "pkill -f": ({"demote": "pkill -f appd"}, (), "would also find this enable"),
     "no user": ({"run-as": None, "promote": "true", "demote": "true"}, (), "add --run-as with that user"),
     "pid file in /run": ({"pid-file": "/run/app.pid"}, (), "after a boot"),
+    "check of another name": ({"check": "pgrep -x apd || exit 3"}, (), "says that it is stopped"),
     "broken check": ({"pid-file": None, "check": "exit 4"}, (), "cannot tell whether"),
     "wrong pid file": (
         {"pid-file": "/run/app/pid"},
@@ -62,9 +63,13 @@ FAILED_STARTS = {
     "escape": (ELSEWHERE | {"accept-risk": ""}, (), "left no process"),
 }
 FAILED_DRILLS = {
-    "slow-fence": ({"fence": "sleep 20"}, (), "fence"),
+    "slow-fence": ({"fence": "sleep 20"}, (), "fence is too slow"),
     "stale-lock": ({}, (START, f"mkdir /run/app/lock || exit 1; {START}"), "exit status 1"),
-    "lsb-status": ({"pid-file": None, "check": "start-stop-daemon -T -p /run/app/app.pid"}, (), "check"),
+    "lsb-status": (
+        {"pid-file": None, "check": "start-stop-daemon -T -p /run/app/app.pid"},
+        (),
+        "check: exit 1",
+    ),
 }
 HARMLESS = {
     "failing-stop": ({}, (STOP, f"{STOP}; rm /run/app/app.pid; exit 1")),

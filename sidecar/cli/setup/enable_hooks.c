@@ -147,6 +147,25 @@ static void ask_check(struct enable_hooks *h)
     snprintf(h->unknown_reason, sizeof h->unknown_reason, "its check gave %s", facts.host.check_error);
 }
 
+/* Otherwise the restart would stop the controller, and no check would confirm that. */
+static int compare_check_with_pid_file(const struct enable_hooks *h)
+{
+    static struct config without_pid_file;
+    struct enable_hooks asked = {.config = &without_pid_file};
+
+    without_pid_file = *h->config;
+    without_pid_file.scripts.pid_file[0] = '\0';
+    ask_check(&asked);
+    if (asked.state == CONTROLLER_RUNNING)
+        return CLI_OK;
+    return output_fail(CLI_FAILED,
+                       "%s names a running controller, but %s. Nothing was changed\n"
+                       "      do: correct --check, or leave it out",
+                       h->config->scripts.pid_file,
+                       asked.state == CONTROLLER_STOPPED ? "its check says that it is stopped"
+                                                         : asked.unknown_reason);
+}
+
 int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
 {
     _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
@@ -163,7 +182,9 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
         r = read_pid_file(h, rows_controller_identity(members.list, members.count));
     if (r != CLI_OK)
         return r;
-    if (!c->scripts.pid_file[0] || (c->scripts.check_command[0] && h->state == CONTROLLER_STOPPED))
+    if (c->scripts.check_command[0] && h->state == CONTROLLER_RUNNING)
+        return compare_check_with_pid_file(h);
+    if (!c->scripts.pid_file[0] || c->scripts.check_command[0])
         ask_check(h);
     if (!uses_scripts(c) || h->state == CONTROLLER_RUNNING)
         return CLI_OK;
