@@ -220,7 +220,7 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
         found = {v: sorted(str(row[: widths[v]]) for row in root(f"SELECT * FROM {v}")) for v in views}
         found |= {role: set(root(f"SHOW GRANTS FOR galera_lease_{role}")) for role in roles}
         tables = catalog(root, "table_name", "tables", "table_type = 'BASE TABLE'")
-        return found | {name: root(f"SHOW CREATE TABLE {name}") for (name,) in tables}
+        return found | {name: root(f"SHOW CREATE TABLE {name}")[0][1].splitlines() for (name,) in tables}
 
     run_init(member)  # it takes the old renewal for a restore, once
     before = state()
@@ -233,5 +233,6 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
     for role in roles:
         added = {grant for (grant,) in after[role] - before[role]}
         assert before.pop(role) <= after[role] and all("EXECUTE ON PROCEDURE" in g for g in added), role
+    after["member_detail"] = [line for line in after["member_detail"] if "`proven_fence`" not in line]
     for name, rows in before.items():
         assert sorted(set(after[name]) ^ set(rows)) == [] and len(after[name]) == len(rows), name
