@@ -20,7 +20,6 @@ pytestmark = pytest.mark.full
 
 DOWNLOADS = {"nginx"}
 UNITS = "nginx redis-server named"
-UPTIME = """mariadb -Ne 'SHOW STATUS LIKE "Uptime"'"""
 CLIENT = r"""#!/bin/bash
 while sleep 0.1; do
     printf 'GET /\r\n' >/dev/tcp/127.0.0.1/8181
@@ -171,12 +170,8 @@ def test_daemons_survive_each_fault(hosts, services):
     for fault in lambda: host.set_link(False), host.power_off, host.shut_down:
         with drills.failing_over(hosts, host, DAEMONS, fault):
             on_each(lambda service: service.wait_serving(other_than=host))
-        wait_for(
-            "a node that is older than a ttl (R4)",
-            lambda: int(host.run(UPTIME).stdout.split()[1]) > 12,
-            30,
-            1,
-        )
+        on_each(Service.wait_members)
+        time.sleep(11)  # R4: for one ttl, a host that has returned takes no free lease
         on_each(lambda service: service.switch_to(host))
     for service in services:
         service.assert_exclusive()
