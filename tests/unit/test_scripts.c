@@ -23,7 +23,7 @@
 
 static char dir[] = "/tmp/galera-lease-scripts-XXXXXX";
 
-static void only_full_evidence_allows_a_signal(void **state)
+static void test_only_full_evidence_allows_a_signal(void **state)
 {
     /* For each program: neither fits, only the start, only the user, both. */
     static const enum pid_owner expected[][4] = {
@@ -50,7 +50,7 @@ static void write_pid(const char *text)
     assert_int_equal(fsio_replace(FSIO_PATH(dir, "pid"), text, strlen(text), 0644, false), 0);
 }
 
-static void another_kind_of_file_is_unknown_and_stays(void **state)
+static void test_another_kind_of_file_is_unknown_and_stays(void **state)
 {
     static const char *const texts[] = {"port = 1\n", "-1\n", "12abc", "99999999999\n", "\nname\n"};
 
@@ -69,7 +69,7 @@ static void another_kind_of_file_is_unknown_and_stays(void **state)
     assert_true(probe().owner == PID_FOREIGN && !probe().removable);
 }
 
-static void process_is_judged_by_its_start_and_program(void **state)
+static void test_process_is_judged_by_its_start_and_program(void **state)
 {
     const struct utimbuf before = {.modtime = time(NULL) - 60};
     pid_t pid = fork();
@@ -95,7 +95,7 @@ static void process_is_judged_by_its_start_and_program(void **state)
     waitpid(pid, NULL, 0);
 }
 
-static void recorded_user_needs_no_name_service(void **state)
+static void test_recorded_user_needs_no_name_service(void **state)
 {
     const struct user recorded = {.name = "only-in-the-record", .uid = 4711};
     struct user user;
@@ -110,7 +110,7 @@ static void recorded_user_needs_no_name_service(void **state)
     assert_true(user_load(dir, recorded.name, &user) < 0);
 }
 
-static void programs_are_found_behind_wrappers(void **state)
+static void test_programs_are_found_behind_wrappers(void **state)
 {
     static const char *const rows[][2] = {
         {"/opt/app/ctl start /bin/cat", "/opt/app/ctl"},
@@ -141,7 +141,7 @@ static void programs_are_found_behind_wrappers(void **state)
     }
 }
 
-static void calls_of_systemd_name_their_unit(void **state)
+static void test_calls_of_systemd_name_their_unit(void **state)
 {
     static const char *const rows[][2] = {
         {"/usr/sbin/service App start", "App"},
@@ -162,12 +162,12 @@ static void calls_of_systemd_name_their_unit(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_full_evidence_allows_a_signal),
-        cmocka_unit_test(another_kind_of_file_is_unknown_and_stays),
-        cmocka_unit_test(process_is_judged_by_its_start_and_program),
-        cmocka_unit_test(recorded_user_needs_no_name_service),
-        cmocka_unit_test(programs_are_found_behind_wrappers),
-        cmocka_unit_test(calls_of_systemd_name_their_unit),
+        cmocka_unit_test(test_only_full_evidence_allows_a_signal),
+        cmocka_unit_test(test_another_kind_of_file_is_unknown_and_stays),
+        cmocka_unit_test(test_process_is_judged_by_its_start_and_program),
+        cmocka_unit_test(test_recorded_user_needs_no_name_service),
+        cmocka_unit_test(test_programs_are_found_behind_wrappers),
+        cmocka_unit_test(test_calls_of_systemd_name_their_unit),
     };
 
     if (!mkdtemp(dir))
