@@ -20,7 +20,7 @@
 #define BLANKS            " \t\r\n"
 #define START_SLACK_MS    2000 /* some file systems store only seconds */
 #define EXEC_MS           1000 /* a shell writes the file before its child has become the program */
-#define CLOCK_STEP_MAX_MS (24 * 3600 * UINT64_C(1000))
+#define CLOCK_STEP_MAX_MS (UINT64_C(24) * 3600 * 1000)
 #define STEM_LENGTH       3 /* an upgrade may change the version in a name */
 #define YOUNG_MS          60000
 #define UNREAD_FILE       "-"

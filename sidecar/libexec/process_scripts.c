@@ -202,12 +202,13 @@ static void record_probable_copy(const struct scripts *s, uint64_t process)
     pids_add(&pids, pidref_pid(process));
     for (size_t i = 0; i < pids.count; i++)
         pids_add_children(&pids, pids.list[i]);
-    _cleanup_(freep) struct record_entry *entries = calloc(pids.count + 1, sizeof *entries);
+    struct record_entry *entries = calloc(pids.count + 1, sizeof *entries);
 
     for (size_t i = 0; entries && i < pids.count; i++)
         entries[i] = (struct record_entry){.name = "copy", .main = pidref_from_pid(pids.list[i])};
     if (entries && find_probable_copy(s) <= 0)
         record_write(s->command->run_dir, PID_FILE_COPY_RECORD, entries, pids.count);
+    free(entries);
 }
 
 /* ---------------------------------------------------------------- promote */

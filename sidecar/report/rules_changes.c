@@ -28,6 +28,28 @@ static void compare_version(const struct lease_facts *f, const struct rows_membe
                        holder->version);
 }
 
+/* R32 */
+static void add_escape(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
+{
+    if (m->detail.pending.step == PENDING_DECLARATION)
+        report_add(
+            report, REPORT_UNTRACKED, m->member.name,
+            REMEDY(
+                "if systemd runs it, set controller_unit in place of the hooks. Else prove your fence "
+                "(galera-lease drill --force-stop --lease %s), set controller_untracked = true, and reload",
+                f->lease),
+            "its promote hook has left no process, so galera-lease cannot kill the controller or see its "
+            "death");
+    else
+        report_add(
+            report, REPORT_PID_FILE, m->member.name,
+            REMEDY(
+                "if the daemon forks, let it write that file itself. Then: galera-lease restart --lease %s",
+                f->lease),
+            "%s does not name the daemon that runs, so a second copy may not be found",
+            m->detail.pending.what);
+}
+
 static void check_pending(const struct lease_facts *f, const struct rows_member *m,
                           struct lease_report *report)
 {
@@ -78,23 +100,7 @@ static void check_pending(const struct lease_facts *f, const struct rows_member 
                    "its new %s first run at the next start of the controller", what);
         break;
     case PENDING_DECLARATION:
-        report_add(
-            report, REPORT_UNTRACKED, name,
-            REMEDY(
-                "if systemd runs it, set controller_unit in place of the hooks. Else prove your fence "
-                "(galera-lease drill --force-stop --lease %s), set controller_untracked = true, and reload",
-                f->lease),
-            "its promote hook has left no process, so galera-lease cannot kill the controller or see its "
-            "death");
-        break;
-    case PENDING_PID_FILE:
-        report_add(
-            report, REPORT_PID_FILE, name,
-            REMEDY(
-                "if the daemon forks, let it write that file itself. Then: galera-lease restart --lease %s",
-                f->lease),
-            "%s does not name the daemon that runs, so a second copy may not be found", what);
-        break;
+    case PENDING_PID_FILE: add_escape(f, m, report); break;
     case PENDING_NONE:
     case PENDING_STEPS: break;
     }

@@ -112,7 +112,7 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
 {
     const struct hook_scripts *s = &h->config->scripts;
     struct pid_file *f = &h->pid_file;
-    struct problem problem;
+    struct problem problem = {0};
 
     *f = pid_file_probe(s->pid_file, s->run_as, h->config->run_dir, identity);
     if (f->owner == PID_NONE || f->owner == PID_FOREIGN)

@@ -15,15 +15,8 @@ static void add_units(FILE *f, const char *option, const char *units)
         fprintf(f, "%s = %s;\n", option, wordlist_quote(units, text, sizeof text));
 }
 
-bool setup_format_config(const struct setup *s, char *buf, size_t size)
+static void add_controller(FILE *f, const struct setup *s)
 {
-    _cleanup_(fclosep) FILE *f = fmemopen(buf, size, "w");
-
-    if (!f)
-        return false;
-    fprintf(f, "# Written by galera-lease enable. The same file serves every host. All options: "
-               "galera-lease.conf(5)\n");
-    config_edit_print_string(f, "name", s->name);
     add_units(f, "controller_unit", s->unit);
     add_units(f, "controller_exclude", s->excluded_units);
     if (s->accept_risk)
@@ -38,6 +31,18 @@ bool setup_format_config(const struct setup *s, char *buf, size_t size)
         fprintf(f, "controller_untracked = true;\n");
     if (s->extra_hooks)
         config_edit_print_string(f, "extra_hooks", s->extra_hooks);
+}
+
+bool setup_format_config(const struct setup *s, char *buf, size_t size)
+{
+    _cleanup_(fclosep) FILE *f = fmemopen(buf, size, "w");
+
+    if (!f)
+        return false;
+    fprintf(f, "# Written by galera-lease enable. The same file serves every host. All options: "
+               "galera-lease.conf(5)\n");
+    config_edit_print_string(f, "name", s->name);
+    add_controller(f, s);
     if (s->floating_ip && s->floating_ip->count > 0)
         config_edit_print_list(f, "floating_ip", s->floating_ip);
     if (s->neighbours && s->neighbours->count > 0)
