@@ -86,7 +86,7 @@ static int run(const struct scripts *s, enum script_option command)
 {
     const char *line = scripts_value(s->options, command);
     bool is_one_program = line[0] == '/' && !strpbrk(line, ";&|");
-    struct problem problem;
+    struct problem problem = {0};
     pid_t pid = fork_as_user(s, command == SCRIPT_PROMOTE);
 
     if (pid != 0)
@@ -130,7 +130,7 @@ static void report_copy(const struct pid_file *f)
 
 static int report_unproved(const struct scripts *s, const struct pid_file *f)
 {
-    struct problem problem;
+    struct problem problem = {0};
 
     pid_file_explain(f, s->options->pid_file, &problem);
     notice("%s: %s", problem.reason, problem.remedy);
