@@ -129,7 +129,7 @@ static void check_hook(const struct config *c, enum script_option hook, struct h
 static void check_exit_code(const char *command, struct hook_lint *lint)
 {
     struct wordlist_cursor first = {.rest = command};
-    struct problem problem;
+    struct problem problem = {0};
 
     if (wordlist_next(&first) && !strstr(command, "exit") &&
         wordlist_has("[ curl kill killall nc pgrep pidof pkill ps ss test true wget", basename(first.word)) &&
@@ -144,7 +144,7 @@ static void check_exit_code(const char *command, struct hook_lint *lint)
 static void check_pid_directory(const struct hook_scripts *s, struct hook_lint *lint)
 {
     const char *directory = FORMAT(PATH_MAX, "%.*s", (int)(basename(s->pid_file) - s->pid_file), s->pid_file);
-    struct problem problem;
+    struct problem problem = {0};
 
     if (s->run_as[0] && strcmp(s->run_as, "root") != 0 && !strstr(s->promote_command, "sudo") &&
         wordlist_has("/run/ /var/run/", directory) &&
@@ -190,7 +190,7 @@ static bool hands_work_over(const char *text, const char *path, void *userdata)
 
 void hook_lint_run(const struct config *c, struct hook_lint *ret)
 {
-    struct problem problem;
+    struct problem problem = {0};
 
     *ret = (struct hook_lint){0};
     if (scripts_find_problem(&c->scripts, &problem))
