@@ -67,8 +67,9 @@ class PxcNode:
 
     def rewrite(self, sql, earlier):
         """As on PXC, a write moves the GTID even if the binary log filters it out."""
-        writes = sum(bool(COMMITS.search(text)) for text in earlier)
-        sql = sql.replace("WSREP_LAST_WRITTEN_GTID()", f"'{CLUSTER}:{writes}'")
+        if "WSREP_LAST_WRITTEN_GTID()" in sql:
+            writes = sum(bool(COMMITS.search(text)) for text in earlier)
+            sql = sql.replace("WSREP_LAST_WRITTEN_GTID()", f"'{CLUSTER}:{writes}'")
         sql = sql.replace("VERSION()", f"'{self.variables['version']}'")
         for name, value in SESSION_VARIABLES.items():
             sql = re.sub(rf"(?i)@@{name}\b", f"COALESCE(@{name}, {value!r})", sql)
