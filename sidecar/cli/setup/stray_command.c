@@ -30,6 +30,8 @@ static bool names_program(const char *pid, const char *argument, const char *pro
 
     if (strcmp(basename(argument), basename(program)) != 0)
         return false;
+    if (wordlist_has(TOOLS, basename(program)))
+        return strcmp(argument, program) == 0;
     if (strcmp(argument, program) == 0 || !strchr(argument, '/'))
         return true;
     snprintf(path, sizeof path, "/proc/%.20s/cwd/%s", pid, argument);
