@@ -88,18 +88,19 @@ def test_verbs_and_history_name_a_killed_command(group):
     first.start()
     group.wait_leader(10)
     second.start().wait_joined()
-    words = "by force: it had not ended 0.7 s after SIGTERM"
+    cause = "it had not ended 0.7 s after SIGTERM"
+    words = f"by force: {cause}"
 
     def stop_with(member, *verb):
         wait_for("a tick", lambda: member.status()["epoch"] in [s[1] for s in member.starts()], 10)
         return run(member, *verb)
 
     assert words in stop_with(first, "restart")
-    assert json.loads(stop_with(first, "switchover", "--to", "m2", "--json"))["forced_stop"] in words
+    assert json.loads(stop_with(first, "switchover", "--to", "m2", "--json"))["forced_stop"] == cause
     assert "force" not in stop_with(second, "step-down")
     wait_for("three rows", lambda: run(first, "history", "--handovers").count("why:") == 3, 10)
     _, forced, clean = json.loads(run(first, "history", "--handovers", "--json"))
-    assert forced["forced_stop"] in words and clean["forced_stop"] is None
+    assert forced["forced_stop"] == cause and clean["forced_stop"] is None
     assert run(first, "history", "--handovers").count(words) == 1
     wait_for("a healthy lease", lambda: "Accepting heartbeats" in run(first, "list"), 10)
     wait_for("a good start", lambda: "starting" not in run(first, "list", "--long"), 10)
