@@ -6,7 +6,7 @@
 
     --beyond     adds unsupported faults, in which a controller outlives its lease. Only the guard protects
                  then, and every rule except S1 is checked
-    --triggers   uses the lease table with triggers, and adds released sidecars
+    --triggers   uses the lease table with triggers, and adds sidecars of 0.1.0
     --plan       only prints the planned faults
     --self-test  sabotages the members, to show that every check can fail
 

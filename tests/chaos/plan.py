@@ -211,7 +211,7 @@ def rounds(seed, count, beyond=False, triggers=True):
     """
     Returns rounds with at least @count faults, and how often each reason excluded a fault. A larger count
     only appends rounds. With @beyond, each round has a fault in which a controller outlives its lease.
-    Released sidecars can lead only if the lease table has @triggers.
+    The release of "sidecar.released-before" can lead only if the lease table has @triggers.
     """
     rng = random.Random(seed)
     planned, excluded, total = [], {}, 0
@@ -225,7 +225,7 @@ def rounds(seed, count, beyond=False, triggers=True):
             new = _draw(rng, DURING_STALL if stall else KINDS)
             if stall:
                 new = replace(new, after_s=rng.uniform(0, stall.lasts_s))
-            if not _is_compatible(faults, new) or ("released" in new.kind.name and not triggers):
+            if not _is_compatible(faults, new) or ("released-before" in new.kind.name and not triggers):
                 continue
             reason = exclusion_reason([*faults, new])
             if reason:

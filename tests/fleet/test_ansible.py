@@ -156,7 +156,7 @@ def test_role_moves_only_an_address(hosts, package, tmp_path, proxies):
     proxies.wait_served(proxies.first)
 
 
-@releases.each((releases.THIRD, releases.FOURTH, releases.LATEST), in_ci=())
+@releases.each((releases.THIRD, releases.FOURTH, releases.FIFTH, releases.LATEST), in_ci=())
 def test_role_upgrades_a_release_with_one_handover(ansible, hosts, release):
     """The same run adds synced files and a floating IP, which 0.2.0 does not know."""
     first, second, third = hosts.machines
@@ -172,6 +172,7 @@ def test_role_upgrades_a_release_with_one_handover(ansible, hosts, release):
     versions = "mariadb -Ne 'SELECT DISTINCT sidecar FROM galera_lease.member'"
     assert leader.run(versions).stdout.split() == leader.run("galera-lease version").stdout.split()[1:]
     report = leader.run("galera-lease check").stdout
-    assert report.count("\nWARN") == 1 and "the table has triggers" in report, report
+    triggers = release.form == "triggers"
+    assert report.count("\nWARN") == triggers and ("the table has triggers" in report) == triggers, report
     assert ansible.play() == []
     drills.cut_leader_off(hosts, "all")

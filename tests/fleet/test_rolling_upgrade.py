@@ -12,7 +12,7 @@ from steps import switch_over, wait_for, write
 
 PROCESSES = "systemctl show -p MainPID --value cmon galera-lease@cmon; pgrep -f 'guardian [0-9]'"
 INSTALL = "apt install -qy /root/build-deb/galera-lease_*.deb"
-pytestmark = releases.each(releases.WITH_PACKAGE, in_ci=[releases.LATEST])
+each_release = releases.each(releases.WITH_PACKAGE)
 
 
 @pytest.fixture
@@ -34,6 +34,7 @@ def released(hosts, release, endpoints):
         hosts.reinstall()
 
 
+@each_release
 @drill("upgrade.md: From 0.2.0 or later", "upgrade.md: From 0.1.0", in_ci="no-cut")
 def test_upgrade_restarts_nothing_until_one_handover(released, endpoints):
     hosts, leader, (successor, third) = released, released.leader(), released.followers()
@@ -67,6 +68,7 @@ def test_upgrade_restarts_nothing_until_one_handover(released, endpoints):
 
 
 @pytest.mark.full
+@each_release
 @pytest.mark.parametrize("endpoints", ["all"])
 def test_new_build_uses_the_released_drop_in_and_records(released, endpoints):
     """The old guardian fences with the new hooks. New sidecars start the unit behind the old gate."""
@@ -94,6 +96,7 @@ def test_new_build_uses_the_released_drop_in_and_records(released, endpoints):
 
 
 @pytest.mark.full
+@releases.each([release for release in releases.WITH_PACKAGE if release in releases.WITHOUT_PLAIN])
 def test_released_enable_harms_nothing_on_the_plain_table(hosts, release):
     """A host with the old package joins a lease, and then tries to set up another one."""
     leader, late = hosts.leader(), hosts.followers()[0]

@@ -1,4 +1,4 @@
-"""The commands of docs/guides/upgrade.md, on hosts of 0.4.0 with files, an address and guarded writes."""
+"""The commands of docs/guides/upgrade.md, on released hosts with files, an address and guarded writes."""
 
 import re
 import shutil
@@ -14,7 +14,6 @@ from machines import ADDRESS
 from product import ROOT
 from steps import wait_for, write
 
-RELEASE = released.LATEST
 PAGE = (ROOT / "docs/guides/upgrade.md").read_text().split("\n## Bring the triggers back\n")[0]
 _, INSTALL, CHECK_CONFIG, RESTART, MOVE, ENABLE, INIT, VERSIONS, STOP, MAKE_PLAIN, START = code_blocks(PAGE)
 FLOATING = f"{ADDRESS}142"
@@ -97,12 +96,12 @@ def wait_check(machine):
 
 
 @pytest.fixture
-def old_hosts(hosts, package):
+def old_hosts(hosts, package, release):
     first, *others = hosts.machines
     hosts.purge()
     try:
         for machine in hosts.machines:
-            shutil.copy(RELEASE.package(), machine.root / "root/released.deb")
+            shutil.copy(release.package(), machine.root / "root/released.deb")
             shutil.copy(package, machine.root / "root/galera-lease.deb")
             for path, text in {**FILES, f"{LOGS}/done": "", f"{LOGS}/errors": ""}.items():
                 write(machine, path, text, 0o755 if text.startswith("#!") else 0o644)
@@ -127,7 +126,7 @@ def old_hosts(hosts, package):
         hosts.reinstall()
 
 
-def upgrade(hosts):
+def upgrade(hosts, release):
     first, second, third = hosts.machines
     pid = controller_pid(first)
     hosts.on_all(lambda machine: run(machine, INSTALL))
@@ -145,10 +144,10 @@ def upgrade(hosts):
     pid = controller_pid(second)
     for machine in hosts.machines:
         run(machine, ENABLE)
-    assert first.run("galera-lease check", check=False).returncode == 1
+    assert first.run("galera-lease check", check=False).returncode == (release in released.BREAK_DUMPS)
     assert "lease cmon is ready" in run(first, INIT)
     for machine in hosts.machines:
-        assert "the table has triggers" in wait_check(machine)
+        assert ("the table has triggers" in wait_check(machine)) == (release.form == "triggers")
     assert_serves(hosts, second)
     assert controller_pid(second) == pid
 
@@ -168,15 +167,18 @@ def make_plain(hosts):
 
 
 @pytest.mark.full
-def test_files_address_and_guard_survive_the_upgrade(old_hosts):
+@released.each((released.FIFTH, released.LATEST))
+def test_files_address_and_guard_survive_the_upgrade(old_hosts, release):
     hosts, (first, _, third) = old_hosts, old_hosts.machines
     assert_serves(hosts, first)
     starts = len(activity.spans(hosts.machines))
 
-    upgrade(hosts)
-    make_plain(hosts)
+    upgrade(hosts, release)
+    if release.form == "triggers":
+        make_plain(hosts)
+        starts += 1
 
-    assert len(activity.spans(hosts.machines)) == starts + 2
+    assert len(activity.spans(hosts.machines)) == starts + 1
     assert set(re.findall(r"ERROR (\d+)", " ".join(logged(hosts, "errors")))) <= {"1213"}
     assert {len(line.split()[2:]) for line in lines(third, f"{LOGS}/arp")} == {1}, "two holders, or none"
     assert "ALARM" not in run(third, "galera-lease list\n")

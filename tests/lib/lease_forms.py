@@ -17,6 +17,8 @@ FACTS = """SELECT
     + (SELECT COUNT(*) FROM information_schema.key_column_usage WHERE table_schema = 'galera_lease'
        AND table_name IN ('epoch', 'request', 'writer') AND referenced_table_name = 'lease')"""
 
+may_have_released_schema: set = set()  # nodes; the form does not tell a release's plain schema from ours
+
 
 def form_of(node):
     """None if there is no lease table."""
@@ -26,14 +28,24 @@ def form_of(node):
 
 def drop_unless_plain(node):
     """Tests share the cluster. Each begins as on a new installation."""
-    if form_of(node) in ("triggers", "mixed"):
-        node.query_retry("DROP DATABASE galera_lease")
+    if node in may_have_released_schema or form_of(node) in ("triggers", "mixed"):
+        node.query_retry("DROP DATABASE IF EXISTS galera_lease")
+        may_have_released_schema.discard(node)
+
+
+def use_form(group, form):
+    """The group's init makes FORM. The leases of earlier tests would prevent that."""
+    group.lab.nodes[0].query_retry("DROP DATABASE IF EXISTS galera_lease")
+    group.init_flags = () if form == "plain" else ("--lease-table", form)
 
 
 def use_triggers(group):
-    """The group's init makes the trigger form. The leases of earlier tests would prevent that."""
-    group.lab.nodes[0].query_retry("DROP DATABASE IF EXISTS galera_lease")
-    group.init_flags = "--lease-table", "triggers"
+    use_form(group, "triggers")
+
+
+def use_form_of(group, release):
+    use_form(group, release.form)
+    may_have_released_schema.add(group.lab.nodes[0])
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 import released as releases
-from lease_forms import form_of, use_triggers
+from lease_forms import form_of, use_form_of
 from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC
 
 PREFIX = "usr/local/libexec/galera-lease"
@@ -63,7 +63,7 @@ def install_tree(member, root):
 def install(member, release=None):
     """The next start runs RELEASE, or this build."""
     if release and not any(m.process for m in member.group.members):
-        use_triggers(member.group)
+        use_form_of(member.group, release)
     libexec = release.tree() / PREFIX if release else LIBEXEC
     member.binary = release.tree() / "usr/local/bin/galera-lease" if release else BINARY
     member.options["libexec_dir"] = str(libexec)
@@ -72,7 +72,7 @@ def install(member, release=None):
 
 
 def add_released(group, index, release, root):
-    use_triggers(group)
+    use_form_of(group, release)
     member = group.add(index)
     member.trace = None  # only the build that wrote a trace can replay it
     member.ignore_stalls = True  # its stall times come from two builds
@@ -96,8 +96,9 @@ def run_verb(member, *args):
 
 
 def run_init(member):
-    """Only a first installation by this build gets the group's flags."""
-    installs = member.group.init_flags and "/released-" not in str(member.binary) and not form_of(member.node)
+    """Only a first installation gets the group's flags, and only from a build that knows them."""
+    too_old = any(f"/released-{r.commit}/" in str(member.binary) for r in releases.WITHOUT_PLAIN)
+    installs = member.group.init_flags and not too_old and not form_of(member.node)
     return run_verb(
         member, "init", "--socket", member.node.socket, *(member.group.init_flags if installs else ())
     )

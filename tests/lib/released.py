@@ -1,11 +1,15 @@
 #!/usr/bin/python3
-"""The released commits, built from git once and cached in the build directory. As a program it builds all."""
+"""The released commits, built from git once and cached in the build directory.
+
+As a program it builds all of them, or with --ci those that CI tests.
+"""
 
 import fcntl
 import os
 import pathlib
 import shutil
 import subprocess
+import sys
 
 import pytest
 
@@ -25,8 +29,13 @@ def installed(build, directory):
 
 
 class Release:
-    def __init__(self, commit):
-        self.commit = commit
+    def __init__(self, commit, form="triggers", name=None):
+        """FORM is that of the lease table in a test with this release (R31)."""
+        self.commit, self.form, self.name = commit, form, name or commit
+
+    def init_flags(self):
+        """With these its own init makes that form."""
+        return () if self in WITHOUT_PLAIN or self.form == "plain" else ("--lease-table", self.form)
 
     def git(self, *args):
         top = next((d for d in (ROOT, *ROOT.parents) if (d / ".git").exists()), ROOT)  # a mutant is a copy
@@ -66,7 +75,8 @@ class Release:
     def tree(self):
         """Its installed files: a directory that contains usr/local. The bench's release has the options and
         paths of our own build, so ccache has the unchanged files. The others only need to compile soon."""
-        kind, options = ("quick", "--buildtype=plain -Dwerror=false") if self in ALL[:-1] else ("tree", "")
+        quick = self in EACH_FORM and self.commit != LATEST.commit
+        kind, options = ("quick", "--buildtype=plain -Dwerror=false") if quick else ("tree", "")
         command = (
             f"meson setup -Dtests=false {options} src/build src; "
             'DESTDIR="$PWD/root" meson install -C src/build'
@@ -75,28 +85,41 @@ class Release:
 
     def package(self):
         """Its Debian package. The first release has none."""
-        options = "" if self is LATEST else "DEB_CFLAGS_SET=-O0"
-        return next(self.build("package", f'{options} src/packaging/deb "$PWD"').glob("galera-lease_*.deb"))
+        command = 'DEB_CFLAGS_SET=-O0 src/packaging/deb "$PWD"'
+        return next(self.build("package", command).glob("galera-lease_*.deb"))
 
 
-# 0.1.0 twice, 0.2.0, 0.3.0 and 0.4.0
-ALL = tuple(map(Release, ("d2c9214", "d48e6b8", "6e31971", "d3563bd5", "66e4f86e")))
-FIRST, SECOND, THIRD, FOURTH, LATEST = ALL
+FIRST = Release("d2c9214")  # 0.1.0
+SECOND = Release("d48e6b8")  # 0.1.0, too
+THIRD = Release("6e31971")  # 0.2.0
+FOURTH = Release("d3563bd5")  # 0.3.0
+FIFTH = Release("66e4f86e")  # 0.4.0
+LATEST = Release("3ea7225b", "plain")  # 0.5.0
+LATEST_WITH_TRIGGERS = Release(LATEST.commit, "triggers", f"{LATEST.commit}_triggers")
+
+ALL = FIRST, SECOND, THIRD, FOURTH, FIFTH, LATEST
+EACH_FORM = *ALL, LATEST_WITH_TRIGGERS
+LATEST_FORMS = LATEST, LATEST_WITH_TRIGGERS
+IN_CI = FIRST, *LATEST_FORMS  # a test that needs another release is marked `full`
+
 WITH_PACKAGE = ALL[1:]
 WITHOUT_PULSES = FIRST, SECOND  # they neither mark the row nor take a marked one (R15)
 WITHOUT_RESTART = WITHOUT_SYNC = FIRST, SECOND, THIRD
-WITH_SYNC = tuple(release for release in ALL if release not in WITHOUT_SYNC)
+WITHOUT_PLAIN = BREAK_DUMPS = FIRST, SECOND, THIRD, FOURTH, FIFTH  # R31, R29
+WITH_SYNC = tuple(release for release in EACH_FORM if release not in WITHOUT_SYNC)
+WITH_TRIGGERS = tuple(release for release in EACH_FORM if release.form == "triggers")
 
 
-def cases(releases=ALL, in_ci=ALL):
-    return [pytest.param(r, id=r.commit, marks=() if r in in_ci else pytest.mark.full) for r in releases]
+def cases(releases=EACH_FORM, in_ci=IN_CI):
+    assert set(in_ci) <= set(IN_CI), "CI builds only the oldest and the newest release"
+    return [pytest.param(r, id=r.name, marks=() if r in in_ci else pytest.mark.full) for r in releases]
 
 
-def each(releases=ALL, in_ci=ALL):
+def each(releases=EACH_FORM, in_ci=IN_CI):
     """Runs a test once for each of RELEASES, as its argument `release`."""
     return pytest.mark.parametrize("release", cases(releases, in_ci))
 
 
 if __name__ == "__main__":
-    for release in ALL:
+    for release in IN_CI if "--ci" in sys.argv else ALL:
         release.tree()

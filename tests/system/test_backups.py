@@ -151,8 +151,7 @@ def bring_lease_back(server, leader, follower):
 
 
 @pytest.mark.parametrize(
-    "release",
-    [pytest.param(None, id="new"), pytest.param(released.LATEST, id="upgraded", marks=pytest.mark.full)],
+    "release", [pytest.param(None, id="new"), *released.cases((released.FIFTH, released.LATEST), in_ci=())]
 )
 @pytest.mark.parametrize(
     "tool", [pytest.param(tool, marks=() if tool == "dump" else pytest.mark.full) for tool in JOBS]
@@ -179,7 +178,7 @@ def test_backups_work_as_without_us(group, lab, node, tool, release):
                 leader = follower
 
 
-@released.each(in_ci=[released.LATEST])
+@released.each(released.BREAK_DUMPS)
 def test_check_warns_until_init_has_repaired_the_dumps(group, lab, node, release):
     member = group.add(3)
     del member.options["stop_timeout"]  # the first release lacks it
@@ -212,7 +211,10 @@ def test_dump_of_a_release_loads_by_the_guide(group, lab, node, release, options
     assert save(job, leader.node, group.dir / "old") == 0 and leader.terminate() == 0
     assert (group.dir / "old/all.sql").read_bytes().splitlines()[-1].startswith(b"-- Dump completed")
     with new_server(lab) as server:
-        job.load(group.dir / "old", server, "--force")
+        if release in released.BREAK_DUMPS:
+            job.load(group.dir / "old", server, "--force")
+        else:
+            assert job.load(group.dir / "old", server) == 0
         assert user_data(server) == WHOLE
         bring_lease_back(server, leader, follower)
         assert save(NIGHTLY, server, group.dir / "new") == 0

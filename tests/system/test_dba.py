@@ -72,11 +72,13 @@ def test_printed_sql_needs_no_configuration_and_says_what_it_does(server, member
 
 @pytest.mark.full
 @pytest.mark.parametrize("way", [run_init, hand_over])
-@pytest.mark.parametrize("upgrade", [False, True], ids=["new", "upgrade"])
-def test_listed_privileges_are_enough(server, member, way, upgrade):
+@pytest.mark.parametrize(
+    "release", [pytest.param(None, id="new"), *released.cases((released.FIFTH, released.LATEST))]
+)
+def test_listed_privileges_are_enough(server, member, way, release):
     run_script(server, INSTALLER)
-    if upgrade:
-        install(member, released.LATEST)
+    if release:
+        install(member, release)
         run_init(server, member)
         install(member)
     way(server, member)

@@ -24,7 +24,7 @@ from synced import add_member, head, mark_as_seed, sync_option, wait_state, writ
 pytestmark = [pytest.mark.deep, pytest.mark.full]
 
 COUNT = int(os.environ.get("DDL_COUNT", 400))
-RELEASE = {None: None, **{r.commit: r for r in released.WITH_SYNC}}[os.environ.get("DDL_RELEASE")]
+RELEASE = {None: None, **{r.name: r for r in released.WITH_SYNC}}[os.environ.get("DDL_RELEASE")]
 DDL = {
     "optimize": ["OPTIMIZE TABLE {}"],
     "force": ["ALTER TABLE {} FORCE"],

@@ -308,9 +308,10 @@ def test_downgrade(site, release):
     for member in site.members:
         reload(member, stall_timeout=0)
     wait_for("no mark", lambda: not is_marked(site.group), TTL_S)
-    site.run(leader, "stop", "--reason", "downgrade")
-    site.init(leader, "--lease-table", "triggers")
-    site.run(leader, "start")
+    if release in released.WITHOUT_PLAIN:
+        site.run(leader, "stop", "--reason", "downgrade")
+        site.init(leader, "--lease-table", "triggers")
+        site.run(leader, "start")
     leader, second, third = site.settle()
     for member in second, third, leader:
         del member.options["stall_timeout"]

@@ -233,7 +233,7 @@ def test_nothing_is_killed_if_the_push_fails(owner):
 @pytest.mark.mariadb_only("a released build")
 def test_released_sidecar_is_refused(group):
     first, old = add(group, 2)
-    install(old, released.LATEST)
+    install(old, released.FIFTH)
     start(group)
     assert_refused(first, 1, "on m2 is too old", "--force-stop")
     sql = "UPDATE galera_lease.schema_code SET revision = %s WHERE object = 'SCHEMA'"

@@ -100,7 +100,7 @@ def test_file_outlasts_no_sidecar_and_no_boot(leader):
 @full
 def test_released_leader_is_no_silent_no(group):
     (old,) = add(group, 1)
-    install(old, released.LATEST)
+    install(old, released.FIFTH)
     start(group)
     done = old.cli("status --is-leader")
     assert done.returncode == 1 and "older than 0.5.0" in done.stderr

@@ -31,12 +31,17 @@ class Site:
         assert done.returncode == code, done
         return done.stdout + done.stderr
 
+    def run_printed_sql(self):
+        sql = self.member.cli("init", "--print-sql").stdout.replace("<password>", "'unused'")
+        self.client("mariadb", input=sql.encode())
+
     def set_form(self, form, code=0):
         return self.init("--lease-table", form, code=code)
 
     def released_init(self, release):
         command = release.tree() / "usr/local/bin/galera-lease", "init", "--config", self.member.config
-        return subprocess.run([*command, "--socket", self.node.socket], capture_output=True, text=True)
+        flags = "--socket", self.node.socket, *release.init_flags()
+        return subprocess.run([*command, *flags], capture_output=True, text=True)
 
     def client(self, program, *flags, **options):
         command = program, "--no-defaults", f"--socket={self.node.socket}", "--user=root", *flags
@@ -230,7 +235,7 @@ def test_claims_are_fenced_wherever_init_ends(site, form, tmp_path):
     assert form_of(site.node) == form and site.can_claim(old=True) == (form == "triggers")
 
 
-@released.each()
+@released.each(released.WITH_TRIGGERS)
 @pytest.mark.parametrize("printed", [False, True])
 @pytest.mark.full
 def test_upgrade_keeps_the_triggers(site, release, printed):
@@ -238,10 +243,10 @@ def test_upgrade_keeps_the_triggers(site, release, printed):
     assert site.released_init(release).returncode == 0
     before = site.tables()
     if printed:
-        sql = site.member.cli("init", "--print-sql").stdout.replace("<password>", "'unused'")
-        site.client("mariadb", input=sql.encode())
+        site.run_printed_sql()
     changes = site.init()
-    assert ("schema:" in changes) != printed and ("TRIGGER" not in changes or release is not released.LATEST)
+    assert ("schema:" in changes) == (release.has_older_schema() and not printed)
+    assert "TRIGGER" not in changes or release not in (released.FIFTH, released.LATEST_WITH_TRIGGERS)
     after = site.tables()
     assert all(after[name] == before[name] for name in ("epoch", "writer"))
     assert "lease_link" in str(after["request"]), "DDL on it must be ordered with the renewals"
@@ -250,6 +255,19 @@ def test_upgrade_keeps_the_triggers(site, release, printed):
     assert CheckReport(site.member).has_finding("WARN", "schema", "has triggers", fix="--lease-table plain")
     site.root(f"CALL galera_lease.stop('{site.name}', 'x')")
     assert site.root(update_sql(site.name, 9, "m1")) == SIGNAL
+
+
+@pytest.mark.parametrize("printed", [False, True])
+@pytest.mark.full
+def test_upgrade_keeps_the_plain_table(site, printed):
+    assert site.released_init(released.LATEST).returncode == 0
+    before = site.tables()
+    if printed:
+        site.run_printed_sql()
+    assert ("schema:" in site.init()) == (released.LATEST.has_older_schema() and not printed)
+    after = site.tables()
+    assert all(after[name] == before[name] for name in ("epoch", "writer", "schema_lock"))
+    assert form_of(site.node) == "plain" and site.can_claim() and not site.can_claim(old=True)
 
 
 @pytest.mark.full
@@ -266,21 +284,21 @@ def test_repairs_keep_the_form(site):
     assert form_of(site.node) == "plain" and site.can_claim() and not site.can_claim(old=True)
 
 
-def test_released_init_leaves_the_plain_table_alone(site):
-    """The first release finds nothing to do. The others cannot take the lock."""
+@released.each(released.ALL)
+def test_released_init_leaves_the_plain_table_alone(site, release):
+    """The first release finds nothing to do. The others before 0.5.0 cannot take the lock."""
     site.init()
-    tables = site.tables()
-    for release in released.ALL:
-        before = site.root(DDL_COUNT)
-        done = site.released_init(release)
-        if release is not released.FIRST:
-            assert done.returncode == 1 and "init_needs_galera_lease_0_5_0" in done.stderr, done
-            assert site.root(DDL_COUNT) == before
-        assert site.tables() == tables and form_of(site.node) == "plain"
-    site.set_form("triggers")
-    for release in released.ALL:
-        done = site.released_init(release)
+    tables, before = site.tables(), site.root(DDL_COUNT)
+    done = site.released_init(release)
+    if release not in released.WITHOUT_PLAIN:
         assert done.returncode == 0 and "schema:" not in done.stdout, done
+    elif release is not released.FIRST:
+        assert done.returncode == 1 and "init_needs_galera_lease_0_5_0" in done.stderr, done
+        assert site.root(DDL_COUNT) == before
+    assert site.tables() == tables and form_of(site.node) == "plain"
+    site.set_form("triggers")
+    done = site.released_init(release)
+    assert done.returncode == 0 and "schema:" not in done.stdout and form_of(site.node) == "triggers", done
 
 
 def statements_of(dump):
@@ -306,7 +324,7 @@ def load_and_claim(site, dump):
     return refused
 
 
-@released.each()
+@released.each(released.WITH_TRIGGERS)
 @pytest.mark.parametrize("routines", ["--skip-routines", "--routines"])
 @pytest.mark.full
 def test_dump_loads_over_the_other_form(site, release, routines):

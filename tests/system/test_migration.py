@@ -58,7 +58,7 @@ def guarded_work(group):
         thread.join()
 
 
-@released.each(in_ci=[released.LATEST])
+@released.each(released.WITH_TRIGGERS, in_ci=[released.LATEST_WITH_TRIGGERS])
 def test_migration_from_a_release(group, lab, mixed_members, current_tree):
     old, new = mixed_members
     run_init(old)
@@ -84,7 +84,7 @@ def test_migration_from_a_release(group, lab, mixed_members, current_tree):
     group.wait_leader(3 * TTL_S, other_than=leader)
 
 
-@released.each(in_ci=())
+@released.each(released.WITHOUT_PLAIN, in_ci=())
 def test_released_sidecar_leads_only_with_the_triggers(group, release, mixed_members):
     old, new = mixed_members
     group.init_flags = ()

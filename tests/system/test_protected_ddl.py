@@ -109,8 +109,8 @@ def test_dump_loads_under_another_name(protected_lease, lab, exempt, tmp_path):
         root("DROP TRIGGER own", "DROP DATABASE app_copy")
 
 
-@released.each(in_ci=[released.LATEST])
-def test_init_leaves_the_protected_table_alone(group, mixed_members):
+@released.each(in_ci=(released.FIRST, released.LATEST))
+def test_init_leaves_the_protected_table_alone(group, release, mixed_members):
     """DDL on the table or its triggers would abort the open transaction."""
     old, new = mixed_members
     run_init(old)
@@ -124,10 +124,11 @@ def test_init_leaves_the_protected_table_alone(group, mixed_members):
     ):
         assert root(sql) == ()
     before = root("SHOW CREATE TABLE app.job"), root("SHOW TRIGGERS FROM app")
-    assert "stop all programs that write" in new.cli("check").stdout
+    replaces = release in released.WITHOUT_PLAIN  # 0.5.0 has our procedures for the triggers
+    assert ("stop all programs that write" in new.cli("check").stdout) == replaces
     with reader.connection:
         assert reader("BEGIN", "SELECT * FROM app.job") == ()
-        assert "keep their writers stopped" in run_init(new)
+        assert ("keep their writers stopped" in run_init(new)) == replaces
         run_init(old)
         assert "keep their writers stopped" not in run_init(new)
         assert reader("SELECT @@in_transaction") == ((1,),)

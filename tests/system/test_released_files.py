@@ -14,7 +14,7 @@ from synced import add_member, head, tree, wait_ready, wait_state, write, write_
 
 pytestmark = pytest.mark.deep
 with_sync = released.each(released.WITH_SYNC, in_ci=[released.LATEST])
-without_acls = released.each([released.FOURTH], in_ci=())
+without_acls = released.each([released.FOURTH])
 
 
 def write_each_kind_of_entry(member):
@@ -76,7 +76,7 @@ def pair(group, release):
     return first, second
 
 
-@released.each(released.WITH_SYNC)
+@with_sync
 def test_all_that_a_release_has_stored_opens(group, pair):
     first, second = pair
     oldest = head(first)["snapshot"]

@@ -8,13 +8,13 @@ import subprocess
 import pytest
 
 import released
-from lease_forms import use_triggers
+from lease_forms import use_form_of
 from observer import spans, wait_stopped, wait_watched
 from sidecars import BINARY, BUILD, LIBEXEC, TICKER, wait_for
 
 PREFIX = "usr/local/libexec/galera-lease"
 pytestmark = pytest.mark.deep
-each_release = released.each(in_ci=(released.FIRST, released.LATEST))
+each_release = released.each(released.ALL)
 
 
 def wait_start(group, count):
@@ -24,7 +24,7 @@ def wait_start(group, count):
 
 
 def add_released(group, release, **options):
-    use_triggers(group)
+    use_form_of(group, release)
     member = group.add(1, restarts=3, ttl="10s", **options)
     del member.options["stop_timeout"]  # the first release does not know it
     libexec = shutil.copytree(release.tree() / PREFIX, member.dir / "libexec")
@@ -86,7 +86,7 @@ def test_new_sidecar_works_with_old_hook(group, release):
     stop_restart_and_fence(group, member)
 
 
-@released.each()
+@released.each(in_ci=(released.FIRST, released.LATEST))
 def test_new_sidecar_resumes_controller_of_old_version(group, release):
     member = add_released(group, release, cgroup="off")
     group.init().start()
@@ -100,6 +100,7 @@ def test_new_sidecar_resumes_controller_of_old_version(group, release):
     stop_restart_and_fence(group, member)
 
 
+@pytest.mark.full
 def test_orphan_mode_kills_old_versions_controller_by_session(group):
     """No record names its cgroup, so the stop is not proved."""
     member = add_released(group, released.SECOND, cgroup="off")

@@ -10,6 +10,7 @@ import pytest
 
 import released as releases
 import write_stall
+from lease_forms import claim, form_of
 from member_steps import start_follower, start_leader
 from mixed_versions import TTL_S, install_tree, run_init, run_verb
 from sidecars import wait_for
@@ -20,7 +21,7 @@ pytestmark = pytest.mark.deep
 
 CONSTRAINT_ERROR = "error=4025"
 without_pulses = releases.each(releases.WITHOUT_PULSES)
-without_restart = releases.each(releases.WITHOUT_RESTART, in_ci=[releases.THIRD])
+without_restart = releases.each(releases.WITHOUT_RESTART)
 
 
 def hand_over_and_back(group, rounds=1):
@@ -140,13 +141,15 @@ def test_lease_survives_rolling_upgrade(group, release, mixed_members, released_
     if release in releases.WITHOUT_PULSES:
         warning = "event=schema .*run galera-lease init .* once"
         wait_for("its warning", lambda: re.search(warning, new.log_text()), 10)
-    outdated = re.search("WARN  schema: .* from an earlier version", wait_check_passes(new, "break backups"))
+    report = wait_check_passes(new, "break backups" if release in releases.BREAK_DUMPS else None)
+    outdated = re.search("WARN  schema: .* from an earlier version", report)
     assert bool(outdated) == release.has_older_schema()
     starts = len(group.observer.spans())
     changes = run_init(new)
     assert changes.startswith("schema: ") == release.has_older_schema()
     assert "schema: replaced PROCEDURE release_stopped\n" in changes or release not in releases.WITHOUT_PULSES
     assert run_init(new).startswith("lease ")  # nothing is left to repair
+    assert form_of(new.node) == release.form
     assert_mark_suits(group, release)
     assert group.leader() is old and len(group.observer.spans()) == starts
     hand_over_and_back(group)
@@ -185,6 +188,7 @@ def test_old_version_works_on_new_schema(group, lab, release, mixed_members):
     before = lab.nodes[0].causal(code)
     run_init(old)
     assert lab.nodes[0].causal(code) == before and run_init(new).startswith("lease ")
+    assert form_of(new.node) == release.form
     start_leader(new)
     start_follower(old)
     hand_over_and_back(group)
@@ -275,13 +279,12 @@ def test_protected_table_survives_upgrade(group, mixed_members):
     old, new = mixed_members
     run_init(old)
     root, update = Session(new.node), "UPDATE app.job SET v = v + 1"
-    claim_sql = "UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', nonce = '1', holder = '{}'"
+    assert claim(root, group.lease, 1, "m2") == ()
     assert (
         root(
             *APP_SCHEMA,
             "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
             "INSERT INTO app.job SELECT seq, 0 FROM app.seq_1_to_100",
-            claim_sql.format("m2"),
             f"CALL galera_lease.allow_writer('cmon_m2', '{group.lease}', 'm2')",
             f"CALL galera_lease.protect_table('app', 'job', '{group.lease}')",
         )
@@ -291,5 +294,5 @@ def test_protected_table_survives_upgrade(group, mixed_members):
     assert controller(update) == ()
     run_init(new)
     assert controller(update) == () and root("SELECT COUNT(*) FROM galera_lease.guard_receipt") == ((1,),)
-    assert root(claim_sql.format("m1")) == () and controller(update) == NO_REFERENCED_ROW
+    assert claim(root, group.lease, 2, "m1") == () and controller(update) == NO_REFERENCED_ROW
     assert root("CALL galera_lease.unprotect_table('app', 'job')") == ()

@@ -120,7 +120,7 @@ def test_step_repairs_the_replicas_that_need_it(members, replicas, way):
 @pytest.mark.parametrize("way", [run_init, run_printed_sql])
 def test_replicas_that_a_release_has_stopped_follow_the_upgrade(group, members, replicas, way):
     replicas.start()
-    install(members[0], released.Release("66e4f86e"))
+    install(members[0], released.FIFTH)
     run_init(members[0])
     also = {"ignore-db=galera_lease": 1049, "wild-ignore-table=mysql.%": 1449}
     assert replicas.stopped() == NEED_THE_STEP | also

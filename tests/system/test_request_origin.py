@@ -47,9 +47,8 @@ def fail_back(leader, preferred):
     wait_leads(preferred)
 
 
-@pytest.mark.parametrize(
-    "upgrade, released_asks", [(run_init, False), pytest.param(run_printed_sql, True, marks=pytest.mark.full)]
-)
+@pytest.mark.full
+@pytest.mark.parametrize("upgrade, released_asks", [(run_init, False), (run_printed_sql, True)])
 def test_failback_and_stop_before_and_after_the_upgrade(group, lab, upgrade, released_asks):
     first, best = group.add(1), group.add(2, priority=200, failback_after="1s")
     old, new = (best, first) if released_asks else (first, best)

@@ -1,4 +1,4 @@
-"""init upgrades the schema of the last release while that release works, on nodes with several appliers."""
+"""init upgrades the schema of a release while that release works, on nodes with several appliers."""
 
 import collections
 import concurrent.futures
@@ -73,10 +73,11 @@ def crash_reports(lab):
     return "\n".join(log.partition("got signal")[2][:6000] for log in logs)
 
 
-def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab):
+@released.each((released.FIFTH, *released.LATEST_FORMS))
+def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab, release):
     members = leader, *followers = [add_member(group, index, ttl="10s") for index in (1, 2, 3)]
     for member in members:
-        install(member, released.LATEST)
+        install(member, release)
         member.write_config()
     drop_schema(leader.node)
     write(leader, "etc/a.cnf", "a=1\n")
@@ -109,7 +110,8 @@ def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab):
                 done = leader.cli("init", "--socket", str(node.socket), timeout=120)
             print(number, {name: dict(counts) for name, counts in results.items()})
             assert lab.is_complete(), crash_reports(lab)
-            assert done.returncode == 0 and "replaced VIEW" in done.stdout, done.stderr
+            assert done.returncode == 0, done.stderr
+            assert ("schema: replaced" in done.stdout) == release.has_older_schema(), done.stdout
     write_and_store(leader, "etc/b.cnf", "b=1\n")
     assert len(group.observer.spans()) == 1 and set(results.pop("guard")) == {"ok"}
     assert all("(error 1213)" in text or text == "ok" for text in results.pop("verbs"))

@@ -120,7 +120,7 @@ def test_switchover_into_a_long_write_stall_loses_nothing(group, lab, kind, seco
     assert "keeps leading" not in first.log_text()
 
 
-@releases.each(releases.WITHOUT_SYNC, in_ci=(releases.THIRD,))
+@releases.each(releases.WITHOUT_SYNC)
 def test_released_sidecar_leads_only_after_files_off(group, release, released_tree):
     new = add_member(group, 1)
     old = add_released(group, 2, release, released_tree)

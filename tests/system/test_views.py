@@ -15,6 +15,7 @@ from sql_session import Session
 pytestmark = pytest.mark.any_server
 
 # Gives each view a row, except those about stalls.
+NEW_COLUMNS = {"member_detail": "proven_fence", "event": "request_origin|last_push"}  # since 0.4.0
 ROWS = (
     "UPDATE lease SET sync = 1, renewed_at = '2020-01-01', holder = 'a' WHERE name = '{0}'",
     "INSERT INTO lease (name, ttl_ms, stopped_at) VALUES ('{0}.', 100, NOW())",
@@ -195,10 +196,11 @@ def random_history(rng):
 
 
 @pytest.mark.deep
-def test_upgrade_keeps_rows_and_privileges(group, lab):
+@released.each((released.FIFTH, *released.LATEST_FORMS), in_ci=[released.LATEST])
+def test_upgrade_keeps_rows_and_privileges(group, lab, release):
     member = group.add(1)
     drop_schema(member.node)
-    install(member, released.LATEST)
+    install(member, release)
     member.write_config()
     run_init(member)
     root = Session(member.node)
@@ -210,7 +212,7 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
         )
         assert root(f"INSERT INTO lease (name, ttl_ms, sync) VALUES ('h{seed}', 1000, {seed % 4 > 0})") == ()
         assert root(f"INSERT INTO event (lease, epoch, member, what, reason, at, alarm) VALUES {rows}") == ()
-    views = re.findall(r"GRANT SELECT ON galera_lease\.(\w+)", released.LATEST.source("sql/80_roles.sql"))
+    views = re.findall(r"GRANT SELECT ON galera_lease\.(\w+)", release.source("sql/80_roles.sql"))
     views = set(views) & set(public_views(root))
     roles = "owner@localhost", "reader", "operator", "sidecar", "controller"
     root("SET timestamp = UNIX_TIMESTAMP() + 100")
@@ -233,7 +235,9 @@ def test_upgrade_keeps_rows_and_privileges(group, lab):
     for role in roles:
         added = {grant for (grant,) in after[role] - before[role]}
         assert before.pop(role) <= after[role] and all("EXECUTE ON PROCEDURE" in g for g in added), role
-    after["member_detail"] = [line for line in after["member_detail"] if "`proven_fence`" not in line]
-    after["event"] = [line for line in after["event"] if not re.search("`(request_origin|last_push)`", line)]
+    for name, columns in NEW_COLUMNS.items():
+        after[name] = [
+            line for line in after[name] if line in before[name] or not re.search(f"`({columns})`", line)
+        ]
     for name, rows in before.items():
         assert sorted(set(after[name]) ^ set(rows)) == [] and len(after[name]) == len(rows), name
