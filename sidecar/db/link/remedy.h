@@ -10,6 +10,11 @@ const char *remedy_for(unsigned error);
 /* The same for a connection that could not be opened. A write stall is not the cause then. */
 const char *remedy_for_connect(unsigned error);
 
+/* Only for a fault of the server itself, which any account and statement can meet: a full tmpdir, say. */
+const char *remedy_for_server_fault(unsigned error);
+
+/* For a failed connect that has no remedy of its own, such as error 2002. */
+#define REMEDY_UNREACHABLE "check that mariadbd runs there, and that the member can reach its port or socket"
 #define REMEDY_NO_QUORUM                                                                                     \
     "bring the other nodes back, or repair the network. Bootstrap only if you have made sure that all "      \
     "other nodes are off, and not just unreachable: otherwise two controllers run"
