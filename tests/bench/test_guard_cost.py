@@ -18,9 +18,9 @@ SMALL = {
         Figure("a transaction with guard(): added time", "ms", TIME, 0.5),
         Figure("a transaction with guard(): added replication", "bytes", BYTES, 700),
     ),
-    "protected": (  # R30 costs a row of guard_receipt, which 0.4.0 does not write
-        Figure("a transaction on a protected table: added time", "ms", Tolerance(2, 0.1), 0.5),
-        Figure("a transaction on a protected table: added replication", "bytes", Tolerance(1.05, 300), 800),
+    "protected": (
+        Figure("a transaction on a protected table: added time", "ms", TIME, 0.5),
+        Figure("a transaction on a protected table: added replication", "bytes", BYTES, 800),
     ),
 }
 PLAIN = Figure("a transaction without a guard", "ms")
