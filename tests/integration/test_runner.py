@@ -88,12 +88,13 @@ def test_run_passes_if_all_has_run(tree):
     assert tree.output.endswith(" passed, 0 failed\n")
 
 
-def test_group_counts_what_the_machine_cannot_run(tree):
+def test_group_counts_what_the_machine_cannot_run(tree, slices):
     tree.script("tests/lib/debian", LACKS)
     tree.mysqld.unlink()
-    assert tree.run("ci") == (0, 4)
-    assert "not run: bullseye: it lacks a thing\n" in tree.output.partition(" s in all")[2]
-    assert tree.run("ci", "trixie") == (1, 4)
+    assert tree.run("ci") == (0, 1)
+    assert "not run: fleet: it lacks a thing\n" in tree.output.partition(" s in all")[2]
+    assert tree.run("ci", "trixie") == (1, 1)
+    assert tree.run("slice", slices["mysql, 1"]) == tree.run("slice", slices["bullseye, 1"]) == (0, 1)
 
 
 @pytest.mark.parametrize("suite, parts", [("fleet", 1), ("mysql", 1), ("packages", 3), ("mutants", 2)])
@@ -116,20 +117,20 @@ def test_bug_in_the_fleets_harness_fails(tree):
 
 
 @pytest.mark.parametrize("micromamba", ["exit 1", "exit 77", "true"])
-def test_failed_installation_of_mysql_fails(tree, micromamba):
+def test_failed_installation_of_mysql_fails(tree, slices, micromamba):
     tree.mysqld.unlink()
     tree.script("bin/micromamba", micromamba)
-    assert tree.run("ci") == (1, 0)
+    assert tree.run("slice", slices["mysql, 1"]) == (1, 0)
 
 
-def test_wrong_path_of_mysql_fails(tree):
+def test_wrong_path_of_mysql_fails(tree, slices):
     tree.env["GALERA_LEASE_MYSQLD"] = str(tree.root / "missing")
-    assert tree.run("ci") == (1, 0)
+    assert tree.run("slice", slices["mysql, 1"]) == (1, 0)
 
 
 @needs_root
-@pytest.mark.parametrize("mirror_works, counts", [(True, (0, 3)), (False, (3, 0))])
-def test_release_is_skipped_only_if_a_working_mirror_lacks_it(tree, mirror_works, counts):
+@pytest.mark.parametrize("mirror_works, counts", [(True, (0, 2)), (False, (2, 0))])
+def test_release_is_skipped_only_if_a_working_mirror_lacks_it(tree, slices, mirror_works, counts):
     tree.use_real("lib/debian")
     tree.script("bin/debootstrap", "exit 1")
     tree.script("bin/apt-get", f"case $3 in *SITE*) echo copy:{tree.root}/mirror ;; *) echo own ;; esac")
@@ -138,7 +139,7 @@ def test_release_is_skipped_only_if_a_working_mirror_lacks_it(tree, mirror_works
         tree.path(f"scripts/{release}").touch()
     if mirror_works:
         tree.path("mirror/dists/own/InRelease").write_text("Suite: own\n")
-    assert tree.run("ci") == counts
+    assert tree.run("ci", "slice", slices["trixie, 1"]) == counts
 
 
 @pytest.mark.parametrize(
@@ -154,7 +155,7 @@ def test_program_without_a_clean_end_fails(tree, program):
 
 @pytest.fixture
 def slices(tree):
-    """The real parts, with a few tests. The first has two slices. Returns the numbers of the slices."""
+    """The real parts, with a few tests. The first has two slices. Returns the slices' numbers by name."""
     for name in "runner/slices", "debian/fleet.txt", "debian/bullseye.txt", "debian/trixie.txt":
         tree.use_real(name)
     table = re.sub(r"slices = \d+", "slices = 1", (TESTS / "runner/slices.ini").read_text())
@@ -163,18 +164,19 @@ def slices(tree):
         tree.path(f"tests/mutants/test_{name}.patch").write_text("Driver: unit core\n")
     tree.path("pytest.py").write_text(r"print('test_x.py::test_a[a b]\ntest_x.py::test_b')")
     listed = subprocess.check_output([tree.root / "tests/runner/slices", "list"], text=True)
-    return re.findall(r"(?m)^ ?(\d+)", listed)
+    return {name: number for number, name in re.findall(r"(\d+)  (.*) of", listed)}
 
 
 def single_tests(calls):
     """Each call once for each test that it names."""
-    test = re.compile(r" (?:\S*test_\S+(?: b])?|unit|integration)")
+    test = re.compile(r" (?:\S*test_\S+(?: b])?|unit|integration|quickstart)")
     return sorted((test.sub("", call), name) for call in calls for name in test.findall(call) or [""])
 
 
 def test_ci_and_the_slices_run_all_that_full_runs(tree, slices):
-    calls = tree.calls() + tree.calls("ci") + [call for n in slices for call in tree.calls("slice", n)]
-    assert tree.output.splitlines()[-2] == f"repeat this slice with: tests/run slice {slices[-1]}"
+    calls = tree.calls() + tree.calls("ci")
+    calls += [call for number in slices.values() for call in tree.calls("slice", number)]
+    assert tree.output.splitlines()[-2] == f"repeat this slice with: tests/run slice {len(slices)}"
     assert single_tests(calls) == single_tests(tree.calls("full", "--seed", "1"))
 
 
@@ -187,11 +189,10 @@ def test_full_runs_each_suite(tree, slices):
     assert programs(tree.calls(*suites, "--short")) - programs(tree.calls("full")) == set()
 
 
-def test_fixed_part_leaves_out_only_what_the_slices_have(tree):
+def test_ci_leaves_out_only_what_the_slices_have(tree):
     assert {call.split(" ", 2)[2] for call in tree.calls() + tree.calls("ci") if "pytest" in call} == {
         "tests/system -n 4 -m not deep and not full",
         "tests/system -n 2 -m deep and not full",
-        "tests/system -m not deep and not full --mysql -n 3",
         "tests/fleet -m not full",
     }
 
@@ -202,6 +203,21 @@ def test_ci_runs_the_model_that_the_default_leaves_out(tree):
         "--suite integration",
         "--suite model",
     ]
+
+
+def test_ci_fails_for_a_mutant_that_survives_its_scenario(tree):
+    assert "mutants/kill --scenarios" in tree.calls("ci")
+    tree.script("tests/mutants/kill", "echo FAIL mutant a; echo 0 passed, 1 failed")
+    assert tree.run("ci") == (1, 0)
+
+
+@pytest.mark.parametrize("failing, status", [("none", 0), ("", 1), ("ci", 1)])
+def test_ci_prints_its_ratio_and_fails_only_for_a_test(tree, failing, status):
+    """A function stands in for tests/run, so it can set the shell's clock."""
+    tree.use_real("../.ci/run")
+    script = f'tests/run() {{ ((SECONDS += $# ? 500000 : 100000)); [ "$*" != "{failing}" ]; }}; . "$0"'
+    done = subprocess.run(["bash", "-c", script, tree.root / ".ci/run"], stdout=subprocess.PIPE, text=True)
+    assert done.returncode == status and ": 6.00 times the " in done.stdout
 
 
 def test_unknown_slice_fails(tree, slices):

@@ -1,5 +1,4 @@
-"""Each test is in the fixed part of CI, or in exactly one slice. test_runner.py shows that tests/run runs
-them."""
+"""Each test that CI leaves out is in exactly one slice. test_runner.py shows that tests/run runs them."""
 
 import pathlib
 import re
@@ -39,27 +38,27 @@ def copy(tmp_path):
     return tmp_path
 
 
-# test_runner.py pins the markers of the fixed part.
+# test_runner.py pins the markers of CI.
 @pytest.mark.parametrize(
-    "part, suite, fixed",
+    "part, suite, in_ci",
     [
         ("system", ["system"], "not full"),
-        ("mysql", ["system", "--mysql"], "not deep and not full"),
+        ("mysql", ["system", "--mysql"], None),
         ("fleet", ["fleet"], "not full"),
         ("watchdog", ["watchdog"], None),
         ("bench", ["bench"], None),
     ],
 )
-def test_slices_have_the_rest_of_each_suite(monkeypatch, part, suite, fixed):
+def test_slices_have_the_rest_of_each_suite(monkeypatch, part, suite, in_ci):
     monkeypatch.setenv("GALERA_LEASE_BENCH_SHORT", "1")
-    rest = collected(*suite, "-m", f"not ({fixed})" if fixed else "")
+    rest = collected(*suite, "-m", f"not ({in_ci})" if in_ci else "")
     assert sorted(sliced(part)) == sorted(rest)
 
 
 @pytest.mark.parametrize("release", ["bullseye", "trixie"])
-def test_slices_have_the_rest_of_other_releases(release):
-    rest = (ROOT / f"tests/debian/{release}.txt").read_text().partition("\n\n")[2]
-    assert sorted(sliced(release)) == sorted(["unit", "integration", *re.findall("(?m)^tests.*", rest)])
+def test_slices_have_all_tests_of_other_releases(release):
+    listed = re.findall("(?m)^tests.*", (ROOT / f"tests/debian/{release}.txt").read_text())
+    assert sorted(sliced(release)) == sorted(["unit", "integration", "quickstart", *listed])
 
 
 def test_new_mutant_lands_in_a_slice(copy):
@@ -75,20 +74,3 @@ def test_new_file_lands_in_a_slice_unless_it_is_broken(copy):
     (copy / "tests/watchdog/test_broken.py").write_text("import what_is_missing\n")
     with pytest.raises(SystemExit, match="what_is_missing"):
         sliced("watchdog", copy)
-
-
-def test_commit_decides_the_slice(copy, monkeypatch):
-    for variable in "GIT_AUTHOR_DATE", "GIT_COMMITTER_DATE":
-        monkeypatch.setenv(variable, "2020-01-01T00:00:00Z")
-    git = "git", "-C", copy, "-c", "user.name=test", "-c", "user.email=test@test.invalid"
-    table = copy / f"{SLICES}.ini"
-    table.write_text("[system]\nslices = 2\n[fleet]\nslices = 1\n")
-    lines(*git, "init", "--quiet")
-    lines(*git, "add", table)
-    chosen = []
-    for _ in range(12):
-        lines(*git, "commit", "--allow-empty", "--message=next")
-        chosen += lines(copy / SLICES, "of")
-    assert set(chosen) == {"1", "2", "3"}
-    table.write_text("[system]\nslices = 100\n")
-    assert lines(copy / SLICES, "of", "HEAD~11") == chosen[:1]
