@@ -213,20 +213,26 @@ BEGIN
 END$$
 
 -- For galera-lease check: lists the objects of the schema, including those that the caller may not see.
+-- The checksums show whether a routine or the owner's grants differ between two nodes.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.list_objects()
     READS SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'the tables, views, routines, triggers and constraints of this schema'
 BEGIN
-    SELECT CAST(CONCAT(IF(table_type = 'VIEW', 'VIEW ', 'TABLE '), table_name) AS BINARY) AS object
+    SELECT CAST(CONCAT(IF(table_type = 'VIEW', 'VIEW ', 'TABLE '), table_name) AS BINARY) AS object, 0 AS crc
         FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%'
-    UNION ALL SELECT CONCAT(routine_type, ' ', routine_name) FROM information_schema.routines
-        WHERE routine_schema = 'galera_lease'
-    UNION ALL SELECT CONCAT('TRIGGER ', trigger_name) FROM information_schema.triggers
+    UNION ALL SELECT CONCAT(routine_type, ' ', routine_name),
+            CRC32(CONCAT_WS(' ', CRC32(security_type), CRC32(routine_definition)))
+        FROM information_schema.routines WHERE routine_schema = 'galera_lease'
+    UNION ALL SELECT CONCAT('TRIGGER ', trigger_name), 0 FROM information_schema.triggers
         WHERE event_object_schema = 'galera_lease'
-    UNION ALL SELECT CONCAT('CONSTRAINT ', constraint_name) FROM information_schema.table_constraints
-        WHERE table_schema = 'galera_lease' AND table_name IN ('lease', 'epoch', 'request', 'writer');
+    UNION ALL SELECT CONCAT('CONSTRAINT ', constraint_name), 0 FROM information_schema.table_constraints
+        WHERE table_schema = 'galera_lease' AND table_name IN ('lease', 'epoch', 'request', 'writer')
+    UNION ALL SELECT 'USER galera_lease_owner@localhost', BIT_XOR(CRC32(privilege_type))
+        FROM information_schema.schema_privileges
+        WHERE table_schema = 'galera_lease' AND grantee LIKE '_galera_lease_owner_@_localhost_'
+        AND privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE', 'EXECUTE', 'TRIGGER');
 END$$
 
 -- Each of these files a request and returns its id. The leader acts on it: see CALL request_outcome(id).

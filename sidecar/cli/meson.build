@@ -15,7 +15,7 @@ libcli = static_library('cli',
   'setup/units_drop_in.c', 'setup/verb_disable.c', 'setup/verb_enable.c', 'successor.c', 'terminal.c',
   'times.c', 'verb_check.c', 'verb_forget.c', 'verb_history.c', 'verb_init.c', 'verb_list.c', 'verb_replay.c',
   'verb_request.c', 'verb_run.c', 'verb_selftest.c', 'verb_status.c', 'verb_stop.c', 'verbs.c', 'wrap.c',
-  'hook_lint.c', 'setup/enable_hooks.c',
+  'hook_lint.c', 'other_nodes.c', 'setup/enable_hooks.c',
   include_directories: inc_sidecar, dependencies: cli_deps,
   c_args: '-DGALERA_LEASE_UNITDIR="@0@"'.format(unitdir))
 cli_dep = declare_dependency(link_with: libcli, include_directories: inc_sidecar, dependencies: cli_deps)

@@ -7,6 +7,7 @@
 #include "cli/admin.h"
 #include "cli/arguments.h"
 #include "cli/cli.h"
+#include "cli/other_nodes.h"
 #include "cli/raise_epoch.h"
 #include "cli/replica_warning.h"
 #include "db/link/remedy.h"
@@ -19,6 +20,7 @@
 #include "util/macro.h"
 
 #define UNKNOWN_PASSWORD "unknown" /* for plans that are only printed or previewed */
+#define NOTE_SIZE        4096
 #define LOGIN_LIMIT_NS   (3 * LEASE_NS_PER_S)
 
 static size_t count_sockets(const struct config *c)
@@ -211,17 +213,23 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
     }
     output_error("init stopped at %s: %s; the completed steps stay, and init may be repeated", step,
                  r < 0 ? strerror(-r) : error->text);
-    if (r == SCHEMA_FAILED && error->error == ER_NOT_VALID_PASSWORD)
+    if (r == SCHEMA_FAILED && answer_system_table_broken(error->error))
+        output_error("%s cannot run our routines, and a takeover and guard() need them", error->endpoint);
+    if (r == SCHEMA_FAILED &&
+        (error->error == ER_NOT_VALID_PASSWORD || remedy_for_server_fault(error->error)))
         fprintf(stderr, "      do: %s\n", remedy_for(error->error));
     return timed_out ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
 static int report_guard_failure(const struct cli_options *o, const struct blocking_error *error)
 {
-    output_error("the schema is installed and members can lead, but galera_lease.guard() does not "
-                 "work: %s. Do not rely on it or on protect_table\n"
-                 "      do: if the schema is old, repeat this as an administrator (--user)",
-                 error->text);
+    output_error("the schema is installed, but galera_lease.guard() does not "
+                 "work: %s. Do not rely on it or on protect_table. A takeover uses the same tables, and may "
+                 "fail, too\n"
+                 "      do: %s",
+                 error->text,
+                 remedy_for_server_fault(error->error)
+                     ?: "if the schema is old, repeat this as an administrator (--user)");
     if (!is_called_by_enable(o))
         fprintf(stderr, advise("          To see other causes: {check}\n"));
     return CLI_FAILED;
@@ -286,11 +294,11 @@ static int raise_epoch_if_restored(const struct config *c, struct blocking *db, 
 }
 
 static int apply_schema(const struct cli_options *o, const struct config *c, struct schema_plan *plan,
-                        struct blocking *db)
+                        struct blocking *db, bool with_other_nodes)
 {
     json_auto_t *repairs = o->json ? json_array() : NULL;
     char old_cluster[WORKER_CLUSTER_UUID_SIZE], new_cluster[WORKER_CLUSTER_UUID_SIZE],
-        step[SCHEMA_STEP_SIZE] = "";
+        step[SCHEMA_STEP_SIZE] = "", note[NOTE_SIZE] = "";
     struct blocking_error error = {0};
 
     plan->on_change = report_repair;
@@ -309,6 +317,10 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
     r = raise_epoch_if_restored(c, db, o->restored);
     if (r == CLI_OK)
         r = check_socket_login(c, db);
+    if (r == CLI_OK && with_other_nodes)
+        r = other_nodes_check(c, plan->sidecar.password, db, note, sizeof note);
+    if (r == CLI_OK)
+        fputs(note, o->json ? stderr : stdout);
     return r == CLI_OK ? print_result(o, plan) : r;
 }
 
@@ -448,7 +460,7 @@ static int run(const struct cli_options *o, bool previewed)
         return r;
     set_account_hosts(o, &config, host, &plan);
     r = previewed ? CLI_OK : preview(o, &plan, db);
-    return r == CLI_OK ? apply_schema(o, &config, &plan, db) : r;
+    return r == CLI_OK ? apply_schema(o, &config, &plan, db, !previewed) : r;
 }
 
 int verb_init_previewed(const struct cli_options *o)

@@ -21,12 +21,16 @@ void doctor_check_certificates(const struct doctor_facts *facts, struct findings
 void doctor_check_schema(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_protection(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_selftest(const struct doctor_facts *facts, struct findings *f);
-void doctor_check_grants(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_members(const struct doctor_facts *facts, const struct lease_report *report,
                           struct findings *f);
 void doctor_check_sync(const struct doctor_facts *facts, const struct lease_report *report,
                        struct findings *f);
 void doctor_check_host(const struct doctor_facts *facts, struct findings *f);
+
+/* The routines and grants of each node. With @merge, a finding of all nodes comes once, and names none. */
+void doctor_check_catalogs(const struct doctor_facts *facts, bool merge, struct findings *f);
+void doctor_check_grants(const struct doctor_facts *facts, const struct doctor_node *node,
+                         struct findings *f);
 
 /* A lagging node, or a pulse that cannot be read. */
 void doctor_check_current_stall(const struct doctor_facts *facts, struct findings *f);

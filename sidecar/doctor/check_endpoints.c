@@ -22,9 +22,13 @@ static const char *connect_remedy(const struct doctor_facts *facts, const struct
 
     if (facts->password_unknown && n->error == ER_ACCESS_DENIED_ERROR)
         return "repair password_file first: this login had no password";
-
-    return remedy ? remedy
-                  : "check that mariadbd runs there, and that this host can reach its port or socket";
+    if ((n->error == ER_ACCESS_DENIED_ERROR || n->error == ER_ACCESS_DENIED_NO_PASSWORD_ERROR) &&
+        doctor_any_node_usable(facts))
+        return advise(
+            "another node accepts this login, so run {init} on this node. Add --change-password if it "
+            "asks for that. Other causes: the account's host; tls = false while the server has "
+            "require_secure_transport; or, on a unix socket, an anonymous account, ''@localhost");
+    return remedy ?: REMEDY_UNREACHABLE;
 }
 
 static void check_version(const struct doctor_node *n, struct findings *f)
@@ -104,6 +108,13 @@ static void check_node_state(const struct doctor_facts *facts, const struct doct
                      n->server.galera ? "Primary and Synced" : "a server without Galera", n->server.version);
 }
 
+/* The server is up in all these cases. */
+static bool refuses_login(unsigned error)
+{
+    return answer_login_refused(error) || error == ER_MUST_CHANGE_PASSWORD ||
+           error == ER_NEW_ABORTING_CONNECTION;
+}
+
 /* R9: if the epoch cannot be read on the controller's node, the controller never starts on this host. */
 static void check_controller_endpoint(const struct doctor_facts *facts, struct findings *f)
 {
@@ -112,10 +123,14 @@ static void check_controller_endpoint(const struct doctor_facts *facts, struct f
     DOCTOR_FOREACH_NODE (n, facts) {
         if (strcmp(n->endpoint, endpoint) != 0)
             continue;
-        if (!n->reached && n->error == ER_ACCESS_DENIED_ERROR)
+        if (!n->reached && refuses_login(n->error))
             findings_add(f, FINDING_FAIL, "endpoint", endpoint, connect_remedy(facts, n),
-                         "the controller of this host uses this node, and it refuses the sidecar's login. "
-                         "Open connections keep working; after a restart this member is not elected");
+                         "the controller of this host uses this node, and it refuses the sidecar's login. A "
+                         "failover often needs a new login, and this member then cannot take over");
+        else if (!n->reached && n->error == CR_UNKNOWN_HOST)
+            findings_add(f, FINDING_WARN, "endpoint", endpoint, connect_remedy(facts, n),
+                         "the controller of this host uses this node. A running sidecar keeps its last "
+                         "addresses; after a restart this member is not elected until the name resolves");
         else if (!n->reached || (n->server.galera && !n->server.primary))
             findings_add(f, FINDING_WARN, "endpoint", endpoint,
                          "bring that database node back; if the controller uses another one, name it in "
@@ -127,6 +142,12 @@ static void check_controller_endpoint(const struct doctor_facts *facts, struct f
 void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f)
 {
     DOCTOR_FOREACH_NODE (n, facts) {
+        if (!n->reached && n->error == CR_UNKNOWN_HOST) {
+            findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_remedy(facts, n),
+                         "its name cannot be resolved, so the server was not asked: %s (error %u)",
+                         n->error_text, n->error);
+            continue;
+        }
         if (!n->reached) {
             findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_remedy(facts, n),
                          "a sidecar cannot use it: %s (error %u)",

@@ -219,7 +219,6 @@ void doctor_check_all(const struct doctor_facts *facts, struct findings *f)
     doctor_check_schema(facts, f);
     doctor_check_protection(facts, f);
     doctor_check_selftest(facts, f);
-    doctor_check_grants(facts, f);
     doctor_check_sync(facts, &report, f);
     doctor_check_members(facts, &report, f);
     doctor_check_host(facts, f);

@@ -6,7 +6,7 @@
 static bool all_nodes_current(const struct doctor_facts *facts)
 {
     DOCTOR_FOREACH_NODE (n, facts)
-        if (n->freshness.stale_ms > 0 || (n->server.galera && !n->server.synced) || n->unknown[0])
+        if (n->freshness.stale_ms > 0 || (n->server.galera && !n->server.synced) || n->unknown.text[0])
             return false;
     return true;
 }

@@ -8,15 +8,11 @@
 #include "doctor/check.h"
 #include "util/advice.h"
 #include "util/macro.h"
+#include "util/parse.h"
 
 static void check_schema_version(const struct doctor_node *n, struct findings *f)
 {
-    if (n->server.schema == SCHEMA_VERSION)
-        return;
-    if (n->server.schema == WORKER_SCHEMA_NONE)
-        findings_add(f, FINDING_FAIL, "schema", n->endpoint, advise(DOCTOR_INIT_REMEDY),
-                     "there is no schema galera_lease, or the account may not see it");
-    else
+    if (n->server.schema > SCHEMA_VERSION)
         findings_add(
             f, FINDING_FAIL, "schema", n->endpoint, "run the same version of galera-lease on every host",
             "the schema has version %u, this program knows %u", n->server.schema, (unsigned)SCHEMA_VERSION);
@@ -49,26 +45,10 @@ static size_t check_tables_exist(const struct doctor_database *d, struct finding
     return missing;
 }
 
-/* The lease works with SQL code of an earlier version. A missing part may be needed at the next takeover. */
-static size_t check_schema_objects(const struct schema_report *r, struct findings *f)
-{
-    if (!r->known)
-        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL, advise(DOCTOR_INIT_REMEDY),
-                     "the schema is from an earlier version of galera-lease, or parts of it are missing");
-    if (r->missing_count > 0)
-        findings_add(f, FINDING_FAIL, "schema", NULL, advise(DOCTOR_INIT_REMEDY),
-                     "%u part(s) are missing: %s", r->missing_count, r->missing);
-    if (r->outdated_count > 0)
-        findings_add(f, r->older_revision ? FINDING_WARN_EXIT_0 : FINDING_WARN, "schema", NULL,
-                     advise(DOCTOR_INIT_REMEDY), "%u part(s) are from an earlier version of galera-lease: %s",
-                     r->outdated_count, r->outdated);
-    return !r->known + r->missing_count + r->outdated_count;
-}
-
 /* Sidecars before 0.5.0 call that function. If it fails, they cannot read the member table. */
 static void check_schema_parses(const struct doctor_facts *facts, struct findings *f)
 {
-    const struct schema_report *r = &facts->database.schema;
+    const struct schema_report *r = facts->database.schema;
 
     if (!schema_report_is_before(r, SCHEMA_REVISION_FOR_SET_PATH))
         return;
@@ -101,7 +81,7 @@ static void check_form(const struct doctor_facts *facts, struct findings *f)
 {
     const char *remedy = advise("once all sidecars run 0.5.0 or later: {init --lease-table plain}. It says "
                                 "what must be stopped for that");
-    enum schema_form form = facts->database.schema.form;
+    enum schema_form form = facts->database.schema->form;
 
     if (form == SCHEMA_FORM_TRIGGERS && !facts->config->standalone)
         findings_add(f, FINDING_WARN_EXIT_0, "schema", "lease", remedy,
@@ -122,11 +102,11 @@ static void check_cluster_recorded(const struct doctor_facts *facts, struct find
                             "may not read it), so a member could lead on a restored copy: {init} adds it"));
 }
 
-static void check_tables(const struct doctor_database *d, struct findings *f)
+static void check_tables(const struct doctor_database *d, size_t problems, struct findings *f)
 {
-    size_t good = 0, problems = check_schema_objects(&d->schema, f);
+    size_t good = 0;
 
-    if (!d->tables_read || !d->schema.known || d->schema.older_revision)
+    if (!d->tables_read || !d->schema->known || d->schema->older_revision)
         problems += check_tables_exist(d, f);
     for (size_t i = 0; i < d->table_count; i++) {
         if (strcasecmp(d->tables[i].engine, "InnoDB") != 0)
@@ -144,7 +124,7 @@ static void check_tables(const struct doctor_database *d, struct findings *f)
         findings_add(f, FINDING_OK, "schema", NULL, NULL,
                      "version %u, revision %" PRIu64 "; the %zu tables that the account may see are InnoDB "
                      "and have primary keys (epoch and guard are not checked: the account must not see them)",
-                     (unsigned)SCHEMA_VERSION, d->schema.revision, good);
+                     (unsigned)SCHEMA_VERSION, d->schema->revision, good);
 }
 
 static void check_lease(const struct doctor_facts *facts, struct findings *f)
@@ -187,23 +167,50 @@ static void check_lease(const struct doctor_facts *facts, struct findings *f)
                      ttl_ms);
 }
 
+static size_t count_schema_findings(const struct findings *f)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < f->count; i++)
+        count += strcmp(f->list[i].topic, "schema") == 0 && !f->list[i].code;
+    return count;
+}
+
+/* An endpoint that does not answer has its own finding. */
+static void note_unseen_nodes(const struct doctor_facts *facts, struct findings *f)
+{
+    uint64_t nodes = 0, size;
+
+    DOCTOR_FOREACH_NODE (n, facts)
+        if (parse_u64(doctor_node_value(n, "wsrep_cluster_size"), &size) == 0)
+            nodes = max_u64(nodes, size);
+    if (nodes > facts->node_count)
+        findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
+                     "only %zu of the cluster's %" PRIu64
+                     " nodes are in endpoints. Each keeps its own routines, "
+                     "grants and settings: run check on the other hosts, too",
+                     facts->node_count, nodes);
+}
+
 void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)
 {
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].reached && (!facts->nodes[i].server.galera || facts->nodes[i].server.primary))
             check_schema_version(&facts->nodes[i], f);
+    doctor_check_catalogs(facts, true, f);
     if (!facts->database.connected) {
         findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
                      "no endpoint is usable: tables, lease, rights and members are not checked");
         return;
     }
     if (doctor_knows(facts, DOCTOR_PART_SCHEMA)) {
-        check_tables(&facts->database, f);
+        check_tables(&facts->database, count_schema_findings(f), f);
         check_schema_parses(facts, f);
-        check_dumps(&facts->database.schema, f);
+        check_dumps(facts->database.schema, f);
         check_form(facts, f);
     }
     if (doctor_knows(facts, DOCTOR_PART_CLUSTER))
         check_cluster_recorded(facts, f);
+    note_unseen_nodes(facts, f);
     check_lease(facts, f);
 }

@@ -10,8 +10,8 @@
 static void report_pass(const struct doctor_database *d, struct findings *f)
 {
     const struct selftest_row *pass = &d->selftest.decided;
-    bool changed = strcmp(pass->version, d->server.version) != 0 ||
-                   (!d->unknown[DOCTOR_PART_SCHEMA][0] && pass->revision != d->schema.revision);
+    bool changed =
+        strcmp(pass->version, d->server.version) != 0 || (d->schema && pass->revision != d->schema->revision);
 
     if (changed && !version_is_tested(d->server.version))
         findings_add(f, FINDING_WARN_EXIT_0, "selftest", NULL, advise(RUN_IT " again"),

@@ -1,16 +1,21 @@
 /* Checks the settings and the clock of each node. */
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "db/client/client.h"
 #include "doctor/check.h"
 #include "doctor/provider.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/strbuf.h"
 
 #define MARIADB_ONLY_SETTING "slave_run_triggers_for_rbr"
+#define IDLE_MARGIN_S        3 /* a ping waits for the next tick */
+#define GUARD_FAILS          "an application's guard() fails on this node, unless its session changes that"
 
 static const struct {
     const char *name, *wanted; /* a name with a dot is a provider option */
@@ -75,17 +80,75 @@ static void check_setting(const struct doctor_node *n, size_t i, struct findings
     }
 }
 
-/* Spare connections are used at least every few seconds. The server must not close them sooner. */
+/* The server must not close a connection between two uses. */
 static void check_wait_timeout(const struct doctor_facts *facts, const struct doctor_node *n,
                                struct findings *f)
 {
-    uint64_t seconds, wanted = 3 * facts->config->timing.ttl_ns / LEASE_NS_PER_S + 1;
+    const struct lease_timing *t = &facts->config->timing;
+    uint64_t idle_ns = max_u64(CLIENT_PING_INTERVAL_NS, max_u64(lease_timing_heartbeat_ns(t), t->poll_ns));
+    uint64_t seconds, wanted = idle_ns / LEASE_NS_PER_S + IDLE_MARGIN_S;
 
     if (parse_u64(doctor_node_value(n, "wait_timeout"), &seconds) == 0 && seconds < wanted)
         findings_add(f, FINDING_WARN, "setting", n->endpoint,
                      "SET GLOBAL wait_timeout = 28800, and in the server's configuration",
-                     "wait_timeout is %" PRIu64 " s, less than 3 ttl: the server closes the spare connection",
-                     seconds);
+                     "wait_timeout is %" PRIu64 " s: below %" PRIu64 " s the server can close a sidecar's "
+                     "connection between two uses",
+                     seconds, wanted);
+}
+
+/* ---- what an application's guard() needs ---- */
+
+/*
+ * The conditions of guard_row in sql/30_fencing.sql, and the right to write. Our own sessions set these, so
+ * only applications fail. tests/system/test_check_nodes.py keeps this list in step.
+ */
+static const struct guard_setting {
+    const char *name, *wanted;
+    bool pxc_only;
+} guard_settings[] = {
+    {"foreign_key_checks", "ON", false},
+    {"wsrep_on", "ON", false},
+    {"wsrep_trx_fragment_size", "0", false},
+    {"sql_log_bin", "ON", true}, /* it has no global value */
+    {"transaction_read_only", "OFF", false},
+    {"tx_read_only", "OFF", false}, /* its name before MariaDB 11.1 */
+};
+
+/* Finds the last "@name = value" in init_connect. It does not follow a CALL. */
+static bool find_assignment(const char *sql, const char *name, char ret_value[static 32])
+{
+    bool found = false;
+
+    for (const char *at = sql; (at = strcasestr(at, name)); at += strlen(name)) {
+        bool in_word = at > sql && (isalnum((unsigned char)at[-1]) || at[-1] == '_');
+
+        found |= !in_word && sscanf(at + strlen(name), " %*[:=] %31[A-Za-z0-9]", ret_value) == 1;
+    }
+    return found && strcasecmp(ret_value, "DEFAULT") != 0;
+}
+
+static void check_guard_setting(const struct doctor_node *n, const struct guard_setting *s,
+                                struct findings *f)
+{
+    const char *global = doctor_node_value(n, s->name);
+    char value[32];
+
+    if (s->pxc_only && n->server.server != SERVER_PXC)
+        return;
+    if (find_assignment(n->init_connect, s->name, value) && !provider_value_equals(value, s->wanted))
+        findings_add(f, FINDING_WARN, "setting", n->endpoint,
+                     "remove that from init_connect, also in the server's configuration",
+                     "init_connect sets %s to %s: " GUARD_FAILS, s->name, value);
+    if (!global[0] || provider_value_equals(global, s->wanted))
+        return;
+    if (strcmp(s->name, "wsrep_on") == 0 && !n->server.galera && !n->server.wsrep_off)
+        findings_add(f, FINDING_NOTE, "setting", n->endpoint,
+                     "if you need guard(), run this server with Galera",
+                     "wsrep_on is OFF: an application's guard() fails on MariaDB without Galera");
+    else
+        findings_add(f, FINDING_WARN, "setting", n->endpoint,
+                     FORMAT(128, "SET GLOBAL %s = %s, and in the server's configuration", s->name, s->wanted),
+                     "%s is %s, not %s: " GUARD_FAILS, s->name, global, s->wanted);
 }
 
 void doctor_check_settings(const struct doctor_facts *facts, struct findings *f)
@@ -97,12 +160,15 @@ void doctor_check_settings(const struct doctor_facts *facts, struct findings *f)
             continue;
         for (size_t i = 0; facts->nodes[n].server.galera && i < ARRAY_SIZE(wanted_settings); i++)
             check_setting(&facts->nodes[n], i, f);
+        for (size_t i = 0; i < ARRAY_SIZE(guard_settings); i++)
+            check_guard_setting(&facts->nodes[n], &guard_settings[i], f);
         check_wait_timeout(facts, &facts->nodes[n], f);
         checked += facts->nodes[n].server.galera;
     }
     if (checked > 0 && f->count == before)
         findings_add(f, FINDING_OK, "setting", NULL, NULL,
-                     "quorum rules, commit order, log flushing and wait_timeout are correct on %zu node(s)",
+                     "quorum rules, commit order, log flushing, wait_timeout and the settings for guard() "
+                     "are correct on %zu node(s)",
                      checked);
 }
 

@@ -39,7 +39,7 @@ static void check_this_host(const struct doctor_facts *facts, struct findings *f
     const struct doctor_sync *s = &facts->sync;
 
     if (d->lease_found && d->files.mode == SYNC_MODE_UNKNOWN && doctor_knows(facts, DOCTOR_PART_SCHEMA) &&
-        d->schema.revision < SCHEMA_REVISION_FOR_SYNC)
+        d->schema->revision < SCHEMA_REVISION_FOR_SYNC)
         findings_add(f, FINDING_FAIL, TOPIC, NULL, advise(DOCTOR_INIT_REMEDY),
                      "the schema is too old for the option sync, so this member is not elected");
     else if (d->files.mode == SYNC_MODE_UNKNOWN)

@@ -1,4 +1,5 @@
 /* Names the facts that could not be read. The other checks leave them out. */
+#include "db/link/remedy.h"
 #include "doctor/check.h"
 
 #define REPEAT_REMEDY "run check again. If this stays, look for a lock or an overload: SHOW PROCESSLIST"
@@ -6,8 +7,7 @@
 static const char *const part_names[DOCTOR_PARTS] = {
     [DOCTOR_PART_CONNECTION] = "the schema, the lease and its members",
     [DOCTOR_PART_SELFTEST] = "the result of the selftest",
-    [DOCTOR_PART_GRANTS] = "the rights of the account",
-    [DOCTOR_PART_SCHEMA] = "the parts of the schema",
+    [DOCTOR_PART_SCHEMA] = "the tables of the schema",
     [DOCTOR_PART_CLUSTER] = "which cluster the lease belongs to",
     [DOCTOR_PART_PULSE] = "the pulse table",
     [DOCTOR_PART_PROTECTION] = "whether tables are protected",
@@ -33,18 +33,36 @@ static void check_local_files(const struct doctor_facts *facts, struct findings 
                      "without status.json, it is unknown whether a sidecar runs on this host");
 }
 
+static const char *remedy_for_read(const struct doctor_failure *failure)
+{
+    /* After a login, only a view without its definer denies the access. */
+    if (failure->error == ER_NO_SUCH_USER || failure->error == ER_ACCESS_DENIED_ERROR)
+        return remedy_for(ER_NO_SUCH_USER);
+    return (answer_disconnected(failure->error) ? NULL : remedy_for(failure->error)) ?: REPEAT_REMEDY;
+}
+
+static void check_read(const char *endpoint, const char *what, const struct doctor_failure *failure,
+                       struct findings *f)
+{
+    if (failure->text[0])
+        findings_add(f, FINDING_WARN, "unknown", endpoint, remedy_for_read(failure), "cannot read %s: %s",
+                     what, failure->text);
+}
+
 void doctor_check_unknown(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
 
-    DOCTOR_FOREACH_NODE (n, facts)
-        if (n->unknown[0])
-            findings_add(f, FINDING_WARN, "unknown", n->endpoint, REPEAT_REMEDY,
+    DOCTOR_FOREACH_NODE (n, facts) {
+        if (n->unknown.text[0])
+            findings_add(f, FINDING_WARN, "unknown", n->endpoint, remedy_for_read(&n->unknown),
                          "a query failed, so this node's settings and state are not fully checked: %s",
-                         n->unknown);
+                         n->unknown.text);
+        check_read(n->endpoint, "the rights of the account", &n->catalog.grants_failure, f);
+        if (!doctor_failure_stops_routines(&n->catalog.schema_failure))
+            check_read(n->endpoint, "the parts of the schema", &n->catalog.schema_failure, f);
+    }
     for (enum doctor_part part = 0; part < DOCTOR_PARTS; part++)
-        if (d->unknown[part][0])
-            findings_add(f, FINDING_WARN, "unknown", d->endpoint, REPEAT_REMEDY, "cannot read %s: %s",
-                         part_names[part], d->unknown[part]);
+        check_read(d->endpoint, part_names[part], &d->unknown[part], f);
     check_local_files(facts, f);
 }

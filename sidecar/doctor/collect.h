@@ -19,6 +19,9 @@ struct doctor_login {
 /* Queries all endpoints in parallel, so a silent endpoint does not delay the others. */
 void doctor_collect_nodes(const struct doctor_login *login, struct doctor_facts *facts);
 
+/* For init: reads only the catalog of each endpoint, after that node has applied all earlier changes. */
+void doctor_collect_catalogs(const struct doctor_login *login, struct doctor_facts *facts);
+
 /* Reads the contents of the database through one usable endpoint. */
 void doctor_collect_database(const struct doctor_login *login, struct doctor_facts *facts);
 
@@ -37,6 +40,9 @@ void doctor_collect_certificates(struct doctor_facts *facts);
 void doctor_collect_check_hook(struct doctor_facts *facts);
 
 void doctor_facts_deinit(struct doctor_facts *facts);
+
+/* As blocking_take_failed_read(). */
+void doctor_take_failure(struct blocking *db, struct doctor_failure *ret);
 
 /* A part of doctor_collect_host(). */
 void doctor_collect_units(struct doctor_facts *facts);

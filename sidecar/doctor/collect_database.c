@@ -5,7 +5,6 @@
 
 #include "db/blocking/cluster.h"
 #include "db/sql/drill.h"
-#include "db/sql/node_sql.h"
 #include "db/sql/pulse.h"
 #include "db/blocking/report_read.h"
 #include "db/link/answer.h"
@@ -20,28 +19,41 @@
 /* A node that hangs in DDL on our tables shows nothing. The others show the stall that it causes. */
 static const struct doctor_node *choose_node(const struct doctor_facts *facts)
 {
-    const struct doctor_node *stale = NULL, *blocked = NULL;
+    const struct doctor_node *impaired = NULL, *blocked = NULL;
 
     DOCTOR_FOREACH_NODE (n, facts) {
         if (!doctor_node_usable(facts, n))
             continue;
         if (n->blocked)
             blocked = blocked ?: n;
-        else if (n->freshness.stale_ms > 0)
-            stale = stale ?: n;
+        else if (n->freshness.stale_ms > 0 || n->catalog.schema_failure.text[0])
+            impaired = impaired ?: n;
         else
             return n;
     }
-    return stale ?: blocked;
+    return impaired ?: blocked;
+}
+
+static bool shows_schema(const struct doctor_catalog *c)
+{
+    return c->read && !c->schema_failure.text[0] && !c->schema.lacks_list;
+}
+
+static const struct schema_report *choose_schema(const struct doctor_facts *facts,
+                                                 const struct doctor_node *chosen)
+{
+    if (shows_schema(&chosen->catalog))
+        return &chosen->catalog.schema;
+    DOCTOR_FOREACH_NODE (n, facts)
+        if (doctor_node_usable(facts, n) && shows_schema(&n->catalog))
+            return &n->catalog.schema;
+    return NULL;
 }
 
 /* Call this after the reads of @part. */
 static void finish_part(struct blocking *db, struct doctor_database *d, enum doctor_part part)
 {
-    struct blocking_error error;
-
-    if (blocking_take_failed_read(db, &error) != BLOCKING_OK)
-        utf8_copy(d->unknown[part], DOCTOR_TEXT_MAX, error.text);
+    doctor_take_failure(db, &d->unknown[part]);
 }
 
 static void query_tables(struct blocking *db, struct doctor_database *d)
@@ -56,18 +68,6 @@ static void query_tables(struct blocking *db, struct doctor_database *d)
         utf8_copy(d->tables[d->table_count].engine, sizeof d->tables[0].engine, table_text(t, i, 1));
         d->tables[d->table_count++].primary_key = strcmp(table_text(t, i, 2), "1") == 0;
     }
-}
-
-static void query_grants(struct blocking *db, struct doctor_database *d)
-{
-    _cleanup_(table_freep) struct table *role = blocking_query_or_null(db, NODE_ROLE_SQL);
-    _cleanup_(table_freep) struct table *grants = blocking_query_or_null(db, NODE_GRANTS_SQL);
-
-    if (role)
-        utf8_copy(d->role, sizeof d->role, table_text(role, 0, 0));
-    for (size_t i = 0; grants && i < grants->rows && d->grant_count < DOCTOR_GRANTS_MAX; i++)
-        if (!strstr(table_text(grants, i, 0), "`galera_lease`.`pulse_"))
-            utf8_copy(d->grants[d->grant_count++], DOCTOR_GRANT_TEXT_MAX, table_text(grants, i, 0));
 }
 
 static bool pulse_readable(struct blocking *db, const char *lease)
@@ -96,10 +96,7 @@ static void query_setup(struct blocking *db, const char *lease, struct doctor_da
 
     selftest_record_read(db, &d->selftest);
     finish_part(db, d, DOCTOR_PART_SELFTEST);
-    query_grants(db, d);
-    finish_part(db, d, DOCTOR_PART_GRANTS);
     query_tables(db, d);
-    schema_report_read(db, &d->schema);
     finish_part(db, d, DOCTOR_PART_SCHEMA);
     cluster_read_accepted(db, accepted);
     d->cluster_recorded = accepted[0] != '\0';
@@ -161,7 +158,7 @@ static void query_lease(struct blocking *db, const struct doctor_login *l, struc
 
 /* NULL: no endpoint is usable. */
 static struct blocking *connect_to(const struct doctor_node *n, const struct doctor_login *l,
-                                   char ret_error[DOCTOR_TEXT_MAX])
+                                   struct doctor_failure *ret_failure)
 {
     struct blocking *db = NULL;
     struct blocking_config k;
@@ -177,8 +174,9 @@ static struct blocking *connect_to(const struct doctor_node *n, const struct doc
     k.lease = k.run_dir = NULL; /* it has just logged in there, and only reads */
     int r = blocking_open(&k, &db, &error);
 
+    ret_failure->error = error.error;
     if (r != BLOCKING_OK)
-        utf8_copy(ret_error, DOCTOR_TEXT_MAX, r < 0 ? strerror(-r) : error.text);
+        utf8_copy(ret_failure->text, DOCTOR_TEXT_MAX, r < 0 ? strerror(-r) : error.text);
     return db;
 }
 
@@ -196,11 +194,12 @@ void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *
 {
     const struct doctor_node *n = choose_node(facts);
     _cleanup_(blocking_closep) struct blocking *db =
-        connect_to(n, l, facts->database.unknown[DOCTOR_PART_CONNECTION]);
+        connect_to(n, l, &facts->database.unknown[DOCTOR_PART_CONNECTION]);
 
     if (db) {
         facts->database.endpoint = n->endpoint;
         facts->database.connected = true;
+        facts->database.schema = choose_schema(facts, n);
         query_database(db, l, &facts->database);
     }
     doctor_collect_sync(db, facts);

@@ -1,4 +1,4 @@
-/* Queries every endpoint: settings, state, and two readings of its clock and its component. */
+/* Queries every endpoint: settings, state, catalog, and two readings of its clock and its component. */
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -12,6 +12,7 @@
 #include "db/sql/pulse.h"
 #include "db/blocking/report_read.h"
 #include "doctor/collect.h"
+#include "schema/schema.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/thread.h"
@@ -34,10 +35,27 @@ struct node_probe {
     bool thread_started;
 };
 
-static void set_unknown(struct doctor_node *n, const struct blocking_error *error)
+static void keep_first_failure(struct doctor_failure *failure, const struct blocking_error *error)
 {
-    if (!n->unknown[0])
-        utf8_copy(n->unknown, sizeof n->unknown, error->text);
+    if (failure->text[0])
+        return;
+    failure->error = error->error;
+    utf8_copy(failure->text, sizeof failure->text, error->text);
+}
+
+void doctor_take_failure(struct blocking *db, struct doctor_failure *ret)
+{
+    struct blocking_error error;
+
+    if (blocking_take_failed_read(db, &error) != BLOCKING_OK)
+        keep_first_failure(ret, &error);
+}
+
+static void query_text(struct blocking *db, const char *sql, char *buf, size_t size)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "%s", sql);
+
+    utf8_copy(buf, size, table_text(t, 0, 0));
 }
 
 static void query_values(struct blocking *db, struct doctor_node *n, const char *sql)
@@ -145,7 +163,7 @@ static void probe_replication(const struct doctor_login *l, struct doctor_node *
     if (error.error != WORKER_ERROR_NOT_REPLICATED && error.error != WORKER_ERROR_ENGINE &&
         error.error != WORKER_ERROR_OTHER_CLUSTER && !remedy_for(error.error)) {
         if (error.error != 0)
-            set_unknown(n, &error);
+            keep_first_failure(&n->unknown, &error);
         return;
     }
     n->unusable_error = error.error;
@@ -173,7 +191,7 @@ static void probe_pulse(struct blocking *db, const char *lease, struct doctor_no
         return;
     if (blocking_query(db, false, sql, &t, &error) != BLOCKING_OK &&
         (answer_disconnected(error.error) || answer_interrupted(error.error))) {
-        set_unknown(n, &error);
+        keep_first_failure(&n->unknown, &error);
         return;
     }
     n->pulse_refused = !pulse_decode(t).ok;
@@ -193,6 +211,57 @@ static void read_stall_facts(struct blocking *db, const struct config *c, struct
     n->freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
     if (c->stall_timeout_ns != 0 && blocking_dialect(db)->has_pulses)
         probe_pulse(db, c->name, n);
+}
+
+static void read_grants(struct blocking *db, struct doctor_catalog *c)
+{
+    _cleanup_(table_freep) struct table *grants = blocking_query_or_null(db, NODE_GRANTS_SQL);
+
+    c->granted = schema_granted_parts(blocking_facts(db)->server, grants);
+    query_text(db, NODE_ROLE_SQL, c->role, sizeof c->role);
+    for (size_t i = 0; grants && i < grants->rows && c->grant_count < DOCTOR_GRANTS_MAX; i++)
+        if (!strstr(table_text(grants, i, 0), "`galera_lease`.`pulse_"))
+            utf8_copy(c->grants[c->grant_count++], DOCTOR_GRANT_TEXT_MAX, table_text(grants, i, 0));
+}
+
+static void read_catalog(struct blocking *db, struct doctor_node *n)
+{
+    struct doctor_catalog *c = &n->catalog;
+
+    c->read =
+        n->server.schema <= SCHEMA_VERSION && (!n->server.galera || (n->server.primary && n->server.synced));
+    if (!c->read || n->server.schema == WORKER_SCHEMA_NONE)
+        return;
+    read_grants(db, c);
+    doctor_take_failure(db, &c->grants_failure);
+    schema_report_read(db, &c->schema);
+    doctor_take_failure(db, &c->schema_failure);
+}
+
+static void probe_catalog(void *userdata)
+{
+    const struct node_probe *p = userdata;
+    struct doctor_node *n = p->node;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error = {0};
+    struct blocking_config k;
+
+    config_get_connection(p->login->config, n->endpoint, &k);
+    k.password = p->login->password;
+    k.limit_ns = p->login->limit_ns;
+    k.require_lease_support = false;
+    k.lease = k.run_dir = NULL; /* a refused login must not make the sidecar back off */
+    n->reached = blocking_open(&k, &db, &error) == BLOCKING_OK &&
+                 blocking_query(db, true, NODE_CATCH_UP_SQL, &t, &error) == BLOCKING_OK;
+    n->error = error.error;
+    utf8_copy(n->error_text, sizeof n->error_text, error.text);
+    if (!n->reached)
+        return;
+    n->server = *blocking_facts(db);
+    query_values(db, n, NODE_SETTINGS_SQL);
+    doctor_take_failure(db, &n->unknown);
+    read_catalog(db, n);
 }
 
 static void probe_node(void *userdata)
@@ -216,6 +285,7 @@ static void probe_node(void *userdata)
     struct doctor_component_view first = query_view(db);
 
     query_values(db, n, NODE_SETTINGS_SQL);
+    query_text(db, NODE_INIT_CONNECT_SQL, n->init_connect, sizeof n->init_connect);
     query_values(db, n, NODE_STATUS_SQL);
     query_values(db, n, NODE_CERTIFICATE_END_SQL);
     if (blocking_dialect(db)->has_wsrep)
@@ -228,10 +298,12 @@ static void probe_node(void *userdata)
     n->view = merge_views(&first, &second);
     if (n->server.primary)
         read_stall_facts(db, p->login->config, n);
-    if (blocking_failed_read(db, &error) != BLOCKING_OK && (n->server.primary || !error.non_primary))
-        set_unknown(n, &error);
-    n->blocked = n->unknown[0] && (error.error == ER_LOCK_WAIT_TIMEOUT ||
-                                   error.error == ER_STATEMENT_TIMEOUT || error.error == CR_SERVER_LOST);
+    if (blocking_take_failed_read(db, &error) != BLOCKING_OK && (n->server.primary || !error.non_primary))
+        keep_first_failure(&n->unknown, &error);
+    n->blocked = n->unknown.text[0] && (error.error == ER_LOCK_WAIT_TIMEOUT ||
+                                        error.error == ER_STATEMENT_TIMEOUT || error.error == CR_SERVER_LOST);
+    if (!n->blocked)
+        read_catalog(db, n);
     db = blocking_close(db); /* one connection at a time */
     if (n->freshness.stale_ms > 0)
         return; /* the test write would only hang */
@@ -242,7 +314,7 @@ static void probe_node(void *userdata)
     pthread_mutex_unlock(lock);
 }
 
-void doctor_collect_nodes(const struct doctor_login *l, struct doctor_facts *facts)
+static void probe_all(const struct doctor_login *l, struct doctor_facts *facts, void (*probe)(void *))
 {
     struct node_probe node_probe[CONFIG_ENDPOINTS_MAX];
     struct server_mutex mutexes[CONFIG_ENDPOINTS_MAX];
@@ -254,11 +326,21 @@ void doctor_collect_nodes(const struct doctor_login *l, struct doctor_facts *fac
         facts->nodes[i].endpoint = l->config->endpoints[i];
         node_probe[i] = (struct node_probe){.mutexes = mutexes, .login = l, .node = &facts->nodes[i]};
         node_probe[i].thread_started =
-            thread_start(&node_probe[i].thread, probe_node, &node_probe[i], THREAD_DEFAULT_STACK) == 0;
+            thread_start(&node_probe[i].thread, probe, &node_probe[i], THREAD_DEFAULT_STACK) == 0;
         if (!node_probe[i].thread_started)
-            probe_node(&node_probe[i]);
+            probe(&node_probe[i]);
     }
     for (size_t i = 0; i < facts->node_count; i++)
         if (node_probe[i].thread_started)
             thread_stop_and_join(&node_probe[i].thread, THREAD_FOREVER);
+}
+
+void doctor_collect_nodes(const struct doctor_login *l, struct doctor_facts *facts)
+{
+    probe_all(l, facts, probe_node);
+}
+
+void doctor_collect_catalogs(const struct doctor_login *l, struct doctor_facts *facts)
+{
+    probe_all(l, facts, probe_catalog);
 }

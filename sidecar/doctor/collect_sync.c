@@ -68,7 +68,7 @@ static void read_head(struct store *store, struct doctor_facts *facts)
     if (facts->sync.head == SYNC_HEAD_VALID)
         r = compare_paths(store, facts->config, &facts->sync, &problem);
     if (r != SYNC_OK)
-        utf8_copy(facts->database.unknown[DOCTOR_PART_HEAD], DOCTOR_TEXT_MAX, problem.reason);
+        utf8_copy(facts->database.unknown[DOCTOR_PART_HEAD].text, DOCTOR_TEXT_MAX, problem.reason);
 }
 
 /* One database may need several changes. */

@@ -38,9 +38,22 @@ bool doctor_any_node_usable(const struct doctor_facts *facts)
     return false;
 }
 
+bool doctor_nodes_are_comparable(const struct doctor_node *a, const struct doctor_node *b)
+{
+    return a->catalog.read && b->catalog.read && a->server.server == b->server.server &&
+           strcmp(a->server.cluster, b->server.cluster) == 0 &&
+           a->catalog.schema.revision == b->catalog.schema.revision;
+}
+
+bool doctor_failure_stops_routines(const struct doctor_failure *failure)
+{
+    return answer_system_table_broken(failure->error) || failure->error == ER_NO_SUCH_USER;
+}
+
 bool doctor_knows(const struct doctor_facts *facts, enum doctor_part part)
 {
-    return facts->database.connected && !facts->database.unknown[part][0];
+    return facts->database.connected && !facts->database.unknown[part].text[0] &&
+           (part != DOCTOR_PART_SCHEMA || facts->database.schema);
 }
 
 uint64_t doctor_ttl_ms(const struct doctor_facts *facts)

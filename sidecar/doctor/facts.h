@@ -35,7 +35,6 @@
 enum doctor_part {
     DOCTOR_PART_CONNECTION,
     DOCTOR_PART_SELFTEST,
-    DOCTOR_PART_GRANTS,
     DOCTOR_PART_SCHEMA,
     DOCTOR_PART_CLUSTER,
     DOCTOR_PART_PULSE,
@@ -64,18 +63,37 @@ struct doctor_component_view {
     uint64_t from_ns, to_ns; /* clocks_boot_ns() */
 };
 
+/* A read that has failed. */
+struct doctor_failure {
+    unsigned error;
+    char text[DOCTOR_TEXT_MAX]; /* empty: none has */
+};
+
+/* Routines and grants. Galera replicates the statements that change them, but each node keeps its own. */
+struct doctor_catalog {
+    bool read; /* false: the node's state did not allow it */
+    struct doctor_failure schema_failure, grants_failure;
+    struct schema_report schema; /* compared with this program's schema */
+    char role[64];               /* the active role; empty: none */
+    size_t grant_count;
+    char grants[DOCTOR_GRANTS_MAX][DOCTOR_GRANT_TEXT_MAX];
+    struct schema_part_set granted;
+};
+
 struct doctor_node {
     const char *endpoint;
     bool reached; /* connected, and the session set up */
     unsigned error;
     char error_text[DOCTOR_TEXT_MAX];
     struct worker_facts server;
-    char unknown[DOCTOR_TEXT_MAX]; /* the error of the first query that failed; empty: none */
-    size_t value_count;            /* global variables and status */
+    struct doctor_failure unknown; /* the first query that failed */
+    struct doctor_catalog catalog;
+    size_t value_count; /* global variables and status */
     struct {
-        char name[48], text[96];
+        char name[48], text[112];
     } values[DOCTOR_VALUES_MAX];
     char provider_options[DOCTOR_PROVIDER_OPTIONS_MAX]; /* wsrep_provider_options */
+    char init_connect[1024];
     size_t sample_count;
     struct doctor_clock_sample samples[2];
     struct doctor_component_view view;
@@ -103,7 +121,7 @@ struct doctor_database {
     bool connected;
     const char *endpoint;
     struct worker_facts server;
-    char unknown[DOCTOR_PARTS][DOCTOR_TEXT_MAX]; /* the error of that read; empty: none */
+    struct doctor_failure unknown[DOCTOR_PARTS];
     struct selftest_record selftest;
     struct doctor_protection protection;
     bool lease_found;
@@ -119,16 +137,13 @@ struct doctor_database {
     struct sync_summary files;
     char unproven_fences[DOCTOR_TEXT_MAX]; /* the members that have passed no forced stop (R33) */
     bool cluster_recorded;                 /* the database says which cluster the leases belong to */
-    struct schema_report schema;           /* compared with this program's schema */
+    const struct schema_report *schema;    /* of one node's catalog; NULL: none has it */
     bool tables_read;
     size_t table_count;
     struct {
         char name[64], engine[32];
         bool primary_key;
     } tables[DOCTOR_TABLES_MAX];
-    char role[64]; /* the active role; empty: none */
-    size_t grant_count;
-    char grants[DOCTOR_GRANTS_MAX][DOCTOR_GRANT_TEXT_MAX];
 };
 
 struct doctor_unit {
@@ -256,6 +271,12 @@ bool doctor_node_usable(const struct doctor_facts *facts, const struct doctor_no
 
 /* A finding about one endpoint is a failure only when no endpoint is left. */
 bool doctor_any_node_usable(const struct doctor_facts *facts);
+
+/* Both catalogs were read, and should be equal. */
+bool doctor_nodes_are_comparable(const struct doctor_node *a, const struct doctor_node *b);
+
+/* The error shows that none of our routines can run on that node. */
+bool doctor_failure_stops_routines(const struct doctor_failure *failure);
 
 bool doctor_knows(const struct doctor_facts *facts, enum doctor_part part);
 

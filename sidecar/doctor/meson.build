@@ -1,7 +1,7 @@
 # The doctor collects facts (collect_*) and checks them (check_*, pure). The verb `check` prints the findings.
 libdoctor = static_library('doctor',
   'check_boot.c', 'check_certificates.c', 'check_cluster.c', 'check_endpoints.c', 'check_grants.c',
-  'check_host.c', 'check_members.c', 'check_protection.c',
+  'check_catalogs.c', 'check_host.c', 'check_members.c', 'check_protection.c',
   'check_report.c', 'check_schema.c', 'check_selftest.c', 'check_settings.c',
   'check_stall.c', 'check_stall_protection.c', 'check_sync.c', 'check_times.c', 'check_units.c',
   'check_unknown.c', 'check_watchdog.c', 'collect_certificates.c', 'collect_database.c', 'collect_host.c',

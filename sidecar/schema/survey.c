@@ -97,6 +97,15 @@ static int survey_objects(struct blocking *db, const char *sql, struct table **r
     }
 }
 
+/* With an old or damaged mysql.proc, our DDL would fail on this node, and succeed on the others. */
+static int survey_routine_table(struct blocking *db, struct blocking_error *error)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    int r = blocking_query(db, false, "SHOW CREATE PROCEDURE galera_lease.no_such_procedure", &t, error);
+
+    return r == BLOCKING_FAILED && answer_absent(error->error) ? BLOCKING_OK : r;
+}
+
 int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
     *ret = (struct schema_survey){0};
@@ -104,8 +113,10 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
     /* Digests detect manual edits. The server rewrites the text of a view, so we cannot compute them. */
     const char *sql = FORMAT(WORKER_SQL_MAX, "%s UNION ALL %s UNION ALL %s", dialect->schema->digests,
                              dialect->schema->accounts, OTHER_OBJECTS_SQL);
-    int r = survey_objects(db, sql, &ret->objects, error);
+    int r = survey_routine_table(db, error);
 
+    if (r == BLOCKING_OK)
+        r = survey_objects(db, sql, &ret->objects, error);
     if (r == BLOCKING_OK)
         r = blocking_query(db, false, COLUMNS_SQL, &ret->columns, error);
     if (r == BLOCKING_OK)
@@ -319,18 +330,29 @@ static struct table *read_objects(struct blocking *db, bool *ret_has_constraints
     return objects;
 }
 
+static void read_checksums(enum server server, const struct table *objects, uint32_t *ret)
+{
+    uint64_t checksum;
+
+    SCHEMA_FOREACH_PART (part, server)
+        if (table_u64(objects, find_row(objects, part->name), 1, &checksum))
+            ret[part - schema_texts[server].parts] = (uint32_t)checksum;
+}
+
 static void read_report(struct blocking *db, struct schema_report *ret)
 {
     bool has_constraints;
     _cleanup_(table_freep) struct table *objects = read_objects(db, &has_constraints);
     _cleanup_(table_freep) struct table *code =
-        objects ? blocking_query_or_null(db, "SELECT object, revision, source FROM galera_lease.schema_code")
-                : NULL;
+        blocking_query_or_null(db, "SELECT object, revision, source FROM galera_lease.schema_code");
+    uint64_t revision = schema_survey_revision(&(struct schema_survey){.code = code});
 
-    *ret = (struct schema_report){.known = code != NULL};
+    *ret = (struct schema_report){.known = objects && code,
+                                  .lacks_list = !objects && revision >= SCHEMA_REVISION_FOR_DUMPS};
     if (!ret->known)
         return;
-    ret->revision = schema_survey_revision(&(struct schema_survey){.code = code});
+    read_checksums(blocking_facts(db)->server, objects, ret->checksums);
+    ret->revision = revision;
     ret->older_revision = ret->revision < SCHEMA_REVISION;
     if (has_constraints || ret->revision < SCHEMA_REVISION_FOR_PLAIN)
         ret->form = schema_form_of(objects);
@@ -342,6 +364,7 @@ static void read_report(struct blocking *db, struct schema_report *ret)
 
         if (!exists && !ret->older_revision) {
             ret->missing_count++;
+            ret->missing_tables += part->kind == SCHEMA_PART_TABLE;
             strbuf_append_item(ret->missing, sizeof ret->missing, part->name);
         } else if (!exists || (part->kind == SCHEMA_PART_CODE && is_outdated(code, part, NULL))) {
             ret->outdated_count++;
@@ -358,4 +381,14 @@ void schema_report_read(struct blocking *db, struct schema_report *ret)
         clocks_sleep(LIST_PAUSE_NS);
         read_report(db, ret);
     }
+}
+
+struct schema_part_set schema_granted_parts(enum server server, const struct table *grants)
+{
+    struct schema_part_set granted = {.server = server};
+
+    SCHEMA_FOREACH_PART (part, server)
+        if (part->kind == SCHEMA_PART_GRANT && schema_grants_cover_statement(part->sql[0], grants))
+            schema_part_set_add(&granted, part);
+    return granted;
 }

@@ -78,10 +78,12 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_se
 struct schema_report {
     bool known;          /* false: this schema revision cannot report them */
     bool older_revision; /* earlier revision: absent objects count as outdated, not missing */
+    bool lacks_list;     /* it should, but the procedure for that is missing or denied */
     uint64_t revision;
     enum schema_form form;
-    unsigned missing_count, outdated_count;
-    char missing[300], outdated[300]; /* as many names as fit */
+    unsigned missing_count, missing_tables, outdated_count;
+    char missing[300], outdated[300];     /* as many names as fit */
+    uint32_t checksums[SCHEMA_PARTS_MAX]; /* by part, to compare two nodes; 0: none */
 };
 
 static inline bool schema_report_is_before(const struct schema_report *r, unsigned revision)
@@ -90,3 +92,6 @@ static inline bool schema_report_is_before(const struct schema_report *r, unsign
 }
 
 void schema_report_read(struct blocking *db, struct schema_report *ret);
+
+/* Our GRANT statements that these lines of SHOW GRANTS cover. */
+struct schema_part_set schema_granted_parts(enum server server, const struct table *grants);

@@ -31,10 +31,10 @@ def test_init_limits_account_hosts_to_endpoints(group, lab):
         )
         done = member.cli("init", "--socket", str(member.node.socket), *args)
         assert done.returncode == 0, done.stderr
-        return done.stdout, [row[0] for row in lab.nodes[0].query(hosts)]
+        return done.stdout.splitlines()[-1], [row[0] for row in lab.nodes[0].query(hosts)]
 
     socket, tcp = f'"unix:{member.node.socket}"', f'"{member.node.address}:3306"'
-    assert init(socket) == (f"lease {group.lease} is ready; account narrow@localhost\n", ["localhost"])
+    assert init(socket) == (f"lease {group.lease} is ready; account narrow@localhost", ["localhost"])
     expected, made = init(f"{socket}, {tcp}")
     assert made == ["%"] and "--account-host restricts" in expected
     assert init(f"{socket}, {tcp}", "--account-host", "10.77.%")[1] == ["10.77.%", "localhost"]

@@ -132,7 +132,7 @@ def test_account_with_old_password_is_reported(installation, verb):
     if verb == "check":
         checked = installation.check()
         output = checked.stdout
-        assert checked.returncode == 2 and "after a restart this member is not elected" in output, output
+        assert checked.returncode == 2 and "this member then cannot take over" in output, output
     else:
         output = installation.init().stderr
         assert f"'{installation.user}'@'localhost' does not take the password" in output

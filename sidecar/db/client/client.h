@@ -36,6 +36,8 @@
 #include "db/report/sightings.h"
 #include "db/sql/statement.h"
 
+#define CLIENT_PING_INTERVAL_NS (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
+
 #define CLIENT_ENDPOINTS_MAX LEASE_ENDPOINTS_MAX
 #define CLIENT_QUEUE_MAX     64
 #define CLIENT_REQUESTS_MAX  16

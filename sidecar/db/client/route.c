@@ -11,7 +11,6 @@
 #include "db/sql/version.h"
 #include "util/macro.h"
 
-#define PING_INTERVAL_NS       (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
 #define LEASE_IO_TIMEOUT_S     86400 /* route_replace_suspect() may keep a connection through a whole stall */
 #define FAILBACK_DOUBLINGS_MAX 4
 
@@ -342,7 +341,7 @@ static void tick_spare(struct route *route)
     } else if (worker_busy(spare->worker)) {
         if (route_slow_silence_ns(route, spare) > route_slow_timeout_ns(route) + LEASE_NS_PER_S)
             open_spare(route, route_next_endpoint(route, spare->endpoint));
-    } else if (route->now_ns - spare->since_ns >= PING_INTERVAL_NS) {
+    } else if (route->now_ns - spare->since_ns >= CLIENT_PING_INTERVAL_NS) {
         ping(route, CLIENT_SPARE);
     }
 }

@@ -99,6 +99,13 @@ static inline bool answer_absent(unsigned error)
            error == ER_DBACCESS_DENIED_ERROR || error == ER_TABLEACCESS_DENIED_ERROR;
 }
 
+/* The server cannot read mysql.proc, or another system table: it is from another version, or damaged. */
+static inline bool answer_system_table_broken(unsigned error)
+{
+    return error == ER_COL_COUNT_DOESNT_MATCH_PLEASE_UPDATE ||
+           error == ER_COL_COUNT_DOESNT_MATCH_CORRUPTED_V2 || error == ER_CANNOT_LOAD_FROM_TABLE_V2;
+}
+
 /* The statement was ended from outside, so its error says nothing about it. */
 static inline bool answer_interrupted(unsigned error)
 {

@@ -15,7 +15,15 @@
 #define NODE_SETTINGS_SQL                                                                                    \
     "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'read_only', 'wait_timeout', 'wsrep_on', "     \
     "'wsrep_desync', 'wsrep_reject_queries', 'binlog_format', 'slave_run_triggers_for_rbr', "                \
-    "'innodb_flush_log_at_trx_commit', 'wsrep_provider_pc_weight', 'max_allowed_packet')"
+    "'innodb_flush_log_at_trx_commit', 'wsrep_provider_pc_weight', 'max_allowed_packet', 'socket', "         \
+    "'foreign_key_checks', 'wsrep_trx_fragment_size', 'tx_read_only', 'transaction_read_only')"
+
+#define NODE_INIT_CONNECT_SQL "SELECT LEFT(@@global.init_connect, 1000)"
+
+#define NODE_CLUSTER_SIZE_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'"
+
+/* For a causal read that needs no privilege. */
+#define NODE_CATCH_UP_SQL "SELECT 1"
 
 #define NODE_STATUS_SQL                                                                                      \
     "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_cluster_state_uuid', "          \

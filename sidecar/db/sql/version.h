@@ -8,7 +8,7 @@
  */
 #define SCHEMA_VERSION 1
 /* Rises with every change of sql/ (tests/lint/check-schema): init replaces no text of a later revision. */
-#define SCHEMA_REVISION    19
+#define SCHEMA_REVISION    20
 #define SCHEMA_VERSION_SQL "SELECT MAX(version) FROM galera_lease.schema_version"
 
 #define VERSION_MINIMUM "10.5.28" /* for the oldest supported series */

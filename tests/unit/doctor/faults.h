@@ -15,9 +15,9 @@
 /* Removes the grants that contain @text. */
 static void revoke_grants(const char *text)
 {
-    for (size_t i = 0; i < facts.database.grant_count; i++)
-        if (strstr(facts.database.grants[i], text))
-            strcpy(facts.database.grants[i], "GRANT USAGE ON *.* TO `x`");
+    for (size_t i = 0; i < catalog->grant_count; i++)
+        if (strstr(catalog->grants[i], text))
+            strcpy(catalog->grants[i], "GRANT USAGE ON *.* TO `x`");
 }
 
 /* Replaces text in the provider options of node @i, or of all nodes if @i is negative. */
@@ -138,7 +138,13 @@ FAULT(commit_order, replace_provider_option(1, "commit_order = 3", "commit_order
 FAULT(flush_log, set_value(&facts.nodes[1], "innodb_flush_log_at_trx_commit", "2"))
 FAULT(applier_triggers, set_value(&facts.nodes[1], "slave_run_triggers_for_rbr", "YES"))
 FAULT(desync, set_value(&facts.nodes[1], "wsrep_desync", "ON"))
-FAULT(short_wait_timeout, set_value(&facts.nodes[1], "wait_timeout", "30"))
+FAULT(short_wait_timeout, set_value(&facts.nodes[1], "wait_timeout", "10"))
+FAULT(wait_timeout_above_pings, set_value(&facts.nodes[1], "wait_timeout", "30"))
+FAULT(wait_timeout_below_renewals, wait_timeout_above_pings(); config.timing.renew_ns = 40 * LEASE_NS_PER_S)
+FAULT(pxc_without_log, facts.nodes[1].server.server = SERVER_PXC;
+      strcpy(facts.nodes[1].init_connect, "SET NAMES utf8, @@SQL_LOG_BIN:=0"))
+FAULT(harmless_init_connect,
+      strcpy(facts.nodes[1].init_connect, "SET sql_log_bin = 0, foreign_key_checks = 1, @old_wsrep_on = 0"))
 FAULT(setting_unreadable, set_value(&facts.nodes[1], "binlog_format", ""))
 FAULT(short_ttl, set_ttl(6))
 FAULT(tuned_ttl, set_ttl(6); replace_provider_option(-1, "suspect_timeout = PT5S", "suspect_timeout = PT1S");
@@ -178,25 +184,24 @@ FAULT(definer_missing, facts.database.lease_found = false; facts.database.lease_
       strcpy(facts.database.lease_error_text, "The user specified as a definer does not exist"))
 FAULT(tables_not_listed, facts.database.tables_read = false; facts.database.table_count = 0)
 FAULT(cluster_not_recorded, facts.database.cluster_recorded = false)
-FAULT(table_missing, facts.database.schema.known = false;
-      strcpy(facts.database.tables[3].name, "foreign_table"))
-FAULT(later_revision, facts.database.schema.revision = 99)
-FAULT(old_schema, facts.database.schema.known = false)
-FAULT(part_missing, facts.database.schema.missing_count = 1;
-      strcpy(facts.database.schema.missing, "VIEW leader"))
-FAULT(part_outdated, facts.database.schema.older_revision = true; facts.database.schema.revision = 8;
-      facts.database.schema.outdated_count = 1; strcpy(facts.database.schema.outdated, "PROCEDURE ask"))
-FAULT(unparsable_function, facts.database.schema.older_revision = true; facts.database.schema.revision = 7;
+FAULT(table_missing, catalog->schema.known = false; strcpy(facts.database.tables[3].name, "foreign_table"))
+FAULT(later_revision, catalog->schema.revision = 99)
+FAULT(old_schema, catalog->schema.known = false)
+FAULT(part_missing, catalog->schema.missing_count = 1; strcpy(catalog->schema.missing, "VIEW leader"))
+FAULT(table_lost_on_one_node, facts.nodes[1].catalog = *catalog;
+      catalog->schema.missing_count = catalog->schema.missing_tables = 1)
+FAULT(part_outdated, catalog->schema.older_revision = true; catalog->schema.revision = 8;
+      catalog->schema.outdated_count = 1; strcpy(catalog->schema.outdated, "PROCEDURE ask"))
+FAULT(unparsable_function, catalog->schema.older_revision = true; catalog->schema.revision = 7;
       strcpy(facts.nodes[1].server.version, "12.3.2-MariaDB-log"))
-FAULT(function_for_older_servers, facts.database.schema.older_revision = true;
-      facts.database.schema.revision = 7)
-FAULT(views_with_functions, facts.database.schema.older_revision = true; facts.database.schema.revision = 15)
+FAULT(function_for_older_servers, catalog->schema.older_revision = true; catalog->schema.revision = 7)
+FAULT(views_with_functions, catalog->schema.older_revision = true; catalog->schema.revision = 15)
 FAULT(epochs_differ, facts.database.row.epoch_table = 43)
 FAULT(other_ttl, facts.database.row.ttl_ms = 6000)
 FAULT(on_hold, facts.database.row.ttl_ms = 600000; strcpy(facts.database.summary.hold.until, "2026-01-02"))
 FAULT(alarms, facts.database.summary.alarms.total = 2)
-FAULT(no_default_role, facts.database.role[0] = '\0')
-FAULT(no_role, facts.database.role[0] = '\0'; revoke_grants("galera_lease"))
+FAULT(no_default_role, catalog->role[0] = '\0')
+FAULT(no_role, catalog->role[0] = '\0'; revoke_grants("galera_lease"))
 FAULT(grant_lacks_columns, revoke_grants("`galera_lease`.`lease` TO `galera_lease_sidecar`");
       add_grant("GRANT UPDATE (`epoch`, `state`), SELECT (`counter`) ON `galera_lease`.`lease` TO `x`"))
 FAULT(no_procedure, revoke_grants("`hold` TO"))
@@ -208,7 +213,7 @@ FAULT(grant_on_epoch, add_grant("GRANT SELECT ON `galera_lease`.`epoch` TO `x`")
 FAULT(grant_on_guard, add_grant("GRANT INSERT ON `galera_lease`.`guard` TO `x`"))
 FAULT(grant_on_guard_procedure, add_grant("GRANT EXECUTE ON PROCEDURE `galera_lease`.`guard` TO `x`"))
 FAULT(grant_on_writer, add_grant("GRANT SELECT, UPDATE ON `galera_lease`.`writer` TO `x`"))
-FAULT(no_grants, facts.database.grant_count = 0)
+FAULT(no_grants, catalog->grant_count = 0)
 FAULT(duplicate_name, strcpy(members[0].address, "10.0.0.9"))
 FAULT(name_of_ended_member_reused, strcpy(config.member, "node3"); strcpy(members[2].address, "10.0.0.9");
       members[2].seen_ms = 60000; strcpy(members[2].role, "ended"))

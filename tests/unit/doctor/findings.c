@@ -81,7 +81,9 @@ static const struct {
     {CASE(flush_log), FINDING_WARN, "setting", "innodb_flush_log_at_trx_commit is 2", "= 1"},
     {CASE(applier_triggers), FINDING_FAIL, "setting", "slave_run_triggers_for_rbr is YES", "= NO"},
     {CASE(desync), FINDING_WARN, "setting", "wsrep_desync is ON", "= OFF"},
-    {CASE(short_wait_timeout), FINDING_WARN, "setting", "wait_timeout is 30 s", "wait_timeout = 28800"},
+    {CASE(short_wait_timeout), FINDING_WARN, "setting", "wait_timeout is 10 s", "wait_timeout = 28800"},
+    {CASE(wait_timeout_below_renewals), FINDING_WARN, "setting", "below 43 s", "wait_timeout = 28800"},
+    {CASE(pxc_without_log), FINDING_WARN, "setting", "sets sql_log_bin to 0", "init_connect"},
     {CASE(setting_unreadable), FINDING_SKIP, "setting", "binlog_format could not be read", NULL},
     {CASE(short_ttl), FINDING_FAIL, "times", "up to 6500ms", "ttl = \"10s\" or more"},
     {CASE(short_ttl), FINDING_FAIL, "times", "ttl 6s tolerates a silence of only 4174ms",
@@ -122,6 +124,7 @@ static const struct {
     {CASE(table_missing), FINDING_FAIL, "schema", "the table is missing", "run galera-lease init"},
     {CASE(old_schema), FINDING_WARN_EXIT_0, "schema", "from an earlier version of galera-lease, or parts",
      "run galera-lease init"},
+    {CASE(table_lost_on_one_node), FINDING_FAIL, "schema", "are missing", "full state transfer"},
     {CASE(part_missing), FINDING_FAIL, "schema", "1 part(s) are missing: VIEW leader",
      "run galera-lease init"},
     {CASE(later_revision), FINDING_OK, "schema", "version 1, revision 99;", NULL},
@@ -261,6 +264,8 @@ static const struct {
                         {CASE(tuned_ttl)},
                         {CASE(hook_while_promoting)},
                         {CASE(no_provider)},
+                        {CASE(wait_timeout_above_pings)},
+                        {CASE(harmless_init_connect)},
                         {CASE(unit_runs_on_leader)},
                         {CASE(unit_stopped_on_follower)}};
 
@@ -325,7 +330,8 @@ static void test_older_schema_is_only_a_notice(void **state)
     (void)state;
     fixture_reset();
     part_outdated();
-    facts.database.schema.revision = SCHEMA_REVISION_FOR_DUMPS;
+    catalog->schema.revision = SCHEMA_REVISION_FOR_DUMPS;
+    add_grant("GRANT SELECT, INSERT, UPDATE ON `galera_lease`.`member_detail` TO `galera_lease_sidecar`");
     findings = (struct findings){0};
     doctor_check_schema(&facts, &findings);
     assert_int_equal(findings_worst_level(&findings), FINDING_WARN_EXIT_0);

@@ -16,6 +16,7 @@ struct doctor_facts facts;
 struct config config;
 struct findings findings;
 struct rows_member members[3];
+struct doctor_catalog *const catalog = &facts.nodes[0].catalog;
 
 void set_value(struct doctor_node *n, const char *name, const char *text)
 {
@@ -107,7 +108,7 @@ static const char *const grants[] = {
 
 void add_grant(const char *text)
 {
-    snprintf(facts.database.grants[facts.database.grant_count++], DOCTOR_GRANT_TEXT_MAX, "%s", text);
+    snprintf(catalog->grants[catalog->grant_count++], DOCTOR_GRANT_TEXT_MAX, "%s", text);
 }
 
 static void healthy_database(void)
@@ -124,7 +125,7 @@ static void healthy_database(void)
                                               .member_count = 3,
                                               .cluster_recorded = true,
                                               .pulse_readable = true,
-                                              .schema = {.known = true},
+                                              .schema = &catalog->schema,
                                               .tables_read = true,
                                               .table_count = 7,
                                               .tables = {{"lease", "InnoDB", true},
@@ -133,8 +134,8 @@ static void healthy_database(void)
                                                          {"event", "InnoDB", true},
                                                          {"writer", "InnoDB", true},
                                                          {"schema_version", "InnoDB", true},
-                                                         {"cluster", "InnoDB", true}},
-                                              .role = "galera_lease_sidecar"};
+                                                         {"cluster", "InnoDB", true}}};
+    *catalog = (struct doctor_catalog){.read = true, .schema.known = true, .role = "galera_lease_sidecar"};
     for (size_t i = 0; i < sizeof grants / sizeof grants[0]; i++)
         add_grant(grants[i]);
     for (size_t i = 0; i < 3; i++) {

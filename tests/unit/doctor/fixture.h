@@ -12,6 +12,7 @@
 #include "doctor/check.h"
 
 extern struct doctor_facts facts;
+extern struct doctor_catalog *const catalog; /* of the first node; the others have none */
 extern struct config config;
 extern struct findings findings;
 extern struct rows_member members[3];

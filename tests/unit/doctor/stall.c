@@ -129,10 +129,10 @@ static void test_missing_stall_protection_is_only_a_notice(void **state)
     fixture_reset();
     facts.nodes[2].reached = false;
     assert_unprotected("reaches 2 of", "reachable");
-    facts.database.schema.older_revision = true;
-    facts.database.schema.revision = 7;
+    catalog->schema.older_revision = true;
+    catalog->schema.revision = 7;
     assert_int_equal(finding_level_for("controller: the schema is from"), FINDING_LEVELS);
-    facts.database.schema.revision = 5;
+    catalog->schema.revision = 5;
     assert_unprotected("controller: the schema is from an earlier version", "galera-lease init");
     facts.database.pulse_readable = false;
     assert_unprotected("pulse table", "galera-lease init");

@@ -97,7 +97,7 @@ static void test_right_to_write_to_the_stored_files_is_a_warning(void **state)
 {
     (void)state;
     add_grant("GRANT DELETE ON `galera_lease`.`file_chunk` TO `sidecar`@`localhost`");
-    doctor_check_grants(&facts, &findings);
+    doctor_check_grants(&facts, &facts.nodes[0], &findings);
     assert_int_equal(findings.count, 1);
     assert_non_null(strstr(findings.list[0].text, "stored files"));
 }

@@ -1,0 +1,126 @@
+#include "cli/other_nodes.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "db/sql/node_sql.h"
+#include "doctor/check.h"
+#include "doctor/collect.h"
+#include "util/advice.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+
+#define LIMIT_NS (3 * LEASE_NS_PER_S)
+#define PAUSE_NS (500 * LEASE_NS_PER_MS)
+
+/* A finding without a node holds for init's own node, too. init has said why it left that as it is. */
+static bool needs_repair(const struct finding *one)
+{
+    return one->level == FINDING_FAIL && one->where[0];
+}
+
+/* False: a node needs a repair, or has refused the login. */
+static bool examine(const struct doctor_login *login, const struct worker_facts *own,
+                    struct doctor_facts *facts, struct findings *f)
+{
+    bool has_own = false, well = true;
+
+    memset(facts, 0, sizeof *facts);
+    memset(f, 0, sizeof *f);
+    facts->config = login->config;
+    doctor_collect_catalogs(login, facts);
+    for (struct doctor_node *n = facts->nodes; n < facts->nodes + facts->node_count; n++) {
+        n->catalog.read &= strcmp(n->server.cluster, own->cluster) == 0;
+        has_own |= n->catalog.read && n->server.instance == own->instance;
+        well &= !answer_login_refused(n->error);
+    }
+    doctor_check_catalogs(facts, has_own, f);
+    for (size_t i = 0; i < f->count; i++)
+        well &= !needs_repair(&f->list[i]);
+    return well;
+}
+
+/* NULL: it was checked. */
+static const char *why_unchecked(const struct doctor_node *n)
+{
+    const char *errors[] = {n->error_text, n->unknown.text, n->catalog.schema_failure.text,
+                            n->catalog.grants_failure.text};
+
+    for (size_t i = 0; i < ARRAY_SIZE(errors); i++)
+        if (errors[i][0])
+            return errors[i];
+    return n->catalog.read ? NULL : "it is not a synced node of this cluster";
+}
+
+static bool is_checked_before(const struct doctor_facts *facts, const struct doctor_node *n)
+{
+    for (const struct doctor_node *other = facts->nodes; other < n; other++)
+        if (other->server.instance == n->server.instance && !why_unchecked(other))
+            return true;
+    return false;
+}
+
+static void describe_unchecked(const struct doctor_facts *facts, uint64_t own_instance, uint64_t nodes,
+                               char *buf, size_t size)
+{
+    uint64_t checked = 1;
+
+    DOCTOR_FOREACH_NODE (n, facts)
+        checked += !why_unchecked(n) && n->server.instance != own_instance && !is_checked_before(facts, n);
+    if (checked < nodes)
+        strbuf_append_or_cut(buf, size,
+                             advise("Note: init saw %" PRIu64 " of the cluster's %" PRIu64
+                                    " nodes. Each keeps "
+                                    "its own routines and grants: run {check} on the other hosts\n"),
+                             checked, nodes);
+    DOCTOR_FOREACH_NODE (n, facts)
+        if (why_unchecked(n))
+            strbuf_append_or_cut(buf, size, "Note: the sidecars' account could not check %s: %s\n",
+                                 n->endpoint, why_unchecked(n));
+}
+
+static int report_repairs(const struct findings *f, const char *own_name)
+{
+    int r = CLI_OK;
+
+    for (const struct finding *one = f->list; one < f->list + f->count; one++) {
+        if (!needs_repair(one))
+            continue;
+        if (r == CLI_OK)
+            r = output_fail(CLI_FAILED,
+                            "init is done on %s, but each node keeps its own routines and grants. A takeover "
+                            "through these endpoints can fail",
+                            own_name);
+        fprintf(stderr, "FAIL  %s: %s\n      do: %s\n", one->where, one->text, one->remedy);
+    }
+    return r;
+}
+
+int other_nodes_check(const struct config *c, const char *password, struct blocking *admin, char *ret_note,
+                      size_t size)
+{
+    static struct doctor_facts facts;
+    static struct findings findings;
+    const struct doctor_login login = {.config = c, .password = password, .limit_ns = LIMIT_NS};
+    const struct worker_facts own = *blocking_facts(admin);
+    uint64_t nodes = 0;
+
+    ret_note[0] = '\0';
+    if (!own.galera)
+        return CLI_OK;
+    _cleanup_(table_freep) struct table *view = blocking_query_or_null(admin, NODE_CLUSTER_SIZE_SQL);
+    int r = session_require_reads(admin, "all is installed, but the other nodes were not checked");
+
+    if (r != CLI_OK || (table_u64(view, 0, 1, &nodes) && nodes == 1))
+        return r;
+    /* A node may have applied our new account or grants only after the login. */
+    if (!examine(&login, &own, &facts, &findings)) {
+        clocks_sleep(PAUSE_NS);
+        examine(&login, &own, &facts, &findings);
+    }
+    describe_unchecked(&facts, own.instance, nodes, ret_note, size);
+    return report_repairs(&findings, own.node_name);
+}
