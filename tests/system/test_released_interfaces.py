@@ -14,9 +14,9 @@ from mixed_versions import drop_schema, install, run_init, run_verb
 from sidecars import BINARY, wait_for
 from synced import add_member, mark_as_seed, wait_ready, wait_state, write
 
-pytestmark = [pytest.mark.deep, released.each(released.WITH_SYNC, in_ci=[released.LATEST])]
+pytestmark = pytest.mark.deep
 
-JSON_VERBS = "list", "status", "check", "history", "files", "files show 1", "run --print-config"
+JSON_VERBS = "list", "status", "check", "history", "run --print-config"
 SCHEMA_QUERIES = (
     # Programs may read the columns of SELECT * by their position. member_ages is internal: no role reads it.
     "table_name, column_name, ordinal_position FROM information_schema.columns"
@@ -53,13 +53,18 @@ def fields(path, value):
         yield f"{path}: {type(value).__name__.replace('float', 'int')}"
 
 
+def syncs(member):
+    """A release without file sync also lacks the dashboard."""
+    return "sync" in member.options
+
+
 def outputs(member):
-    for verb in JSON_VERBS:
+    for verb in JSON_VERBS + ("files", "files show 1") * syncs(member):
         command = *member.prefix, *member.node.inside(), member.binary, *verb.split()
         yield from fields(verb, json.loads(output(*command, "--json", "--config", member.config)))
-    for route in "/status", "/status.json":
+    for route in ["/status"] + ["/status.json"] * syncs(member):
         yield from fields(route, json.loads(fetch(member, route).body))
-    for route in "/", "/leader", "/follower", "/health", "/redirect":
+    for route in ["/leader", "/follower", "/health", "/redirect"] + ["/"] * syncs(member):
         yield f"{route}: {status_code(member, route)}"
     for line in fetch(member, "/metrics").body.splitlines():
         if not line.startswith("# HELP"):
@@ -79,31 +84,42 @@ def start_in_a_hold(leader, follower):
     run_init(leader)
     start_leader(leader)
     start_follower(follower)
-    wait_state(leader, "stored")
+    if syncs(leader):
+        wait_state(leader, "stored")
     run_verb(leader, "hold", "--for", "10m", "--reason", "it fills more fields")
+    if not syncs(leader):
+        return
     wait_ready(follower)
     for member in leader, follower:
         wait_for("the dashboard's data", lambda: "it fills more" in fetch(member, "/status.json").body, 20)
 
 
+@released.each(released.ALL)
 def test_verbs_and_flags_stay(release):
     old = set(verbs_and_flags(release.tree() / "usr/local/bin/galera-lease"))
-    assert {("alarm ack", "--reason"), ("files", "export")} < old
+    assert ("alarm ack", "--reason") in old
+    assert (("files", "export") in old) == (release in released.WITH_SYNC)
     assert old - set(verbs_and_flags(BINARY)) == set()
 
 
+@released.each(in_ci=[released.LATEST])
 def test_options_fields_metrics_and_views_stay(group, release):
-    leader, follower = add_member(group, 1), add_member(group, 2)
+    paths = ["etc"] if release in released.WITH_SYNC else []
+    leader, follower = add_member(group, 1, paths), add_member(group, 2, paths)
     for member in leader, follower:
+        if release is released.FIRST:
+            del member.options["stop_timeout"]
         member.options["http_listen"] = f"{member.node.address}:{HTTP_PORT}"
         install(member, release)
         member.write_config()
-    write(leader, "etc/a.cnf", "a=1\n")
-    mark_as_seed(leader)
+    if paths:
+        write(leader, "etc/a.cnf", "a=1\n")
+        mark_as_seed(leader)
     drop_schema(leader.node)
     start_in_a_hold(leader, follower)
     missing = names(group) & names(group)  # without what showed only for a moment
-    assert "m1: run --print-config.options[sync_exclude]" in missing
+    assert "m1: run --print-config.options[ttl]" in missing
+    missing.discard("('guard_writer', 'PROCEDURE', 'INvarchar')")  # of 0.1.0; VARBINARY takes the same calls
 
     for member in follower, leader:
         assert member.terminate() == 0
