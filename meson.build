@@ -32,6 +32,7 @@ add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
 
 inc_sidecar = include_directories('sidecar')
 dep_threads = dependency('threads')
+dep_dl = cc.find_library('dl')
 dep_systemd = dependency('libsystemd')
 dep_mariadb = dependency('libmariadb')
 dep_config = dependency('libconfig')

@@ -230,6 +230,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.member_detail (
     neighbours     VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the silent ones, else all that it asks',
     ip_conflict    VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'another machine answers for a floating IP',
     proven_fence   INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'digest of the hooks that passed a forced stop',
+    conditions     VARCHAR(3071) NOT NULL DEFAULT '' COMMENT 'JSON: all that is wrong with the member',
     PRIMARY KEY (lease, member)
 ) ENGINE = InnoDB;
 
@@ -255,6 +256,10 @@ ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
 
 ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
     proven_fence   INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'digest of the hooks that passed a forced stop'
+);
+
+ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
+    conditions     VARCHAR(3071) NOT NULL DEFAULT '' COMMENT 'JSON: all that is wrong with the member'
 );
 
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.

@@ -28,6 +28,9 @@ BEGIN
         WHEN lease_epoch = 0
             THEN 'the epoch is 0, which is nobody''s: give the one that the controller was started with'
         END;
+-- only: mysql pxc
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
+-- end only
     IF error_text IS NOT NULL THEN
         SET error_text = CONCAT('galera_lease.guard: ', error_text);
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;

@@ -1,5 +1,7 @@
 -- galera-lease, schema version 1: the claim, and all else that moves an epoch.
 -- Each statement writes one table, and runs no trigger (R30).
+-- A procedure that runs in its caller's transaction has a handler that only passes the error on. Without one,
+-- Percona's server may go on with the next statement after an abort, outside the transaction (R3.8).
 DELIMITER $$
 
 -- R30. The server loads a procedure at a connection's first call, and a table's statistics at its first use.
@@ -35,6 +37,7 @@ PROCEDURE galera_lease.touch_guard(
     COMMENT 'for a transaction that has changed the table epoch'
 BEGIN
     DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID()));
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
     INSERT INTO galera_lease.guard (id, name, epoch) VALUES (guard_id, lease_key, lease_epoch);
     DELETE FROM galera_lease.guard WHERE id = guard_id;
@@ -52,6 +55,7 @@ PROCEDURE galera_lease.move_epoch(
     COMMENT 'for the other procedures: raises the epoch whose work may commit'
 BEGIN
     DECLARE old_epoch, epochs BIGINT UNSIGNED;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
     SELECT MAX(epoch), COUNT(*) INTO old_epoch, epochs FROM galera_lease.epoch WHERE name = lease_key;
     IF epochs > 1 THEN -- a trigger has added a row while a dump was loaded
@@ -83,6 +87,7 @@ BEGIN
     DECLARE takes, is_stopped, is_reviving, needs_sync BOOLEAN;
     DECLARE stop_user, stop_text, last_member TEXT;
     DECLARE open_requests INT UNSIGNED;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
     SELECT new_epoch > epoch OR holder <> member_key OR nonce = UNHEX(REPEAT('0', 32)),
            stopped_at IS NOT NULL, stopped_by, stop_reason, IF(retired_at IS NULL, NULL, retired_by),
@@ -128,6 +133,7 @@ PROCEDURE galera_lease.change_lease(
     COMMENT 'for write_lease and selftest_triggers'
 BEGIN
     DECLARE epochs INT;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
     SELECT COUNT(*) INTO matches FROM galera_lease.lease
         WHERE name = lease_key AND epoch = old_epoch AND counter = old_counter AND nonce = old_nonce
@@ -148,7 +154,11 @@ BEGIN
             renewed_at = UTC_TIMESTAMP(3),
             hold_until = UTC_TIMESTAMP(3) + INTERVAL NULLIF(hold_ms, 0) * 1000 MICROSECOND,
             hold_reason = IF(hold_ms = 0, '', COALESCE(hold_text, hold_reason))
-            WHERE name = lease_key;
+            WHERE name = lease_key AND epoch = old_epoch AND counter = old_counter AND nonce = old_nonce;
+        IF ROW_COUNT() <> 1 THEN -- we have lost the row's lock, so the transaction was aborted
+            SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213,
+                MESSAGE_TEXT = 'galera_lease: the lease row has changed during the claim';
+        END IF;
     END IF;
     IF matches AND new_epoch > old_epoch THEN
         -- A dump that is being loaded would add its own row beside ours, and so open an old epoch.
@@ -173,9 +183,12 @@ PROCEDURE galera_lease.require_plain_form()
 BEGIN
     DECLARE parts INT;
 
-    SELECT COUNT(*) INTO parts FROM information_schema.columns
-        WHERE table_schema = 'galera_lease' AND table_name = 'lease' AND column_name = 'claimed_nonce';
-    IF parts = 0 THEN
+    BEGIN -- not information_schema.columns: that needs a file in tmpdir
+        DECLARE EXIT HANDLER FOR 1054 BEGIN END;
+
+        SELECT COUNT(claimed_nonce) INTO parts FROM galera_lease.lease WHERE FALSE;
+    END;
+    IF parts IS NULL THEN
         SELECT COUNT(*) INTO parts FROM information_schema.triggers WHERE event_object_schema = 'galera_lease'
             AND event_object_table = 'lease' AND trigger_name LIKE 'lease_moves_epoch%';
         IF parts = 0 THEN
@@ -187,10 +200,45 @@ BEGIN
     END IF;
 END$$
 
+-- R36. Adds a free lease with epoch 1, which the caller must roll back. Like the real lease, it may lack its
+-- row in the table epoch. Its name sorts last, so no scan of its rows reaches those of a real lease.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.add_scratch_lease(
+        IN scratch VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin,
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for a rehearsal of write_lease'
+BEGIN
+    DECLARE parts INT;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
+
+    -- Another engine would keep the rows. The first query takes the locks that keep the engines as they are.
+    SELECT COUNT(*) INTO parts FROM galera_lease.lease, galera_lease.epoch WHERE FALSE;
+    SELECT (SELECT engine = 'InnoDB' FROM information_schema.tables
+            WHERE table_schema = 'galera_lease' AND table_name = 'lease')
+         + (SELECT engine = 'InnoDB' FROM information_schema.tables
+            WHERE table_schema = 'galera_lease' AND table_name = 'epoch') INTO parts;
+    IF parts < 2 THEN
+        CALL galera_lease.fail('galera_lease: the tables lease and epoch must have the engine InnoDB');
+    END IF;
+    -- With that format the transaction would lock gaps, and so delay guard().
+    IF parts = 2 AND @@binlog_format <> 'STATEMENT' THEN
+        SELECT COUNT(*) INTO parts FROM galera_lease.lease l LEFT JOIN galera_lease.epoch e ON e.name = l.name
+            WHERE l.name = lease_key AND l.epoch > 0 AND e.name IS NULL;
+        INSERT INTO galera_lease.lease (name, epoch, ttl_ms) VALUES (scratch, 1, 10000);
+        IF parts = 0 THEN -- IGNORE: a trigger has added it, while the form of the table changes
+            INSERT IGNORE INTO galera_lease.epoch (name, epoch) VALUES (scratch, 1);
+        END IF;
+    END IF;
+END$$
+
 -- Compares and sets the lease row (R2), and fences the old epoch in the same write set. Sidecars call it for
 -- each claim, and to renew a stopped or reviving lease. NULL for marks or hold_text keeps what the row has.
 -- The COMMIT is last and has no handler. So its error reaches the caller unchanged, and any other error means
 -- that nothing was written (R3).
+-- The name '~' asks for a rehearsal (R36), and new_target then names the real lease. A procedure of its own
+-- would not show that this one exists, and that the account may call it.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.write_lease(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN old_epoch BIGINT UNSIGNED,
@@ -210,12 +258,20 @@ BEGIN
     END IF;
     BEGIN
         DECLARE matches BOOLEAN;
+        DECLARE rehearses BOOLEAN DEFAULT lease_key = '~';
         DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
         START TRANSACTION;
+        IF rehearses THEN
+            SET lease_key = CONCAT('~', CONNECTION_ID());
+            CALL galera_lease.add_scratch_lease(lease_key, new_target);
+        END IF;
         CALL galera_lease.change_lease(lease_key, old_epoch, old_counter, old_nonce, new_epoch, new_nonce,
             member_key, new_ttl_ms, new_state, new_target, marks, pulse_ms, hold_ms, hold_text, syncs,
             matches);
+        IF rehearses THEN
+            ROLLBACK;
+        END IF;
         SELECT matches AS `changed`;
     END;
     COMMIT;

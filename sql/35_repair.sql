@@ -13,6 +13,7 @@ PROCEDURE galera_lease.repair_version(IN lease_key VARCHAR(63) CHARACTER SET asc
     COMMENT 'for release_stopped'
 BEGIN
     DECLARE new_epoch BIGINT UNSIGNED;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
     -- R8. Members remember only valid epochs. The other tables also get copies of an invalid one. The margin
     -- is wide, because the last leader's epoch may be recorded nowhere.

@@ -26,6 +26,9 @@ BEGIN
     DECLARE backs_off, is_damaged, is_barred BOOLEAN DEFAULT FALSE;
     DECLARE able_members TEXT;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
+-- only: mysql pxc
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
+-- end only
 
     -- The checks that need no query.
     SET error_text = CASE

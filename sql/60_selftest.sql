@@ -13,6 +13,7 @@ BEGIN
     DECLARE EXIT HANDLER FOR 1305
         UPDATE galera_lease.lease SET epoch = old_epoch + 1, counter = old_epoch + 1, nonce = 'a',
             holder = 'a', state = 'held' WHERE name = scratch;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
     CALL galera_lease.require_plain_form();
     CALL galera_lease.change_lease(scratch, old_epoch, old_epoch, IF(old_epoch = 0, '', 'a'), old_epoch + 1,

@@ -40,6 +40,7 @@ PROCEDURE galera_lease.record_bar(
     COMMENT 'writes the history; for stop, start, retire and revive'
 BEGIN
     DECLARE lease_epoch BIGINT UNSIGNED;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
     SELECT epoch INTO lease_epoch FROM galera_lease.lease WHERE name = lease_key;
     INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, login)
@@ -58,6 +59,7 @@ BEGIN
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE has_changed BOOLEAN;
     DECLARE tries INT;
+    DECLARE unasked_epoch BIGINT UNSIGNED;
 
     CALL galera_lease.check_bar('stop', lease_name, NULL, COALESCE(reason, ''));
     SET lease_key = lease_name;
@@ -72,6 +74,17 @@ BEGIN
     END; END LOOP;
     IF has_changed THEN
         CALL galera_lease.record_bar(lease_key, 'lease_stopped', NULL, reason);
+    END IF;
+    -- R16.3: the holder's renewal files the step_down, but only if it can call write_lease.
+    SELECT MAX(l.epoch) INTO unasked_epoch FROM galera_lease.lease l
+        JOIN galera_lease.member_detail d ON d.lease = l.name AND d.member = l.holder
+        LEFT JOIN galera_lease.request r ON r.lease = l.name AND r.outcome = '' AND r.origin = 'stop'
+        WHERE l.name = lease_key AND l.state = 'held' AND r.id IS NULL
+        AND (d.conditions LIKE '%"cannot-claim"%' OR d.conditions LIKE '%"rehearsal-failed"%');
+    IF unasked_epoch IS NOT NULL THEN
+        INSERT INTO galera_lease.request (lease, action, epoch, who, origin, why, asked_at)
+            VALUES (lease_key, 'step_down', unasked_epoch, LEFT(USER(), 255), 'stop',
+                    LEFT(CONCAT('stop: ', reason), 255), UTC_TIMESTAMP(3));
     END IF;
     SELECT has_changed AS `changed`, IF(state = 'free', NULL, holder) AS leader
         FROM galera_lease.lease WHERE name = lease_key;

@@ -142,7 +142,9 @@ groups:
       summary: "No follower of {{ $labels.lease }} is sure to replace a lost leader in the promised time"
       action: Run "galera-lease list --lease {{ $labels.lease }}". It says why, and what to do.
   - alert: GaleraLeaseStandbyNotReady
-    expr: max by (lease, member, code) (galera_lease_finding{code=~"start-failed|differs|not-elected"})
+    expr: >-
+      max by (lease, member, code) (galera_lease_finding{
+      code=~"start-failed|differs|not-elected|cannot-claim"})
     for: 5m
     labels: {severity: warning}
     # when: a member may be unable to run the controller
@@ -172,7 +174,7 @@ groups:
       max by (lease, member, code) (galera_lease_finding{
       code!~"outage|no-failover|start-failed|differs|not-elected|crash-loop|alarms|drift|write-stall",
       code!~"network-cut-off|network-silent|address-conflict|files-unstored|files-near-limit|files-off",
-      code!~"old-program|version-differs|pending|untracked|pid-file"}) > 0
+      code!~"old-program|version-differs|pending|untracked|pid-file|cannot-claim"}) > 0
     for: 15m
     labels: {severity: warning}
     # when: any other finding is a warning or a failure

@@ -78,6 +78,8 @@ static const struct flag {
     {FLAG_REASON, "reason", "TEXT", STORE_REASON, FIELD(reason), "why; kept in the history"},
     {FLAG_PATH, "path", "PATH", STORE_PATH, FIELD(paths), "only this file or directory; can be repeated"},
     {FLAG_FORCE, "force", NULL, STORE_TRUE, FIELD(force), "hand over although synced files are not stored"},
+    {FLAG_IGNORE_REHEARSAL, "ignore-rehearsal", NULL, STORE_TRUE, FIELD(ignore_rehearsal),
+     "go on although the next claim may fail"},
     {FLAG_FORCE_STOP, "force-stop", NULL, STORE_TRUE, FIELD(force_stop),
      "also prove the fence: kill the controller on each host"},
     {FLAG_IS_LEADER, "is-leader", NULL, STORE_TRUE, FIELD(is_leader),
@@ -180,8 +182,8 @@ static const struct {
     {"Options", 0},
     {"The database", FLAG_SOCKET | FLAG_USER | FLAG_PASSWORD_FILE | FLAG_ACCOUNT_HOST | FLAG_ENDPOINT |
                          FLAG_TLS_CA | FLAG_NO_TLS | FLAG_TLS_FINGERPRINT | FLAG_CHANGE_PASSWORD},
-    {"At your own risk", FLAG_I_STOPPED_IT | FLAG_FORCE | FLAG_ACCEPT_RISK | FLAG_ACCEPT_CLUSTER |
-                             FLAG_EXPERIMENTAL_PXC | FLAG_NO_SELFTEST},
+    {"At your own risk", FLAG_I_STOPPED_IT | FLAG_FORCE | FLAG_IGNORE_REHEARSAL | FLAG_ACCEPT_RISK |
+                             FLAG_ACCEPT_CLUSTER | FLAG_EXPERIMENTAL_PXC | FLAG_NO_SELFTEST},
     {"Common options", FLAG_CONFIG | FLAG_LEASE | FLAG_TIMEOUT | FLAG_JSON | FLAG_WAIT | FLAG_NO_WAIT},
 };
 

@@ -59,6 +59,7 @@ enum cli_flag {
     FLAG_FORCE_STOP = 1ULL << 53,
     FLAG_IS_LEADER = 1ULL << 54,
     FLAG_SCRIPTS = 1ULL << 55, /* --promote, and those that go with it */
+    FLAG_IGNORE_REHEARSAL = 1ULL << 56,
 };
 
 struct cli_verb {

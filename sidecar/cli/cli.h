@@ -50,8 +50,9 @@ struct cli_options {
     const char *dialect;                                   /* of init --print-sql */
     bool bulk;          /* connect for file sync: see struct blocking_config */
     enum action action; /* of the verb */
-    bool force_stop;    /* of drill */
-    bool is_leader;     /* of status */
+    bool ignore_rehearsal;
+    bool force_stop; /* of drill */
+    bool is_leader;  /* of status */
 };
 
 static inline bool cli_names_controller(const struct cli_options *o)

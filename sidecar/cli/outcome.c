@@ -153,12 +153,15 @@ static void report_successor(const struct outcome_wait *w, const char *previous,
 }
 
 /* A handover has succeeded once the old controller is stopped, whoever leads next. */
-static int handover_exit_code(const char *previous, const char *to, const struct blocking_successor *s)
+static int handover_exit_code(const struct outcome_wait *w, const char *previous,
+                              const struct blocking_successor *s)
 {
+    const char *to = w->options->to_member;
+
     if (!s->member[0])
         return previous[0] ? CLI_OK : CLI_NO_LEADER; /* the lease was free, and still is */
     if (to && strcmp(s->member, to) != 0)
-        output_error("%s leads, not %s: {history} shows what happened", s->member, to);
+        successor_explain_miss(*w->db, w->config, s, to);
     return CLI_OK;
 }
 
@@ -184,6 +187,8 @@ static int report_outcome(const struct outcome_wait *w, const char *claimed_by, 
         printf("%s%s%s\n", claimed_by, claimed_by[0] ? ": " : "", outcome);
         fflush(stdout); /* the rest may take a while */
     }
+    if (!done && strstr(outcome, ACTION_UNREHEARSED_TEXT))
+        output_error("{list} shows the remedy. To try anyway, add --ignore-rehearsal");
     if (done && w->action->stops_controller)
         report_successor(w, claimed_by, &successor);
     if (w->options->json)
@@ -192,7 +197,7 @@ static int report_outcome(const struct outcome_wait *w, const char *claimed_by, 
     if (done && r == CLI_OK && w->action->stops_controller && !w->action->hands_over)
         return restart_exit_code(claimed_by, &successor);
     if (done && r == CLI_OK && w->action->hands_over)
-        return handover_exit_code(claimed_by, w->options->to_member, &successor);
+        return handover_exit_code(w, claimed_by, &successor);
     return done ? r : CLI_FAILED;
 }
 

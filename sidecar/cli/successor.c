@@ -10,8 +10,10 @@
 #include "report/handover.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/format.h"
 #include "util/macro.h"
 
+#define CAUSE_WAIT_NS    (4 * LEASE_NS_PER_S) /* a member rehearses after a failed claim, and publishes that */
 #define POLL_MS          50
 #define HEARTBEAT_LAG_NS (500 * LEASE_NS_PER_MS) /* for a heartbeat to reach our node */
 
@@ -57,12 +59,14 @@ static void print_reasons(const struct listing *l, const char *except)
 enum availability { AVAILABILITY_NONE, AVAILABILITY_UNCLEAR, AVAILABILITY_READY };
 
 /* The previous leader has priority 0 until it sees the current epoch. @target NULL: any member. */
-static enum availability successor_availability(const struct listing *l, const char *target)
+static enum availability successor_availability(const struct listing *l, const struct cli_options *o)
 {
+    const char *target = o->to_member;
     enum availability best = AVAILABILITY_NONE;
 
     for (const struct rows_member *m = l->members; m < l->members + l->count; m++) {
         if (listing_state_char(l, m) == '-' || strcmp(m->member.name, l->row->holder) == 0 ||
+            (m->member.cannot_claim && !o->ignore_rehearsal) ||
             (target && strcmp(m->member.name, target) != 0))
             continue;
         if (m->member.priority > 0)
@@ -75,10 +79,17 @@ static enum availability successor_availability(const struct listing *l, const c
 
 static void warn_about_no_candidate(const struct listing *l)
 {
-    bool electable = true;
+    bool electable = true, any_fails = false;
 
-    for (const struct rows_member *m = l->members; m < l->members + l->count; m++)
-        electable = electable && (m->member.priority > 0 || strcmp(m->member.name, l->row->holder) != 0);
+    for (const struct rows_member *m = l->members; m < l->members + l->count; m++) {
+        bool fails = m->member.cannot_claim && m->member.priority > 0 && listing_state_char(l, m) != '-';
+
+        any_fails = any_fails || fails;
+        if (strcmp(m->member.name, l->row->holder) == 0)
+            electable = m->member.priority > 0 && !fails;
+    }
+    if (any_fails && !electable)
+        return; /* the leader refuses, and says why (R36.7) */
     fprintf(stderr,
             electable
                 ? "galera-lease: warning: no other member can lead now, so %s restarts the controller\n"
@@ -103,7 +114,7 @@ void successor_await_candidate(struct blocking *db, const struct config *c, cons
         if (blocking_read_members(db, false, c->name, &members, &listing.count, &error) != 0)
             return;
         listing.members = members;
-        enum availability availability = successor_availability(&listing, o->to_member);
+        enum availability availability = successor_availability(&listing, o);
 
         if (availability == AVAILABILITY_UNCLEAR && clocks_boot_ns() < until_ns)
             continue;
@@ -139,4 +150,48 @@ void successor_explain_none(struct blocking *db, const struct config *c)
                                     .count = count};
 
     print_reasons(&listing, "");
+}
+
+/* NULL: the member's row shows no cause. */
+static const char *find_cause(const struct rows_member *m, uint64_t from_epoch, char *buf, size_t size)
+{
+    struct conditions all;
+
+    if (m->detail.start.result == START_FAILED && m->detail.start.epoch > from_epoch)
+        return format_text(buf, size, "Its start has failed: %s", m->detail.start.cause);
+    if (rows_member_has_role(m, "ended"))
+        return "Its sidecar has ended.";
+    member_detail_conditions(&m->detail, &all);
+    const struct condition *c = conditions_first(&all, EFFECT_UNFIT | EFFECT_WARNS);
+
+    if (c)
+        return condition_sentence(c, buf, size);
+    return m->member.priority == 0 || m->member.cannot_claim ? m->why_not : NULL;
+}
+
+void successor_explain_miss(struct blocking *db, const struct config *c, const struct blocking_successor *s,
+                            const char *target)
+{
+    uint64_t until_ns = clocks_boot_ns() + (db ? min_u64(CAUSE_WAIT_NS, blocking_time_left_ns(db) / 2) : 0);
+    char text[2 * PROBLEM_TEXT_SIZE];
+
+    for (; clocks_boot_ns() < until_ns; poll(NULL, 0, 4 * POLL_MS)) {
+        _cleanup_(freep) struct rows_member *members = NULL;
+        struct blocking_error error = {0};
+        const char *cause = NULL;
+        size_t count = 0;
+
+        if (blocking_read_members(db, false, c->name, &members, &count, &error) != 0)
+            break;
+        for (size_t i = 0; i < count; i++)
+            if (strcmp(members[i].member.name, target) == 0)
+                cause = find_cause(&members[i], s->from_epoch, text, sizeof text);
+        if (cause) {
+            output_error("%s leads, not %s: %s", s->member, target, cause);
+            return;
+        }
+    }
+    output_error(
+        "%s leads, not %s: It did not take over in time, and no cause is known here. Run {status} there",
+        s->member, target);
 }

@@ -20,3 +20,7 @@ int successor_add_json(const struct blocking_successor *successor, json_t *objec
 
 /* On stderr, with a line for each live member. */
 void successor_explain_none(struct blocking *db, const struct config *config);
+
+/* On stderr: why @successor leads, and not @target. */
+void successor_explain_miss(struct blocking *db, const struct config *config,
+                            const struct blocking_successor *successor, const char *target);

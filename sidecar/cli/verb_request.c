@@ -164,6 +164,19 @@ static int check_release_timeout(const struct cli_options *o, const struct lease
         (unsigned long long)(min_ns / LEASE_NS_PER_MS), RELEASE_MISSED_RENEWALS);
 }
 
+/* The overrides reach the leader as prefixes of the reason, as they do from SQL. */
+static const char *make_reason(const struct cli_options *o, char buf[ROWS_TEXT_MAX + 1])
+{
+    const char *flag = o->force ? "--force" : "--ignore-rehearsal";
+
+    if (!o->force && !o->ignore_rehearsal)
+        return o->reason ?: "";
+    utf8_copy(buf, ROWS_TEXT_MAX + 1,
+              FORMAT((size_t)2 * ROWS_TEXT_MAX, "%s%s%s", o->force ? ACTION_FORCE_PREFIX : "",
+                     o->ignore_rehearsal ? ACTION_IGNORE_REHEARSAL_PREFIX : "", o->reason ?: flag));
+    return buf;
+}
+
 static int send_request_and_report(const struct cli_options *o, enum action action)
 {
     static struct config config;
@@ -185,16 +198,11 @@ static int send_request_and_report(const struct cli_options *o, enum action acti
     if (r != CLI_OK)
         return r;
     char reason[ROWS_TEXT_MAX + 1];
-
-    utf8_copy(reason, sizeof reason,
-              FORMAT((size_t)2 * ROWS_TEXT_MAX, ACTION_FORCE_PREFIX "%s", o->reason ? o->reason : "--force"));
     struct blocking_request_args request = {.action = action,
                                             .lease = config.name,
                                             .target = o->to_member,
                                             .hold_s = o->hold_ns / LEASE_NS_PER_S,
-                                            .reason = o->force    ? reason
-                                                      : o->reason ? o->reason
-                                                                  : ""};
+                                            .reason = make_reason(o, reason)};
 
     r = send_request(db, &request, &config, o, &wait.request_id);
     if (r != CLI_OK)

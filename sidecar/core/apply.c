@@ -260,6 +260,7 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
     case LEASE_EVENT_REQUEST: apply_request(l, e); break;
     case LEASE_EVENT_FITNESS:
         l->election.fit = e->fitness.fit;
+        l->election.cannot_claim = e->fitness.cannot_claim;
         l->restart.impossible = e->fitness.cannot_start;
         l->address_lost = e->fitness.address_lost;
         l->tracked_down = e->fitness.tracked_down;

@@ -13,12 +13,14 @@
 #define LEASE_NONCE_SIZE    16
 #define LEASE_MEMBERS_MAX   128 /* members beyond this are not ranked */
 #define LEASE_ENDPOINTS_MAX 16
-#define LEASE_INDEX_BITS    4 /* of an endpoint's index */
-#define LEASE_COMMANDS_MAX  32
-#define LEASE_HOLD_MAX_NS   (LEASE_NS_PER_S * 3600 * 24) /* the longest ttl of a row, as in the schema */
-#define LEASE_PREFERRED_MAX 3                     /* members that rank first because of their files (R18) */
-#define LEASE_FLUSH_NS      (LEASE_NS_PER_S * 20) /* a planned release waits this long for the files */
-#define LEASE_NEVER         UINT64_MAX
+
+#define LEASE_FIRST_CANDIDATES 3 /* the others make room for these (R11) */
+#define LEASE_INDEX_BITS       4 /* of an endpoint's index */
+#define LEASE_COMMANDS_MAX     32
+#define LEASE_HOLD_MAX_NS      (LEASE_NS_PER_S * 3600 * 24) /* the longest ttl of a row, as in the schema */
+#define LEASE_PREFERRED_MAX    3 /* members that rank first because of their files (R18) */
+#define LEASE_FLUSH_NS         (LEASE_NS_PER_S * 20) /* a planned release waits this long for the files */
+#define LEASE_NEVER            UINT64_MAX
 /*
  * Normal use never gets near these limits; sql/35_repair.sql has them, too. A row with a higher counter is
  * malformed. Its epoch may exceed LEASE_COUNTER_MAX by no more than its counter. So an epoch that was edited
@@ -248,8 +250,19 @@ struct lease_member {
     uint64_t epoch_seen;
     uint32_t priority;
     bool drifted;
-    bool differs;     /* it lacks the last leader's settings (R22), or a service network (R27) */
-    bool reads_pulse; /* its latest sidecar can take a marked row (R15) */
+    bool differs;      /* it lacks the last leader's settings (R22), or a service network (R27) */
+    bool cannot_claim; /* its rehearsal has failed on all its nodes (R36) */
+    bool reads_pulse;  /* its latest sidecar can take a marked row (R15) */
+};
+
+/* What the shell knows about this host. */
+struct lease_fitness {
+    bool fit;
+    bool cannot_start; /* unfit, and even a restart on this host would fail (R9) */
+    bool cannot_claim; /* as in struct lease_member */
+    bool address_lost; /* a floating IP is gone, and cannot be restored (R19) */
+    bool tracked_down; /* a tracked unit is down, and its grace is over (R26) */
+    bool upgrading;    /* a package has stopped the controller, and has not started it yet (R25) */
 };
 
 /* The part of struct lease_config that a reload replaces. */
@@ -318,13 +331,7 @@ struct lease_event {
             char target[LEASE_NAME_MAX + 1];
             bool forced; /* of LEAVE: also if files are not stored (R18). Of RESTART: by the fence (R33) */
         } request;
-        struct {
-            bool fit;
-            bool cannot_start; /* unfit, and even a restart on this host would fail (R9) */
-            bool address_lost; /* a floating IP is gone, and cannot be restored (R19) */
-            bool tracked_down; /* a tracked unit is down, and its grace is over (R26) */
-            bool upgrading;    /* a package has stopped the controller, and has not started it yet (R25) */
-        } fitness;
+        struct lease_fitness fitness;
         struct lease_settings settings;
         struct {
             uint32_t count;   /* as in struct lease_config */

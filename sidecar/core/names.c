@@ -63,6 +63,7 @@ static const char *const status_texts[LEASE_STATUSES + 1] = {
     [LEASE_STATUS_MAY_LACK_COMMITS] =
         ("The lease is free, but commits may have been lost (a server has just started, "
          "was without a quorum, or was restored)."),
+    [LEASE_STATUS_CANNOT_CLAIM] = "Its rehearsal of a takeover has failed.",
     [LEASE_STATUS_FREE] = "The lease is free and about to be taken.",
     [LEASE_STATUS_PULSE_UNREADABLE] = "It cannot read the leader's pulse, so it cannot take over.",
     [LEASE_STATUS_HELD] = LEASE_HELD_TEXT,

@@ -1,8 +1,7 @@
 /* The member table: which members are alive, our rank among them (R11), and who owns our name (R10). */
 #include "core/internal.h"
 
-#define FIRST_CANDIDATES 3
-#define LATE_FAILURE_NS  (180 * LEASE_NS_PER_S) /* an early crash (R22.3), its checks, stop and last push */
+#define LATE_FAILURE_NS (180 * LEASE_NS_PER_S) /* an early crash (R22.3), its checks, stop and last push */
 
 /* ------------------------------------------------------------------ our name */
 
@@ -170,6 +169,8 @@ static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
         return true;
     if (sync_rank(l, m->name) != sync_rank(l, l->config.member))
         return sync_rank(l, m->name) < sync_rank(l, l->config.member);
+    if (m->cannot_claim != l->election.cannot_claim)
+        return l->election.cannot_claim;
     if ((m->drifted || m->differs) != (l->election.drifted || l->election.differs))
         return l->election.drifted || l->election.differs;
     if (m->priority != l->config.settings.priority)
@@ -298,7 +299,7 @@ bool peers_reads_are_slow(const struct lease *l)
 
 bool peers_among_first_candidates(const struct lease *l)
 {
-    return lease_rank(l) < FIRST_CANDIDATES;
+    return lease_rank(l) < LEASE_FIRST_CANDIDATES;
 }
 
 /* R11: after a slow read the other members pause, so that the first candidates get through. */
@@ -321,8 +322,9 @@ void peers_record_read_time(struct lease *l, const struct lease_op *op)
 /* R11: a claim takes longer while reads are slow or heartbeats are late, so each rank waits longer. */
 uint64_t peers_overload_delay_ns(const struct lease *l, unsigned rank)
 {
-    bool writes_late = rank >= FIRST_CANDIDATES && (l->election.heartbeat_was_late ||
-                                                    heartbeat_is_late(l, own_heartbeat_seen_slow_ns(l)));
+    bool writes_late =
+        rank >= LEASE_FIRST_CANDIDATES &&
+        (l->election.heartbeat_was_late || heartbeat_is_late(l, own_heartbeat_seen_slow_ns(l)));
 
     return rank * max_u64(l->election.slow_read_pause_ns, writes_late ? l->config.timing.ttl_ns / 10 : 0);
 }

@@ -289,9 +289,10 @@ struct lease_guardian {
 
 /* Whether and when this member competes (R11). */
 struct lease_election {
-    bool fit;     /* as the shell last reported */
-    bool drifted; /* our own row says that our files differ from the last leader's */
-    bool differs; /* ... that our settings do. Unlike drift, this never prevents an election */
+    bool fit;          /* as the shell last reported */
+    bool drifted;      /* our own row says that our files differ from the last leader's */
+    bool differs;      /* ... that our settings do. Unlike drift, this never prevents an election */
+    bool cannot_claim; /* R36: we rank last, but still compete */
     uint64_t next_poll_fast_ns, quick_poll_until_fast_ns;
     bool heartbeat_was_late;        /* the last one of ours that we saw */
     uint64_t slow_read_pause_ns;    /* 0: the last plain read was quick */

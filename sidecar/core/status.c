@@ -37,6 +37,8 @@ static enum lease_status follower_status(const struct lease *l)
         return LEASE_STATUS_NAME_UNKNOWN;
     if (lease_backoff_left_ns(l) != 0)
         return LEASE_STATUS_BACKOFF;
+    if (l->election.cannot_claim)
+        return LEASE_STATUS_CANNOT_CLAIM;
     if (l->row.state == LEASE_ROW_FREE)
         return l->watch.may_lack_commits ? LEASE_STATUS_MAY_LACK_COMMITS : LEASE_STATUS_FREE;
     return l->row.marked && l->row.pulse == 0 ? LEASE_STATUS_PULSE_UNREADABLE : LEASE_STATUS_HELD;

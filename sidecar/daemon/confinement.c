@@ -44,7 +44,7 @@ bool confinement_allows_config(const struct config *c)
 /* The next sidecar would read a file that the last reload has refused. */
 static bool reload_is_unfinished(const struct node *n)
 {
-    return n->pending.step == PENDING_CORRECTION || n->pending.step == PENDING_ENABLE ||
+    return condition_holds(n, CONDITION_CORRECTION) || condition_holds(n, CONDITION_ENABLE) ||
            fsio_is_locked(FSIO_PATH(n->config->run_dir, CONFIG_RELOAD_LOCK));
 }
 

@@ -112,55 +112,61 @@ static void describe_network(const struct uplink_report *r, struct member_networ
     utf8_copy(ret->conflict, sizeof ret->conflict, r->conflict);
 }
 
-static void describe_pending(const struct node *n, struct member_pending *ret)
+/* R19 */
+static void update_withheld(struct node *n)
 {
-    const char *path = n->sync.report.status.unseeded_path;
-
-    *ret = n->pending;
-    if (ret->step != PENDING_NONE && ret->step < PENDING_SEED)
-        return;
-    if (path[0] && n->lease.role == LEASE_LEADER) {
-        ret->step = PENDING_SEED;
-        utf8_copy(ret->what, sizeof ret->what, path);
-    } else if (n->escapes.untracked && !n->config->controller_untracked) {
-        *ret = (struct member_pending){PENDING_DECLARATION, "controller_untracked"};
-    } else if (n->escapes.pid_file_lost) {
-        ret->step = PENDING_PID_FILE;
-        utf8_copy(ret->what, sizeof ret->what, n->config->scripts.pid_file);
-    } else if (ret->step == PENDING_NONE && n->hooks.extra_hooks_missed && n->lease.role == LEASE_LEADER) {
-        *ret = (struct member_pending){PENDING_CONTROLLER_RESTART, "extra_hooks"};
-    }
-}
-
-/* R19: it replaces any other step. */
-static void describe_withheld(const struct ip_keeper_report *r, struct member_pending *ret)
-{
-    struct member_pending pending = {.step = PENDING_WITHHELD};
+    const struct ip_keeper_report *r = &n->floating_ips.report;
+    char list[DETAIL_TEXT_SIZE] = "";
 
     for (const struct ip_keeper_address *a = r->addresses; a < r->addresses + r->count; a++)
         if (a->withheld)
-            strbuf_append_item(pending.what, sizeof pending.what, ADDRESS_TEXT(&a->address));
-    if (pending.what[0])
-        *ret = pending;
+            strbuf_append_item(list, sizeof list, ADDRESS_TEXT(&a->address));
+    condition_set_if(n, list[0], CONDITION_WITHHELD, list);
 }
 
-/* A gap waits behind a step that warns, too. Only one that can damage a database comes before a restart. */
-static void describe_gap(const struct node *n, struct member_pending *pending)
+/* R18.28 */
+static void update_gaps(struct node *n)
 {
-    static const enum pending_step steps[] = {[SYNC_GAP_LINK] = PENDING_LINK,
-                                              [SYNC_GAP_PATH] = PENDING_SEED,
-                                              [SYNC_GAP_EXCLUDE] = PENDING_EXCLUDE,
-                                              [SYNC_GAP_DATABASE] = PENDING_DATABASE};
+    static const enum condition_code codes[] = {[SYNC_GAP_LINK] = CONDITION_LINK,
+                                                [SYNC_GAP_PATH] = CONDITION_SEED,
+                                                [SYNC_GAP_EXCLUDE] = CONDITION_EXCLUDE,
+                                                [SYNC_GAP_DATABASE] = CONDITION_DATABASE};
     const struct sync_status *s = &n->sync.report.status;
-    bool is_silent = pending->step == PENDING_NONE || (pending->step == PENDING_HANDOVER &&
-                                                       (!pending->what[0] || n->lease.role != LEASE_LEADER));
-    bool can_wait = pending->step >= PENDING_SIDECAR_RESTART && pending->step <= PENDING_CONTROLLER_RESTART;
 
-    if (s->gap.kind == SYNC_GAP_NONE || (n->config->priority == 0 && !s->owner) ||
-        !(is_silent || (can_wait && s->gap.kind >= SYNC_GAP_EXCLUDE)))
-        return;
-    pending->step = steps[s->gap.kind];
-    utf8_copy(pending->what, sizeof pending->what, s->gap.text);
+    for (enum sync_gap_kind kind = 0; kind < SYNC_GAP_KINDS; kind++) {
+        const char *text = n->config->priority != 0 || s->owner ? s->gap.text[kind] : "";
+
+        if (kind == SYNC_GAP_PATH && s->unseeded_path[0] && n->lease.role == LEASE_LEADER)
+            text = s->unseeded_path;
+        condition_set_if(n, text[0], codes[kind], text);
+    }
+}
+
+/* These conditions only warn. They depend on the role and the configuration, too, so no event sets them. */
+static void update_warnings(struct node *n)
+{
+    update_withheld(n);
+    update_gaps(n);
+    condition_set_if(n, n->escapes.untracked && !n->config->controller_untracked, CONDITION_DECLARATION,
+                     "controller_untracked");
+    condition_set_if(n, n->escapes.pid_file_lost, CONDITION_PID_FILE, n->config->scripts.pid_file);
+    condition_set_if(n, n->hooks.extra_hooks_missed && n->lease.role == LEASE_LEADER,
+                     CONDITION_CONTROLLER_RESTART, "extra_hooks");
+}
+
+/* In an overload the nodes of all members fall silent by turns. Those changes must not add writes. */
+static void describe_conditions(const struct node *n, const struct rows_member *stored,
+                                struct member_detail *d)
+{
+    const struct condition *step = conditions_first(&n->conditions, EFFECT_STEP);
+
+    d->pending.step = step ? step->code : CONDITION_NONE;
+    utf8_copy(d->pending.what, sizeof d->pending.what, step ? step->text : "");
+    d->has_conditions_column = client_can_publish_conditions(n->client);
+    if (stored && client_overload_pause_ns(n->client) != 0)
+        strcpy(d->conditions, stored->detail.conditions);
+    else if (d->has_conditions_column)
+        conditions_encode(&n->conditions, d->conditions);
 }
 
 static uint64_t find_down_since_ns(const struct node *n)
@@ -214,6 +220,7 @@ static uint64_t digest_of(const struct member_detail *d, uint64_t down_since_ns)
     hash = add_text(hash + d->files.suspects_since, d->files.suspects);
     hash = add_text(hash, d->files.access);
     hash = add_text(hash, d->old_program);
+    hash = add_text(hash, d->conditions);
     hash = add_text(hash + d->pending.step, d->pending.what);
     hash = add_text(hash + d->network.answered, d->network.neighbours);
     hash = add_text(hash + d->network.silent, d->network.conflict);
@@ -240,12 +247,12 @@ void detail_publish(struct node *n)
     describe_sync(c, &d.settings[SETTING_SYNC]);
     describe_sync_state(n, &d.files);
     describe_network(&n->floating_ips.report.network, &d.network);
-    describe_pending(n, &d.pending);
-    describe_gap(n, &d.pending);
-    describe_withheld(&n->floating_ips.report, &d.pending);
+    update_warnings(n);
+    describe_conditions(n, stored, &d);
     strcpy(d.old_program, packages_old_program(n));
     d.digest = digest_of(&d, down_since_ns);
-    bool is_stored = stored && stored->detail.digest == d.digest;
+    bool is_stored =
+        stored && stored->detail.digest == d.digest && strcmp(stored->detail.conditions, d.conditions) == 0;
     bool is_under_way = now_ns - n->detail.sent_ns < 2 * lease_timing_heartbeat_ns(&c->timing);
 
     if (d.digest == n->detail.sent_digest && (is_stored || is_under_way))

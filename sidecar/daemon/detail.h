@@ -1,5 +1,5 @@
 #pragma once
-/* Publishes this member's settings and its last start (db/sql/member_detail.h). */
+/* Publishes this member's settings, its conditions and its last start (db/sql/member_detail.h). */
 #include "config/config.h"
 #include "db/sql/member_detail.h"
 

@@ -158,7 +158,7 @@ static void step_down_if_no_watchdog(struct node *n)
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
 
-    if (!n->fitness.watchdog_missing || n->guardian.logged_watchdog_state == DEVICE_UNTRIED ||
+    if (!condition_holds(n, CONDITION_WATCHDOG) || n->guardian.logged_watchdog_state == DEVICE_UNTRIED ||
         n->lease.role != LEASE_LEADER || n->lease.handover.active)
         return;
     log_warning("watchdog", "The watchdog is required and cannot be used: this member steps down", NULL,

@@ -14,7 +14,7 @@ static bool can_take_over_in_time(const struct lease *l)
 
 void members_send_heartbeat(struct node *n)
 {
-    char reason[ROWS_TEXT_MAX + 1];
+    const struct why_not why = why_not_explain(n);
     enum lease_heartbeat_mode mode = lease_heartbeat_mode(&n->lease);
     bool ended = n->lease.exited;
     struct statement_heartbeat beat = {.heartbeat = ++n->members.heartbeat,
@@ -27,10 +27,9 @@ void members_send_heartbeat(struct node *n)
                                        .ended = ended,
                                        .address = n->config->address,
                                        .role = ended ? "ended" : lease_role_name(n->lease.role),
-                                       .why_not = lease_controller_starting(&n->lease)
-                                                      ? ROWS_STARTING_TEXT
-                                                      : why_not_reason(n, reason, sizeof reason),
-                                       .reason_code = rows_reason_code(why_not_code(n)),
+                                       .why_not = lease_controller_starting(&n->lease) ? ROWS_STARTING_TEXT
+                                                                                       : why.reason,
+                                       .reason_code = rows_reason_code(why.code),
                                        .version = packages_version(n),
                                        .digest = n->monitors.digest,
                                        .sidecar = build_version};
@@ -38,7 +37,7 @@ void members_send_heartbeat(struct node *n)
     n->heartbeat_due = false;
     n->members.priority = beat.priority;
     n->members.awaits_package = lease_awaits_package(&n->lease);
-    n->members.watches = why_not_code(n) == ROWS_REASON_WATCHES;
+    n->members.watches = why.code == ROWS_REASON_WATCHES;
     n->members.ready = can_take_over_in_time(&n->lease);
     if (mode == LEASE_HEARTBEAT_WAIT)
         return;
@@ -114,7 +113,7 @@ void members_announce_priority(struct node *n)
 {
     if (!n->lease.exited && (lease_effective_priority(&n->lease) != n->members.priority ||
                              lease_awaits_package(&n->lease) != n->members.awaits_package ||
-                             (why_not_code(n) == ROWS_REASON_WATCHES) != n->members.watches ||
+                             (why_not_explain(n).code == ROWS_REASON_WATCHES) != n->members.watches ||
                              (!n->members.ready && can_take_over_in_time(&n->lease))))
         n->heartbeat_due = true;
 }

@@ -10,6 +10,7 @@
 
 #include "daemon/confinement.h"
 #include "daemon/endpoints.h"
+#include "daemon/rehearsals.h"
 #include "daemon/report.h"
 #include "db/link/worker.h"
 #include "util/clocks.h"
@@ -76,6 +77,7 @@ static void run_steps(void *userdata)
     struct lease_event event;
 
     requests_advance_force_stop(n);
+    fitness_report_if_changed(n);
     while (event_queue_pop(&n->events, &event)) {
         if (n->lease.exited)
             continue;
@@ -337,6 +339,7 @@ static void on_tick(void *userdata)
     struct node *n = userdata;
 
     client_tick(n->client, clocks_boot_ns());
+    rehearsals_tick(n);
     fitness_update_endpoint(n);
     status_post_with_details(n);
     http_child_supervise(n);
@@ -387,7 +390,8 @@ static void on_floating_ips(void *userdata)
     struct node *n = userdata;
 
     floating_ips_take_report(n);
-    fitness_update_floating_ips(n);
+    condition_set_each(n, CONDITION_ADDRESS, &n->floating_ips.report.problem, 1);
+    fitness_report_if_changed(n);
     detail_publish(n);
     if (floating_ips_needs_members(n))
         members_read(n);
@@ -401,7 +405,7 @@ static void on_tracking(void *userdata)
     struct node *n = userdata;
 
     tracking_take_report(n);
-    fitness_update_tracking(n);
+    condition_set_each(n, CONDITION_TRACKED_UNIT, &n->tracking.problem, 1);
 }
 
 int node_start(struct node *n, const struct lease_saved_state *saved)

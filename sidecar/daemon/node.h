@@ -11,6 +11,7 @@
 #include "config/refusal.h"
 #include "daemon/cgroups.h"
 #include "config/config.h"
+#include "daemon/condition.h"
 #include "daemon/controller_watch.h"
 #include "daemon/crash_cleanup.h"
 #include "daemon/crashes.h"
@@ -81,8 +82,7 @@ struct node {
     bool exiting;
     bool wants_restart;            /* in a new sandbox, once it follows */
     bool restarts;                 /* ... and now it ends for that */
-    struct member_pending pending; /* what the last reload has left to do */
-    struct config_refusal refusal; /* as of that reload, or of the start */
+    struct config_refusal refusal; /* as of the last reload, or of the start */
     bool schema_known;             /* a lease statement was answered, so this program knows the schema */
     bool schema_foreign;           /* it does not know the schema, and ends */
 
@@ -119,6 +119,7 @@ struct node {
     struct warnings warnings;
     struct notifications notifications;
     struct monitors monitors;
+    struct conditions conditions;
     struct fitness fitness;
     struct counters counters;
     struct http_child http_child;

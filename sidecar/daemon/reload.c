@@ -198,35 +198,45 @@ static struct why_fixed why_fixed(const struct reload *r, const struct option_ro
     return (struct why_fixed){OBSTACLE_NONE, NULL};
 }
 
-/* R28: keeps the most urgent step, with all options that need it. */
+/* R28: adds the option to the step that it needs. */
 static void record_pending(const struct reload *r, const struct option_row *o, struct why_fixed why)
 {
     struct node *n = r->node;
-    enum pending_step step = n->wants_restart ? PENDING_HANDOVER : PENDING_SIDECAR_RESTART;
+    enum condition_code step = n->wants_restart ? CONDITION_HANDOVER : CONDITION_SIDECAR_RESTART;
+    char options[DETAIL_TEXT_SIZE];
 
     if (why.obstacle == OBSTACLE_REFUSED || why.obstacle == OBSTACLE_ADDRESS ||
         (why.obstacle == OBSTACLE_SANDBOX && !n->wants_restart))
-        step = PENDING_ENABLE;
+        step = CONDITION_ENABLE;
     else if (why.obstacle == OBSTACLE_SYNCING)
-        step = PENDING_FILES_OFF;
-    if (n->pending.step == PENDING_NONE || step < n->pending.step)
-        n->pending = (struct member_pending){.step = step};
-    if (step == n->pending.step)
-        strbuf_append_item(n->pending.what, sizeof n->pending.what, o->name);
+        step = CONDITION_FILES_OFF;
+    const struct condition *listed = conditions_find(&n->conditions, step);
+
+    utf8_copy(options, sizeof options, listed ? listed->text : "");
+    strbuf_append_item(options, sizeof options, o->name);
+    condition_set(n, step, options, NULL);
+}
+
+static void clear_steps(struct node *n)
+{
+    condition_clear(n, CONDITION_CORRECTION);
+    condition_clear(n, CONDITION_ENABLE);
+    condition_clear(n, CONDITION_FILES_OFF);
+    condition_clear(n, CONDITION_SIDECAR_RESTART);
+    condition_set_if(n, n->wants_restart, CONDITION_HANDOVER, "");
 }
 
 /* R28: a start has no old value to keep. A refused address is withheld, and has its own finding (R19). */
 static void record_refusal(const struct reload *r)
 {
     struct node *n = r->node;
-    struct member_pending pending = {.step = PENDING_REFUSED};
+    char taken[DETAIL_TEXT_SIZE] = "";
 
     n->refusal = r->refusal;
     WORDLIST_FOREACH (name, r->refusal.options)
-        if (strcmp(name.word, "floating_ip") != 0)
-            strbuf_append_item(pending.what, sizeof pending.what, name.word);
-    if (pending.what[0] && (n->pending.step == PENDING_NONE || pending.step < n->pending.step))
-        n->pending = pending;
+        if (strcmp(name.word, "floating_ip") != 0 && !wordlist_has(r->status.waits_for_restart, name.word))
+            strbuf_append_item(taken, sizeof taken, name.word);
+    condition_set_if(n, taken[0], CONDITION_REFUSED, taken);
 }
 
 static void queue_settings(struct node *n)
@@ -279,7 +289,7 @@ static void apply_config(struct reload *r)
 
     waiting[0] = '\0';
     n->wants_restart = fsio_exists(FSIO_PATH(c->run_dir, CONFIG_RESTART_FILE));
-    n->pending = (struct member_pending){.step = n->wants_restart ? PENDING_HANDOVER : PENDING_NONE};
+    clear_steps(n);
     pthread_mutex_lock(&n->config_lock);
     for (size_t i = 0; i < option_row_count; i++) {
         const struct option_row *o = &option_rows[i];
@@ -313,7 +323,7 @@ static void reject_config(struct reload *r)
     log_error("reload", "The reload failed. Nothing has changed", "Fix the file and reload",
               "lease=%s file=%s mistakes=%zu", r->config->name, r->config->file, r->errors.count);
     utf8_copy(r->status.error, sizeof r->status.error, r->errors.list[0]);
-    r->node->pending = (struct member_pending){.step = PENDING_CORRECTION};
+    condition_set(r->node, CONDITION_CORRECTION, "", NULL);
     config_running_save(r->config, NULL, r->real_path);
 }
 
@@ -356,6 +366,7 @@ static void on_file_read(void *userdata)
         reject_config(r);
     else
         apply_config(r);
+    client_repeat_rehearsal(r->node->client);
     r->node->status_due = true;
     if (r->pending)
         start_reading(r);

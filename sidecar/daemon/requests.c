@@ -248,38 +248,91 @@ static bool await_target(struct node *n, const char *target)
 }
 
 /*
- * R11: might another member take the lease? A member that we see for the first time is judged by the shared
- * time (db/sql/shared_time.h). The previous leader has priority 0 until it sees our epoch.
+ * R11: might this other member take the lease? A member that we see for the first time is judged by the
+ * shared time (db/sql/shared_time.h). The previous leader has priority 0 until it sees our epoch.
  */
+static bool is_candidate(const struct node *n, const struct lease_peer *p)
+{
+    const struct lease *l = &n->lease;
+    const struct rows_member *info = client_member_info(n->client, p->member.name);
+    bool recent = info && info->seen_ms <= lease_timing_peer_timeout_ns(&l->config.timing) / LEASE_NS_PER_MS;
+    bool ended = rows_nonce_is_zero(&p->member.incarnation);
+
+    return strcmp(p->member.name, l->config.member) != 0 && !ended && (lease_peer_alive(l, p) || recent) &&
+           (p->member.priority != 0 || p->member.epoch_seen < l->own.epoch);
+}
+
+/* R36.7: a stop of the lease needs no successor. */
+static bool ignores_rehearsals(const struct rows_request *q)
+{
+    return q->origin == ORIGIN_STOP || starts_with(q->reason, ACTION_IGNORE_REHEARSAL_PREFIX) ||
+           starts_with(q->reason, ACTION_FORCE_PREFIX ACTION_IGNORE_REHEARSAL_PREFIX);
+}
+
 static bool has_successor(const struct node *n)
 {
-    static const struct lease_nonce no_nonce;
-    const struct lease *l = &n->lease;
-
-    for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
-        const struct rows_member *info = client_member_info(n->client, p->member.name);
-        bool recent =
-            info && info->seen_ms <= lease_timing_peer_timeout_ns(&l->config.timing) / LEASE_NS_PER_MS;
-        bool ended = memcmp(&p->member.incarnation, &no_nonce, sizeof no_nonce) == 0;
-
-        if (strcmp(p->member.name, l->config.member) != 0 && !ended && (lease_peer_alive(l, p) || recent) &&
-            (p->member.priority != 0 || p->member.epoch_seen < l->own.epoch))
+    for (const struct lease_peer *p = n->lease.peers; p < n->lease.peers + n->lease.peer_count; p++)
+        if (is_candidate(n, p) && (!p->member.cannot_claim || ignores_rehearsals(&n->requests.current)))
             return true;
-    }
     return false;
+}
+
+/* The outcome is short, so the cause replaces the list of nodes. */
+static void refuse_for_rehearsal(struct node *n, const char *member, const char *failure)
+{
+    const char *cause = strstr(strstr(failure, " on ") ?: failure, ": ");
+    char outcome[ROWS_TEXT_MAX + 1];
+
+    utf8_copy(outcome, sizeof outcome,
+              FORMAT(2 * sizeof outcome,
+                     "refused: nothing was stopped, because %s " ACTION_UNREHEARSED_TEXT "%s", member,
+                     cause ?: ""));
+    finish_request(n, outcome);
+}
+
+/* R36.7: the controller would stop, and @member could not claim its next epoch. */
+static bool refuse_if_cannot_claim(struct node *n, const char *member)
+{
+    const struct condition *own = conditions_first(&n->conditions, EFFECT_RANKS_LAST);
+    const struct rows_member *m = client_member_info(n->client, member);
+    char text[2 * PROBLEM_TEXT_SIZE];
+    const char *failure;
+
+    if (strcmp(member, n->config->member) == 0)
+        failure = own ? condition_sentence(own, text, sizeof text) : NULL;
+    else
+        failure = m ? rows_member_claim_failure(m, text, sizeof text) : NULL;
+    if (!failure || ignores_rehearsals(&n->requests.current))
+        return false;
+    refuse_for_rehearsal(n, member, failure);
+    return true;
+}
+
+/* Without another candidate, a step-down starts the controller here again, if this member is eligible. */
+static bool refuse_if_none_can_claim(struct node *n)
+{
+    const struct lease *l = &n->lease;
+    bool eligible = lease_effective_priority(l) != 0;
+
+    if (has_successor(n) || (eligible && !l->election.cannot_claim))
+        return false;
+    for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++)
+        if (is_candidate(n, p) && refuse_if_cannot_claim(n, p->member.name))
+            return true;
+    return eligible && refuse_if_cannot_claim(n, n->config->member);
 }
 
 /* The controller would stop, and could not start here again. */
 static bool refuse_if_unfit(struct node *n)
 {
+    const struct condition *cause = conditions_first(&n->conditions, EFFECT_UNFIT);
     char reason[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1] = "";
 
-    if (n->lease.election.fit)
-        return false;
-    fitness_unfit_reason(n, reason, sizeof reason);
+    if (!cause)
+        return refuse_if_cannot_claim(n, n->config->member);
     strbuf_append_or_cut(outcome, sizeof outcome,
                          "refused: this member may not start the controller now, so nothing was stopped. %s",
-                         reason);
+                         condition_sentence(cause, reason, sizeof reason));
     utf8_sanitise(outcome); /* a character may have been cut */
     finish_request(n, outcome);
     return true;
@@ -369,9 +422,15 @@ static void execute_request(struct node *n)
     if (action_specs[q->action].hands_over && refuse_if_unstored(n))
         return;
     switch (q->action) {
-    case ACTION_STEP_DOWN: e.request.reason = LEASE_REASON_STEP_DOWN; break;
+    case ACTION_STEP_DOWN:
+        if (refuse_if_none_can_claim(n))
+            return;
+        e.request.reason = LEASE_REASON_STEP_DOWN;
+        break;
     case ACTION_SWITCHOVER:
         if (refuse_if_silent(n, q->target) || refuse_in_maintenance(n) || await_target(n, q->target))
+            return;
+        if (refuse_if_cannot_claim(n, q->target))
             return;
         e.request.reason = LEASE_REASON_SWITCHOVER;
         break;

@@ -97,19 +97,20 @@ static void collect_constants(struct node *n)
 static void collect_details(struct node *n, struct view_details *d)
 {
     const struct lease *l = &n->lease;
-    char text[ROWS_TEXT_MAX + 1];
+    const struct why_not why = why_not_explain(n);
 
     collect_constants(n);
     d->written_s = (int64_t)time(NULL);
     d->starting = lease_controller_starting(l);
     d->name_confirmed = l->name.state == LEASE_NAME_OURS;
-    d->reason = why_not_code(n);
+    d->reason = why.code;
     d->last_start = n->starts.last;
     d->rank = lease_rank(l);
     d->takeover_ns = lease_takeover_ns(l);
     d->guardian_pid = n->guardian.process.pid;
-    utf8_copy(d->why_not, sizeof d->why_not, why_not_reason(n, text, sizeof text));
-    utf8_copy(d->remedy, sizeof d->remedy, why_not_remedy(n, text, sizeof text));
+    utf8_copy(d->why_not, sizeof d->why_not, why.reason);
+    utf8_copy(d->remedy, sizeof d->remedy, why.remedy);
+    conditions_encode(&n->conditions, d->conditions);
     utf8_copy(d->health_text, sizeof d->health_text, n->monitors.last_health.text);
     utf8_copy(d->drift, sizeof d->drift, n->monitors.drift_list);
     utf8_copy(d->last_error, sizeof d->last_error, n->errors.last);

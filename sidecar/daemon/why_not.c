@@ -14,10 +14,32 @@
 
 #define TTL_MAX_MS 3600000 /* of a configuration, and so of a free row */
 
-/* Is a fence waiting on a check hook that returns an unexpected exit code? */
-static bool check_hook_misbehaves(const struct node *n)
+#define SET_REASON(w, ...) format_text((w)->reason, sizeof(w)->reason, __VA_ARGS__)
+#define ADD_REASON(w, ...) strbuf_append_or_cut((w)->reason, sizeof(w)->reason, __VA_ARGS__)
+
+static void set_remedy(struct why_not *w, const char *remedy)
 {
-    return n->hooks.bad_check_code != 0 && n->lease.stop.phase == LEASE_STOP_FENCE;
+    if (remedy)
+        utf8_copy(w->remedy, sizeof w->remedy, remedy);
+}
+
+static void drop_full_stop(struct why_not *w)
+{
+    w->reason[strlen(w->reason) - 1] = '\0';
+}
+
+/* ---------------------------------------------------------------- each status */
+
+static void explain_leader(const struct node *n, struct why_not *w)
+{
+    if (n->lease.tracked_down) {
+        w->code = ROWS_REASON_TRACKED_DOWN;
+        SET_REASON(w, "It leads, but %s.", n->tracking.problem.reason);
+    } else if (lease_controller_starting(&n->lease)) {
+        w->code = ROWS_REASON_STARTING;
+    } else if (starts_is_unproven(n)) {
+        w->code = ROWS_REASON_UNPROVEN;
+    }
 }
 
 /* The row is unchanged, but the holder has given another sign of life. */
@@ -30,115 +52,111 @@ static bool holder_seen_recently(const struct node *n)
                                 l->now.slow_ns - seen_ns <= 2 * lease_timing_heartbeat_ns(&l->config.timing));
 }
 
-static bool has_handed_over(const struct lease *l)
+static void explain_held(const struct node *n, struct why_not *w)
 {
-    return l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER;
-}
-
-enum rows_reason why_not_code(const struct node *n)
-{
-    static const enum rows_reason codes[LEASE_STATUSES] = {[LEASE_STATUS_PRIORITY_ZERO] =
-                                                               ROWS_REASON_NEVER_LEADS,
-                                                           [LEASE_STATUS_NO_SYNC] = ROWS_REASON_NO_SYNC,
-                                                           [LEASE_STATUS_BACKOFF] = ROWS_REASON_BACKOFF};
-    const struct lease *l = &n->lease;
-    enum lease_status status = lease_status(l);
     uint64_t unchanged_ns, left_ns;
 
-    if (lease_awaits_package(l))
-        return packages_wait_is_overdue(n) ? ROWS_REASON_UPGRADE_OVERDUE : ROWS_REASON_UPGRADING;
-    if (status == LEASE_STATUS_LEADER && l->tracked_down)
-        return ROWS_REASON_TRACKED_DOWN;
-    if (lease_controller_starting(l))
-        return ROWS_REASON_STARTING;
-    if (status == LEASE_STATUS_LEADER)
-        return starts_is_unproven(n) ? ROWS_REASON_UNPROVEN : ROWS_REASON_LEADS;
-    if (l->stop.phase == LEASE_STOP_FENCE)
-        return ROWS_REASON_UNSTOPPED;
-    if (status == LEASE_STATUS_HELD)
-        return lease_waits_for_holder(l, &unchanged_ns, &left_ns) && !holder_seen_recently(n)
-                   ? ROWS_REASON_WAITS
-               : lease_must_watch_free_row(l) ? ROWS_REASON_WATCHES
-                                              : ROWS_REASON_HELD;
-    if (client_unusable_reason(n->client))
-        return ROWS_REASON_OTHER;
-    if (status == LEASE_STATUS_UNFIT)
-        return fitness_unfit_code(n);
-    return codes[status] ? codes[status] : ROWS_REASON_OTHER;
+    if (lease_waits_for_holder(&n->lease, &unchanged_ns, &left_ns) && !holder_seen_recently(n)) {
+        w->code = ROWS_REASON_WAITS;
+        drop_full_stop(w);
+        ADD_REASON(w, ", silent for %.1f s; it may be taken in %.1f s.",
+                   (double)unchanged_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
+    } else if (lease_must_watch_free_row(&n->lease)) {
+        w->code = ROWS_REASON_WATCHES;
+    }
 }
+
+/* After a hold, the watch takes as long as the hold. */
+static void explain_watch(const struct node *n, struct why_not *w)
+{
+    uint64_t unchanged_ns, left_ns;
+
+    lease_waits_for_holder(&n->lease, &unchanged_ns, &left_ns);
+    ADD_REASON(w, " It may be taken in %.1f s.", (double)left_ns / LEASE_NS_PER_S);
+}
+
+static void explain_unread(const struct node *n, struct why_not *w)
+{
+    set_remedy(w, remedy_for(n->errors.database_code));
+    if (!n->errors.last[0])
+        return;
+    drop_full_stop(w);
+    ADD_REASON(w, ": %s", n->errors.last);
+}
+
+static void explain_backoff(const struct node *n, struct why_not *w)
+{
+    const struct poller_result *health = &n->monitors.last_health;
+
+    if (n->lease.reason == LEASE_REASON_STEP_DOWN || n->lease.reason == LEASE_REASON_SWITCHOVER) {
+        SET_REASON(w, "It has handed the lease over.");
+        return;
+    }
+    ADD_REASON(w, " That ends in %.1f s, or with a switchover to it.",
+               (double)lease_backoff_left_ns(&n->lease) / LEASE_NS_PER_S);
+    if (health->tag != 0 && !health->ok)
+        ADD_REASON(w, " health_url said last: %s", health->text);
+}
+
+static void explain_retired(const struct node *n, struct why_not *w)
+{
+    stop_text_retired_remedy(&n->lease.row, w->remedy, sizeof w->remedy);
+}
+
+static void explain_condition(const struct node *n, const struct condition *c, struct why_not *w)
+{
+    condition_sentence(c, w->reason, sizeof w->reason);
+    set_remedy(w, c->code == CONDITION_NODE_SILENT ? remedy_for(n->errors.database_code) : c->remedy);
+    if (condition_has_effect(c, EFFECT_START_PROBLEM))
+        w->code = ROWS_REASON_CANNOT_START;
+    else if (c->code == CONDITION_FILES)
+        w->code = ROWS_REASON_SYNC_BLOCKED;
+}
+
+/* A status without a row has only the core's sentence. */
+static const struct {
+    enum rows_reason code;
+    void (*explain)(const struct node *node, struct why_not *why);
+    const char *remedy;
+    unsigned effect;      /* the first condition with this effect is the reason */
+    bool beats_endpoints; /* the reason stays if no endpoint is usable */
+} statuses[LEASE_STATUSES] = {
+    [LEASE_STATUS_LEADER] = {ROWS_REASON_LEADS, explain_leader, .beats_endpoints = true},
+    [LEASE_STATUS_HELD] = {ROWS_REASON_HELD, explain_held, .beats_endpoints = true},
+    [LEASE_STATUS_CANNOT_CLAIM] = {ROWS_REASON_CANNOT_CLAIM, .effect = EFFECT_RANKS_LAST,
+                                   .beats_endpoints = true},
+    [LEASE_STATUS_ACQUIRING] = {.effect = EFFECT_RANKS_LAST},
+    [LEASE_STATUS_UNFIT] = {.effect = EFFECT_UNFIT},
+    [LEASE_STATUS_PRIORITY_ZERO] = {ROWS_REASON_NEVER_LEADS},
+    [LEASE_STATUS_BACKOFF] = {ROWS_REASON_BACKOFF, explain_backoff},
+    [LEASE_STATUS_MAY_LACK_COMMITS] = {.explain = explain_watch},
+    [LEASE_STATUS_ROW_UNREAD] = {.explain = explain_unread},
+    [LEASE_STATUS_DATABASE_SILENT] = {.explain = explain_unread},
+    [LEASE_STATUS_NO_ROW] = {.remedy = "run {init}"},
+    [LEASE_STATUS_PULSE_UNREADABLE] = {.remedy = "run {init}"},
+    [LEASE_STATUS_NO_SYNC] = {ROWS_REASON_NO_SYNC, .remedy = SYNC_SUMMARY_JOIN_REMEDY},
+    [LEASE_STATUS_STOPPED] = {.remedy = STOP_TEXT_START_REMEDY},
+    [LEASE_STATUS_RETIRED] = {.explain = explain_retired},
+};
+
+/* ---------------------------------------------------------------- in any status */
 
 /* The guardian runs the hooks of a fence, so only its log has their results. */
-static const char *explain_failed_stop(const struct node *n, const char *reason, char *buf, size_t size)
+static void explain_failed_stop(const struct node *n, struct why_not *w)
 {
     if (n->escapes.notice[0])
-        snprintf(buf, size, "%s That is not confirmed: %s.", reason, n->escapes.notice);
-    else if (check_hook_misbehaves(n))
-        snprintf(buf, size,
-                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXIT_CODES_TEXT
-                 ".",
-                 reason, n->hooks.bad_check_code);
+        ADD_REASON(w, " That is not confirmed: %s.", n->escapes.notice);
+    else if (n->hooks.bad_check_code != 0)
+        ADD_REASON(
+            w, " The check hook does not confirm it: exit code %d. Expected is " CHECK_EXIT_CODES_TEXT ".",
+            n->hooks.bad_check_code);
     else if (n->starts.stop_failure[0])
-        snprintf(buf, size, "%s That is not confirmed: %s.", reason, n->starts.stop_failure);
+        ADD_REASON(w, " That is not confirmed: %s.", n->starts.stop_failure);
     else
-        snprintf(buf, size, "%s It waits until the check hook reports the stop%s.", reason,
-                 n->config->extra_hooks[0] ? ", and each extra hook succeeds" : "");
-    utf8_sanitise(buf);
-    return buf;
-}
-
-/*
- * Adds details to the reason from the core: why this member is unfit, or how long a silent holder keeps the
- * lease. If endpoints answer but none is usable, only that is reported.
- */
-const char *why_not_reason(const struct node *n, char *buf, size_t size)
-{
-    enum lease_status status = lease_status(&n->lease);
-    const char *reason = lease_status_text(status), *unusable = client_unusable_reason(n->client);
-    uint64_t unchanged_ns, left_ns;
-
-    if (unusable && n->lease.role != LEASE_LEADER && status != LEASE_STATUS_HELD)
-        return unusable;
-    if (lease_awaits_package(&n->lease))
-        return "The controller was stopped while a package manager runs, and waits for it.";
-    if (why_not_code(n) == ROWS_REASON_TRACKED_DOWN)
-        return format_text(buf, size, "It leads, but %s.", n->tracking.problem.reason);
-
-    bool holder_silent = lease_waits_for_holder(&n->lease, &unchanged_ns, &left_ns);
-
-    if (status == LEASE_STATUS_MAY_LACK_COMMITS) { /* after a hold, this takes as long as the hold */
-        snprintf(buf, size, "%s It may be taken in %.1f s.", reason, (double)left_ns / LEASE_NS_PER_S);
-        return buf;
-    }
-    if (holder_silent && why_not_code(n) == ROWS_REASON_WAITS) {
-        snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(reason) - 1,
-                 reason, (double)unchanged_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
-        return buf;
-    }
-    bool unread = status == LEASE_STATUS_ROW_UNREAD || status == LEASE_STATUS_DATABASE_SILENT;
-
-    if (unread && n->errors.last[0]) {
-        snprintf(buf, size, "%.*s: %s", (int)strlen(reason) - 1, reason, n->errors.last);
-        return buf;
-    }
-    const struct poller_result *health = &n->monitors.last_health;
-    uint64_t backoff_ns = lease_backoff_left_ns(&n->lease);
-
-    if (status == LEASE_STATUS_BACKOFF && has_handed_over(&n->lease))
-        return "It has handed the lease over.";
-    if (status == LEASE_STATUS_BACKOFF) {
-        snprintf(buf, size, "%s That ends in %.1f s, or with a switchover to it.", reason,
-                 (double)backoff_ns / LEASE_NS_PER_S);
-        if (health->tag != 0 && !health->ok)
-            strbuf_append_or_cut(buf, size, " health_url said last: %s", health->text);
-        return buf;
-    }
-    if (n->lease.stop.phase == LEASE_STOP_FENCE)
-        return explain_failed_stop(n, reason, buf, size);
-    if (status != LEASE_STATUS_UNFIT)
-        return reason;
-    fitness_unfit_reason(n, buf, size);
-    utf8_sanitise(buf);
-    return buf;
+        ADD_REASON(w, " It waits until the check hook reports the stop%s.",
+                   n->config->extra_hooks[0] ? ", and each extra hook succeeds" : "");
+    if (n->hooks.bad_check_code != 0)
+        set_remedy(w, advise("run the check hook by hand ({check --hooks}), and fix what it reports"));
 }
 
 /* The row is unchanged for a ttl, and names a much longer one: after a hold, or a manual edit. */
@@ -151,32 +169,37 @@ static bool is_waiting_for_long_ttl(const struct lease *l)
     return waits && unchanged_ns > ttl_ns && left_ns > 2 * ttl_ns;
 }
 
-const char *why_not_remedy(const struct node *n, char *buf, size_t size)
+/* A later step replaces what an earlier one has said. */
+struct why_not why_not_explain(const struct node *n)
 {
-    const char *remedy = client_unusable_remedy(n->client);
-    enum lease_status status = lease_status(&n->lease);
+    const struct lease *l = &n->lease;
+    enum lease_status status = lease_status(l);
+    const struct condition *condition = conditions_first(&n->conditions, statuses[status].effect);
+    const char *unusable = statuses[status].beats_endpoints ? NULL : client_unusable_reason(n->client);
+    struct why_not w = {.code = statuses[status].code ?: ROWS_REASON_OTHER};
 
-    if (!remedy && (status == LEASE_STATUS_ROW_UNREAD || status == LEASE_STATUS_DATABASE_SILENT ||
-                    (status == LEASE_STATUS_UNFIT && client_unreachable_reason(n->client))))
-        remedy = remedy_for(n->errors.database_code);
-
-    if (!remedy && is_waiting_for_long_ttl(&n->lease))
-        return advise("wait; or " REMEDY_RELEASE);
-    if (n->lease.role == LEASE_LEADER || status == LEASE_STATUS_HELD)
-        return "";
-    if (remedy)
-        return remedy;
-    if (status == LEASE_STATUS_UNFIT && fitness_remedy(n))
-        return fitness_remedy(n);
-    if (status == LEASE_STATUS_NO_ROW || status == LEASE_STATUS_PULSE_UNREADABLE)
-        return advise("run {init}");
-    if (status == LEASE_STATUS_NO_SYNC)
-        return advise(SYNC_SUMMARY_JOIN_REMEDY);
-    if (status == LEASE_STATUS_STOPPED)
-        return advise(STOP_TEXT_START_REMEDY);
-    if (status == LEASE_STATUS_RETIRED)
-        return stop_text_retired_remedy(&n->lease.row, buf, size);
-    return check_hook_misbehaves(n)
-               ? advise("run the check hook by hand ({check --hooks}), and fix what it reports")
-               : "";
+    SET_REASON(&w, "%s", lease_status_text(status));
+    if (statuses[status].remedy)
+        set_remedy(&w, advise(statuses[status].remedy));
+    if (statuses[status].explain)
+        statuses[status].explain(n, &w);
+    if (condition)
+        explain_condition(n, condition, &w);
+    if (!w.remedy[0] && is_waiting_for_long_ttl(l))
+        set_remedy(&w, advise("wait; or " REMEDY_RELEASE));
+    if (lease_awaits_package(l)) {
+        w.code = packages_wait_is_overdue(n) ? ROWS_REASON_UPGRADE_OVERDUE : ROWS_REASON_UPGRADING;
+        SET_REASON(&w, "The controller was stopped while a package manager runs, and waits for it.");
+    } else if (l->stop.phase == LEASE_STOP_FENCE && status != LEASE_STATUS_LEADER) {
+        w.code = ROWS_REASON_UNSTOPPED;
+        explain_failed_stop(n, &w);
+    } else if (unusable) {
+        w.code = ROWS_REASON_OTHER;
+    }
+    if (unusable) {
+        SET_REASON(&w, "%s", unusable);
+        set_remedy(&w, client_unusable_remedy(n->client));
+    }
+    utf8_sanitise(w.reason); /* a character may have been cut */
+    return w;
 }

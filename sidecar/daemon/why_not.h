@@ -1,15 +1,13 @@
 #pragma once
-/* Explains why this member does not lead. The results may point into @buf. */
-#include <stddef.h>
-
+/* Explains why this member does not lead: by the core's status, and by the first condition behind it. */
 #include "db/sql/rows.h"
 
 struct node;
 
-/* The reason as a code, for the readers of the member table. */
-enum rows_reason why_not_code(const struct node *node);
+struct why_not {
+    enum rows_reason code; /* for the readers of the member table */
+    char reason[PROBLEM_TEXT_SIZE];
+    char remedy[PROBLEM_TEXT_SIZE]; /* the first thing to do; empty: nothing, or the reason has it */
+};
 
-const char *why_not_reason(const struct node *node, char *buf, size_t size);
-
-/* The first thing to do about it; "": nothing, or the reason already has the remedy. */
-const char *why_not_remedy(const struct node *node, char *buf, size_t size);
+struct why_not why_not_explain(const struct node *node);

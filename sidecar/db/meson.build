@@ -1,11 +1,11 @@
 # Workers, statements, answer classes, the client of the loop, and the blocking helper of the verbs.
-db_deps = [dep_mariadb, dep_threads, util_dep]
+db_deps = [dep_dl, dep_jansson, dep_mariadb, dep_threads, util_dep]
 libdb = static_library('db',
   'blocking/blocking.c', 'blocking/blocking_request.c', 'blocking/cluster.c', 'blocking/report_read.c',
   'client/background_queue.c', 'client/client.c', 'client/client_background.c', 'client/controller_node.c',
   'client/dashboard_reads.c', 'client/pulse_mark.c', 'client/pulse_sender.c', 'client/route.c',
   'client/route_slow.c', 'client/route_stall.c', 'client/route_status.c', 'client/write_plan.c',
-  'link/admission.c', 'link/answer.c',
+  'client/rehearsal.c', 'link/resolver.c', 'sql/conditions.c', 'link/admission.c', 'link/answer.c',
   'link/backoff.c', 'link/endpoint.c', 'link/link.c', 'link/link_open.c', 'link/local_account.c',
   'link/pxc.c', 'link/remedy.c', 'link/replication.c', 'link/session.c', 'link/worker.c',
   'report/crash_loop.c', 'report/freshness.c', 'report/lease_summary.c', 'report/reason.c',

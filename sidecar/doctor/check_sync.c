@@ -29,7 +29,7 @@ static bool publishes_unstored_path(const struct doctor_facts *facts)
 
     for (size_t i = 0; facts->host.status_fresh && i < d->member_count; i++)
         if (strcmp(d->members[i].member.name, facts->config->member) == 0)
-            return d->members[i].detail.pending.step == PENDING_SEED;
+            return member_detail_has(&d->members[i].detail, CONDITION_SEED);
     return false;
 }
 

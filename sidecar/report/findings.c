@@ -45,6 +45,10 @@ static const struct report_kind_info kinds[REPORT_KINDS] = {
     [REPORT_NOT_ELECTED] = {"not-elected", REPORT_WARN, REPORT_WARN, "members"},
     [REPORT_NOT_ELECTED_FOR_SYNC] = {"not-elected", REPORT_WARN, REPORT_WARN, "sync"},
     [REPORT_CANNOT_LEAD] = {"cannot-lead", REPORT_WARN, REPORT_WARN, "members"},
+    [REPORT_CANNOT_CLAIM] = {"cannot-claim", REPORT_WARN, REPORT_WARN, "members"},
+    [REPORT_REHEARSAL] = {"rehearsal-failed", REPORT_WARN, REPORT_WARN, "members"},
+    [REPORT_LOOKUP] = {"name-unresolved", REPORT_WARN, REPORT_WARN, "members"},
+    [REPORT_CONDITION] = {"condition", REPORT_WARN, REPORT_WARN, "members"},
     [REPORT_START_FAILED] = {"start-failed", REPORT_WARN, REPORT_WARN, "members"},
     [REPORT_START_UNPROVEN] = {"start-unproven", REPORT_INFO, REPORT_INFO, "members"},
     [REPORT_DIFFERS] = {"differs", REPORT_WARN, REPORT_WARN, "members"},
@@ -94,6 +98,14 @@ bool report_has(const struct lease_report *report, enum report_kind kind)
 const struct report_kind_info *report_info(const struct report_finding *finding)
 {
     return &kinds[finding->kind];
+}
+
+enum report_kind report_kind_of_condition(const char *name)
+{
+    for (enum report_kind kind = 0; kind < REPORT_KINDS; kind++)
+        if (strcmp(kinds[kind].code, name) == 0)
+            return kind;
+    return REPORT_CONDITION;
 }
 
 bool report_is_warning(const struct report_finding *finding)

@@ -53,6 +53,10 @@ enum report_kind {
     REPORT_NOT_ELECTED,
     REPORT_NOT_ELECTED_FOR_SYNC,
     REPORT_CANNOT_LEAD,
+    REPORT_CANNOT_CLAIM,
+    REPORT_REHEARSAL,
+    REPORT_LOOKUP,
+    REPORT_CONDITION,
     REPORT_START_FAILED,
     REPORT_START_UNPROVEN,
     REPORT_DIFFERS,
@@ -109,6 +113,8 @@ __attribute__((format(printf, 5, 6))) void report_add(struct lease_report *repor
 bool report_quotes(const struct lease_report *report, const char *text); /* does a finding contain it? */
 bool report_has(const struct lease_report *report, enum report_kind kind);
 const struct report_kind_info *report_info(const struct report_finding *finding);
+enum report_kind
+report_kind_of_condition(const char *name); /* the kind with that code, or REPORT_CONDITION */
 bool report_is_warning(const struct report_finding *finding);
 
 /* The text, with the member's name before it. A note has no level before it, so it begins a sentence. */

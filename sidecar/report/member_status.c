@@ -71,7 +71,7 @@ const char *member_status_why_not(const struct member_context *s, const struct r
 {
     if (is_too_old_for_sync(s, m))
         return "The lease syncs files, and this member's version of galera-lease cannot.";
-    return m->why_not;
+    return m->why_not[0] ? m->why_not : "It was the leader at its last heartbeat.";
 }
 
 void member_status_comment(const struct member_context *s, const struct rows_member *m, char *buf,
@@ -110,7 +110,8 @@ bool member_status_can_take_over(const struct member_context *s, const struct ro
                                  uint64_t limit_ms)
 {
     if (member_status_state_char(s, m) != 'f' || member_status_is_holder(s, m) ||
-        member_status_lacks_sync(s, m) || m->differs || m->cut_off || member_status_start_failed(m))
+        member_status_lacks_sync(s, m) || m->differs || m->cut_off || m->member.cannot_claim ||
+        member_status_start_failed(m))
         return false;
     if (m->has_takeover)
         return m->takeover_ms <= limit_ms;

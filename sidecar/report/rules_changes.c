@@ -29,9 +29,9 @@ static void compare_version(const struct lease_facts *f, const struct rows_membe
 }
 
 /* R32 */
-static void add_escape(const struct rows_member *m, struct lease_report *report)
+static void add_escape(const struct rows_member *m, const struct condition *c, struct lease_report *report)
 {
-    if (m->detail.pending.step == PENDING_DECLARATION)
+    if (c->code == CONDITION_DECLARATION)
         report_add(
             report, REPORT_UNTRACKED, m->member.name,
             advise("if systemd runs it, set controller_unit in place of the hooks. Else prove your fence "
@@ -41,44 +41,44 @@ static void add_escape(const struct rows_member *m, struct lease_report *report)
     else
         report_add(report, REPORT_PID_FILE, m->member.name,
                    advise("if the daemon forks, let it write that file itself. Then: {restart}"),
-                   "%s does not name the daemon that runs, so a second copy may not be found",
-                   m->detail.pending.what);
+                   "%s does not name the daemon that runs, so a second copy may not be found", c->text);
 }
 
-static void add_refused(const struct rows_member *m, const char *enable, struct lease_report *report)
+static void add_refused(const struct rows_member *m, const struct condition *c, const char *enable,
+                        struct lease_report *report)
 {
     report_add(report, REPORT_PENDING, m->member.name, REMEDY("%s. That checks it again", enable),
-               "its sidecar was restarted with a value of %s that a reload has refused",
-               m->detail.pending.what);
+               "its sidecar was restarted with a value of %s that a reload has refused", c->text);
 }
 
 /* A follower's path needs no finding if `differs` or the leader names it. */
 static void add_unstored_path(const struct lease_facts *f, const struct rows_member *m,
-                              struct lease_report *report)
+                              const struct condition *c, struct lease_report *report)
 {
     bool holds = member_status_is_holder(&f->context, m);
 
     FACTS_FOREACH_MEMBER (last, f)
         if (!holds && last != m && last->held_last &&
-            ((m->differs & 1U << SETTING_SYNC) || last->detail.pending.step == PENDING_SEED))
+            ((m->differs & 1U << SETTING_SYNC) || member_detail_has(&last->detail, CONDITION_SEED)))
             return;
     report_add(report, REPORT_PENDING, m->member.name,
                holds ? REMEDY("on %s: galera-lease enable --lease %s", m->member.name, f->lease)
                      : REMEDY("on the leader: galera-lease enable --lease %s --sync PATH", f->lease),
-               "%s is in its option sync, but is not stored, and does not move", m->detail.pending.what);
+               "%s is in its option sync, but is not stored, and does not move", c->text);
 }
 
 /* R18: data that would not reach the next leader. */
-static void add_gap(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
+static void add_gap(const struct lease_facts *f, const struct rows_member *m, const struct condition *c,
+                    struct lease_report *report)
 {
-    const char *name = m->member.name, *what = m->detail.pending.what;
+    const char *name = m->member.name, *what = c->text;
     const char *enable = REMEDY("galera-lease enable --lease %s", f->lease);
 
-    if (m->detail.pending.step == PENDING_DATABASE)
+    if (c->code == CONDITION_DATABASE)
         report_add(report, REPORT_SYNC_DATABASE, name,
                    REMEDY(advise("change sync or sync_exclude. To see how, run on %s: {check}"), name), "%s",
                    what);
-    else if (m->detail.pending.step == PENDING_EXCLUDE)
+    else if (c->code == CONDITION_EXCLUDE)
         report_add(
             report, REPORT_SYNC_EXCLUDE, name,
             REMEDY("give all hosts the same sync_exclude. Then run where you have changed it: %s", enable),
@@ -91,62 +91,64 @@ static void add_gap(const struct lease_facts *f, const struct rows_member *m, st
                    "%s: the next leader gets only the link", what);
 }
 
-static void check_pending(const struct lease_facts *f, const struct rows_member *m,
+static void check_pending(const struct lease_facts *f, const struct rows_member *m, const struct condition *c,
                           struct lease_report *report)
 {
-    const char *name = m->member.name, *what = m->detail.pending.what;
+    const char *name = m->member.name, *what = c->text;
     const char *enable = REMEDY("on %s: galera-lease enable --lease %s", name, f->lease);
     bool holds = member_status_is_holder(&f->context, m);
 
-    switch (m->detail.pending.step) {
-    case PENDING_CORRECTION:
+    switch ((int)c->code) { /* only those with EFFECT_STEP */
+    case CONDITION_CORRECTION:
         report_add(report, REPORT_PENDING, name,
                    REMEDY(advise("on %s, correct what this prints, and reload: {run --check-config}"), name),
                    "its last reload found an error in the configuration, and changed nothing");
         break;
-    case PENDING_ENABLE:
+    case CONDITION_ENABLE:
         report_add(report, REPORT_PENDING, name, REMEDY("%s. That applies it, or says why it cannot", enable),
                    "its last reload did not apply the new value of %s", what);
         break;
-    case PENDING_REFUSED: add_refused(m, enable, report); break;
-    case PENDING_FILES_OFF:
+    case CONDITION_REFUSED: add_refused(m, c, enable, report); break;
+    case CONDITION_FILES_OFF:
         report_add(report, REPORT_PENDING, name,
                    REMEDY(advise("on %s: {files off} --reason TEXT && systemctl reload galera-lease@%s"),
                           name, f->lease),
                    "it keeps the old value of %s, because the files still move with the lease", what);
         break;
-    case PENDING_SEED: add_unstored_path(f, m, report); break;
-    case PENDING_SIDECAR_RESTART:
+    case CONDITION_SEED: add_unstored_path(f, m, c, report); break;
+    case CONDITION_SIDECAR_RESTART:
         report_add(report, REPORT_PENDING, name,
                    REMEDY("%s && systemctl restart galera-lease@%s%s", enable, f->lease,
                           holds ? ". That moves the controller" : ""),
                    "its sidecar keeps the old value of %s until it is restarted", what);
         break;
-    case PENDING_HANDOVER:
+    case CONDITION_HANDOVER:
         if (holds)
             report_add(report, what[0] ? REPORT_PENDING : REPORT_PENDING_SANDBOX, name,
                        advise("when a short interruption is acceptable: {switchover}"),
                        "its sidecar gets %s%s once another member leads",
                        what[0] ? "the new value of " : "its new sandbox", what);
         break;
-    case PENDING_CONTROLLER_RESTART:
+    case CONDITION_CONTROLLER_RESTART:
         report_add(report, REPORT_PENDING, name, advise("{restart}"),
                    "its new %s first run at the next start of the controller", what);
         break;
-    case PENDING_DECLARATION:
-    case PENDING_PID_FILE: add_escape(m, report); break;
-    case PENDING_DATABASE:
-    case PENDING_EXCLUDE:
-    case PENDING_LINK: add_gap(f, m, report); break;
-    case PENDING_WITHHELD: /* see rules_network.c */
-    case PENDING_NONE:
-    case PENDING_STEPS: break;
+    case CONDITION_DECLARATION:
+    case CONDITION_PID_FILE: add_escape(m, c, report); break;
+    case CONDITION_DATABASE:
+    case CONDITION_EXCLUDE:
+    case CONDITION_LINK: add_gap(f, m, c, report); break;
+    default: break; /* CONDITION_WITHHELD: see rules_network.c */
     }
 }
 
 void rules_changes(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
 {
+    struct conditions all;
+
     check_program(f, m, report);
     compare_version(f, m, report);
-    check_pending(f, m, report);
+    member_detail_conditions(&m->detail, &all);
+    CONDITIONS_FOREACH (c, &all)
+        check_pending(f, m, c, report);
 }

@@ -50,7 +50,7 @@ void rules_network(const struct lease_facts *f, struct lease_report *report)
     FACTS_FOREACH_MEMBER (m, f) {
         if (!facts_member_is_alive(f, m))
             continue;
-        if (m->detail.pending.step == PENDING_WITHHELD)
+        if (m->detail.pending.step == CONDITION_WITHHELD)
             add_withheld(m, report);
         if (m->cut_off)
             add_cut_off(f, m, report);

@@ -56,6 +56,10 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
         return;
     if (!best)
         add_no_standby(f, report);
+    else if (best->member.cannot_claim)
+        report_add(report, REPORT_NO_FAILOVER, NULL, FORMAT(160, "follow the advice for %s", name),
+                   "no other member is sure to take over if %s failed: %s has failed its rehearsal", leader,
+                   name);
     else if (!best->has_takeover)
         report_add(report, REPORT_NO_FAILOVER, NULL, remedy,
                    "no other member could lead if %s failed. %s: %s", leader, name,
@@ -188,6 +192,47 @@ static void check_electable(const struct lease_facts *f, const struct rows_membe
                    advise("run {status} on that host for details"), "it cannot lead now: %s", m->why_not);
 }
 
+static bool is_reported(const struct lease_report *report, const struct rows_member *m, const char *text)
+{
+    const char *beginning = FORMAT(ROWS_TEXT_MAX / 2, "%s", text); /* a heartbeat cuts its reason */
+
+    REPORT_FOREACH (finding, report)
+        if (strcmp(finding->member, m->member.name) == 0 && strstr(finding->text, beginning))
+            return true;
+    return false;
+}
+
+/*
+ * R35.2: the reason in a follower's heartbeat has room for one condition. A failing precheck may be meant, so
+ * it needs a finding only if another condition takes that room.
+ */
+static bool is_hidden(const struct rows_member *m, const struct conditions *all, const struct condition *c)
+{
+    return rows_member_has_role(m, "follower") && m->member.priority == 0 &&
+           rows_member_reason(m) != ROWS_REASON_NEVER_LEADS && condition_has_effect(c, EFFECT_UNFIT) &&
+           (condition_has_effect(c, EFFECT_START_PROBLEM) || c != conditions_first(all, EFFECT_UNFIT));
+}
+
+static void check_conditions(const struct rows_member *m, struct lease_report *report)
+{
+    char sentence[REPORT_TEXT_SIZE];
+    struct conditions all;
+
+    member_detail_conditions(&m->detail, &all);
+    CONDITIONS_FOREACH (c, &all) {
+        const char *remedy = c->remedy[0] ? c->remedy : advise("run {check} on that host");
+
+        condition_sentence(c, sentence, sizeof sentence);
+        if (condition_has_effect(c, EFFECT_WARNS))
+            report_add(report, report_kind_of_condition(condition_kind(c->code)->name), m->member.name,
+                       remedy, "%s", sentence);
+        else if (is_hidden(m, &all, c) && !is_reported(report, m, c->text))
+            report_add(report, REPORT_NOT_ELECTED, m->member.name, remedy, "it is not elected. %s", sentence);
+    }
+    if (rows_member_reason(m) == ROWS_REASON_CANNOT_CLAIM && !conditions_first(&all, EFFECT_RANKS_LAST))
+        report_add(report, REPORT_CANNOT_CLAIM, m->member.name, advise(STATUS_REMEDY), "%s", m->why_not);
+}
+
 static const char *setting_text(const struct rows_member *m, enum setting setting)
 {
     return m->detail.settings[setting].text[0] ? m->detail.settings[setting].text : "none";
@@ -240,6 +285,7 @@ void rules_members(const struct lease_facts *f, struct lease_report *report)
             continue;
         if (!check_sync(f, m, report))
             check_electable(f, m, report);
+        check_conditions(m, report);
         compare_with_others(f, m, report);
         rules_changes(f, m, report);
     }

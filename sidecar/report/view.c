@@ -98,6 +98,7 @@ static void fill_own_member(const struct view *v, struct rows_member *m)
     snprintf(m->why_not, sizeof m->why_not, "%s", d->starting ? ROWS_STARTING_TEXT : d->why_not);
     snprintf(m->sidecar, sizeof m->sidecar, "%s", v->constants.version);
     m->reason = d->reason;
+    snprintf(m->detail.conditions, sizeof m->detail.conditions, "%s", d->conditions);
     m->member.epoch_seen = v->epoch_seen;
     m->seen_ms = 0;
     m->pace = ROWS_PACE_BY_AGE;

@@ -89,6 +89,7 @@ struct view_details {
     uint64_t takeover_ns; /* see lease_takeover_ns() */
     pid_t guardian_pid;
     char why_not[VIEW_LONG_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX]; /* see daemon/why_not.h */
+    char conditions[CONDITIONS_JSON_SIZE];
     char health_text[VIEW_LONG_TEXT_MAX], drift[VIEW_TEXT_MAX], last_error[VIEW_TEXT_MAX];
     int64_t last_error_at_s;
     struct {

@@ -7,17 +7,15 @@
 
 #define TEXT(...) FORMAT(2 * (size_t)SYNC_TEXT_SIZE, __VA_ARGS__)
 
-static void keep_worst(struct sync_gap *gap, enum sync_gap_kind kind, const char *text)
+static void keep_first(struct sync_gap *gap, enum sync_gap_kind kind, const char *text)
 {
-    if (kind <= gap->kind)
-        return;
-    *gap = (struct sync_gap){.kind = kind};
-    utf8_copy(gap->text, sizeof gap->text, text);
+    if (!gap->text[kind][0])
+        utf8_copy(gap->text[kind], SYNC_TEXT_SIZE, text);
 }
 
 static void on_hazard(void *userdata, const struct disk_hazard *hazard)
 {
-    keep_worst(userdata, hazard->is_link ? SYNC_GAP_LINK : SYNC_GAP_DATABASE, hazard->reason);
+    keep_first(userdata, hazard->is_link ? SYNC_GAP_LINK : SYNC_GAP_DATABASE, hazard->reason);
 }
 
 void gaps_find_on_disk(const struct disk_settings *settings, struct sync_gap *gap)
@@ -25,7 +23,8 @@ void gaps_find_on_disk(const struct disk_settings *settings, struct sync_gap *ga
     struct sync_gap found = {0};
     struct problem ignored; /* the scan reports it */
 
-    if (disk_find_hazards(settings, on_hazard, &found, &ignored) == SYNC_OK || found.kind != SYNC_GAP_NONE)
+    if (disk_find_hazards(settings, on_hazard, &found, &ignored) == SYNC_OK || found.text[SYNC_GAP_LINK][0] ||
+        found.text[SYNC_GAP_DATABASE][0])
         *gap = found;
 }
 
@@ -53,19 +52,19 @@ void gaps_find_in_head(const struct disk_settings *settings, const struct manife
             dropped = find_dropped(head, only_here);
         }
     if (dropped)
-        keep_worst(ret, SYNC_GAP_EXCLUDE,
+        keep_first(ret, SYNC_GAP_EXCLUDE,
                    TEXT("it would start without the stored %s, because its sync_exclude has \"%s\"",
                         SHORT_PATH(dropped), only_here));
     else if (only_here)
-        keep_worst(
+        keep_first(
             ret, SYNC_GAP_EXCLUDE,
             TEXT("its sync_exclude has \"%s\", unlike the leader's: it would not get such files", only_here));
     for (size_t i = 0; i < stored.count; i++)
         if (disk_list_find(own, stored.items[i]) < 0)
-            keep_worst(ret, SYNC_GAP_EXCLUDE,
+            keep_first(ret, SYNC_GAP_EXCLUDE,
                        TEXT("its sync_exclude lacks the leader's \"%s\": it would not get such files",
                             stored.items[i]));
     for (size_t i = 0; i < settings->paths.count; i++)
         if (!manifest_has_path(head, settings->paths.items[i]))
-            keep_worst(ret, SYNC_GAP_PATH, settings->paths.items[i]);
+            keep_first(ret, SYNC_GAP_PATH, settings->paths.items[i]);
 }

@@ -1,6 +1,5 @@
 #pragma once
-/* Finds a *gap*: data that the settings keep from the next leader (R18). The member publishes the worst one.
- */
+/* Finds a *gap*: data that the settings keep from the next leader (R18). */
 
 #include "sync/disk/disk.h"
 

@@ -57,10 +57,10 @@ struct sync_found_edits {
     uint64_t touched; /* in the first search after a start: a bit for each file that changed during it */
 };
 
-/* See sync/gaps.h. A later kind is worse. */
-enum sync_gap_kind { SYNC_GAP_NONE, SYNC_GAP_LINK, SYNC_GAP_PATH, SYNC_GAP_EXCLUDE, SYNC_GAP_DATABASE };
+/* See sync/gaps.h. */
+enum sync_gap_kind { SYNC_GAP_LINK, SYNC_GAP_PATH, SYNC_GAP_EXCLUDE, SYNC_GAP_DATABASE, SYNC_GAP_KINDS };
 
+/* The first gap of each kind; empty: none. A sentence, or for SYNC_GAP_PATH the path that is not stored. */
 struct sync_gap {
-    enum sync_gap_kind kind;
-    char text[SYNC_TEXT_SIZE]; /* a sentence; for SYNC_GAP_PATH, the configured path that is not stored */
+    char text[SYNC_GAP_KINDS][SYNC_TEXT_SIZE];
 };

@@ -70,6 +70,7 @@ static const struct field request_fields[] = {
 static const struct field fitness_fields[] = {
     {"fit", FIELD_BOOL, EVENT_OFFSET(fitness.fit)},
     {"cannot_start", FIELD_BOOL, EVENT_OFFSET(fitness.cannot_start)},
+    {"cannot_claim", FIELD_BOOL, EVENT_OFFSET(fitness.cannot_claim)},
     {"address_lost", FIELD_BOOL, EVENT_OFFSET(fitness.address_lost)},
     {"tracked_down", FIELD_BOOL, EVENT_OFFSET(fitness.tracked_down)},
     {"upgrading", FIELD_BOOL, EVENT_OFFSET(fitness.upgrading)},
@@ -114,6 +115,7 @@ static const struct field member_fields[] = {{"incarnation", FIELD_NONCE, MEMBER
                                              {"priority", FIELD_U32, MEMBER_OFFSET(priority)},
                                              {"drifted", FIELD_BOOL, MEMBER_OFFSET(drifted)},
                                              {"differs", FIELD_BOOL, MEMBER_OFFSET(differs)},
+                                             {"cannot_claim", FIELD_BOOL, MEMBER_OFFSET(cannot_claim)},
                                              {"reads_pulse", FIELD_BOOL, MEMBER_OFFSET(reads_pulse)},
                                              {NULL}};
 

@@ -11,6 +11,7 @@ import threading
 
 import pymysql
 
+from lease_forms import rehearsal_sql
 from sql_session import NO_REFERENCED_ROW, Session
 from synced import write
 
@@ -154,6 +155,7 @@ class Load:
             *((0.04, self.guards(node)) for node in self.nodes),
             (0.08, self.statements("views", reads)),
             (0.08, self.statements("calls", [sql.format(self.group.lease) for sql in CALLS])),
+            (0.01, self.statements("rehearsals", [rehearsal_sql(self.group.lease)])),
             (0.3, self.files()),
             (0.5, self.verbs(VERBS)),
             (10, self.verbs(["selftest"])),

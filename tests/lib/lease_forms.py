@@ -69,6 +69,10 @@ def call_sql(lease, version, epoch, holder, nonce=None, syncs=False):
     )
 
 
+def rehearsal_sql(lease):
+    return call_sql("~", (1, 0, bytes(16)), 2, "m2").replace("'held', ''", f"'held', '{lease}'")
+
+
 def update_sql(lease, epoch, holder, nonce=None, syncs=False):
     """The same write by a released sidecar."""
     return (

@@ -1,4 +1,3 @@
-dep_dl = cc.find_library('dl')
 executable('ticker', 'ticker.c')
 executable('job_writer', 'job_writer.c', dependencies: [dep_mariadb, dep_threads])
 shared_library('wallclock', 'wallclock.c')

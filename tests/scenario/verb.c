@@ -86,6 +86,7 @@ static int verb_members(struct play *p, char *words[], unsigned count, const cha
 
         m.reads_pulse = !files || strcmp(files, ":old") != 0;
         m.drifted = files && strcmp(files, ":drifted") == 0;
+        m.cannot_claim = files && strcmp(files, ":cannot-claim") == 0;
         m.differs = files && strcmp(files, ":differs") == 0;
         bool has_files_state = m.drifted || m.differs || (files && strcmp(files, ":matches") == 0);
 
@@ -138,18 +139,20 @@ static int verb_request(struct play *p, char *words[], unsigned count, const cha
 
 static int verb_precheck(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
-    static const char *const values[] = {"no",        "yes", "cannot-start", "address-lost", "tracked-down",
-                                         "upgrading", NULL};
+    static const char *const values[] = {"no",           "yes",       "cannot-start", "address-lost",
+                                         "tracked-down", "upgrading", "cannot-claim", NULL};
     int n = count == 1 ? verb_choose(words[0], values) : -1;
     struct lease_event e = {.type = LEASE_EVENT_FITNESS,
-                            .fitness = {.fit = n == 1,
-                                        .cannot_start = n >= 2,
+                            .fitness = {.fit = n == 1 || n == 6,
+                                        .cannot_claim = n == 6,
+                                        .cannot_start = n >= 2 && n != 6,
                                         .address_lost = n == 3,
                                         .tracked_down = n == 4,
                                         .upgrading = n == 5}};
 
     if (n < 0)
-        return verb_error("yes, no, cannot-start, address-lost, tracked-down or upgrading", ret_error);
+        return verb_error("yes, no, cannot-start, address-lost, tracked-down, upgrading or cannot-claim",
+                          ret_error);
     play_feed(p, &e);
     return 0;
 }

@@ -57,6 +57,7 @@ from replicas import replicas  # noqa: F401
 from scheduler_hook import event_schema  # noqa: F401
 from sql_leases import held_lease, lease, protected_lease  # noqa: F401
 from synced import synced_pair  # noqa: F401
+from takeover_faults import standby  # noqa: F401
 
 STALL_MAX = 0.05  # seconds that one callback may block a sidecar's loop
 # Above this share of CPU pressure, a delay in the kernel or below it may hit a sidecar and miss the canary.

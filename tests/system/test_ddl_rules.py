@@ -20,6 +20,8 @@ pytestmark = pytest.mark.deep
 # The writes that the workload does not commit, by the beginning of their names. Each stands for one write.
 NOT_COMMITTED = (
     # These are always rolled back.
+    "add_scratch_lease: INSERT INTO galera_lease.lease",
+    "add_scratch_lease: INSERT IGNORE INTO galera_lease.epoch",
     "db/sql/pulse.c: INSERT INTO galera_lease.'",
     "db/sql/selftest_sql.h: INSERT INTO galera_lease.selftest_guard VALUES",
     "db/sql/selftest_sql.h: UPDATE galera_lease.selftest_row SET value = value + 1 "
@@ -91,6 +93,10 @@ CALLS = (
     "CALL files_report('a', 'm1', 0, 0, 0, NULL, '', '')",
     "CALL stop('a', 'x')",
     *write_lease(1),
+    "CALL start('a')",
+    "INSERT INTO member_detail SET lease = 'a', member = 'm1', sidecar = '', "
+    "conditions = JSON_ARRAY('cannot-claim')",
+    "CALL stop('a', 'x')",
     "CALL start('a')",
     "CALL retire('a', 'm1')",
     "CALL revive('a', NULL)",

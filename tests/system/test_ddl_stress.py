@@ -1,13 +1,15 @@
 """R30: DDL on all our tables, beside sidecars, verbs, guarded writes and readers.
 
 DDL_COUNT is the number of DDL statements in each test. DDL_RELEASE=66e4f86e is the control: it must fail.
-DDL_KINDS=optimize,force selects kinds of DDL."""
+DDL_KINDS=optimize,force selects kinds of DDL. CHORES_S is the length of the test of rehearsals."""
 
 import contextlib
 import itertools
 import os
 import random
 import re
+import signal
+import threading
 import time
 
 import pytest
@@ -20,6 +22,7 @@ from mixed_versions import drop_schema, install, run_init, run_verb
 from sidecars import wait_for
 from sql_session import Session
 from synced import add_member, head, mark_as_seed, sync_option, wait_state, write
+from write_stall import Alter, Ddl, FlowControl
 
 pytestmark = [pytest.mark.deep, pytest.mark.full]
 
@@ -34,6 +37,7 @@ DDL = {
     "column": ["ALTER TABLE {} ADD COLUMN extra TEXT INVISIBLE FIRST", "ALTER TABLE {} DROP COLUMN extra"],
 }
 KINDS = os.environ.get("DDL_KINDS", ",".join(DDL)).split(",")
+CHORES_S = int(os.environ.get("CHORES_S", 60))
 PAUSE_S = 0.04
 CATCH_UP = "SET STATEMENT wsrep_sync_wait = 1 FOR SELECT 1 FROM app.beside_ddl LIMIT 0"
 LOGGED_FAULT = re.compile("got signal|BF-BF|BF lock wait long|apply failed|Inconsistency detected")
@@ -121,3 +125,44 @@ def test_ddl_beside_all_our_statements(group, lab, appliers):
         copies = {frozenset(node.causal(f"SELECT * FROM galera_lease.{table}")) for node in lab.nodes}
         assert len(copies) == 1, f"the nodes differ in {table}"
     assert starts > 1 and snapshots > 1 and all(load.results[k]["ok"] for k in ("guard", "views", "calls"))
+
+
+@contextlib.contextmanager
+def frequent_rehearsals(members):
+    """Each reload repeats the rehearsal. There is time for the second one, which confirms a failure."""
+    done = threading.Event()
+
+    def reload_all():
+        while not done.wait(random.uniform(2.5, 4)):
+            for member in members:
+                member.signal(signal.SIGHUP)
+
+    thread = threading.Thread(target=reload_all)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+@pytest.mark.parametrize("appliers", [8], indirect=True)
+def test_chores_fail_no_rehearsal(group, lab, appliers):
+    """R36.3: DDL, write stalls and rolling restarts. The third member keeps the usual times."""
+    for index in (1, 2, 3):
+        group.add(index, tls=True, tls_ca=str(lab.authority.certificate))
+    group.init().start().wait_followers()
+    load, stalls = Load(group), itertools.cycle((Ddl, FlowControl, Alter))
+    end, rollbacks = time.monotonic() + CHORES_S, 0
+    with frequent_rehearsals(group.members[:2]):
+        while time.monotonic() < end:
+            run_ddl(lab, load)
+            next(stalls)(lab, 12).start().finish(prove=False)
+            for node in lab.nodes:
+                rollbacks += int(node.query("SHOW GLOBAL STATUS LIKE 'Com_rollback'")[0][1])
+                node.stop()
+                lab.repair()
+            logged = [line for m in group.members for line in m.log_text().splitlines()]
+            assert [line for line in logged if "event=rehearsal" in line] == []
+    print(f"{rollbacks} rehearsed claims")
+    assert rollbacks > CHORES_S / 10

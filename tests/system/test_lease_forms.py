@@ -348,3 +348,20 @@ def test_dump_loads_over_the_other_form(site, release, routines):
     site.root("DROP DATABASE galera_lease")
     assert site.released_init(release).returncode == 0
     restore(plain, "plain")
+
+
+@pytest.mark.deep
+def test_claim_ends_if_its_transaction_was_aborted(group):
+    """R3.8. The nested procedure stands for an abort that the server swallows, and a renewal after it."""
+    node = group.add(1).node
+    group.init()
+    node.query("DROP PROCEDURE galera_lease.obey_bars")
+    node.query(
+        "CREATE PROCEDURE galera_lease.obey_bars(a TEXT, b TEXT, c INT, d INT, e INT) BEGIN ROLLBACK; "
+        f"UPDATE galera_lease.lease SET counter = counter + 1 WHERE name = '{group.lease}'; END"
+    )
+    result = claim(Session(node), group.lease, 1, "m1")
+    group.init()
+    assert result == 1213
+    sql = "SELECT epoch, epoch_table FROM galera_lease.lease_and_epoch WHERE name = %s"
+    assert node.query(sql, group.lease) == ((0, 0),)

@@ -129,4 +129,4 @@ def test_switchover_names_another_member_that_leads(group):
     broken.hook["promote"] = hook_script(broken, "promote", "exit 1\n")
     start_members(group)
     done = leader.cli("switchover", "--to", "m2")
-    assert done.returncode == 0 and "m1 leads, not m2" in done.stderr, done
+    assert done.returncode == 0 and "m1 leads, not m2: Its start has failed" in done.stderr, done

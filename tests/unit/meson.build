@@ -7,6 +7,7 @@ unit_tests = {
   'advice': {'deps': [util_dep]},
   'background_queue': {'deps': [db_dep]},
   'backoff': {'deps': [db_dep]},
+  'conditions': {'deps': [db_dep]},
   'child': {'deps': [hook_dep, dep_dl, dep_threads], 'sources': ['test_child.c', '../lib/leader_probe.c']},
   'cli': {'deps': [cli_dep],
     'sources': ['cli/main.c', 'cli/fixture.c', 'cli/list.c', 'cli/command_line.c', 'cli/status.c']},

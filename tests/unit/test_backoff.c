@@ -194,6 +194,30 @@ static void test_damaged_or_linked_record_is_ignored(void **state)
     globfree(&found);
 }
 
+static void test_rehearsal_spares_the_account_and_real_connections(void **state)
+{
+    struct worker_config rehearsal = sidecar;
+    (void)state;
+
+    rehearsal.for_rehearsal = true;
+    rehearsal.password_tries = 2;
+    assert_true(try_connect(&rehearsal, ER_ACCESS_DENIED_ERROR));
+    assert_true(try_connect(&sidecar, CR_CONNECTION_ERROR));
+    now_ns += (HOUR_S - 1) * LEASE_NS_PER_S;
+    assert_false(try_connect(&rehearsal, 0));
+    now_ns += LEASE_NS_PER_S;
+    assert_true(try_connect(&rehearsal, ER_ACCESS_DENIED_ERROR));
+    now_ns += LEASE_NS_PER_S * 100 * HOUR_S;
+    assert_false(try_connect(&rehearsal, 0));
+
+    replace_file(rehearsal.password_file);
+    assert_true(try_connect(&rehearsal, ER_ACCESS_DENIED_ERROR));
+    backoff_end_all_pauses(directory);
+    assert_true(try_connect(&rehearsal, ER_ACCESS_DENIED_ERROR));
+    assert_true(try_connect(&sidecar, 0));
+    assert_true(try_connect(&rehearsal, 0));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -205,6 +229,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_concurrent_failures_count_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_stopped_server_causes_no_pause, setup, teardown),
         cmocka_unit_test_setup_teardown(test_damaged_or_linked_record_is_ignored, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_rehearsal_spares_the_account_and_real_connections, setup,
+                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -113,6 +113,8 @@ static void test_refusals(void **state)
     expect_refusal(CLI_FAILED, "not healthy");
     members[A].member.priority = 0;
     expect_refusal(CLI_FAILED, "could not return");
+    members[A].member.cannot_claim = true;
+    expect_refusal(CLI_FAILED, "could not return to a");
     view.facts.busy = true;
     expect_refusal(CLI_FAILED, "under way");
     strcpy(view.facts.sync_problem, "too large");
@@ -122,6 +124,27 @@ static void test_refusals(void **state)
     expect_refusal(CLI_FAILED, "cannot be read");
     files.restore_asked = true;
     expect_refusal(CLI_FAILED, "restore");
+}
+
+static void test_no_move_to_a_host_that_cannot_claim(void **state)
+{
+    (void)state;
+    members[B].member.cannot_claim = true;
+    assert_int_equal(drill_plan(&times, false, &view, &files, &drill), CLI_OK);
+    expect_move(C);
+    expect_move(A);
+    expect_end("pfp", "a", "");
+}
+
+static void test_interrupt_waits_for_no_lease_that_stays_free(void **state)
+{
+    (void)state;
+    expect_request("b", "done");
+    row.state = LEASE_ROW_FREE;
+    stalled = true;
+    drill_interrupt(&drill, "it was told to end");
+    assert_string_equal(run(10), "");
+    assert_string_equal(run(10), "ended");
 }
 
 /* The hosts that stopped and served next, and the number of starts that this took. */
@@ -440,6 +463,8 @@ int main(void)
         cmocka_unit_test_setup(test_forced_stop_is_never_repeated, set_up_forced),
         cmocka_unit_test_setup(test_interrupt_waits_for_the_forced_stop, set_up_forced),
         cmocka_unit_test_setup(test_no_kill_beside_an_old_or_lost_standby, set_up_forced),
+        cmocka_unit_test_setup(test_no_move_to_a_host_that_cannot_claim, set_up),
+        cmocka_unit_test_setup(test_interrupt_waits_for_no_lease_that_stays_free, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

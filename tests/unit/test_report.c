@@ -199,7 +199,7 @@ static void test_tracked_unit_of_the_leader_becomes_an_outage(void **state)
 static void test_withheld_address_is_not_in_use(void **state)
 {
     struct member_detail d = {.settings[SETTING_ADDRESSES].text = "10.0.0.1/8, 10.0.0.11/8, fd00::1/64",
-                              .pending = {PENDING_WITHHELD, "10.0.0.11, fd00::1"}};
+                              .pending = {CONDITION_WITHHELD, "10.0.0.11, fd00::1"}};
 
     (void)state;
     assert_true(member_detail_uses_address(&d, "10.0.0.1"));
@@ -215,18 +215,18 @@ static void test_each_unfinished_change_names_a_command(void **state)
     (void)state;
     strcpy(holder->version, "2");
     strcpy(holder->detail.pending.what, "sync");
-    for (enum pending_step step = PENDING_NONE + 1; step < PENDING_STEPS; step++) {
+    for (enum condition_code step = CONDITION_WITHHELD; step < CONDITION_OTHER; step++) {
         holder->detail.pending.step = step;
-        assert_string_equal(codes(), step == PENDING_DECLARATION ? "leader, untracked"
-                                     : step == PENDING_WITHHELD  ? "leader, address-withheld"
-                                     : step == PENDING_PID_FILE  ? "leader, pid-file"
-                                     : step == PENDING_DATABASE  ? "leader, files-database"
-                                     : step == PENDING_EXCLUDE   ? "leader, files-exclude"
-                                     : step == PENDING_LINK      ? "leader, files-link"
-                                                                 : "leader, pending");
+        assert_string_equal(codes(), step == CONDITION_DECLARATION ? "leader, untracked"
+                                     : step == CONDITION_WITHHELD  ? "leader, address-withheld"
+                                     : step == CONDITION_PID_FILE  ? "leader, pid-file"
+                                     : step == CONDITION_DATABASE  ? "leader, files-database"
+                                     : step == CONDITION_EXCLUDE   ? "leader, files-exclude"
+                                     : step == CONDITION_LINK      ? "leader, files-link"
+                                                                   : "leader, pending");
         assert_non_null(strstr(report.list[1].remedy, " --lease app"));
     }
-    holder->detail.pending.step = PENDING_SEED;
+    holder->detail.pending.step = CONDITION_SEED;
     strcpy(standby->version, "1");
     strcpy(holder->detail.old_program, "/usr/sbin/app");
     assert_string_equal(codes(), "leader, old-program, pending, version-differs");
@@ -235,12 +235,42 @@ static void test_each_unfinished_change_names_a_command(void **state)
 static void test_unstored_path_is_named_once(void **state)
 {
     (void)state;
-    standby->detail.pending.step = PENDING_SEED;
+    standby->detail.pending.step = CONDITION_SEED;
     assert_string_equal(codes(), "leader, pending");
     assert_non_null(strstr(report.list[1].remedy, "on the leader"));
-    holder->detail.pending.step = PENDING_SEED;
+    holder->detail.pending.step = CONDITION_SEED;
     assert_string_equal(codes(), "leader, pending");
     assert_string_equal(report.list[1].member, "m1");
+}
+
+static void test_no_warning_hides_another(void **state)
+{
+    static const enum condition_code held[] = {
+        CONDITION_WATCHDOG,  CONDITION_START_CHECK, CONDITION_PRECHECK,
+        CONDITION_REHEARSAL, CONDITION_LOOKUP,      CONDITION_CORRECTION,
+        CONDITION_PID_FILE,  CONDITION_LINK,        CONDITION_OTHER};
+    static struct conditions all;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof held / sizeof *held; i++)
+        conditions_add(&all, held[i], condition_kind(held[i])->name, NULL);
+    conditions_encode(&all, standby->detail.conditions);
+    standby->detail.pending.step = CONDITION_CORRECTION;
+    standby->member.priority = 0;
+    standby->reason = ROWS_REASON_OTHER;
+    standby->has_takeover = false;
+    assert_string_equal(codes(),
+                        "leader, no-failover, not-elected, not-elected, rehearsal-failed, name-unresolved, "
+                        "condition, pending, pid-file, files-link");
+}
+
+static void test_former_leader_has_a_reason(void **state)
+{
+    (void)state;
+    strcpy(standby->role, "leader");
+    standby->has_takeover = false;
+    assert_string_equal(codes(), "leader, no-failover");
+    assert_non_null(strstr(report.list[1].text, "m2: It was the leader"));
 }
 
 int main(void)
@@ -259,6 +289,8 @@ int main(void)
         cmocka_unit_test_setup(test_each_unfinished_change_names_a_command, reset),
         cmocka_unit_test(test_settings_differ_only_if_both_are_known),
         cmocka_unit_test_setup(test_unstored_path_is_named_once, reset),
+        cmocka_unit_test_setup(test_no_warning_hides_another, reset),
+        cmocka_unit_test_setup(test_former_leader_has_a_reason, reset),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

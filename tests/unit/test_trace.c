@@ -128,6 +128,7 @@ static void random_members(struct trace_event *t, struct lease_event *e)
         m->epoch_seen = random_number();
         m->priority = (uint32_t)random_number();
         m->drifted = random_below(2);
+        m->cannot_claim = random_below(2);
         m->differs = random_below(2);
         m->reads_pulse = random_below(2);
         m->name[0] = 'm';
@@ -207,6 +208,7 @@ static void random_event(struct trace_event *t)
     case LEASE_EVENT_FITNESS:
         e->fitness.fit = random_below(2);
         e->fitness.cannot_start = random_below(2);
+        e->fitness.cannot_claim = random_below(2);
         e->fitness.address_lost = random_below(2);
         e->fitness.tracked_down = random_below(2);
         e->fitness.upgrading = random_below(2);

@@ -42,7 +42,7 @@ static bool is_silent(const struct drill *d, const struct drill_view *v, const s
 /* A member that backs off has priority 0, but a switchover ends that (R11). */
 static bool is_ready(const struct drill *d, const struct drill_view *v, const struct rows_member *m)
 {
-    return !is_silent(d, v, m) && (m->member.priority > 0 || m->has_takeover);
+    return !is_silent(d, v, m) && !m->member.cannot_claim && (m->member.priority > 0 || m->has_takeover);
 }
 
 static bool holder_has_role(const struct drill_view *v, const char *role)
@@ -101,12 +101,13 @@ static void fail_host(struct drill *d, struct drill_host *h, enum drill_source s
 static void fail_unready_host(struct drill *d, const struct drill_view *v, struct drill_host *h)
 {
     const struct rows_member *m = find_member(v, h->name);
+    char text[DRILL_TEXT_SIZE];
 
     fail_host(d, h, SOURCE_DRILL,
               !m                                 ? "It is no longer a member."
               : rows_member_has_role(m, "ended") ? TEXT("Its sidecar ended at %s (UTC).", m->seen_at)
               : is_silent(d, v, m)               ? TEXT("Not seen since %s (UTC).", m->seen_at)
-                                                 : m->why_not);
+: rows_member_claim_failure(m, text, sizeof text) ?: m->why_not);
 }
 
 /* ---- the plan ---- */
@@ -139,6 +140,7 @@ static int check_lease(struct drill *d, const struct drill_view *v)
 {
     const char *name = v->row->holder;
     const struct rows_member *leader = find_member(v, name);
+    char text[DRILL_TEXT_SIZE];
 
     if (v->row->stopped)
         return refuse(d, CLI_NO_LEADER, advise("the lease is stopped. Run {start} first"));
@@ -161,6 +163,10 @@ static int check_lease(struct drill *d, const struct drill_view *v)
                       TEXT(advise("%s leads, but would not be elected again, so the drill could not return. "
                                   "Run {check} there"),
                            name));
+    if (leader->member.cannot_claim)
+        return refuse(d, CLI_FAILED,
+                      TEXT("the drill could not return to %s. %s", name,
+                           rows_member_claim_failure(leader, text, sizeof text)));
     return CLI_OK;
 }
 
@@ -594,6 +600,9 @@ static bool observe_and_decide(struct drill *d, const struct drill_view *v)
         return false;
     follow_holder(d, v);
     judge_start(d, v);
+    /* Without a leader, no request can bring the controller back. */
+    if (d->returning && !d->start.host && d->now_ns - d->renewed_ns > d->times.failover_ns)
+        drill_abandon(d, advise("no member takes the lease. See {list}"));
     if (!steady || follow_kill(d, v) || follow_request(d, v) || d->ended)
         return false;
     if (wants_kill(d))

@@ -147,7 +147,7 @@ static int end_backoff(struct restore *t, bool *ret_starts)
     for (size_t i = 0; r == CLI_OK && i < count; i++) {
         const struct rows_member *m = &members[i];
 
-        if (!m->has_takeover || m->seen_ms > alive_ms)
+        if ((!m->has_takeover && m->reason != ROWS_REASON_CANNOT_CLAIM) || m->seen_ms > alive_ms)
             continue;
         *ret_starts = true;
         if (m->member.priority != 0)

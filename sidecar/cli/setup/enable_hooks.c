@@ -318,7 +318,8 @@ static int judge_start(const struct enable_hooks *h, const struct rows_member *s
         return -1;
     if (start->result == START_FAILED)
         return report_failure(h->config, "the controller's start has failed", start->cause);
-    if (self->detail.pending.step == PENDING_DECLARATION || self->detail.pending.step == PENDING_PID_FILE)
+    if (member_detail_has(&self->detail, CONDITION_DECLARATION) ||
+        member_detail_has(&self->detail, CONDITION_PID_FILE))
         output_error("warning: the daemon has escaped from galera-lease, or from its pid file\n"
                      "      do: see galera-lease check --lease %s",
                      h->config->name);

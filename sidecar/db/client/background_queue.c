@@ -144,6 +144,7 @@ static void decode_members(struct background_queue *queue, const struct table *t
         }
         queue->has_pulse_column = row->has_pulse_column;
         queue->has_ready_column = row->has_ready_column;
+        queue->has_conditions = queue->has_conditions || row->detail.has_conditions_column;
         queue->members[i] = row->member;
     }
     shared_time_update(&queue->shared_time, table, ROWS_MEMBER_COLUMNS, now_ms);
@@ -219,7 +220,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
     route_record_result(queue->route, endpoint, result);
     if (answer_column_missing(result->error))
         queue->has_pulse_column = queue->has_ready_column = queue->has_details = queue->has_event_codes =
-            false;
+            queue->has_conditions = false;
     if (answer_absent(result->error) && queue->entries[0].kind == CLIENT_MEMBERS)
         queue->has_details = false;
     if (worker_result_suspects_node(result) || moves) {

@@ -40,6 +40,7 @@ struct background_queue {
     struct shared_time shared_time;
     bool has_pulse_column, has_ready_column; /* see rows_member; as last read */
     bool has_details;                        /* see rows_members_have_details() */
+    bool has_conditions;                     /* the table member_detail has that column */
     bool has_event_codes;                    /* see rows_events_have_codes() */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };

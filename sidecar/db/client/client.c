@@ -161,7 +161,8 @@ static bool should_switch(const struct client *client, const struct worker_resul
     case WORKER_SCOPE_ENDPOINT: return true;
     case WORKER_SCOPE_DATABASE: break;
     }
-    return route_worth_switching(&client->route);
+    return route_worth_switching(&client->route) ||
+           rehearsal_knows_better(&client->rehearsal, client->route.connections[CLIENT_LEASE].endpoint);
 }
 
 static bool send_next_statement(struct client *client, const struct worker_result *result)
@@ -196,6 +197,8 @@ static void on_lease_result(struct client *client, enum client_connection_role r
         strcpy(result->text, client->op.earlier_text);
     }
     route_record_result(&client->route, endpoint, result);
+    if (ours && client->op.is_write && rehearsal_is_refusal(result))
+        rehearsal_suspect(&client->rehearsal, endpoint);
     if (role == CLIENT_CONTROLLER)
         controller_node_record_read(&client->controller_node, &client->route, result);
     if (role == CLIENT_LEASE && result->connected) /* a conflict on a ping is harmless */
@@ -291,6 +294,7 @@ int client_dispatch(struct client *client)
         route_fail_back(&client->route);
     hedge_send_if_due(client);
     pulse_sender_dispatch(&client->pulse_sender);
+    rehearsal_dispatch(&client->rehearsal);
     background_queue_send(&client->background);
     route_stall_close_excess(&client->route, client->op.active && client->op.role == CLIENT_CONTROLLER);
     return 0;
@@ -342,6 +346,7 @@ int client_new(const struct client_config *config, client_callback callback, voi
         (struct dashboard_reads){.route = &client->route, .callback = callback, .userdata = userdata};
     client->pulse_sender =
         (struct pulse_sender){.route = &client->route, .callback = callback, .userdata = userdata};
+    client->rehearsal.route = &client->route;
     *ret_client = client;
     return 0;
 }
@@ -351,6 +356,7 @@ struct client *client_free(struct client *client)
     if (!client)
         return NULL;
     pulse_sender_deinit(&client->pulse_sender);
+    rehearsal_deinit(&client->rehearsal);
     route_deinit(&client->route);
     background_queue_deinit(&client->background);
     closep(&client->epoll_fd);
@@ -393,6 +399,7 @@ void client_set_endpoints(struct client *client, const struct client_config *con
     client->config = *config;
     route_renumber(route, indexes);
     pulse_sender_renumber(&client->pulse_sender, indexes);
+    rehearsal_renumber(&client->rehearsal, indexes);
     /* R4: an unsent claim must not go to another server than its read. */
     if (op->active && !route->connections[op->role].worker) {
         struct worker_result result = worker_cut_off_result(op->is_write && op->sent);
@@ -472,6 +479,22 @@ int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const s
     if (nonce && pulse_mark_locked_out(&client->pulse_mark, client->route.now_ns, client->config.silence_ns))
         return -EACCES;
     return pulse_sender_send(&client->pulse_sender, id, endpoints, nonce);
+}
+
+void client_rehearse(struct client *client, struct client_rehearsal_plan *plan)
+{
+    plan->marks = client->pulse_mark.ever_marked;
+    rehearsal_tick(&client->rehearsal, plan);
+}
+
+void client_repeat_rehearsal(struct client *client)
+{
+    rehearsal_repeat(&client->rehearsal);
+}
+
+void client_get_rehearsal_report(const struct client *client, struct client_rehearsal_report *ret)
+{
+    rehearsal_get_report(&client->rehearsal, ret);
 }
 
 void client_read_for_dashboard(struct client *client)

@@ -4,7 +4,7 @@
  *
  * There is one connection for the lease row, a connected spare on the next endpoint, one connection for the
  * background queue (members, requests, events), and one to the controller's endpoint (controller_node.h).
- * Surveys and rounds have their own connections (pulse_sender.h), and so has the dashboard.
+ * Surveys and rounds have their own connections (pulse_sender.h), and so have rehearsals and the dashboard.
  *
  * Endpoints are in order of preference. After an endpoint error, an UNKNOWN or a cancel, the next lease
  * statement goes to another endpoint at once. Two endpoints are tried, including the spare's, and the first
@@ -155,6 +155,22 @@ struct client_status {
     size_t queued;
 };
 
+/* R36 */
+struct client_rehearsal_plan {
+    bool paused;
+    bool often; /* this member leads, or is among the first candidates */
+    size_t members;
+    uint32_t others_failing; /* the other live members with a failed rehearsal */
+    bool marks;              /* set by the client: a claim writes the columns of R15 */
+};
+
+struct client_rehearsal_report {
+    bool all_failed;
+    size_t count;
+    struct problem failures[CLIENT_ENDPOINTS_MAX]; /* one for each error, with its endpoints */
+    struct problem lookup;                         /* the names for which old addresses stand in */
+};
+
 struct client;
 
 /* 0 or -errno. Starts connecting in the background. */
@@ -203,6 +219,11 @@ const char *client_cancel(struct client *client, uint32_t id);
  */
 int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
 
+/* See rehearsal.h. Call the first one after each client_tick(). */
+void client_rehearse(struct client *client, struct client_rehearsal_plan *plan);
+void client_repeat_rehearsal(struct client *client);
+void client_get_rehearsal_report(const struct client *client, struct client_rehearsal_report *ret);
+
 /* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
 int client_send_heartbeat(struct client *client, const struct statement_heartbeat *heartbeat);
 int client_send_detail(struct client *client, const struct member_detail *detail); /* or -ENOTSUP */
@@ -226,6 +247,9 @@ int client_request_failback(struct client *client, bool has_procedure);
 
 /* Asks for the answers CLIENT_HANDOVERS and CLIENT_HISTORY. Either may be left out: see dashboard_reads.h. */
 void client_read_for_dashboard(struct client *client);
+
+/* Is the schema known to have the column for a member's conditions? */
+bool client_can_publish_conditions(const struct client *client);
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_queue_is_empty(const struct client *client);

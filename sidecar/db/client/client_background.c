@@ -66,6 +66,7 @@ int client_read_members(struct client *client, bool causal)
     unsigned schema = (queue->has_pulse_column ? STATEMENT_HAS_PULSE : 0) |
                       (queue->has_ready_column ? STATEMENT_HAS_READY : 0) |
                       (queue->has_details ? STATEMENT_HAS_DETAILS : 0) |
+                      (queue->has_conditions ? STATEMENT_HAS_CONDITIONS : 0) |
                       (queue->has_event_codes ? 0 : STATEMENT_FIND_EVENT_CODES);
     char sql[WORKER_SQL_MAX];
     int r = statement_read_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX, schema);
@@ -179,6 +180,11 @@ const struct rows_member *client_members(const struct client *client, size_t *re
 struct sightings *client_sightings(struct client *client)
 {
     return &client->background.sightings;
+}
+
+bool client_can_publish_conditions(const struct client *client)
+{
+    return client->background.has_conditions;
 }
 
 bool client_queue_is_empty(const struct client *client)

@@ -7,6 +7,7 @@
 #include "db/client/pulse_sender.h"
 #include "db/client/controller_node.h"
 #include "db/client/dashboard_reads.h"
+#include "db/client/rehearsal.h"
 #include "db/client/route.h"
 #include "db/client/write_plan.h"
 
@@ -38,6 +39,7 @@ struct client {
     struct dashboard_reads dashboard_reads;
     struct pulse_sender pulse_sender;
     struct pulse_mark pulse_mark;
+    struct rehearsal rehearsal;
     enum server server;  /* of the last answer */
     bool lacks_selftest; /* see struct worker_facts */
     uint64_t selftest_read_ns;

@@ -38,8 +38,8 @@ void route_close_role(struct route *route, enum client_connection_role role)
     route_close(route, &route->connections[role]);
 }
 
-static int open_connection(struct route *route, struct route_connection *c, enum client_connection_role role,
-                           size_t endpoint)
+static struct worker_config make_config(const struct route *route, enum client_connection_role role,
+                                        size_t endpoint)
 {
     struct worker_config config = {.endpoint = route->config->endpoints[endpoint],
                                    .require_lease_support = true,
@@ -47,12 +47,8 @@ static int open_connection(struct route *route, struct route_connection *c, enum
                                    .standalone = route->config->standalone,
                                    .experimental_pxc = route->config->experimental_pxc};
     bool for_lease = role != CLIENT_BACKGROUND && role != CLIENT_CONTROLLER && role != CLIENT_DASHBOARD;
-    struct epoll_event event = {.events = EPOLLIN};
     uint64_t limit_s = (route_slow_timeout_ns(route) + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S;
 
-    route_close(route, c);
-    c->endpoint = endpoint;
-    c->since_ns = route->now_ns;
     strcpy(config.user, route->config->user);
     strcpy(config.password_file, route->config->password_file);
     strcpy(config.extra_condition, route->extra_condition);
@@ -63,14 +59,23 @@ static int open_connection(struct route *route, struct route_connection *c, enum
     config.admission_poll_ns = for_lease ? 0 : route->config->silence_ns / 4;
     config.admission_valid_ns = route->config->silence_ns;
     strcpy(config.backoff_dir, route->config->run_dir);
-    if (c == &route->connections[role]) /* not a probe */
-        config.local_socket = endpoint_first_socket(route->config->endpoints, route->config->endpoint_count);
     config.tls = route->config->tls;
     config.connect_timeout_s = (uint32_t)max_u64(limit_s, 1);
     config.io_timeout_s = config.connect_timeout_s * 5; /* the loop's timeouts expire first */
     if (for_lease)
         config.io_timeout_s = LEASE_IO_TIMEOUT_S;
-    int r = worker_new(&config, &c->worker);
+    return config;
+}
+
+static int open_connection(struct route *route, struct route_connection *c, size_t endpoint,
+                           const struct worker_config *config)
+{
+    struct epoll_event event = {.events = EPOLLIN};
+
+    route_close(route, c);
+    c->endpoint = endpoint;
+    c->since_ns = route->now_ns;
+    int r = worker_new(config, &c->worker);
     if (r < 0)
         return r;
     if (epoll_ctl(route->epoll_fd, EPOLL_CTL_ADD, worker_fd(c->worker), &event) < 0) {
@@ -82,12 +87,29 @@ static int open_connection(struct route *route, struct route_connection *c, enum
 
 static int open_role(struct route *route, enum client_connection_role role, size_t endpoint)
 {
-    return open_connection(route, &route->connections[role], role, endpoint);
+    struct worker_config config = make_config(route, role, endpoint);
+
+    config.local_socket = endpoint_first_socket(route->config->endpoints, route->config->endpoint_count);
+    return open_connection(route, &route->connections[role], endpoint, &config);
 }
 
 int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint)
 {
-    return open_connection(route, c, CLIENT_SPARE, endpoint); /* like the spare, it commits nothing */
+    struct worker_config config = make_config(route, CLIENT_SPARE, endpoint); /* it commits nothing, too */
+
+    return open_connection(route, c, endpoint, &config);
+}
+
+int route_open_rehearsal(struct route *route, struct route_connection *c, size_t endpoint,
+                         uint32_t password_tries)
+{
+    struct worker_config config = make_config(route, CLIENT_SPARE, endpoint);
+
+    config.for_rehearsal = true;
+    config.password_tries = password_tries;
+    config.connect_timeout_s += 2; /* the connector's time-out would look like a refused connection */
+    config.io_timeout_s = config.connect_timeout_s;
+    return open_connection(route, c, endpoint, &config);
 }
 
 int route_submit(struct route *route, enum client_connection_role role, uint32_t id, enum worker_kind kind,

@@ -33,7 +33,7 @@ struct route_unusable {
 struct route_server {
     uint64_t instance; /* equal for endpoints that lead to one server */
     uint64_t stalled_ns;
-    uint64_t failed_ns;
+    uint64_t failed_ns, answered_ns;
 };
 
 /* What route_slow.c knows about the time that statements take. */
@@ -74,8 +74,10 @@ size_t route_next_endpoint(const struct route *route, size_t endpoint);
 /* Drops the connection. Its thread ends by itself, even if it is stuck now. */
 void route_close_role(struct route *route, enum client_connection_role role);
 
-/* For the connections of pulse_sender.h, which never move. 0 or -errno. */
+/* For the connections of pulse_sender.h and rehearsal.h, which never move. 0 or -errno. */
 int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint);
+int route_open_rehearsal(struct route *route, struct route_connection *c, size_t endpoint,
+                         uint32_t password_tries);
 void route_close(struct route *route, struct route_connection *c);
 
 /* Connects where that is needed. 0, -EBUSY (still connecting, or another answer is awaited), or -errno. */

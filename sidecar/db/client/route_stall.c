@@ -30,6 +30,8 @@ void route_stall_record_result(struct route *route, size_t endpoint, const struc
     if (result->facts.instance != 0)
         route->servers[endpoint].instance = result->facts.instance;
     route->servers[endpoint].failed_ns = answer_must_close(result->error) ? route->now_ns : 0;
+    if (!result->error)
+        route->servers[endpoint].answered_ns = route->now_ns;
     if (answer_server_full(result->error))
         route->server_full_ns = route->now_ns;
     if (result->error == WORKER_ERROR_STALLED)

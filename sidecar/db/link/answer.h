@@ -121,5 +121,11 @@ bool answer_needs_procedure(unsigned error, const char *text);
 /* The server or the account has no free connection. */
 bool answer_server_full(unsigned error);
 
+/* The server counts such a login towards max_password_errors. */
+static inline bool answer_password_refused(unsigned error)
+{
+    return error == ER_ACCESS_DENIED_ERROR || error == ER_ACCESS_DENIED_NO_PASSWORD_ERROR;
+}
+
 /* The server rejects this account or this host. */
 bool answer_login_refused(unsigned error);

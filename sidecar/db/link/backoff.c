@@ -13,6 +13,7 @@
 #include "util/cleanup.h"
 #include "util/hash.h"
 #include "util/macro.h"
+#include "util/strbuf.h"
 
 #define RECORD_PREFIX  "backoff."
 #define FIRST_PAUSE_NS (250 * LEASE_NS_PER_MS) /* a crash can break a handshake; a restart takes longer */
@@ -24,6 +25,9 @@ static const uint64_t pause_max_ns[BACKOFF_KINDS] = {
     [BACKOFF_HANDSHAKE] = 3600 * LEASE_NS_PER_S,
     [BACKOFF_LOGIN] = 8 * LEASE_NS_PER_S,
 };
+
+#define REHEARSAL_HANDSHAKE_MAX_NS (86400 * LEASE_NS_PER_S)
+#define REHEARSAL_PASSWORD_NS      (3600 * LEASE_NS_PER_S)
 
 struct pause {
     uint64_t since_ns; /* CLOCK_BOOTTIME; 0: the next try may begin */
@@ -64,13 +68,16 @@ static int open_record(int dir_fd, const char *name)
 }
 
 /* A command with other certificates gets its own record. */
-static int open_endpoint_record(const struct worker_config *c)
+static int open_endpoint_record(const struct worker_config *c, bool of_rehearsals)
 {
     _cleanup_(closep) int dir_fd = open(c->backoff_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    char key[sizeof c->endpoint.text + sizeof c->tls + 8], name[sizeof RECORD_PREFIX + 16];
+    char key[sizeof c->endpoint.text + sizeof c->tls + sizeof c->user + sizeof c->password_file + 8],
+        name[sizeof RECORD_PREFIX + 16];
 
     snprintf(key, sizeof key, "%s\n%s\n%s\n%s%s%s%s", c->endpoint.text, c->tls.ca, c->tls.cert, c->tls.key,
              c->tls.fingerprint, c->experimental_pxc ? "\np" : "", c->standalone ? "\ns" : "");
+    if (of_rehearsals)
+        strbuf_append_or_cut(key, sizeof key, "\n%s\n%s", c->user, c->password_file);
     snprintf(name, sizeof name, RECORD_PREFIX "%016" PRIx64, hash_text(key));
     return open_record(dir_fd, name);
 }
@@ -117,16 +124,27 @@ static size_t applicable_kind_count(const struct worker_config *config)
     return config->for_command ? BACKOFF_LOGIN : BACKOFF_KINDS;
 }
 
+static uint64_t pause_length_ns(const struct worker_config *config, const struct pause *p, size_t kind)
+{
+    uint64_t doubled_ns = FIRST_PAUSE_NS << (p->failures - 1);
+
+    if (config->for_rehearsal && answer_password_refused(p->error))
+        return p->failures < min_u64(config->password_tries, FAILURES_MAX) ? REHEARSAL_PASSWORD_NS
+                                                                           : UINT64_MAX / 2;
+    if (config->for_rehearsal && kind == BACKOFF_HANDSHAKE)
+        return min_u64(doubled_ns, REHEARSAL_HANDSHAKE_MAX_NS);
+    return min_u64(doubled_ns, pause_max_ns[kind]);
+}
+
 /* A start in the future is from an earlier boot. The difference then wraps, and the pause is over. */
-static bool is_paused(const struct pause *p, size_t kind, uint64_t files, uint64_t now_ns)
+static bool is_paused(const struct worker_config *config, const struct pause *p, size_t kind, uint64_t files,
+                      uint64_t now_ns)
 {
     if (p->failures == 0 || p->since_ns == 0 || p->files_hash != files)
         return false;
-    uint64_t length_ns = FIRST_PAUSE_NS << (p->failures - 1);
+    uint64_t length_ns = pause_length_ns(config, p, kind);
     uint64_t slack_ns = LEASE_NS_PER_S; /* another thread may have read the clock after us */
 
-    if (length_ns > pause_max_ns[kind])
-        length_ns = pause_max_ns[kind];
     if (p->try_running && length_ns > TRY_MAX_NS)
         length_ns = TRY_MAX_NS;
     return now_ns + slack_ns - p->since_ns < length_ns + slack_ns;
@@ -135,7 +153,7 @@ static bool is_paused(const struct pause *p, size_t kind, uint64_t files, uint64
 bool backoff_try_begin(const struct worker_config *config, uint64_t now_ns,
                        struct backoff_attempt *ret_attempt, struct worker_result *result)
 {
-    _cleanup_(closep) int fd = open_endpoint_record(config);
+    _cleanup_(closep) int fd = open_endpoint_record(config, config->for_rehearsal);
     uint64_t tls = hash_stat(hash_stat(hash_stat(0, config->tls.ca), config->tls.cert), config->tls.key);
     struct record record;
 
@@ -147,7 +165,7 @@ bool backoff_try_begin(const struct worker_config *config, uint64_t now_ns,
     for (size_t kind = 0; kind < applicable_kind_count(config); kind++) {
         struct pause *p = &record.pauses[kind];
 
-        if (is_paused(p, kind, ret_attempt->files_hash[kind], now_ns)) {
+        if (is_paused(config, p, kind, ret_attempt->files_hash[kind], now_ns)) {
             store_and_unlock(fd, NULL);
             return link_set_refused(result, p->error, "%s%s", p->text,
                                     config->for_command ? REPEATED_TEXT : "");
@@ -161,11 +179,25 @@ bool backoff_try_begin(const struct worker_config *config, uint64_t now_ns,
     return true;
 }
 
+/* Closes @record_fd. */
+static void end_pauses(int record_fd)
+{
+    _cleanup_(closep) int fd = record_fd;
+    struct record record;
+
+    if (fd < 0)
+        return;
+    lock_and_load(fd, &record);
+    for (size_t kind = 0; kind < BACKOFF_KINDS; kind++)
+        record.pauses[kind].since_ns = 0;
+    store_and_unlock(fd, &record);
+}
+
 void backoff_record_result(const struct worker_config *config, uint64_t now_ns,
                            const struct backoff_attempt *attempt, enum backoff_kind failed,
                            const struct worker_result *result)
 {
-    _cleanup_(closep) int fd = open_endpoint_record(config);
+    _cleanup_(closep) int fd = open_endpoint_record(config, config->for_rehearsal);
     struct record record;
 
     if (fd < 0)
@@ -188,25 +220,13 @@ void backoff_record_result(const struct worker_config *config, uint64_t now_ns,
     if (!result->error)
         record = (struct record){0};
     store_and_unlock(fd, &record);
-}
-
-/* Closes @record_fd. */
-static void end_pauses(int record_fd)
-{
-    _cleanup_(closep) int fd = record_fd;
-    struct record record;
-
-    if (fd < 0)
-        return;
-    lock_and_load(fd, &record);
-    for (size_t kind = 0; kind < BACKOFF_KINDS; kind++)
-        record.pauses[kind].since_ns = 0;
-    store_and_unlock(fd, &record);
+    if (!result->error && !config->for_rehearsal)
+        end_pauses(open_endpoint_record(config, true));
 }
 
 void backoff_allow_one_try(const struct worker_config *config)
 {
-    end_pauses(open_endpoint_record(config));
+    end_pauses(open_endpoint_record(config, config->for_rehearsal));
 }
 
 void backoff_end_all_pauses(const char *run_dir)

@@ -11,6 +11,10 @@
  * it. A process that cannot write the record still obeys it. No process waits for another one: a race between
  * two costs one more try.
  *
+ * Rehearsals have records of their own, so they pause no real connection (R36.5). No takeover waits for them,
+ * so their pauses are longer: up to a day for a handshake, and an hour for a refused password. A real login
+ * that succeeds ends them.
+ *
  * A reload, or a change of a TLS or password file, allows one try at once. Only a success resets the pause.
  *
  * Thread: any but the loop's.

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "db/link/backoff.h"
+#include "db/link/resolver.h"
 #include "db/link/session.h"
 #include "db/link/link.h"
 #include "util/clocks.h"
@@ -219,9 +220,10 @@ static bool log_in(struct link *link, const char *password, struct worker_result
     if (!choose_transport(link, &use_tls, result) ||
         !backoff_try_begin(link->config, started_ns, &attempt, result))
         return false;
-    bool ok = handshake(link, password, use_tls, result);
+    bool ok = resolver_begin_connect(link->config, result) && handshake(link, password, use_tls, result);
     uint64_t now_ns = clocks_boot_ns();
 
+    resolver_end_connect();
     if (!ok)
         explain_mysql(link, result);
     backoff_record_result(link->config, now_ns, &attempt,

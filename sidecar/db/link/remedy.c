@@ -90,7 +90,7 @@ static const struct remedy remedies[] = {
     {ER_NET_PACKET_TOO_LARGE, "SET GLOBAL max_allowed_packet = 16777216, and in the server's configuration"},
     {ER_NEW_ABORTING_CONNECTION,
      "fix init_connect of that server: it fails for this account (the server's error log says why)"},
-    {ER_TOO_MANY_USER_CONNECTIONS, "raise max_user_connections there: a sidecar needs 5 connections"},
+    {ER_TOO_MANY_USER_CONNECTIONS, "raise max_user_connections there: a sidecar needs 6 connections"},
     {ER_USER_LIMIT_REACHED,
      "remove the account's limits: ALTER USER ... WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 "
      "MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 0"},
@@ -122,7 +122,7 @@ static const struct remedy remedies[] = {
      "after max_password_errors wrong passwords"},
     {CR_SSL_CONNECTION_ERROR,
      "check the server's certificate and tls_ca; the certificate must name the host as written in "
-     "endpoints, or match tls_fingerprint. Retries pause for up to an hour: to retry now, reload the "
+     "endpoints, or match tls_fingerprint. Retries may pause for hours: to retry now, reload the "
      "sidecar or touch tls_ca"},
     {ER_SECURE_TRANSPORT_REQUIRED,
      "require_secure_transport is on there: give tls_ca instead of tls = false, or use its unix socket"},

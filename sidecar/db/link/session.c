@@ -91,7 +91,11 @@ static bool read_identity(struct link *link, struct worker_result *result)
     f->writable = session_parse_writable(table_text(table, 0, 3));
     bool on = table_equals(table, 0, 1, "1");
     const char *provider = table_text(table, 0, 4);
+    uint64_t password_errors = 0;
 
+    table_u64(table, 0, 6, &password_errors);
+    f->max_password_errors = (uint32_t)min_u64(password_errors, UINT32_MAX);
+    f->limits_connections = !table_equals(table, 0, 5, "0");
     f->galera = on && f->instance != 0;
     f->wsrep_off = !on && provider[0] && strcmp(provider, "none") != 0;
     return true;
@@ -124,6 +128,8 @@ static bool read_revision(struct link *link, struct worker_result *result)
     _cleanup_(table_freep) struct table *table = NULL;
     uint64_t revision = 0;
 
+    if (link->config->for_rehearsal)
+        return true;
     if (!link_run_auxiliary(link, "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'",
                             result, &table)) {
         link->facts.revision_unknown = !answer_permanent(result->error);
@@ -182,7 +188,8 @@ static bool call_log_less(struct link *link, struct worker_result *result)
                           ? "CALL galera_lease.log_less(TRUE)"
                           : "CALL galera_lease.log_less(FALSE)";
 
-    return !link_dialect(link)->has_log_less || link_run_auxiliary(link, sql, result, NULL) ||
+    return !link_dialect(link)->has_log_less || link->config->for_rehearsal ||
+           link_run_auxiliary(link, sql, result, NULL) ||
            (!answer_disconnected(result->error) && link_ignore_error(result));
 }
 

@@ -60,6 +60,8 @@ struct worker_config {
     uint64_t admission_valid_ns; /* a successful write admits the next one for this long */
     char backoff_dir[ENDPOINT_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
     bool for_command;                    /* it belongs to a command, not to the sidecar */
+    bool for_rehearsal;                  /* it commits nothing, and has its own back-off */
+    uint32_t password_tries;             /* ... which allows so many refused passwords in a row */
 };
 
 /* Facts about the server, read when we connected. Only up_ns and lacks_selftest change later. */
@@ -85,6 +87,8 @@ struct worker_facts {
     uint32_t schema;                        /* WORKER_SCHEMA_NONE: none */
     uint32_t revision;                      /* of the schema; 0: none is recorded */
     bool revision_unknown;                  /* its query has failed */
+    bool limits_connections;                /* this account has a max_user_connections */
+    uint32_t max_password_errors;           /* 0: the server has no such setting */
     bool auth_restricted;                   /* our connector may use TCP without TLS (link_open.c) */
     char version[64];                       /* sanitised */
     char cluster_status[32];                /* wsrep_cluster_status, sanitised */

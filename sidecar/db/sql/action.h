@@ -55,6 +55,9 @@ static const struct action_spec action_specs[] = {
 /* How an operator's reason begins if a handover is to happen although files are not stored (R18). */
 #define ACTION_FORCE_PREFIX "force: "
 
+/* The same if no successor has passed its rehearsal (R36.7). It comes second if a reason has both. */
+#define ACTION_IGNORE_REHEARSAL_PREFIX "ignore-rehearsal: "
+
 /* Who has filed a request: the column request.origin. */
 enum action_origin { ORIGIN_OPERATOR, ORIGIN_STOP, ORIGIN_FAILBACK, ORIGIN_DRILL, ORIGIN_COUNT };
 
@@ -79,7 +82,8 @@ static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop"
     "THEN 'failback' ELSE 'operator' END"
 
 /* In the outcome of a handover. */
-#define ACTION_UNSTORED_TEXT "files are not stored"
+#define ACTION_UNSTORED_TEXT    "files are not stored"
+#define ACTION_UNREHEARSED_TEXT "has failed to rehearse its claim on all its nodes"
 
 /* The outcome of a request ends with this and a cause, if its stop needed force (R5.13). */
 #define ACTION_FORCED_TEXT ". It was stopped by force: "

@@ -46,7 +46,7 @@ struct dialect {
     bool needs_proof; /* R21: no filter, and a passed selftest */
 
     const char *settings;      /* the first statement of a session; it must work in every sql_mode */
-    const char *identity;      /* version, wsrep_on, node name, read_only, provider */
+    const char *identity;      /* version, wsrep_on, node name, read_only, provider, limits of logins */
     const char *is_durable;    /* only where InnoDB's loop counters are missing: see db/link/session.c */
     const char *causal_prefix; /* makes one statement a causal read */
     const char *causal_switch; /* format: 0 or 1, for the whole session; NULL: not needed */
@@ -96,7 +96,7 @@ bool dialect_detect(const struct table *variables, struct dialect_allowed allowe
     ", wsrep_OSU_method = 'TOI', wsrep_retry_autocommit = 0, wsrep_sync_wait = 0, wsrep_dirty_reads = 0"
 
 #define DIALECT_WSREP_IDENTITY                                                                               \
-    "SELECT VERSION(), @@wsrep_on, @@wsrep_node_name, @@read_only, @@wsrep_provider"
+    "SELECT VERSION(), @@wsrep_on, @@wsrep_node_name, @@read_only, @@wsrep_provider, @@max_user_connections"
 
 #define DIALECT_LEASE_TABLE_EXISTS                                                                           \
     "EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = "  \

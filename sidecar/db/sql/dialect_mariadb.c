@@ -60,7 +60,7 @@ const struct dialect dialect_mariadb = {
     /* With the query cache, a node without a quorum would answer reads (R4). */
     .settings = DIALECT_COMMON_SETTINGS DIALECT_WSREP_SETTINGS
     ", max_statement_time = 0, check_constraint_checks = 1, query_cache_type = OFF",
-    .identity = DIALECT_WSREP_IDENTITY,
+    .identity = DIALECT_WSREP_IDENTITY ", @@max_password_errors",
     .causal_prefix = "SET STATEMENT wsrep_sync_wait = 1 FOR ",
     .sending_state = "Writing to net",
     /* An earlier schema lacks the procedures (1305, 1370). The server adds up the rows of all parts. */

@@ -74,7 +74,7 @@ static const struct dialect_accounts accounts = {
 const struct dialect dialect_mysql = {
     .name = "mysql",
     .settings = SETTINGS,
-    .identity = "SELECT VERSION(), 0, '', @@read_only, ''",
+    .identity = "SELECT VERSION(), 0, '', @@read_only, '', @@max_user_connections",
     .is_durable = "SELECT @@innodb_flush_log_at_trx_commit = 1 AND (@@sync_binlog = 1 OR NOT @@log_bin)",
     SHARED_FIELDS,
 };

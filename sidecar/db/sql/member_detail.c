@@ -19,23 +19,7 @@
 
 enum { DIGEST, SETTING, RESULT = SETTING + SETTINGS, EPOCH, AT, CAUSE, LOG, REPEATED, ACKNOWLEDGED, DOWN };
 enum { EDITED = DOWN + 1, SUSPECTS_SINCE, SUSPECTS, SUSPECT_PATHS, ACCESS };
-enum { OLD_PROGRAM = ACCESS + 1, STEP, STEP_FOR, ANSWERED, SILENT, NEIGHBOURS, CONFLICT };
-
-static const char *const step_names[PENDING_STEPS] = {"",
-                                                      "withheld",
-                                                      "correction",
-                                                      "enable",
-                                                      "refused",
-                                                      "files-off",
-                                                      "seed",
-                                                      "sidecar-restart",
-                                                      "handover",
-                                                      "controller-restart",
-                                                      "declaration",
-                                                      "pid-file",
-                                                      "files-database",
-                                                      "files-exclude",
-                                                      "files-link"};
+enum { OLD_PROGRAM = ACCESS + 1, STEP, STEP_FOR, ANSWERED, SILENT, NEIGHBOURS, CONFLICT, CONDITIONS };
 
 const char *setting_name(enum setting setting)
 {
@@ -88,14 +72,30 @@ void member_detail_decode(const struct table *t, size_t row, size_t first, uint6
     utf8_copy(ret->files.suspect_paths, DETAIL_TEXT_SIZE, table_text(t, row, first + SUSPECT_PATHS));
     utf8_copy(ret->files.access, DETAIL_TEXT_SIZE, table_text(t, row, first + ACCESS));
     utf8_copy(ret->old_program, DETAIL_TEXT_SIZE, table_text(t, row, first + OLD_PROGRAM));
-    for (enum pending_step step = 0; step < PENDING_STEPS; step++)
-        if (table_equals(t, row, first + STEP, step_names[step]))
-            ret->pending.step = step;
+    ret->pending.step = condition_code_of(table_text(t, row, first + STEP));
+    ret->has_conditions_column = table_cell(t, row, first + CONDITIONS) != NULL;
+    if (ret->known)
+        utf8_copy(ret->conditions, sizeof ret->conditions, table_text(t, row, first + CONDITIONS));
     utf8_copy(ret->pending.what, DETAIL_TEXT_SIZE, table_text(t, row, first + STEP_FOR));
     table_u64(t, row, first + ANSWERED, &ret->network.answered);
     table_u64(t, row, first + SILENT, &ret->network.silent);
     utf8_copy(ret->network.neighbours, DETAIL_TEXT_SIZE, table_text(t, row, first + NEIGHBOURS));
     utf8_copy(ret->network.conflict, DETAIL_TEXT_SIZE, table_text(t, row, first + CONFLICT));
+}
+
+void member_detail_conditions(const struct member_detail *d, struct conditions *ret)
+{
+    conditions_decode(d->conditions, ret);
+    if (!conditions_find(ret, d->pending.step))
+        conditions_add(ret, d->pending.step, d->pending.what, NULL);
+}
+
+bool member_detail_has(const struct member_detail *d, enum condition_code code)
+{
+    struct conditions all;
+
+    member_detail_conditions(d, &all);
+    return conditions_find(&all, code) != NULL;
 }
 
 struct assignment {
@@ -130,7 +130,7 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
         {"suspect_paths", d->files.suspect_paths},
         {"access_warning", d->files.access},
         {"old_program", d->old_program},
-        {"pending_step", step_names[d->pending.step]},
+        {"pending_step", condition_kind(d->pending.step)->name},
         {"pending_for", d->pending.what},
         {"answered_ips", FORMAT(24, "%" PRIu64, d->network.answered)},
         {"silent_ips", FORMAT(24, "%" PRIu64, d->network.silent)},
@@ -154,9 +154,15 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
         if (all[i].value)
             statement_add_quoted(&s, all[i].value, DETAIL_TEXT_SIZE - 1);
     }
+    if (d->has_conditions_column) {
+        strbuf_add(&s, ", conditions = ");
+        statement_add_quoted(&s, d->conditions, sizeof d->conditions - 1);
+    }
     for (size_t i = 0; i < count; i++)
         strbuf_add(&s, "%s %s = VALUES(%s)", i == 0 ? " ON DUPLICATE KEY UPDATE" : ",", all[i].column,
                    all[i].column);
+    if (d->has_conditions_column)
+        strbuf_add(&s, ", conditions = VALUES(conditions)");
     return statement_end(&s);
 }
 
@@ -208,7 +214,7 @@ void member_detail_list_addresses(const struct member_detail *d, char *list, siz
 
 bool member_detail_uses_address(const struct member_detail *d, const char *address)
 {
-    const char *withheld = d->pending.step == PENDING_WITHHELD ? d->pending.what : "";
+    const char *withheld = d->pending.step == CONDITION_WITHHELD ? d->pending.what : "";
     char list[DETAIL_TEXT_SIZE] = "";
 
     member_detail_list_addresses(d, list, sizeof list);

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "db/sql/conditions.h"
 #include "db/sql/table.h"
 
 #define DETAIL_TEXT_SIZE 256
@@ -42,28 +43,9 @@ struct member_sync {
     char access[DETAIL_TEXT_SIZE]; /* see disk_access_warning() */
 };
 
-/* What a changed configuration still needs on that host (R28). The most urgent one is published. */
-enum pending_step {
-    PENDING_NONE,
-    PENDING_WITHHELD,   /* floating IPs (R19). Other members act on it, so no step may hide it */
-    PENDING_CORRECTION, /* the file has an error */
-    PENDING_ENABLE,     /* enable has refused the options, or has not run */
-    PENDING_REFUSED,    /* ... and a start has taken them anyway */
-    PENDING_FILES_OFF,  /* the option sync was removed, but the files still move */
-    PENDING_SEED,       /* a synced path is not stored */
-    PENDING_SIDECAR_RESTART,
-    PENDING_HANDOVER,           /* after it, the sidecar restarts by itself */
-    PENDING_CONTROLLER_RESTART, /* new extra hooks have not run yet */
-    PENDING_DECLARATION,        /* the promote hook has left no process, without controller_untracked (R32) */
-    PENDING_PID_FILE,           /* it does not name the daemon that runs */
-    PENDING_DATABASE, /* these three are gaps of file sync (sync/gaps.h), and `what` is a sentence */
-    PENDING_EXCLUDE,
-    PENDING_LINK,
-    PENDING_STEPS
-};
-
+/* The first condition with EFFECT_STEP. Before 0.6.0, members publish and read no other one. */
 struct member_pending {
-    enum pending_step step;
+    enum condition_code step;
     char what[DETAIL_TEXT_SIZE]; /* options, or a path; empty: only the sandbox */
 };
 
@@ -81,6 +63,8 @@ struct member_detail {
     struct member_start start;
     struct member_sync files;
     struct member_pending pending;
+    bool has_conditions_column;
+    char conditions[CONDITIONS_JSON_SIZE]; /* read them with member_detail_conditions() */
     struct member_network network;
     char old_program[DETAIL_TEXT_SIZE]; /* it was replaced, and still runs (R25) */
     uint64_t down_ms; /* the time without a working controller, if the cause is on its host. Else 0 */
@@ -101,6 +85,11 @@ struct member_detail {
     "d.suspect_paths, d.access_warning, d.old_program, d.pending_step, d.pending_for, d.answered_ips, "      \
     "d.silent_ips, d.neighbours, d.ip_conflict "
 
+/* The column after those. NULL: the schema lacks it, or the member has no row. */
+#define MEMBER_DETAIL_CONDITIONS_SQL                                                                         \
+    "(SELECT (SELECT conditions FROM galera_lease.member_detail p WHERE p.lease = m.lease AND "              \
+    "p.member = m.name) FROM (SELECT NULL AS conditions) absent)"
+
 /* Also false until the account has a privilege on the table. */
 #define MEMBER_DETAIL_EXISTS_SQL                                                                             \
     "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' AND "              \
@@ -116,6 +105,10 @@ void member_detail_decode(const struct table *table, size_t row, size_t first, u
  */
 int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
                             const char *sidecar, const struct member_detail *detail, uint64_t shared_ms);
+
+/* All that the member has published, in any version. */
+void member_detail_conditions(const struct member_detail *detail, struct conditions *ret);
+bool member_detail_has(const struct member_detail *detail, enum condition_code code);
 
 /* Sorts and joins @items. A list that does not fit ends with a hash of the whole. */
 void member_setting_set(struct member_setting *setting, const char *items[], size_t count);

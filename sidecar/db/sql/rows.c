@@ -126,7 +126,7 @@ const char *rows_reason_code(enum rows_reason reason)
     static const char *const codes[ROWS_REASONS] = {
         "",        "other",     "leads",           "unproven",     "starting",     "unstopped",
         "held",    "waits",     "backoff",         "never-leads",  "cannot-start", "no-files",
-        "no-sync", "upgrading", "upgrade-overdue", "tracked-down", "watches"};
+        "no-sync", "upgrading", "upgrade-overdue", "tracked-down", "watches",      "cannot-claim"};
 
     return codes[reason];
 }
@@ -150,6 +150,27 @@ static void set_barred(struct rows_member *m)
     m->has_takeover = false;
     m->reason = ROWS_REASON_OTHER;
     strcpy(m->why_not, ROWS_BARRED_TEXT);
+}
+
+/* @buf may be NULL. */
+static bool find_claim_failure(const struct rows_member *m, char *buf, size_t size)
+{
+    struct conditions all;
+
+    member_detail_conditions(&m->detail, &all);
+    const struct condition *failure = conditions_first(&all, EFFECT_RANKS_LAST);
+
+    if (failure && buf)
+        condition_sentence(failure, buf, size);
+    return failure != NULL;
+}
+
+/* On a schema without conditions, only the heartbeat has the cause. */
+const char *rows_member_claim_failure(const struct rows_member *m, char *buf, size_t size)
+{
+    if (!m->member.cannot_claim)
+        return NULL;
+    return find_claim_failure(m, buf, size) ? buf : m->why_not;
 }
 
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member)
@@ -187,6 +208,9 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     if (table_equals(table, row, ROWS_COLUMN_BARRED, "1"))
         set_barred(&out);
     member_detail_decode(table, row, ROWS_COLUMN_DETAIL, out.seen_ms, &out.detail);
+    if (strverscmp(out.sidecar, "0.6") < 0) /* a later version has left them before a downgrade */
+        out.detail.conditions[0] = '\0';
+    out.member.cannot_claim = out.reason == ROWS_REASON_CANNOT_CLAIM || find_claim_failure(&out, NULL, 0);
     *ret_member = out;
     return true;
 }

@@ -70,6 +70,7 @@ enum rows_reason {
     ROWS_REASON_UPGRADE_OVERDUE, /* ... for longer than start_timeout */
     ROWS_REASON_TRACKED_DOWN,    /* R26: it leads, although a tracked unit is down */
     ROWS_REASON_WATCHES,         /* R4.3; rows_member_reason() returns HELD for it */
+    ROWS_REASON_CANNOT_CLAIM,    /* R36: its rehearsal has failed on all its nodes */
     ROWS_REASONS
 };
 
@@ -130,6 +131,9 @@ struct rows_request {
 
 /* Versions up to 0.3.0 publish no code. Then the sentence in why_not decides. */
 enum rows_reason rows_member_reason(const struct rows_member *member);
+
+/* Why its claim would fail, as a sentence (R36). NULL: that is not known of all its nodes. */
+const char *rows_member_claim_failure(const struct rows_member *member, char *buf, size_t size);
 
 /* See member_setting_identity(): that of the last holder, else of any member, else "". */
 const char *rows_controller_identity(const struct rows_member *members, size_t count);

@@ -189,6 +189,27 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     return statement_end(&s);
 }
 
+int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,
+                       const char *member, bool marks)
+{
+    const struct lease_version scratch = {.epoch = 1}; /* as add_scratch_lease makes it */
+    struct lease_row wanted = {
+        .version = {.epoch = 2, .counter = 1, .nonce = {{1}}}, .ttl_ms = 10000, .state = LEASE_ROW_HELD};
+    struct strbuf s;
+
+    if (!rows_name_ok(lease) || !rows_name_ok(member))
+        return -EINVAL;
+    if (step == REHEARSE_FORM)
+        return statement_format(buffer, size, "SELECT claimed_nonce FROM galera_lease.lease WHERE FALSE");
+    strcpy(wanted.holder, member);
+    if (step == REHEARSE_UPDATE)
+        return statement_write_lease(buffer, size, lease, LEASE_WRITE_ACQUIRE, &scratch, &wanted, NULL,
+                                     STATEMENT_NO_ROW | (marks ? STATEMENT_UNMARK : 0));
+    strcpy(wanted.target, lease);
+    strbuf_init(&s, buffer, size);
+    return call_write_lease(&s, "~", &scratch, &wanted, NULL, marks);
+}
+
 #define READS_PULSE_ANY_REVISION                                                                             \
     "(SELECT (SELECT IF(pulses_at <=> 0, NULL, pulses_at <=> p.seen_at) FROM galera_lease.member p "         \
     "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent)"
@@ -241,6 +262,9 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
                schema & STATEMENT_FIND_EVENT_CODES ? "2 * " EVENT_CODES_EXIST_SQL " + " : "",
                has_details ? "1, m.reason_code, m.name = l.holder, " BARRED_SQL ", " MEMBER_DETAIL_COLUMNS_SQL
                            : MEMBER_DETAIL_EXISTS_SQL);
+    if (has_details)
+        strbuf_add(&s, ", %s ",
+                   schema & STATEMENT_HAS_CONDITIONS ? "d.conditions" : MEMBER_DETAIL_CONDITIONS_SQL);
     strbuf_add(&s,
                "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
                "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "

@@ -97,12 +97,23 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
                           const struct lease_version *expected, const struct lease_row *wanted,
                           const char *hold_reason, unsigned flags);
 
+/* The statements of a rehearsal (R36). None changes a row for good. */
+enum statement_rehearsal {
+    REHEARSE_UPDATE, /* may the account renew? */
+    REHEARSE_CALL,   /* the claim of a scratch lease; before revision 20 it matches no row */
+    REHEARSE_FORM,   /* finds no such column on the trigger form */
+};
+
+int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,
+                       const char *member, bool marks);
+
 /* What the schema is known to have. Without any, the statement fits every revision, and finds that out. */
 enum statement_schema {
     STATEMENT_HAS_PULSE = 1,
     STATEMENT_HAS_READY = 2,
     STATEMENT_HAS_DETAILS = 4,
     STATEMENT_FIND_EVENT_CODES = 8, /* see rows_events_have_codes() */
+    STATEMENT_HAS_CONDITIONS = 16,
 };
 
 int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, unsigned schema);

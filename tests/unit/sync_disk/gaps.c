@@ -8,14 +8,14 @@ static struct sync_gap gap;
 static const char *on_disk(void)
 {
     gaps_find_on_disk(&t.settings, &gap);
-    return gap.text;
+    return gap.text[SYNC_GAP_LINK];
 }
 
 static const char *in_head(const struct manifest *head, struct disk_list excludes)
 {
     t.settings.excludes = excludes;
     gaps_find_in_head(&t.settings, head, &gap);
-    return gap.text;
+    return gap.text[SYNC_GAP_EXCLUDE];
 }
 
 static void test_link_out_of_the_synced_paths_is_named(void **state)
@@ -32,12 +32,12 @@ static void test_link_out_of_the_synced_paths_is_named(void **state)
     assert_has(on_disk(), FORMAT(256, "%s leads to %s,", at("more/up"), at("disk/live")));
     shell("ln -s /srv/data live/d/out");
     assert_has(on_disk(), "live/d/out leads to /srv/data,");
-    assert_int_equal(gap.kind, SYNC_GAP_LINK);
+    assert_string_equal(gap.text[SYNC_GAP_DATABASE], "");
 
     put("live/z.sqlite", "");
     t.settings.excludes = LIST("*-wal");
-    assert_has(on_disk(), "z.sqlite is a SQLite database");
-    assert_int_equal(gap.kind, SYNC_GAP_DATABASE);
+    assert_has(on_disk(), " leads to ");
+    assert_has(gap.text[SYNC_GAP_DATABASE], "z.sqlite is a SQLite database");
 }
 
 static void test_other_excludes_are_named(void **state)
@@ -55,7 +55,8 @@ static void test_other_excludes_are_named(void **state)
     assert_has(in_head(head, LIST("*.log", "*.tmp", "live")), "has \"live\", unlike");
     assert_has(in_head(head, LIST("*.log")), "lacks the leader's \"*.tmp\"");
     sync_paths(LIST("live", "new"));
-    assert_string_equal(in_head(head, LIST("*.tmp", "*.log")), at("new"));
+    assert_has(in_head(head, LIST("*.log")), "lacks");
+    assert_string_equal(gap.text[SYNC_GAP_PATH], at("new"));
 }
 
 int gap_tests(void)

@@ -1,0 +1,264 @@
+"""R36: a standby that looks ready can take over, and no planned move begins without a successor.
+
+A reload repeats the rehearsal at once. Only the tests of the promised times wait for the regular one."""
+
+import signal
+import time
+
+import pytest
+
+import takeover_faults as faults
+from check_report import OK, CheckReport
+from db_faults import global_variable
+from failover import bound_s, first_promote
+from lease_forms import claim, rehearsal_sql
+from member_steps import published_priority, reload, start_follower
+from sidecars import wait_for
+from sql_session import Session
+from takeover_faults import REHEARSAL_CODES, altered, findings, on_each_node, setting, statement
+
+pytestmark = pytest.mark.deep
+full = pytest.mark.full
+
+# The fault, and words of the cause that the leader's host must print.
+NAMED = {
+    "old-password": (faults.old_password, "Access denied"),
+    "wrong-password-file": (faults.replaced("password", lambda _: "typo\n"), "Access denied"),
+    "exposed-password-file": (faults.exposed_password, "is not private"),
+    "locked-account": (faults.locked_account, "locked"),
+    "expired-password": (altered("PASSWORD EXPIRE", "IDENTIFIED BY 'secret'"), "SET PASSWORD"),
+    "client-certificate-required": (altered("REQUIRE X509", "REQUIRE NONE"), "Access denied"),
+    "connections-of-the-account": (
+        altered("WITH MAX_USER_CONNECTIONS -1", "WITH MAX_USER_CONNECTIONS 0"),
+        "max_user_connections",
+    ),
+    "connections-of-the-server": (on_each_node(faults.full_server), "Too many connections"),
+    "no-default-role": (
+        statement(
+            "SET DEFAULT ROLE NONE FOR {account}", "SET DEFAULT ROLE galera_lease_sidecar FOR {account}"
+        ),
+        "denied",
+    ),
+    "revoked-claim": (faults.revoked_claim, "write_lease"),
+    "revoked-from-the-owner": (
+        statement("REVOKE DELETE ON galera_lease.* FROM galera_lease_owner@localhost"),
+        "DELETE command denied",
+    ),
+    "lost-routine": (faults.lost_routine, "touch_guard"),
+    "lost-routine-on-one-node": (lambda m: faults.without_routine(m.group.lab.nodes[2]), "on n3:3306: "),
+    "old-routine-table": (on_each_node(faults.old_routine_table), "mysql.proc"),
+    "lost-epoch-row": (statement("DELETE FROM galera_lease.epoch WHERE name = '{lease}'"), "epoch lacks"),
+    "lost-table": (statement("DROP TABLE galera_lease.writer"), "writer"),
+    "failing-init-connect": (setting("init_connect", "SELECT * FROM no.such"), "init_connect"),
+    "read-only-node": (lambda m: global_variable(m.group.lab.nodes[2], "read_only", 1), "read-only"),
+    "expired-certificate": (faults.certificate(days=-1), "expired"),
+    "other-ca": (faults.other_ca, "certificate"),
+    "firewall-for-new-connections": (
+        faults.firewall("tcp dport 3306 tcp flags == syn reject with tcp reset"),
+        "Can't connect",
+    ),
+    "lost-names": (faults.lost_names, "cannot resolve n2, n3"),
+    "full-state-dir": (faults.full_state_dir, "is full"),
+}
+
+
+def about(member, cause):
+    leader = member.group.members[0]
+    return [f for f in findings(leader) if f["member"] == member.name and cause in f["text"]]
+
+
+def rehearse_until_unready(*members):
+    for member in members:
+        member.signal(signal.SIGHUP)
+    names, leader = {m.name for m in members}, members[0].group.members[0]
+    wait_for("the verdicts", lambda: names <= {f["member"] for f in findings(leader, {"cannot-claim"})}, 10)
+
+
+def assert_failover(group, successor):
+    leader, began = group.leader(), time.time()
+    leader.kill()
+    assert group.wait_leader(other_than=leader) is successor
+    assert first_promote([successor], began) - began < bound_s(6, 0.15)
+
+
+def counter(node, name):
+    return int(node.query(f"SHOW GLOBAL STATUS LIKE '{name}'")[0][1])
+
+
+def drop_connections(member):
+    for node in faults.nodes_of(member):
+        faults.unreplicated(node, f"KILL USER {member.options['user']}")
+
+
+@full
+@pytest.mark.parametrize("name", NAMED)
+def test_broken_takeover_is_named_on_the_leader(group, standby, name):
+    leader, (fault, cause) = group.members[0], NAMED[name]
+    with fault(standby):
+        standby.signal(signal.SIGHUP)
+        finding, *_ = wait_for("the warning", lambda: about(standby, cause), 15)
+        assert finding["level"] == "WARN" and finding["action"]
+        report = CheckReport(leader)
+        assert report.code != OK and cause in report.text, report.text
+    standby.signal(signal.SIGHUP)
+    wait_for("the end of the warning", lambda: not about(standby, cause), 10)
+    assert len(group.observer.spans()) == 1
+    assert_failover(group, standby)
+
+
+@full
+def test_claim_needs_no_temporary_file(group, standby):
+    with on_each_node(faults.without_tmpdir)(standby):
+        assert isinstance(Session(standby.node)("SELECT * FROM information_schema.columns LIMIT 1"), int)
+        drop_connections(standby)
+        assert_failover(group, standby)
+
+
+@full
+@pytest.mark.parametrize("name_server", ["refuses", "is-silent"])
+def test_last_addresses_outlast_the_name_service(group, standby, name_server):
+    """Also through a restart of the sidecar. The certificates have only names."""
+    verdict = "reject" if name_server == "refuses" else "drop"
+    with faults.lost_names(standby), faults.firewall(f"udp dport 53 {verdict}", "input")(standby):
+        standby.terminate()
+        start_follower(standby)
+        wait_for("the warning", lambda: about(standby, "cannot resolve"), 20)
+        drop_connections(standby)
+        assert_failover(group, standby)
+
+
+@full
+@pytest.mark.parametrize(
+    "fault, limit_s", [(faults.lost_routine, 20), (faults.old_password, 60)], ids=["claim", "login"]
+)
+def test_failure_is_reported_in_time(group, standby, fault, limit_s):
+    """The fault comes right after a rehearsal, which is the worst time."""
+    rollbacks = {node: counter(node, "Com_rollback") for node in faults.nodes_of(standby)}
+    standby.signal(signal.SIGHUP)
+    wait_for("a rehearsal", lambda: all(counter(n, "Com_rollback") > old for n, old in rollbacks.items()), 5)
+    with fault(standby):
+        wait_for("the warning", lambda: findings(group.members[0], {"cannot-claim"}), limit_s, strict=True)
+
+
+@full
+def test_refused_password_is_not_tried_again(group, standby):
+    node = standby.node
+    with global_variable(node, "max_password_errors", 2):
+        denied = counter(node, "Access_denied_errors")
+        with faults.old_password(standby):
+            rehearse_until_unready(standby)
+            time.sleep(25)  # two tries of any other login
+            assert counter(node, "Access_denied_errors") == denied + 1
+        (standby.dir / "password").write_text("secret\n")
+        wait_for("the end of the warning", lambda: not findings(group.members[0], REHEARSAL_CODES), 15)
+
+
+@full
+def test_wrong_verdict_costs_no_failover(group, standby):
+    """The password works again, but the rehearsal waits for an hour."""
+    with faults.old_password(standby):
+        rehearse_until_unready(standby)
+    assert findings(group.members[0], {"no-failover"})
+    assert published_priority(standby)[0] == 100
+    assert_failover(group, standby)
+
+
+@full
+def test_unready_member_ranks_last(group, standby):
+    third = group.add(3, priority=1)
+    start_follower(third)
+    with faults.locked_account(standby):
+        rehearse_until_unready(standby)
+        done = third.cli("switchover", "--to", "m2")
+        assert done.returncode == 1 and "locked" in done.stdout, done
+        wait_for("the new ranks", lambda: (third.status()["rank"], standby.status()["rank"]) == (0, 1), 10)
+        assert_failover(group, third)
+
+
+@pytest.mark.any_server
+def test_no_planned_move_without_a_successor(two_member_group):
+    group = two_member_group
+    leader = group.leader()
+    (follower,) = [m for m in group.members if m is not leader]
+    leader.node.query("REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar")
+    with faults.then(group.init):
+        rehearse_until_unready(leader, follower)
+        for verb in (
+            "step-down",
+            "step-down --force",
+            f"switchover --to {follower.name}",
+            "restart",
+            "drill --yes",
+        ):
+            done = leader.cli(verb)
+            assert done.returncode == 1 and "write_lease" in done.stdout + done.stderr, done
+        assert group.leader() is leader and len(group.observer.spans()) == 1
+        done = leader.cli("stop", "--reason", "needs no successor")
+        assert done.returncode == 0, done
+
+
+@full
+def test_override_moves_anyway(group, standby):
+    with faults.locked_account(standby):
+        rehearse_until_unready(standby)
+        done = group.members[0].cli("switchover", "--to", "m2", "--ignore-rehearsal")
+        assert done.returncode == 0 and "m2 leads now" in done.stdout, done
+
+
+@full
+def test_no_failback_to_an_unready_member(group, standby):
+    with faults.locked_account(standby):
+        rehearse_until_unready(standby)
+        reload(standby, priority=200, failback_after="1s")
+        time.sleep(6)
+        assert "event=failback" not in standby.log_text()
+    standby.signal(signal.SIGHUP)
+    assert group.wait_leader(other_than=group.members[0]) is standby
+
+
+@full
+def test_switchover_that_lands_elsewhere_says_why(group, standby):
+    with faults.lost_routine(standby):
+        done = group.members[0].cli("switchover", "--to", "m2", "--ignore-rehearsal")
+        assert "m1 leads, not m2" in done.stderr and "touch_guard" in done.stderr, done
+
+
+@full
+def test_rehearsal_passes_on_the_trigger_form(trigger_form, group, standby):
+    calls, rollbacks = counter(standby.node, "Com_call_procedure"), counter(standby.node, "Com_rollback")
+    reload(standby)
+    wait_for("a rehearsal", lambda: counter(standby.node, "Com_call_procedure") > calls, 5)
+    time.sleep(3)  # for a second one, and its report
+    assert "event=rehearsal" not in standby.log_text()
+    assert counter(standby.node, "Com_rollback") == rollbacks
+    with faults.locked_account(standby):
+        rehearse_until_unready(standby)
+
+
+def test_rehearsal_commits_nothing_and_shares_no_lock(group):
+    node = group.add(1).node
+    group.init()
+    real, rehearsing = Session(node), Session(node)
+    assert claim(real, group.lease, 1, "m1") == ()
+    sent = counter(node, "wsrep_replicated")
+    assert rehearsing(rehearsal_sql(group.lease)) == ((1,),)
+    assert counter(node, "wsrep_replicated") == sent
+    assert node.query("SELECT name FROM galera_lease.epoch WHERE name LIKE '~%'") == ()
+
+    # The same statements, held open before their rollback.
+    scratch_claim = rehearsal_sql(group.lease).replace("write_lease", "change_lease")[:-1] + ", @matches)"
+    rehearsing("SET TRANSACTION ISOLATION LEVEL READ COMMITTED", "START TRANSACTION")
+    assert rehearsing(f"CALL galera_lease.add_scratch_lease('~', '{group.lease}')", scratch_claim) == ()
+    with faults.then(rehearsing, "ROLLBACK"):
+        real("SET SESSION innodb_lock_wait_timeout = 1")
+        assert real("START TRANSACTION", f"CALL galera_lease.guard('{group.lease}', 1)", "COMMIT") == ()
+        assert claim(real, group.lease, 2, "m1") == ()
+
+
+def test_rehearsal_leaves_no_row_in_another_engine(group):
+    node = group.add(1).node
+    group.init()
+    faults.unreplicated(node, "ALTER TABLE galera_lease.lease ENGINE = MyISAM")
+    with faults.then(node.query, "DROP DATABASE galera_lease"):
+        assert Session(node)(rehearsal_sql(group.lease)) == 1644
+        assert node.query("SELECT name FROM galera_lease.lease WHERE name LIKE '~%'") == ()
