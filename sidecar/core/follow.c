@@ -5,6 +5,8 @@
 #define RANK_STEP_NS    (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
 #define SPACED_RANKS    2
 #define LAST_RANK       5
+#define ALIGN_STEPS     10  /* in one poll */
+#define ALIGN_EVERY     128 /* renewals, because two hosts' timers drift apart */
 
 /* R11: the end of a bar is not announced. So the first candidate may see it a whole poll after us. */
 static uint64_t rank_delay_after_bar_slow_ns(const struct lease *l, unsigned rank)
@@ -147,6 +149,38 @@ static uint64_t quick_poll_ns(const struct lease *l)
     bool release_due = elapsed < l->config.timing.poll_ns + 2 * ANNOUNCE_SLACK_NS;
 
     return l->row.state == LEASE_ROW_HANDOVER && release_due ? RELEASE_POLL_NS : QUICK_POLL_NS;
+}
+
+/*
+ * R17.7: the watch counts from our read of the last renewal, so a late read delays the failover. If poll and
+ * renew are equal, that delay stays the same from read to read. So the first candidate reads a step earlier
+ * each time, until a read misses the renewal. It repeats that read soon, and keeps the new rhythm.
+ *
+ * Call before @row replaces the last one.
+ */
+void follow_align_polls(struct lease *l, const struct lease_row *row)
+{
+    struct lease_election *e = &l->election;
+    enum lease_poll_phase phase = e->poll_phase;
+    uint64_t step_ns = l->config.timing.poll_ns / ALIGN_STEPS;
+
+    e->poll_phase = LEASE_POLL_UNALIGNED;
+    if (l->config.timing.poll_ns != l->config.timing.renew_ns || row->state != LEASE_ROW_HELD ||
+        !nonce_equal(&row->version.nonce, &l->row.version.nonce) || !follow_may_compete(l) ||
+        peers_reads_are_slow(l) || !is_next_leader(l))
+        return;
+    bool renewed_once = row->version.counter == l->row.version.counter + 1;
+
+    if (phase == LEASE_POLL_EARLY && row->version.counter == l->row.version.counter) {
+        /* The extra half step is for renewals that come a little late. */
+        e->next_poll_fast_ns = min_u64(e->next_poll_fast_ns, from_now(l, step_ns * 3 / 2));
+        e->poll_phase = LEASE_POLL_ALIGNED;
+    } else if (renewed_once && phase == LEASE_POLL_ALIGNED && row->version.counter % ALIGN_EVERY != 0) {
+        e->poll_phase = LEASE_POLL_ALIGNED;
+    } else if (renewed_once) {
+        e->next_poll_fast_ns = sub_ns(e->next_poll_fast_ns, step_ns);
+        e->poll_phase = LEASE_POLL_EARLY;
+    }
 }
 
 static void poll_row(struct lease *l, struct lease_commands *out)

@@ -165,6 +165,7 @@ uint64_t follow_claim_due_slow_ns(const struct lease *l);
 bool follow_electable(const struct lease *l);
 bool follow_may_compete(const struct lease *l);
 void follow_open_claim(struct lease *l, struct lease_commands *out);
+void follow_align_polls(struct lease *l, const struct lease_row *row);
 void follow_decide(struct lease *l, struct lease_commands *out);
 
 /* watch.c */

@@ -287,6 +287,13 @@ struct lease_guardian {
     uint64_t died_fast_ns;
 };
 
+/* Where our reads lie between the holder's renewals (R17.7). */
+enum lease_poll_phase {
+    LEASE_POLL_UNALIGNED,
+    LEASE_POLL_EARLY,   /* the next read comes a step early */
+    LEASE_POLL_ALIGNED, /* each read comes just after a renewal */
+};
+
 /* Whether and when this member competes (R11). */
 struct lease_election {
     bool fit;          /* as the shell last reported */
@@ -294,6 +301,7 @@ struct lease_election {
     bool differs;      /* ... that our settings do. Unlike drift, this never prevents an election */
     bool cannot_claim; /* R36: we rank last, but still compete */
     uint64_t next_poll_fast_ns, quick_poll_until_fast_ns;
+    enum lease_poll_phase poll_phase;
     bool heartbeat_was_late;        /* the last one of ours that we saw */
     uint64_t slow_read_pause_ns;    /* 0: the last plain read was quick */
     uint64_t backoff_until_fast_ns; /* do not compete before */

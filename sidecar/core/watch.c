@@ -300,6 +300,7 @@ bool watch_pulse_seen_recently(const struct lease *l)
 /* A read has returned the row. */
 void watch_apply_read(struct lease *l, const struct lease_event *e, const struct lease_op *op)
 {
+    follow_align_polls(l, &e->read.row);
     track_pulse(l, e, op); /* first: it compares with the last row and its server */
     apply_row(l, e, &e->read.row);
     /* R8: a causal read covers only the epochs that had begun when it was sent. */

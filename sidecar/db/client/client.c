@@ -302,6 +302,7 @@ int client_dispatch(struct client *client)
 
 int client_tick(struct client *client, uint64_t now_ns)
 {
+    route_track_recovery(&client->route, !client->controller_node.reachable, client->pulse_mark.held);
     route_tick(&client->route, now_ns, can_switch_safely(client), client->background.count > 0);
     controller_node_tick(&client->controller_node, &client->route,
                          client->op.active && client->op.role == CLIENT_CONTROLLER);

@@ -13,11 +13,17 @@
 
 #define LEASE_IO_TIMEOUT_S     86400 /* route_replace_suspect() may keep a connection through a whole stall */
 #define FAILBACK_DOUBLINGS_MAX 4
+#define EARLY_FAILBACKS        3 /* a node may answer reads a moment before it is synced */
+
+static uint64_t shortest_failback_pause_ns(const struct route *route)
+{
+    return route->config->silence_ns * 8;
+}
 
 /* The pause before a return to the first endpoint: a few ttl, doubled if that endpoint keeps failing. */
 static uint64_t failback_pause_ns(const struct route *route)
 {
-    return (route->config->silence_ns * 8) << route->failback_doublings;
+    return shortest_failback_pause_ns(route) << route->failback_doublings;
 }
 
 size_t route_next_endpoint(const struct route *route, size_t endpoint)
@@ -319,6 +325,7 @@ bool route_fail_back(struct route *route)
     swap_roles(route, CLIENT_SPARE, CLIENT_LEASE);
     swap_roles(route, CLIENT_LEASE, CLIENT_FAILBACK);
     route->failback_ns = route->now_ns;
+    route->early_failbacks = 0;
     route->status.switches++;
     return true;
 }
@@ -326,11 +333,33 @@ bool route_fail_back(struct route *route)
 void route_on_failback_result(struct route *route, const struct worker_result *result)
 {
     const struct worker_facts *facts = &result->facts;
+    /* On a server that has just started, a handover would need a watch (R4.3). */
+    bool too_early = route->early_failbacks > 0 && facts->up_ns < shortest_failback_pause_ns(route);
 
+    route->early_failbacks -= route->early_failbacks > 0;
     route_record_result(route, 0, result);
     route->lease_moved_ns = route->now_ns; /* the pause before the next try starts now */
-    if (result->error || !facts->primary || !facts->synced || !facts->writable)
+    if (result->error || !facts->primary || !facts->synced || !facts->writable || too_early)
         route_close_role(route, CLIENT_FAILBACK);
+}
+
+/*
+ * R17.8: the node that we read instead may be on the leader's host. If that host is lost, our watch starts
+ * again (R15.4). A node that has failed right after our last return keeps the pause.
+ */
+void route_track_recovery(struct route *route, bool is_down, bool follows)
+{
+    bool flaps =
+        route->failback_ns != 0 && route->now_ns - route->failback_ns < shortest_failback_pause_ns(route) / 2;
+
+    if (is_down || !follows || flaps || route->config->controller != 0 ||
+        route->connections[CLIENT_LEASE].endpoint == 0) {
+        route->early_failbacks = 0;
+    } else if (route->first_was_down) {
+        route->early_failbacks = EARLY_FAILBACKS;
+        route->servers[0].stalled_ns = 0; /* it has just passed a causal read or a commit */
+    }
+    route->first_was_down = is_down;
 }
 
 /* Tests the first endpoint on a separate connection, so that the spare stays available. */
@@ -342,10 +371,12 @@ static void tick_failback(struct route *route, bool can_move)
         if (route->now_ns - failback->since_ns > route->config->silence_ns) {
             route_close_role(route, CLIENT_FAILBACK);
             route->lease_moved_ns = route->now_ns;
+            route->early_failbacks = 0;
         }
     } else if (route->connections[CLIENT_LEASE].endpoint != 0 && can_move && !route_stall_known(route, 0) &&
                route_slow_extra_ns(route) == 0 &&
-               route->now_ns - route->lease_moved_ns >= failback_pause_ns(route)) {
+               (route->early_failbacks > 0 ||
+                route->now_ns - route->lease_moved_ns >= failback_pause_ns(route))) {
         connect_to(route, CLIENT_FAILBACK, 0);
     }
 }

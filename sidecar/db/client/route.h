@@ -54,6 +54,8 @@ struct route {
     uint64_t failback_ns;        /* when it last came back to the first endpoint; 0: never */
     uint64_t background_back_ns; /* the same for the background connection */
     unsigned failback_doublings; /* how often the pause before a return was doubled */
+    bool first_was_down;         /* see route_track_recovery() */
+    unsigned early_failbacks;    /* how many more tries to return need no pause (R17.8) */
     struct client_status status; /* counters and endpoints' errors */
     struct route_unusable unusable[CLIENT_ENDPOINTS_MAX];
     struct route_server servers[CLIENT_ENDPOINTS_MAX];
@@ -143,5 +145,8 @@ bool route_fail_back(struct route *route);
  * @background_queue_busy: a background statement is queued or running.
  */
 void route_tick(struct route *route, uint64_t now_ns, bool can_move, bool background_queue_busy);
+
+/* Before each tick. @is_down: the controller's node fails its test. @follows: another member has the row. */
+void route_track_recovery(struct route *route, bool is_down, bool follows);
 
 void route_get_status(const struct route *route, struct client_status *ret_status);
