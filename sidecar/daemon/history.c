@@ -10,6 +10,7 @@
 #include "util/macro.h"
 
 #define PRUNE_TICKS 600 /* a leader clears some of the old history this often, in small parts */
+#define DEFERRAL_NS (30 * LEASE_NS_PER_MS) /* about as long as a quick handover */
 
 void history_add(struct node *n, struct statement_event *event)
 {
@@ -23,6 +24,36 @@ void history_add(struct node *n, struct statement_event *event)
     if (client_send_event(n->client, event) == -ENOBUFS)
         log_warning("history", "The queue to the database is full. This history entry is only in the log",
                     NULL, "lease=%s what=\"%s\"", n->config->name, event->what);
+}
+
+static void end_deferral(void *userdata)
+{
+    struct node *n = userdata;
+
+    client_defer_background(n->client, false);
+}
+
+/* With synced files the old leader defers nothing: its report about them can change the ranks (R18.20). */
+static bool is_step_of_handover(const struct lease *l, const struct lease_command *c)
+{
+    bool role = c->note.note == LEASE_NOTE_ROLE;
+
+    if (c->note.reason == LEASE_REASON_STEP_DOWN || c->note.reason == LEASE_REASON_SWITCHOVER)
+        return c->note.role == LEASE_DEMOTING && (role || c->note.note == LEASE_NOTE_STOPPED) &&
+               !l->config.settings.syncs;
+    return role && c->note.role == LEASE_ACQUIRING && c->note.reason == LEASE_REASON_FREE &&
+           l->claim.previous[0];
+}
+
+void history_defer_in_handover(struct node *n, const struct lease_command *c)
+{
+    if (is_step_of_handover(&n->lease, c)) {
+        client_defer_background(n->client, true);
+        loop_set_timer(n->loop, NODE_TIMER_HANDOVER, DEFERRAL_NS, end_deferral, n);
+    } else if (c->note.role == LEASE_LEADER ||
+               (c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_FOLLOWER)) {
+        end_deferral(n);
+    }
 }
 
 void history_observe_leader(struct node *n)

@@ -32,3 +32,9 @@ void history_add_lost_leader(struct node *node, enum lease_reason acquired_for);
 void history_log_if_refused(struct node *node, const struct client_answer *answer);
 void history_prune_if_due(struct node *node); /* once a second */
 void history_continue_pruning(struct node *node, const struct client_answer *answer);
+
+/*
+ * Call for each note. A handover causes about ten events and heartbeats. Galera commits in one order, so the
+ * release, the claim and the causal reads would wait for them. So they wait instead, for a short time.
+ */
+void history_defer_in_handover(struct node *n, const struct lease_command *c);

@@ -193,6 +193,7 @@ void report_note(struct node *n, const struct lease_command *c)
                                     .reason = reason,
                                     .alarm = is_alarm(c)};
 
+    history_defer_in_handover(n, c);
     crashes_detect_and_report(n, c, event.at_ms);
     stops_apply_note(n, c);
     starts_apply_note(n, c);

@@ -93,6 +93,9 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
         queue->dropped++;
         return -ENOBUFS;
     }
+    /* A verb reads the history once it sees its outcome. So that must not overtake the deferred events. */
+    if (queue->deferred && kind == CLIENT_EVENT && !queue->low_priority_paused)
+        entry.low_priority = false;
     entry.sql = strdup(sql);
     if (!entry.sql)
         return -ENOMEM;
@@ -110,7 +113,7 @@ void background_queue_send(struct background_queue *queue)
 {
     struct background_queue_entry *first = &queue->entries[0];
 
-    if (queue->count == 0 || queue->first_sent || queue->paused ||
+    if (queue->count == 0 || queue->first_sent || queue->paused || queue->deferred ||
         (first->low_priority && queue->low_priority_paused))
         return;
     int r = route_submit(queue->route, CLIENT_BACKGROUND, 0,

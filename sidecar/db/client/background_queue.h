@@ -30,6 +30,7 @@ struct background_queue {
     struct background_queue_entry entries[CLIENT_QUEUE_MAX];
     size_t count;
     bool first_sent;                                /* the worker has the first entry */
+    bool deferred;                                  /* see client_defer_background() */
     bool paused;                                    /* send nothing until the next tick */
     bool low_priority_paused;                       /* the same, for low-priority entries only */
     uint64_t dropped;                               /* queue full, or timed out */

@@ -192,8 +192,15 @@ bool client_queue_is_empty(const struct client *client)
     return client->background.count == 0;
 }
 
+void client_defer_background(struct client *client, bool defer)
+{
+    client->background.deferred = defer;
+    client_wake(client);
+}
+
 void client_retry_now(struct client *client)
 {
+    client->background.deferred = false;
     client->background.paused = client->background.low_priority_paused = false;
     background_queue_send(&client->background);
 }
