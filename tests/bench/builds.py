@@ -15,6 +15,7 @@ from sidecars import BUILD, Group
 TTL_S = 10
 ROUNDS = 1 if SHORT else max(2, RUNS // 2)
 RELEASE = released.Release(os.environ.get("GALERA_LEASE_BENCH_RELEASE", released.LATEST.commit))
+CPU, MEMORY, COUNT, MILLISECONDS = Tolerance(1.2), Tolerance(1.1), Tolerance(1.05), Tolerance(1.25, 5)
 
 
 class Figure(NamedTuple):
@@ -25,15 +26,16 @@ class Figure(NamedTuple):
 
 
 @contextlib.contextmanager
-def new_lease(lab, directory, root, add):
-    """Three members of the build in ROOT, with the default times. They are not started."""
+def new_lease(lab, directory, root, add, count):
+    """COUNT members of the build in ROOT, with the default times. They are not started."""
     lab.repair()
     directory.mkdir()
     group = Group(lab, directory, f"{directory.name}.{lab.tag}")
     group.marks_row = root != RELEASE.tree() or b"pulse" in RELEASE.git("archive", RELEASE.commit, "sql")
     with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:  # for run_dir, as /run is on a host
-        for index in (1, 2, 3):
-            member = add(group, index, ttl=f"{TTL_S}s", restarts=3, libexec_dir=str(root / PREFIX))
+        options = {"ttl": f"{TTL_S}s", "restarts": 3, "libexec_dir": str(root / PREFIX)}
+        for number in range(count):
+            member = add(group, number % 3 + 1, name=f"m{number + 1}", **options)
             del member.options["check_interval"]
             member.binary, member.run = root / "usr/local/bin/galera-lease", pathlib.Path(memory, member.name)
             member.hook = dict.fromkeys(member.hook, str(root / PREFIX / "hooks/process"))
@@ -48,14 +50,14 @@ def new_lease(lab, directory, root, add):
             drop_schema(lab.nodes[0])
 
 
-def compare(lab, directory, measure, add=Group.add):
+def compare(lab, directory, measure, add=Group.add, count=3):
     """MEASURE takes a new lease, and yields pairs of a Figure and a value. The order of the builds changes
     with each round, so a machine that gets slower favours neither. ADD makes a member."""
     old, new = RELEASE.tree(), released.installed(BUILD, directory / "root")
     values = {root: collections.defaultdict(list) for root in (old, new)}
     turns = [root for i in range(ROUNDS) for root in ((new, old) if i % 2 else (old, new))]
     for turn, root in enumerate(turns):
-        with new_lease(lab, directory / f"turn{turn}", root, add) as group:
+        with new_lease(lab, directory / f"turn{turn}", root, add, count) as group:
             for figure, value in measure(group):
                 values[root][figure].append(value)
     for figure, ours in values[new].items():

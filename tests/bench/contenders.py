@@ -22,6 +22,7 @@ import subprocess
 import tempfile
 import time
 
+from member_steps import use_controller_command
 from observer import Observer
 from sidecars import TICKER, Group, wait_for
 from bench_table import TTL_S
@@ -39,6 +40,7 @@ class GaleraLease:
             member.options.pop("check_interval")  # use the default
             member.derived_times = True
             member.run = pathlib.Path(self.memory.name, member.name)
+            use_controller_command(member)  # as enable --command does
         for member in self.group.members:
             member.trace = None
         self.observer = Observer(self.group)
@@ -101,6 +103,13 @@ class GaleraLease:
         self.observer.stop()
         self.group.kill_leftovers()
         self.memory.cleanup()
+
+
+class TracedGaleraLease(GaleraLease):
+    def __init__(self, lab, directory):
+        super().__init__(lab, directory)
+        for member in self.group.members:
+            member.trace = member.run.with_suffix(".trace")
 
 
 class LockClient:

@@ -5,6 +5,7 @@ import re
 import time
 from datetime import datetime
 
+from bench_table import IDLE_S
 from sidecars import wait_for
 
 
@@ -62,3 +63,17 @@ def gap_ms(observer, new):
 
 def cpu_with_children_s(pid):
     return exact_cpu_s(pid) + cpu_s(pid, children=True) - cpu_s(pid)
+
+
+def rates_at_rest(lab, *pid_lists):
+    """For each second: the CPU of each list and of the servers in percent, statements, and bytes."""
+
+    def totals():
+        servers = sum(exact_cpu_s(node.pid()) for node in lab.nodes)
+        return [*(100 * sum(map(cpu_with_children_s, pids)) for pids in pid_lists), 100 * servers]
+
+    overhead = counter_overhead(lab)
+    statements, replicated = server_counters(lab)
+    before = [*totals(), statements + overhead, replicated]
+    time.sleep(IDLE_S)
+    return [(b - a) / IDLE_S for a, b in zip(before, [*totals(), *server_counters(lab)])]

@@ -4,14 +4,16 @@ The times come from the controllers' ticks (10 ms apart) and exits. After a faul
 controller. The bench then kills it, WATCH_S after the next one has started."""
 
 import contextlib
+import functools
 import statistics
 import time
 from typing import NamedTuple
 
 import pytest
+import takeover_steps
 from bench_table import IDLE_S, QUICK_RUNS, RUNS, SHORT, TTL_S, row, row_with_aim, row_with_limit
 from bench_table import sleep_random_phase
-from contenders import EtcdLock, GaleraLease
+from contenders import EtcdLock, GaleraLease, TracedGaleraLease
 from measure import cpu_s, cpu_with_children_s, gap_ms, memory_mb, next_span
 from sidecars import boottime_ns, wait_for
 
@@ -82,7 +84,7 @@ def report_failovers(contender, what, inject, heal):
     starts, ends = [f.next_start_s for f in found], [f.old_end_s for f in found]
     overlaps = [max(0, f.old_end_s - f.next_start_s) for f in found]
     if contender.product == "galera-lease":
-        row_with_aim(f"{what}: next controller starts after", starts, "s", TTL_S + 0.5, f"ttl {TTL_S} s")
+        row_with_aim(f"{what}: next controller starts after", starts, "s", TTL_S + 0.2, f"ttl {TTL_S} s")
         row(f"{what}: the old controller keeps acting for", ends, "s")
         row_with_limit(f"{what}: two act at once for", overlaps, "s", 0)
         return
@@ -106,12 +108,14 @@ def test_failover_time_after_kill(contender):
     report_failovers(contender, "kill -9 without restart", contender.kill, contender.recover)
 
 
-def test_failover_time_after_network_cut(contender):
-    def heal(name):
-        contender.host(name).heal()
-        contender.lab.repair()
-        contender.recover(name)
+def heal_host(contender, name):
+    contender.host(name).heal()
+    contender.lab.repair()
+    contender.recover(name)
 
+
+def test_failover_time_after_network_cut(contender):
+    heal = functools.partial(heal_host, contender)
     report_failovers(contender, "host cut off", lambda name: contender.host(name).cut(), heal)
 
 
@@ -126,11 +130,12 @@ def measure_handover_ms(contender):
 
 @pytest.mark.alone
 def test_hand_over_time(lab, tmp_path_factory):
-    """One test measures both, because the aim is relative."""
-    what, gaps = "handover: gap between the controllers", {}
-    for kind in CONTENDERS:
-        with running(kind, lab, tmp_path_factory) as contender:
-            gaps[kind] = [measure_handover_ms(contender) for _ in range(QUICK_RUNS)]
+    """One test measures both, because the aim is relative. They take turns, so a busy minute hits both."""
+    what, gaps = "handover: gap between the controllers", {kind: [] for kind in CONTENDERS}
+    with contextlib.ExitStack() as stack:
+        contenders = [stack.enter_context(running(kind, lab, tmp_path_factory)) for kind in CONTENDERS]
+        for contender in contenders * QUICK_RUNS:
+            gaps[type(contender)].append(measure_handover_ms(contender))
     if EtcdLock not in gaps:
         row(what, gaps[GaleraLease], "ms", "step-down")
         return
@@ -138,6 +143,48 @@ def test_hand_over_time(lab, tmp_path_factory):
         what, gaps[GaleraLease], "ms", round(2 * statistics.median(gaps[EtcdLock]), 1), remark="step-down"
     )
     row(what, gaps[EtcdLock], "ms", "the command is ended", EtcdLock.product)
+
+
+def trace_takeover(contender, cause):
+    """Calls CAUSE with the leader. Returns the old and the new leader's events, and the call's time."""
+    old, before = contender.group.leader(), contender.observer.spans()
+    offset_ns, at = takeover_steps.clock_offset_ns(old), boottime_ns()
+    cause(old)
+    next_span(contender.observer, before, 4 * TTL_S)
+    new = contender.group.wait_leader(other_than=old)
+    time.sleep(1)  # a thread writes the trace
+    old_events = takeover_steps.read_events(old, offset_ns)
+    return old_events, takeover_steps.read_events(new, takeover_steps.clock_offset_ns(new)), at
+
+
+def report_steps(what, samples):
+    for step in samples[0]:
+        row(f"{what}: until {step}", [sample[step] for sample in samples], "ms")
+    row(f"{what}: all", [sum(sample.values()) for sample in samples], "ms")
+
+
+@pytest.mark.alone
+def test_steps_of_handover(lab, tmp_path_factory):
+    samples = []
+    with running(TracedGaleraLease, lab, tmp_path_factory) as contender:
+        for _ in range(QUICK_RUNS):
+            old, new, _ = trace_takeover(contender, lambda leader: contender.hand_over(leader.name))
+            samples.append(takeover_steps.handover_ms(old, new, *contender.observer.spans()[-2:]))
+            contender.wait_settled()
+    report_steps("steps of a handover", samples)
+
+
+def test_steps_after_network_cut(lab, tmp_path_factory):
+    samples = []
+    with running(TracedGaleraLease, lab, tmp_path_factory) as contender:
+        for _ in range(RUNS):
+            time.sleep(TTL_S / 2)
+            sleep_random_phase(TTL_S)
+            traced = trace_takeover(contender, lambda leader: leader.node.cut())
+            old, new = contender.observer.spans()[-2:]
+            samples.append(takeover_steps.failover_ms(*traced, new))
+            heal_host(contender, old.member)
+    report_steps("steps after a cut", samples)
 
 
 def test_idle_cost_of_contenders(contender):

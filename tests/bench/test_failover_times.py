@@ -43,9 +43,7 @@ def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, g
             upsets.append(default_group.wait_leader(other_than=leader) is not first)
             leader.node.heal()
             lab.repair()
-            # Without a restart it reads another node for three ttl, and the next cut may hit that (R15.4).
-            leader.terminate()
-            leader.start()
+            wait_for("its own node", lambda m=leader: m.status()["endpoints"][0]["in_use"], 4 * TTL_S)
     what = "tuned" if times is TUNED_TIMEOUTS else "default timeouts"
     row_with_limit(
         f"host cut off, {what}: next controller starts after",
@@ -53,7 +51,7 @@ def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, g
         "s",
         galera_stall_s + failover.bound_of_config_s(leader.cli("run", "--print-config").stdout),
         remark=f"ttl {ttl_s} s, marked row",
-        aim=ttl_s + 0.5,
+        aim=ttl_s + 0.2,
     )
     remark = f"{len(upsets)} cuts"
     row_with_aim(f"host cut off, {what}: won by a later candidate", [sum(upsets)], "", 0, remark=remark)

@@ -1,4 +1,4 @@
-"""One lease with a growing number of members, on the three lab hosts. Results are printed, not asserted.
+"""One lease with a growing number of members, on the three lab hosts.
 
 Failed claims are counted in the database's general log, not by the sidecars: all compare-and-set statements
 on the lease row, minus the rise of the row's counter. (Com_update would be cheaper, but on each node it also
@@ -13,7 +13,8 @@ import re
 import time
 
 import pytest
-from measure import server_counters, cpu_s, log_times, memory_mb, counter_overhead
+from builds import COUNT, CPU, Figure, compare
+from measure import server_counters, cpu_s, log_times, memory_mb, counter_overhead, rates_at_rest
 from sidecars import TICKER, boottime_ns
 from bench_table import IDLE_S, RUNS, SHORT, TTL_S, row
 
@@ -34,20 +35,25 @@ esac
 """
 
 
-def start_members(group, count):
-    hook = group.dir / "hook"
-    hook.write_text(HOOK.format(ticker=TICKER))
-    hook.chmod(0o755)
+def add_members(group, count):
     for i in range(count):
         member = group.add(i % 3 + 1, name=f"m{i + 1:03}", ttl=f"{TTL_S}s", restarts=0)
         member.options.pop("check_interval")
-        member.hook = dict.fromkeys(member.hook, str(hook))
         member.trace = None
     group.init()
+
+
+def start_members(group):
+    for node in group.lab.nodes:
+        node.query("SET GLOBAL max_connections = 1000")  # the default of 151 is too low
+    hook = group.dir / "hook"
+    hook.write_text(HOOK.format(ticker=TICKER))
+    hook.chmod(0o755)
     for member in group.members:
+        member.hook = dict.fromkeys(member.hook, str(hook))
         member.start()
         time.sleep(0.02)  # spread the load: real members start on separate hosts
-    wait_settled(group, 60 + count)
+    wait_settled(group, 60 + len(group.members))
 
 
 def wait_settled(group, timeout):
@@ -174,15 +180,32 @@ def report_failovers(group, what):
 
 @pytest.mark.parametrize("count", [4] if SHORT else [3, 10, 30, pytest.param(100, marks=pytest.mark.alone)])
 def test_cost_by_member_count(group, count):
-    for node in group.lab.nodes:
-        node.query("SET GLOBAL max_connections = 1000")  # the default of 151 is too low
     what = f"{count} members"
     try:
         start_time = time.monotonic()
-        start_members(group, count)
+        add_members(group, count)
+        start_members(group)
         row(f"{what}: all started", [time.monotonic() - start_time], "s", "on one machine")
         report_idle_cost(group, what)
         report_list_time(group, what)
         report_failovers(group, what)
     finally:
         group.end()
+
+
+@pytest.mark.alone
+def test_cost_of_many_members_against_release(lab, tmp_path):
+    count = 4 if SHORT else 100
+    what = f"{count} members at rest"
+
+    def measure(group):
+        start_members(group)
+        time.sleep(1 if SHORT else 2 * TTL_S)  # a member sends extra queries just after its start
+        pids = [member.process.pid for member in group.members]
+        sidecars, servers, statements, replicated = rates_at_rest(lab, pids)
+        yield Figure(f"{what}: CPU of a sidecar, with its hooks", "% of a core", CPU), sidecars / count
+        yield Figure(f"{what}: CPU of a database node", "% of a core", CPU), servers / len(lab.nodes)
+        yield Figure(f"{what}: statements", "/s", COUNT), statements
+        yield Figure(f"{what}: replicated", "bytes/s", COUNT), replicated
+
+    compare(lab, tmp_path, measure, count=count)

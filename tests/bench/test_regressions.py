@@ -6,13 +6,12 @@ import time
 
 import pytest
 import synced
-from bench_table import IDLE_S, RUNS, SHORT, Tolerance, sleep_random_phase
-from builds import TTL_S, Figure, compare
+from bench_table import RUNS, SHORT, Tolerance, sleep_random_phase
+from builds import COUNT, CPU, MEMORY, MILLISECONDS, TTL_S, Figure, compare
 from default_config import wait_settled
 from lease_forms import claim
 from lease_row import wait_marked
-from measure import counter_overhead, cpu_with_children_s, exact_cpu_s, gap_ms, log_times, memory_mb
-from measure import next_span, server_counters
+from measure import gap_ms, log_times, memory_mb, next_span, rates_at_rest, server_counters
 from member_steps import start_follower
 from mixed_versions import run_verb
 from observer import Observer
@@ -21,8 +20,6 @@ from sql_session import Session
 
 pytestmark = pytest.mark.alone
 
-CPU, MEMORY, COUNT, MILLISECONDS = Tolerance(1.2), Tolerance(1.1), Tolerance(1.05), Tolerance(1.25, 5)
-
 SIDECAR_CPU = Figure("at rest: CPU of a member, with its hooks", "% of a core", CPU, 0.2)
 SERVER_CPU = Figure("at rest: CPU that the members add to a node", "% of a core", CPU)
 STATEMENTS = Figure("at rest: statements of all three members", "/s", COUNT, 12)
@@ -30,7 +27,7 @@ REPLICATED = Figure("at rest: replicated by all three members", "bytes/s", COUNT
 RESIDENT = Figure("at rest: RSS of a member, with its guardian", "MB", MEMORY)
 PRIVATE = Figure("at rest: its private part", "MB", MEMORY, 3)
 
-RENEWAL = Figure("replicated by one renewal", "bytes", Tolerance(0.7))
+RENEWAL = Figure("replicated by one renewal", "bytes", Tolerance())
 
 SYNC_STATEMENTS = Figure("at rest with files: statements of all three members", "/s", COUNT)
 SYNC_REPLICATED = Figure("at rest with files: replicated by all three members", "bytes/s", COUNT)
@@ -44,21 +41,7 @@ PROMOTE = Figure("step-down: from the confirmed stop to the next promote hook", 
 RESTART = Figure("controller killed: next start in place after", "ms", MILLISECONDS, 300)
 FENCE = Figure("sidecar killed: the fence begins after", "ms", MILLISECONDS, 20)
 # The phases of the last renewal and of the follower's poll add up to a second.
-FAILOVER = Figure("sidecar killed for good: next start after", "s", Tolerance(slack=1), TTL_S + 0.5)
-
-
-def rates_at_rest(lab, *pid_lists):
-    """For each second: the CPU of each list and of the servers in percent, statements, and bytes."""
-
-    def totals():
-        servers = sum(exact_cpu_s(node.pid()) for node in lab.nodes)
-        return [*(100 * sum(map(cpu_with_children_s, pids)) for pids in pid_lists), 100 * servers]
-
-    overhead = counter_overhead(lab)
-    statements, replicated = server_counters(lab)
-    before = [*totals(), statements + overhead, replicated]
-    time.sleep(IDLE_S)
-    return [(b - a) / IDLE_S for a, b in zip(before, [*totals(), *server_counters(lab)])]
+FAILOVER = Figure("sidecar killed for good: next start after", "s", Tolerance(slack=1), TTL_S + 0.2)
 
 
 def test_cost_at_rest_against_release(lab, tmp_path):

@@ -8,7 +8,7 @@ import time
 import activity
 import drills
 import pytest
-from bench_table import RUNS, TTL_S, row, row_with_limit, sleep_random_phase
+from bench_table import RUNS, TTL_S, row, row_with_aim, row_with_limit, sleep_random_phase
 from cmon_hosts import UNIT
 from lab import DEFAULT_TIMEOUTS, TUNED_TIMEOUTS
 from steps import wait_for, write
@@ -90,7 +90,7 @@ def test_galera_lease_after_cut(hosts, name, timeouts, ttl_s):
     configure(hosts, timeouts, ttl_s)
     starts, overlaps = measure(hosts.machines, "activity", wait_settled)
     remark = f"ttl {ttl_s} s, {name} Galera timeouts"
-    row("machine cut off: next controller starts after", starts, "s", remark)
+    row_with_aim("machine cut off: next controller starts after", starts, "s", ttl_s + 0.2, remark)
     row_with_limit("machine cut off: two act at once for", overlaps, "s", 0, remark)
 
 
