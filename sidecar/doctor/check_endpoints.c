@@ -130,7 +130,7 @@ static void check_controller_endpoint(const struct doctor_facts *facts, struct f
         else if (!n->reached && n->error == CR_UNKNOWN_HOST)
             findings_add(f, FINDING_WARN, "endpoint", endpoint, connect_remedy(facts, n),
                          "the controller of this host uses this node. A running sidecar keeps its last "
-                         "addresses; after a restart this member is not elected until the name resolves");
+                         "addresses; after a boot this member is not elected until the name resolves");
         else if (!n->reached || (n->server.galera && !n->server.primary))
             findings_add(f, FINDING_WARN, "endpoint", endpoint,
                          "bring that database node back; if the controller uses another one, name it in "
@@ -154,6 +154,11 @@ void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f
                          n->error_text[0] ? n->error_text : "no answer in time", n->error);
             continue;
         }
+        if (n->lookup_error)
+            findings_add(
+                f, FINDING_WARN, "endpoint", n->endpoint, remedy_for(CR_UNKNOWN_HOST),
+                "its name cannot be resolved: %s. This host uses the last addresses until its next boot",
+                n->lookup_error);
         check_node_state(facts, n, f);
         check_version(n, f);
     }

@@ -8,6 +8,7 @@
 
 #include "db/blocking/blocking.h"
 #include "db/link/remedy.h"
+#include "db/link/resolver.h"
 #include "db/sql/node_sql.h"
 #include "db/sql/pulse.h"
 #include "db/blocking/report_read.h"
@@ -34,6 +35,14 @@ struct node_probe {
     struct thread thread;
     bool thread_started;
 };
+
+static const char *find_lookup_error(const char *text)
+{
+    struct endpoint endpoint = {0};
+
+    endpoint_parse(text, &endpoint);
+    return resolver_is_waiting(endpoint.host, true) ? RESOLVER_SILENT_TEXT : resolver_failure(endpoint.host);
+}
 
 static void keep_first_failure(struct doctor_failure *failure, const struct blocking_error *error)
 {
@@ -305,6 +314,7 @@ static void probe_node(void *userdata)
     if (!n->blocked)
         read_catalog(db, n);
     db = blocking_close(db); /* one connection at a time */
+    n->lookup_error = find_lookup_error(n->endpoint);
     if (n->freshness.stale_ms > 0)
         return; /* the test write would only hang */
     pthread_mutex_t *lock = find_or_assign_mutex(p->mutexes, n->server.instance);

@@ -85,6 +85,7 @@ struct doctor_node {
     bool reached; /* connected, and the session set up */
     unsigned error;
     char error_text[DOCTOR_TEXT_MAX];
+    const char *lookup_error; /* it was reached at the last addresses of its name; else NULL */
     struct worker_facts server;
     struct doctor_failure unknown; /* the first query that failed */
     struct doctor_catalog catalog;

@@ -120,11 +120,15 @@ def test_last_addresses_outlast_the_name_service(group, standby, name_server):
     """Also through a restart of the sidecar. The certificates have only names."""
     verdict = "reject" if name_server == "refuses" else "drop"
     with faults.lost_names(standby), faults.firewall(f"udp dport 53 {verdict}", "input")(standby):
+        assert CheckReport(standby, inside=True, timeout=40).has_finding("WARN", "endpoint", "last addresses")
         standby.terminate()
         start_follower(standby)
         wait_for("the warning", lambda: about(standby, "cannot resolve"), 20)
         drop_connections(standby)
         assert_failover(group, standby)
+        for record in standby.run.glob("addresses.*"):
+            record.unlink()
+        assert CheckReport(standby, inside=True, timeout=40).has_finding("FAIL", "endpoint", "resolved")
 
 
 @full

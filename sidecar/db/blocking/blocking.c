@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "db/link/admission.h"
+#include "db/link/resolver.h"
 #include "db/sql/statement.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -108,6 +109,10 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
     r = run_operation(db, end_ns, WORKER_CONNECT, false, NULL, &result, ret_error);
     if (r != BLOCKING_OK)
         db->worker = worker_abandon(db->worker);
+    if (r == BLOCKING_TIMEOUT && resolver_is_waiting(wc.endpoint.host, false)) {
+        ret_error->error = CR_UNKNOWN_HOST;
+        snprintf(ret_error->text, sizeof ret_error->text, RESOLVER_SILENT_TEXT);
+    }
     return r;
 }
 

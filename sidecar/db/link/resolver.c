@@ -195,3 +195,13 @@ const char *resolver_failure(const char *host)
     pthread_mutex_unlock(&names_lock);
     return error ? gai_strerror(error) : NULL;
 }
+
+bool resolver_is_waiting(const char *host, bool has_addresses)
+{
+    pthread_mutex_lock(&names_lock);
+    const struct name *name = find_name(host);
+    bool waits = name && name->lookup_began_ns != 0 && (name->addresses[0] != '\0') == has_addresses;
+
+    pthread_mutex_unlock(&names_lock);
+    return waits;
+}

@@ -7,7 +7,7 @@
  * The connector takes one host, which it both resolves and expects in the certificate. So it must get the
  * name, and this file replaces getaddrinfo() for that one call. All other calls reach the C library.
  *
- * Thread: the worker's; any for resolver_failure().
+ * Thread: the worker's; any for the last two functions.
  */
 #include "db/link/worker.h"
 
@@ -20,3 +20,8 @@ void resolver_end_connect(void);
 
 /* Why the last lookup of @host has failed, if old addresses stand in for it. Else NULL. */
 const char *resolver_failure(const char *host);
+
+#define RESOLVER_SILENT_TEXT "the name service gives no answer in time"
+
+/* Does a lookup of @host still run, with old addresses or without any? */
+bool resolver_is_waiting(const char *host, bool has_addresses);
