@@ -15,7 +15,8 @@ from sql_session import Session
 pytestmark = pytest.mark.any_server
 
 # Gives each view a row, except those about stalls.
-NEW_COLUMNS = {"member_detail": "proven_fence", "event": "request_origin|last_push"}  # since 0.4.0
+# Since 0.4.0
+NEW_COLUMNS = {"member_detail": "proven_fence|conditions", "event": "request_origin|last_push"}
 ROWS = (
     "UPDATE lease SET sync = 1, renewed_at = '2020-01-01', holder = 'a' WHERE name = '{0}'",
     "INSERT INTO lease (name, ttl_ms, stopped_at) VALUES ('{0}.', 100, NOW())",
