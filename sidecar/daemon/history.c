@@ -10,7 +10,7 @@
 #include "util/macro.h"
 
 #define PRUNE_TICKS 600 /* a leader clears some of the old history this often, in small parts */
-#define DEFERRAL_NS (30 * LEASE_NS_PER_MS) /* about as long as a quick handover */
+#define DEFERRAL_NS (60 * LEASE_NS_PER_MS) /* longer than a quick handover */
 
 void history_add(struct node *n, struct statement_event *event)
 {
@@ -36,13 +36,10 @@ static void end_deferral(void *userdata)
 /* With synced files the old leader defers nothing: its report about them can change the ranks (R18.20). */
 static bool is_step_of_handover(const struct lease *l, const struct lease_command *c)
 {
-    bool role = c->note.note == LEASE_NOTE_ROLE;
-
     if (c->note.reason == LEASE_REASON_STEP_DOWN || c->note.reason == LEASE_REASON_SWITCHOVER)
-        return c->note.role == LEASE_DEMOTING && (role || c->note.note == LEASE_NOTE_STOPPED) &&
-               !l->config.settings.syncs;
-    return role && c->note.role == LEASE_ACQUIRING && c->note.reason == LEASE_REASON_FREE &&
-           l->claim.previous[0];
+        return c->note.note == LEASE_NOTE_STOPPED && !l->config.settings.syncs;
+    return c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_ACQUIRING &&
+           c->note.reason == LEASE_REASON_FREE && l->claim.previous[0];
 }
 
 void history_defer_in_handover(struct node *n, const struct lease_command *c)

@@ -36,5 +36,6 @@ void history_continue_pruning(struct node *node, const struct client_answer *ans
 /*
  * Call for each note. A handover causes about ten events and heartbeats. Galera commits in one order, so the
  * release, the claim and the causal reads would wait for them. So they wait instead, for a short time.
+ * The beginning of the stop is sent at once: readers need it before they see the next leader.
  */
 void history_defer_in_handover(struct node *n, const struct lease_command *c);

@@ -78,6 +78,7 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
         .kind = kind,
         .request = request,
         .causal = causal,
+        .deferred = queue->deferred,
         .low_priority = kind == CLIENT_EVENT || kind == CLIENT_PRUNE || kind == CLIENT_ABANDON_REQUESTS ||
                         kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS};
 
@@ -103,6 +104,13 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
     return 0;
 }
 
+void background_queue_defer(struct background_queue *queue, bool defer)
+{
+    queue->deferred = defer;
+    for (size_t i = 0; defer && !queue->low_priority_paused && i < queue->count; i++)
+        queue->entries[i].low_priority = false; /* so they stay before the deferred ones */
+}
+
 void background_queue_deinit(struct background_queue *queue)
 {
     while (queue->count)
@@ -113,7 +121,7 @@ void background_queue_send(struct background_queue *queue)
 {
     struct background_queue_entry *first = &queue->entries[0];
 
-    if (queue->count == 0 || queue->first_sent || queue->paused || queue->deferred ||
+    if (queue->count == 0 || queue->first_sent || queue->paused || (queue->deferred && first->deferred) ||
         (first->low_priority && queue->low_priority_paused))
         return;
     int r = route_submit(queue->route, CLIENT_BACKGROUND, 0,

@@ -18,6 +18,7 @@ struct background_queue_entry {
     unsigned tries;
     bool causal;       /* a read that waits for what was committed before it on any node */
     bool low_priority; /* events, retried outcomes or those of an earlier run, history reads */
+    bool deferred;     /* it was queued during a deferral */
     char *sql;
 };
 
@@ -71,3 +72,5 @@ size_t background_queue_unstored_count(const struct background_queue *queue);
 
 /* Handles timeouts and retries. */
 void background_queue_tick(struct background_queue *queue);
+
+void background_queue_defer(struct background_queue *queue, bool defer); /* see client_defer_background() */

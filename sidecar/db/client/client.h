@@ -257,7 +257,7 @@ bool client_queue_is_empty(const struct client *client);
 /* Does a connection wait for the server? */
 bool client_awaits_answer(const struct client *client);
 
-/* While @defer is true, the background queue sends nothing. client_retry_now() ends that, too. */
+/* While @defer is true, new entries of the background queue wait. client_retry_now() ends that, too. */
 void client_defer_background(struct client *client, bool defer);
 
 /* Runs pending retries now, because there may be no next tick. */

@@ -194,7 +194,7 @@ bool client_queue_is_empty(const struct client *client)
 
 void client_defer_background(struct client *client, bool defer)
 {
-    client->background.deferred = defer;
+    background_queue_defer(&client->background, defer);
     client_wake(client);
 }
 
