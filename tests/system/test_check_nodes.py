@@ -4,6 +4,7 @@ import contextlib
 import pathlib
 import re
 import subprocess
+import sys
 import time
 
 import pytest
@@ -14,6 +15,7 @@ from disks import fill_disk
 from extra_servers import add_member_on, run_ok
 from lab import sh
 from sql_session import Session
+from takeover_faults import OWN_NAMES
 
 FENCING = pathlib.Path(__file__).resolve().parents[2] / "sql/30_fencing.sql"
 OWNER = "galera_lease_owner@localhost"
@@ -225,3 +227,40 @@ def test_refused_login_means_no_takeover(member, lab, change, fix):
     report = CheckReport(member)
     assert report.code == FAIL and "keep working" not in report.text
     assert report.has_finding("FAIL", "endpoint", "cannot take over", fix=fix), report.text
+
+
+SILENT_NAME_SERVER = """
+import socket, sys
+server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+server.bind(("127.0.0.1", 53))
+print(flush=True)
+sys.stdin.read()
+"""
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("name_server", ["refuses", "silent"])
+def test_failed_lookup_is_not_blamed_on_the_database(member, name_server):
+    member.endpoints = ["db.test"]
+    member.prefix = ["unshare", "-m", "sh", "-c", OWN_NAMES, str(member.dir)]
+    member.run.mkdir(exist_ok=True)
+    (member.dir / "resolv.conf").write_text("nameserver 127.0.0.1\n")
+    hosts, entry = member.dir / "hosts", f"{member.node.address} db.test\n"
+    hosts.write_text(entry)
+    member.group.init()
+
+    def check(known_hosts):
+        hosts.write_text(known_hosts)
+        problems = node_problems(CheckReport(member, inside=True))
+        assert all("name service" in f["fix"] for f in problems), problems
+        return [f["level"] for f in problems if "cannot be resolved" in f["text"]]
+
+    with contextlib.ExitStack() as stack:
+        if name_server == "silent":
+            command = [*member.node.inside(), sys.executable, "-c", SILENT_NAME_SERVER]
+            server = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            assert stack.enter_context(server).stdout.readline()
+        assert check("") == ["FAIL"]
+        assert check(entry) == []
+        assert check("") == ["WARN"]  # with the last addresses
+    hosts.write_text(entry)

@@ -13,8 +13,8 @@
     "{init} on that node: it restores the routines and the account's rights. A person's own account needs "  \
     "the role galera_lease_operator, or galera_lease_reader for read-only access"
 #define FREE_SPACE                                                                                           \
-    "free some space in that node's tmpdir and datadir (SELECT @@tmpdir, @@datadir). A full datadir can "    \
-    "block writes on all nodes"
+    "free some space in that node's tmpdir and datadir (SELECT @@tmpdir, @@datadir). With a full disk it "   \
+    "answers only some queries, and can block writes on all nodes"
 #define REPAIR_DIRECTORY                                                                                     \
     "check that node's tmpdir and datadir (SELECT @@tmpdir, @@datadir): each must exist, be writable for "   \
     "the server, and have free space and inodes"
