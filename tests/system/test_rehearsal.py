@@ -110,7 +110,8 @@ def test_broken_takeover_is_named_on_the_leader(group, standby, name):
 def test_claim_needs_no_temporary_file(group, standby):
     with on_each_node(faults.without_tmpdir)(standby):
         assert isinstance(Session(standby.node)("SELECT * FROM information_schema.columns LIMIT 1"), int)
-        drop_connections(standby)
+        standby.terminate()
+        start_follower(standby)
         assert_failover(group, standby)
 
 

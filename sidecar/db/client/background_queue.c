@@ -6,6 +6,8 @@
 
 #include "db/client/route_slow.h"
 #include "db/client/route_stall.h"
+#include "db/link/remedy.h"
+#include "db/sql/version.h"
 #include "util/clocks.h"
 
 #define RETRIES_MAX    60 /* of an event or outcome that a working server refuses, about a second apart */
@@ -234,6 +236,9 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
             queue->has_conditions = false;
     if (answer_absent(result->error) && queue->entries[0].kind == CLIENT_MEMBERS)
         queue->has_details = false;
+    /* R36.8: the search for these columns needs a file in the server's tmpdir. Go by the revision then. */
+    if (remedy_for_server_fault(result->error) && result->facts.revision >= SCHEMA_REVISION_FOR_EVENT_CODES)
+        queue->has_details = queue->has_event_codes = true;
     if (worker_result_suspects_node(result) || moves) {
         route_close_role(queue->route, CLIENT_BACKGROUND);
         queue->route->connections[CLIENT_BACKGROUND].endpoint = route_next_endpoint(queue->route, endpoint);

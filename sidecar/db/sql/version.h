@@ -25,15 +25,16 @@ enum version_result {
  */
 enum version_result version_check(const char *text, const char **ret_wanted);
 
-#define SCHEMA_REVISION_FOR_PULSES   7
-#define SCHEMA_REVISION_FOR_RESTART  10
-#define SCHEMA_REVISION_FOR_SYNC     10
-#define SCHEMA_REVISION_FOR_SELFTEST 11
-#define SCHEMA_REVISION_FOR_DETAILS  12
-#define SCHEMA_REVISION_FOR_DRILL    12
-#define SCHEMA_REVISION_FOR_DUMPS    16
-#define SCHEMA_REVISION_FOR_PLAIN    17
-#define SCHEMA_REVISION_FOR_FENCES   18
+#define SCHEMA_REVISION_FOR_PULSES      7
+#define SCHEMA_REVISION_FOR_RESTART     10
+#define SCHEMA_REVISION_FOR_SYNC        10
+#define SCHEMA_REVISION_FOR_SELFTEST    11
+#define SCHEMA_REVISION_FOR_DETAILS     12
+#define SCHEMA_REVISION_FOR_DRILL       12
+#define SCHEMA_REVISION_FOR_DUMPS       16
+#define SCHEMA_REVISION_FOR_PLAIN       17
+#define SCHEMA_REVISION_FOR_FENCES      18
+#define SCHEMA_REVISION_FOR_EVENT_CODES 19
 
 /* From 12.3 on, SET PATH is a statement. Before this revision, file_drift() set a variable of that name. */
 #define SCHEMA_REVISION_FOR_SET_PATH 8
