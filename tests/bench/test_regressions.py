@@ -19,17 +19,19 @@ from sidecars import boottime_ns, wait_for
 from sql_session import Session
 
 pytestmark = pytest.mark.alone
+# 0.5.0 has none. In 45 s, each of 3 members sends 15 statements to each of 3 nodes.
+WITH_REHEARSALS = Tolerance(1.05, 3)
 
 SIDECAR_CPU = Figure("at rest: CPU of a member, with its hooks", "% of a core", CPU, 0.2)
 SERVER_CPU = Figure("at rest: CPU that the members add to a node", "% of a core", CPU)
-STATEMENTS = Figure("at rest: statements of all three members", "/s", COUNT, 12)
+STATEMENTS = Figure("at rest: statements of all three members", "/s", WITH_REHEARSALS, 15)
 REPLICATED = Figure("at rest: replicated by all three members", "bytes/s", COUNT, 2000)
 RESIDENT = Figure("at rest: RSS of a member, with its guardian", "MB", MEMORY)
 PRIVATE = Figure("at rest: its private part", "MB", MEMORY, 3)
 
 RENEWAL = Figure("replicated by one renewal", "bytes", Tolerance())
 
-SYNC_STATEMENTS = Figure("at rest with files: statements of all three members", "/s", COUNT)
+SYNC_STATEMENTS = Figure("at rest with files: statements of all three members", "/s", WITH_REHEARSALS)
 SYNC_REPLICATED = Figure("at rest with files: replicated by all three members", "bytes/s", COUNT)
 SYNC_CPU, SYNC_PRIVATE = (
     [Figure(f"at rest with files: {what} of {who}", unit, tolerance) for who in ("the leader", "a follower")]
