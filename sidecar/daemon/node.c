@@ -223,8 +223,11 @@ static void on_members(struct node *n, const struct client_answer *a)
     history_observe_leader(n);
     if (members_accept_list(n, a)) {
         push_and_step(n, &e);
-        if (!could_overwrite && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE)
+        if (!could_overwrite && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE) {
             members_send_heartbeat(n); /* so that the others see us at once */
+            if (a->member_count == 0)  /* only a row shows which columns the schema has */
+                members_read(n);
+        }
         requests_query_unfinished(n);
         starts_observe_members(n);
         escapes_observe_members(n);
@@ -320,6 +323,7 @@ static void on_client(void *userdata)
     struct node *n = userdata;
 
     client_dispatch(n->client);
+    rehearsals_update(n);
     fitness_update_endpoint(n);
 }
 

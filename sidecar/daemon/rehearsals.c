@@ -11,6 +11,7 @@ static void plan_next(struct node *n)
 {
     const struct lease *l = &n->lease;
     struct client_rehearsal_plan plan = {.paused = !may_ever_claim(n) || n->exiting || lease_stalled(l),
+                                         .holds = l->holding,
                                          .often = l->holding || lease_rank(l) < LEASE_FIRST_CANDIDATES};
     const struct rows_member *members = client_members(n->client, &plan.members);
 
@@ -32,9 +33,15 @@ static void take_results(struct node *n)
     condition_set_each(n, CONDITION_LOOKUP, &report.lookup, may_ever_claim(n));
 }
 
-/* The results of one second are taken together, so that a fault of all nodes is logged and published once. */
+/* The results are taken together, so that a fault of all nodes is logged and published once. */
+void rehearsals_update(struct node *n)
+{
+    if (!client_rehearses(n->client))
+        take_results(n);
+}
+
 void rehearsals_tick(struct node *n)
 {
-    take_results(n);
+    take_results(n); /* also while one node is silent */
     plan_next(n);
 }

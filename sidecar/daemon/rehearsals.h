@@ -3,4 +3,5 @@
 
 struct node;
 
-void rehearsals_tick(struct node *node); /* once a second, after the client's tick */
+void rehearsals_tick(struct node *node);   /* once a second, after the client's tick */
+void rehearsals_update(struct node *node); /* after the client's answers */

@@ -19,8 +19,8 @@ from sidecars import boottime_ns, wait_for
 from sql_session import Session
 
 pytestmark = pytest.mark.alone
-# 0.5.0 has none. In 45 s, each of 3 members sends 15 statements to each of 3 nodes.
-WITH_REHEARSALS = Tolerance(1.05, 3)
+# 0.5.0 has none. In 51 s, each of 3 members sends up to 15 statements to each of 3 nodes.
+WITH_REHEARSALS = Tolerance(1.05, 2.7)
 
 SIDECAR_CPU = Figure("at rest: CPU of a member, with its hooks", "% of a core", CPU, 0.2)
 SERVER_CPU = Figure("at rest: CPU that the members add to a node", "% of a core", CPU)

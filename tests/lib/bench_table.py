@@ -18,7 +18,7 @@ import pytest
 SHORT = "GALERA_LEASE_BENCH_SHORT" in os.environ
 RUNS = 1 if SHORT else int(os.environ.get("GALERA_LEASE_BENCH_RUNS", "5"))  # repetitions of a fault
 QUICK_RUNS = 1 if SHORT else 2 * RUNS  # repetitions of what takes milliseconds
-IDLE_S = 1 if SHORT else 45  # how long an idle system is measured: one whole cycle of rehearsals
+IDLE_S = 1 if SHORT else 51  # how long an idle system is measured: one whole cycle of rehearsals
 TTL_S = 6 if SHORT else 10  # for galera-lease and its contenders
 
 VERSION = pathlib.Path(__file__).resolve().parents[2] / "packaging/version"

@@ -47,7 +47,7 @@ def test_a_standby_shows_the_leaders_link_and_parted_database(group):
     (first.root / "etc/data").symlink_to("/srv/data")
     wait_warnings(second, "files-link")
     make_database(first, "etc/a.db")
-    wait_warnings(second, "files-database")
+    wait_warnings(second, "files-database", "files-link")
     for m in first, second:
         reload(m, sync_exclude=Raw('("/srv/data")'))
     wait_warnings(second)

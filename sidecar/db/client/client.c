@@ -493,6 +493,11 @@ void client_repeat_rehearsal(struct client *client)
     rehearsal_repeat(&client->rehearsal);
 }
 
+bool client_rehearses(const struct client *client)
+{
+    return rehearsal_is_running(&client->rehearsal);
+}
+
 void client_get_rehearsal_report(const struct client *client, struct client_rehearsal_report *ret)
 {
     rehearsal_get_report(&client->rehearsal, ret);

@@ -157,7 +157,7 @@ struct client_status {
 
 /* R36 */
 struct client_rehearsal_plan {
-    bool paused;
+    bool paused, holds;
     bool often; /* this member leads, or is among the first candidates */
     size_t members;
     uint32_t others_failing; /* the other live members with a failed rehearsal */
@@ -222,6 +222,7 @@ int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const s
 /* See rehearsal.h. Call the first one after each client_tick(). */
 void client_rehearse(struct client *client, struct client_rehearsal_plan *plan);
 void client_repeat_rehearsal(struct client *client);
+bool client_rehearses(const struct client *client);
 void client_get_rehearsal_report(const struct client *client, struct client_rehearsal_report *ret);
 
 /* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */

@@ -13,13 +13,13 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-/* A second rehearsal, two late ticks and the report must fit into 20 s, and into 60 s. */
-#define CLAIM_INTERVAL_NS (15 * NS_PER_S)
+/* A late tick, a second rehearsal and the report must fit into 20 s, and into 60 s. */
+#define CLAIM_INTERVAL_NS (17 * NS_PER_S)
 #define LOGIN_INTERVAL_NS (3 * CLAIM_INTERVAL_NS)
 
 #define NEXT_TICK_NS    1
 #define FIRST_DELAY_NS  (5 * NS_PER_S) /* by then a new member knows its rank */
-#define CLAIM_RETRY_NS  (3 * NS_PER_S)
+#define QUICK_RETRY_NS  (3 * NS_PER_S)
 #define LOGIN_RETRY_NS  (11 * NS_PER_S) /* even an idle spare is pinged in this time */
 #define NS_PER_MEMBER   (6 * NS_PER_S)  /* all later candidates together log in about this often */
 #define REMEDY_BY_CHECK "run {check} on that host"
@@ -42,11 +42,23 @@ static bool same_server(const struct rehearsal_endpoint *a, const struct rehears
     return a != b && a->facts.instance != 0 && a->facts.instance == b->facts.instance;
 }
 
-/* The local node is mostly listed twice. Its second endpoint needs only the logins. */
+static bool has_passed(const struct rehearsal_endpoint *e)
+{
+    return e->verdict == REHEARSAL_PASSED;
+}
+
+/*
+ * True: another endpoint stands in for this one between its logins, while that one passes. The local node is
+ * mostly listed twice, and a leader restarts through the node on which it renews.
+ */
 static bool is_covered(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
+    const struct rehearsal_endpoint *used = &r->endpoints[r->route->connections[CLIENT_LEASE].endpoint];
+
+    if (r->plan.holds)
+        return e != used && has_passed(used);
     for (const struct rehearsal_endpoint *other = r->endpoints; other < e; other++)
-        if (same_server(e, other) && !other->failure.error && other->verdict == REHEARSAL_PASSED)
+        if (same_server(e, other) && has_passed(other))
             return true;
     return false;
 }
@@ -88,6 +100,7 @@ static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struc
 {
     bool lost = is_lost(result->error), refused = rehearsal_is_refusal(result);
     bool confirmed = lost ? answers_only_old_connections(r, e) : refused && e->failure.error != 0;
+    bool retries_soon = lost ? e->lost_ns == 0 : confirmed && result->connected;
 
     e->verdict = confirmed ? REHEARSAL_FAILED : result->error ? REHEARSAL_UNKNOWN : REHEARSAL_PASSED;
     if (!refused && !confirmed)
@@ -99,7 +112,7 @@ static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struc
     if (refused && !confirmed)
         e->retry_ns = NEXT_TICK_NS;
     else if (result->error && r->plan.often)
-        e->retry_ns = confirmed && result->connected ? CLAIM_RETRY_NS : LOGIN_RETRY_NS;
+        e->retry_ns = retries_soon ? QUICK_RETRY_NS : LOGIN_RETRY_NS;
 }
 
 /* Under a limit of connections, a real one may need the place. */
@@ -160,6 +173,14 @@ static void on_result(struct rehearsal *r, struct rehearsal_endpoint *e, const s
     }
 }
 
+bool rehearsal_is_running(const struct rehearsal *r)
+{
+    for (size_t i = 0; i < endpoint_count(r); i++)
+        if (is_running(&r->endpoints[i]))
+            return true;
+    return false;
+}
+
 void rehearsal_dispatch(struct rehearsal *r)
 {
     struct worker_result result;
@@ -211,7 +232,7 @@ static void begin(struct rehearsal *r, size_t index)
     struct rehearsal_endpoint *e = &r->endpoints[index];
     uint64_t now_ns = r->route->now_ns;
     uint32_t tries = password_tries(r, e);
-    bool wants_login = !e->connection.worker || now_ns - e->login_ns >= LOGIN_INTERVAL_NS - NS_PER_S;
+    bool wants_login = !e->connection.worker || now_ns - e->login_ns >= LOGIN_INTERVAL_NS - 2 * NS_PER_S;
 
     e->began_ns = now_ns;
     e->retry_ns = 0;
@@ -235,7 +256,7 @@ static void tick_endpoint(struct rehearsal *r, size_t index, bool paused)
         time_out(r, e);
     if (e->connection.worker && !is_running(e) && (paused || !keeps_connection(r, e)))
         route_close(r->route, &e->connection);
-    if (!paused && !is_running(e) && now_ns - e->began_ns >= interval_ns(r, e))
+    if (!paused && !is_running(e) && now_ns + NS_PER_S / 2 - e->began_ns >= interval_ns(r, e))
         begin(r, index);
 }
 
@@ -285,7 +306,7 @@ void rehearsal_deinit(struct rehearsal *r)
 bool rehearsal_knows_better(const struct rehearsal *r, size_t endpoint)
 {
     for (size_t i = 0; i < endpoint_count(r); i++)
-        if (r->endpoints[i].verdict == REHEARSAL_PASSED)
+        if (has_passed(&r->endpoints[i]))
             return r->endpoints[endpoint].verdict == REHEARSAL_FAILED;
     return false;
 }

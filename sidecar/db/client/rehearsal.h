@@ -35,6 +35,7 @@ struct rehearsal {
 /* Once a second. */
 void rehearsal_tick(struct rehearsal *rehearsal, const struct client_rehearsal_plan *plan);
 void rehearsal_dispatch(struct rehearsal *rehearsal);
+bool rehearsal_is_running(const struct rehearsal *rehearsal); /* on any endpoint */
 
 /* The next tick rehearses on all endpoints, with new logins. */
 void rehearsal_repeat(struct rehearsal *rehearsal);
