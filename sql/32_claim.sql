@@ -66,7 +66,8 @@ BEGIN
         INSERT INTO galera_lease.epoch (name, epoch) VALUES (lease_key, new_epoch);
         CALL galera_lease.touch_guard(lease_key, new_epoch);
     ELSEIF old_epoch < new_epoch THEN
-        UPDATE galera_lease.epoch SET epoch = new_epoch WHERE name = lease_key AND epoch < new_epoch;
+        -- Without the LIMIT, MariaDB 11.8 waits for the next row, which may be that of a rehearsal.
+        UPDATE galera_lease.epoch SET epoch = new_epoch WHERE name = lease_key AND epoch < new_epoch LIMIT 1;
         CALL galera_lease.touch_guard(lease_key, new_epoch);
     END IF;
 END$$

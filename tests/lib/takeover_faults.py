@@ -18,7 +18,8 @@ from lab import sh
 from member_steps import start_follower, start_leader
 from sidecars import wait_for
 
-OWN_NAMES = 'mount --bind "$0/hosts" /etc/hosts && mount --bind "$0/resolv.conf" /etc/resolv.conf '
+OWN_NAMES = ': >>/etc/hosts && '  # a bare Debian has none
+OWN_NAMES += 'mount --bind "$0/hosts" /etc/hosts && mount --bind "$0/resolv.conf" /etc/resolv.conf '
 OWN_NAMES += '&& exec "$@"'
 REHEARSAL_CODES = {"cannot-claim", "rehearsal-failed", "name-unresolved"}
 
