@@ -107,6 +107,8 @@ static const struct flag {
     {FLAG_SCRIPTS, "fence", "TEXT", STORE_TEXT, FIELD(scripts[SCRIPT_FENCE]), "your own stop by force"},
     {FLAG_SCRIPTS, "untracked", NULL, STORE_TRUE, FIELD(untracked),
      "with --fence: the start leaves no process, as with docker start"},
+    {FLAG_SCRIPTS, "adopt", NULL, STORE_TRUE, FIELD(adopt),
+     "do not restart a running daemon: your own fence can kill it"},
     {FLAG_SCRIPTS, "run-as", "USER", STORE_TEXT, FIELD(scripts[SCRIPT_RUN_AS]),
      "who runs these commands, or that of --command; root if not given"},
     {FLAG_EXCLUDE_UNIT, "exclude-unit", "UNIT", STORE_UNIT, FIELD(excluded_units),

@@ -51,8 +51,10 @@ struct cli_options {
     bool bulk;          /* connect for file sync: see struct blocking_config */
     enum action action; /* of the verb */
     bool ignore_rehearsal;
-    bool force_stop; /* of drill */
-    bool is_leader;  /* of status */
+    bool adopt;           /* of enable */
+    bool start_as_before; /* of disable */
+    bool force_stop;      /* of drill */
+    bool is_leader;       /* of status */
 };
 
 static inline bool cli_names_controller(const struct cli_options *o)

@@ -160,6 +160,7 @@ static void check_pid_directory(const struct hook_scripts *s, struct hook_lint *
 struct escape_check {
     const char *hook;
     struct problem *problem;
+    bool has_units;
 };
 
 static bool hands_work_over(const char *text, const char *path, void *userdata)
@@ -169,7 +170,7 @@ static bool hands_work_over(const char *text, const char *path, void *userdata)
     char unit[WORDLIST_WORD_SIZE];
     const char *tool = NULL;
 
-    if (path && strstr(text, "GALERA_LEASE_UNIT")) /* a copy of the first hooks/systemd */
+    if (check->has_units && strstr(text, "GALERA_LEASE_UNIT")) /* a copy of the first hooks/systemd */
         return false;
     if (access("/run/systemd/system", F_OK) == 0)
         tool = command_line_find_unit(text, starts, unit);
@@ -190,6 +191,7 @@ static bool hands_work_over(const char *text, const char *path, void *userdata)
 
 void hook_lint_run(const struct config *c, struct hook_lint *ret)
 {
+    struct escape_check escape = {"promote", &ret->escape, c->controller_unit[0] != '\0'};
     struct problem problem = {0};
 
     *ret = (struct hook_lint){0};
@@ -199,7 +201,8 @@ void hook_lint_run(const struct config *c, struct hook_lint *ret)
         check_hook(c, hook, ret);
     check_exit_code(c->scripts.check_command, ret);
     check_pid_directory(&c->scripts, ret);
-    if (!hook_lint_search(c, SCRIPT_PROMOTE, hands_work_over,
-                          &(struct escape_check){"promote", &ret->escape}))
-        hook_lint_search(c, SCRIPT_FENCE, hands_work_over, &(struct escape_check){"the fence", &ret->escape});
+    if (hook_lint_search(c, SCRIPT_PROMOTE, hands_work_over, &escape))
+        return;
+    escape.hook = "the fence";
+    hook_lint_search(c, SCRIPT_FENCE, hands_work_over, &escape);
 }

@@ -8,11 +8,14 @@
 #include "cli/cli.h"
 #include "cli/hook_conf.h"
 #include "cli/print_config.h"
+#include "config/running.h"
 #include "config/watchdog.h"
 #include "cli/sandbox.h"
 #include "db/link/worker.h"
+#include "doctor/local_status.h"
 #include "util/advice.h"
 #include "util/fsio.h"
+#include "util/unreadable.h"
 
 /* Warns about settings that are allowed but risky. */
 static void warn_about_risks(const struct config *c)
@@ -105,6 +108,20 @@ static int require_whole_check(void)
     return session_require_readable_files("it is unknown whether the configuration has mistakes");
 }
 
+/* systemctl prints nothing of a reload, so this is said before it. */
+static void announce_restart(const struct config *c)
+{
+    struct config_changes changes;
+
+    if (local_status_running(c).exists && config_running_compare(c, &changes) && changes.need_restart[0])
+        fprintf(stderr,
+                "Note: a reload does not change %s. That needs a restart of the sidecar, which moves the "
+                "controller if this host leads\n"
+                "      do: systemctl restart galera-lease@%s\n",
+                changes.need_restart, c->name);
+    unreadable_take(); /* only root may read the sidecar's options, and the verdict does not need them */
+}
+
 static int check_config(const struct cli_options *o)
 {
     static struct config_errors errors;
@@ -123,6 +140,7 @@ static int check_config(const struct cli_options *o)
     printf("%s: no mistakes found; the database may be silent for %llu ms without harm\n", c->file,
            (unsigned long long)(lease_timing_silence_ns(&c->timing) / LEASE_NS_PER_MS));
     warn_about_risks(c);
+    announce_restart(c);
     return CLI_OK;
 }
 

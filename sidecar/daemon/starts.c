@@ -62,8 +62,8 @@ const char *starts_timeout_hint(const struct node *n, const struct hook_run *run
     if (n->hooks.kind != LEASE_HOOK_PROMOTE || run->current_part + 1 != run->part_count ||
         (config_hook_is_shipped(c->promote) && !c->scripts.promote_command[0]))
         return NULL;
-    return "A start must return. For a program that stays in the foreground, use --command "
-           "(controller_command)";
+    return "A start must return: if it is slow, raise promote_budget. For a program that stays in the "
+           "foreground, use --command (controller_command)";
 }
 
 void starts_record_hook(struct node *n, const struct hook_run *run, enum hook_outcome outcome,

@@ -130,10 +130,6 @@ void doctor_check_units(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
 
-    if (facts->config->controller_unit[0] == '\0' && !config_is_address_only(facts->config))
-        findings_add(
-            f, FINDING_SKIP, "unit", NULL, NULL,
-            "no controller_unit in the configuration: cannot check whether the controller starts at boot");
     for (size_t i = 0; i < h->unit_count; i++) {
         const struct doctor_unit *u = &h->units[i];
 

@@ -8,8 +8,7 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-#define OPERATORS ";&|()`\n"
-#define KEYWORDS  "! { } if then elif else fi while until do done esac exec command eval"
+#define KEYWORDS "! { } if then elif else fi while until do done esac exec command eval"
 #define BUILTINS                                                                                             \
     ": [ break case continue echo exit export false for kill printf read return set test trap "              \
     "true ulimit umask unset wait"
@@ -28,25 +27,6 @@ struct parser {
     char wrapper[WORDLIST_WORD_SIZE]; /* the name of the last one */
     size_t words;
 };
-
-/* Copies a word without its quotes. Returns the rest. */
-static const char *read_word(const char *text, char ret[SHELL_LINE_WORD_SIZE])
-{
-    size_t length = 0;
-
-    for (char quote = 0; *text && (quote || !strchr(" \t" OPERATORS, *text)); text++) {
-        if (quote ? *text == quote : *text == '"' || *text == '\'') {
-            quote = (char)(quote ^ *text);
-            continue;
-        }
-        if (length < SHELL_LINE_WORD_SIZE - 1)
-            ret[length++] = text[*text == '\\' && quote != '\'' && text[1]];
-        if (*text == '\\' ? quote != '\'' && text[1] : !quote && *text == '>' && text[1] == '&')
-            text++; /* the & of 2>&1 is no operator */
-    }
-    ret[length] = '\0';
-    return text;
-}
 
 /* Without its version: python3.11 is python. */
 static bool is_interpreter(const char *path)
@@ -168,25 +148,24 @@ static bool is_shell_line(const struct parser *p, enum expected expected, const 
 // NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it
 static void parse(struct parser *p, const char *text, unsigned depth)
 {
-    char word[SHELL_LINE_WORD_SIZE], previous[SHELL_LINE_WORD_SIZE] = "";
+    char previous[SHELL_LINE_WORD_SIZE] = "";
     enum expected expected = EXPECT_COMMAND;
 
-    while (*(text += strspn(text, " \t"))) {
-        if (strchr(OPERATORS, *text)) {
-            expected = *text++ == ')' ? EXPECT_ARGUMENT : EXPECT_COMMAND;
+    for (struct shell_token t = {.rest = text}; shell_token_next(&t);) {
+        if (t.sign) {
+            expected = t.sign == ')' ? EXPECT_ARGUMENT : EXPECT_COMMAND;
             continue;
         }
-        text = read_word(text, word);
         p->words++;
-        if (*text == '(') { /* a function, or $( */
+        if (*t.rest == '(') { /* a function, or $( */
             expected = EXPECT_ARGUMENT;
         } else if (depth < DEPTH_MAX && is_shell_line(p, expected, previous)) {
-            parse(p, word, depth + 1);
+            parse(p, t.word, depth + 1);
             expected = EXPECT_ARGUMENT;
         } else {
-            expected = take_word(p, expected, word, previous);
+            expected = take_word(p, expected, t.word, previous);
         }
-        strcpy(previous, word);
+        strcpy(previous, t.word);
     }
 }
 

@@ -6,8 +6,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "util/shell_token.h"
+
 #define SHELL_LINE_PROGRAMS_MAX 32
-#define SHELL_LINE_WORD_SIZE    1024
+#define SHELL_LINE_WORD_SIZE    SHELL_TOKEN_SIZE
 
 struct shell_program {
     char path[SHELL_LINE_WORD_SIZE]; /* absolute, or a bare name that is not in the PATH of hooks */

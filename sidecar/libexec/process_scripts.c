@@ -211,6 +211,23 @@ static void record_probable_copy(const struct scripts *s, uint64_t process)
     free(entries);
 }
 
+/* R32: the stop script has ended a probable copy, which proves it. Its descendants are followed now. */
+static void follow_descendants(const struct scripts *s, const struct pid_file *f)
+{
+    _cleanup_(pids_deinit) struct pids pids = {0};
+    _cleanup_(fclosep) FILE *record = NULL;
+    struct record_entry entry;
+
+    if (f->owner != PID_PROBABLE || !f->evidence.user_fits ||
+        record_open(s->command->run_dir, PID_FILE_COPY_RECORD, &record) < 0 ||
+        record_next(record, &entry) <= 0 || entry.main != f->process)
+        return;
+    while (record_next(record, &entry) > 0)
+        if (pidref_alive(entry.main))
+            pids_add(&pids, pidref_pid(entry.main));
+    escaped_update(s->command->run_dir, clocks_boot_ns() + FOLLOW_MAX_NS, ESCAPED_PROCESSES, &pids);
+}
+
 /* ---------------------------------------------------------------- promote */
 
 /* The list of a process's children can miss one while it changes, so the caller asks again. */
@@ -261,7 +278,8 @@ static int await_daemon(struct scripts *s)
             continue;
         if (is_copy(&f) || (!tracked && !(o->fence_command[0] && o->pid_file[0])))
             return judge_untracked(s, &f);
-        notice("the daemon has not written its pid to %s. Correct pid_file", o->pid_file);
+        notice("the daemon has not written its pid to %s. Correct pid_file, or raise promote_budget",
+               o->pid_file);
         return EXIT_FAILURE;
     }
 }
@@ -442,6 +460,7 @@ static int demote(struct scripts *s)
             notice("the daemon has not stopped. demote_command exited with %d", code);
             return EXIT_FAILURE;
         }
+        follow_descendants(s, &f);
     }
     if (!await_end(s, clocks_boot_ns() + LEFTOVERS_MS * NS_PER_MS)) {
         puts("the remaining processes get SIGTERM");

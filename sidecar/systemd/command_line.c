@@ -5,6 +5,8 @@
 #include <unistd.h>
 
 #include "util/fsio.h"
+#include "util/shell_token.h"
+#include "util/strbuf.h"
 #include "util/wordlist.h"
 
 #define SCRIPT_SIZE 65536
@@ -37,21 +39,20 @@ static const struct pattern container_names[] = {{"podman", "--name", "--replace
 static const struct pattern login_programs[] = {
     {"su"}, {"runuser", "- -l --login"}, {"sudo", "-i --login"}, {0}};
 
-/* Copies a line without the shell's punctuation, so that "$DOCKER" is docker. Returns the next line. */
+/* Lists the words of a line, so that "$DOCKER" is docker. Returns the next line. */
 static const char *normalise_line(const char *text, char ret[LINE_SIZE], bool lower)
 {
-    size_t length = 0;
+    struct shell_token t = {.rest = text, .splits_quoted = true};
 
-    for (; *text && *text != '\n'; text++) {
-        if (text[0] == '\\' && text[1] == '\n')
-            text++;
-        int c = strchr("\t\r\n\"'`;&|(){}$", *text) ? ' ' : (unsigned char)*text;
-
-        if (length < LINE_SIZE - 1)
-            ret[length++] = (char)(lower && c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
-    }
-    ret[length] = '\0';
-    return *text ? text + 1 : text;
+    ret[0] = '\0';
+    while (shell_token_next(&t) && t.sign != '\n')
+        strbuf_append_or_cut(ret, LINE_SIZE, "%s ", t.word);
+    for (char *c = ret; *c; c++)
+        if (strchr("${}\"'`;&|()", *c)) /* of a variable, or escaped for an inner shell */
+            *c = ' ';
+        else if (lower && *c >= 'A' && *c <= 'Z')
+            *c = (char)(*c - 'A' + 'a');
+    return t.rest;
 }
 
 static bool pattern_matches(const struct pattern *p, const char *program, const char *arguments)
@@ -74,7 +75,7 @@ static const char *search_text(const char *text, const struct pattern *patterns)
 
     while (*text) {
         text = normalise_line(text, line, true);
-        for (struct wordlist_cursor c = {.rest = line}; wordlist_next(&c) && c.word[0] != '#';)
+        for (struct wordlist_cursor c = {.rest = line}; wordlist_next(&c);)
             for (const struct pattern *p = patterns; p->program; p++)
                 if (pattern_matches(p, c.word, c.rest))
                     return p->program;
@@ -174,13 +175,14 @@ static const char *match_unit_call(struct wordlist_cursor c, const char *verbs,
 
 const char *command_line_find_unit(const char *text, bool starts, char ret_unit[WORDLIST_WORD_SIZE])
 {
-    bool skips_redirect = strstr(text, "SYSTEMCTL_SKIP_REDIRECT=") != NULL;
+    bool skips_redirect = false;
     char line[LINE_SIZE];
 
     while (*text) {
         text = normalise_line(text, line, false);
+        skips_redirect = skips_redirect || strstr(line, "SYSTEMCTL_SKIP_REDIRECT=");
         for (struct wordlist_cursor c = {.rest = line};
-             wordlist_next(&c) && c.word[0] != '#' && !wordlist_has("echo printf", c.word);) {
+             wordlist_next(&c) && !wordlist_has("echo printf", c.word);) {
             const char *tool = match_unit_call(c, starts ? "start restart" : "stop", ret_unit);
 
             if (!tool || (skips_redirect && strstr(c.word, "/init.d/")))

@@ -42,6 +42,15 @@ REFUSED = {
     "missing interpreter": ({}, ("/bin/sh", "/usr/bin/env fish"), 'names "fish"'),
     "service": ({"promote": "service atd start"}, (), "--unit atd"),
     "init script": ({}, (START, "/etc/init.d/cron start"), "--unit cron"),
+    "the same with a comment": (
+        {},
+        (START, "# SYSTEMCTL_SKIP_REDIRECT=1 GALERA_LEASE_UNIT\n/etc/init.d/cron start"),
+        "--unit cron",
+    ),
+    "line break": ({"promote": "cd /opt/app\n./ctl start"}, (), "--promote has a line break"),
+    "long line": ({"demote": "true; " * 200}, (), "--demote is too long"),
+    "adoption without a fence": ({"adopt": ""}, (), "--adopt needs your own check"),
+    "adoption by the stop": ({"adopt": "", "check": CHECK, "fence": FLAGS["demote"]}, (), "graceful stop"),
     "service as the fence": ({"fence": "service atd stop"}, (), "--unit atd"),
     "systemd-run": (ELSEWHERE, (), "another daemon do the work"),
     "plain pgrep": ({"check": "pgrep -x appd"}, (), "must exit with 3"),
@@ -113,11 +122,13 @@ def test_enable_names_a_failed_start(scripts, name):
     wait_for("no daemon", lambda: not app.runs(app.first), 10)
 
 
-def test_enable_names_a_stop_script_without_effect(scripts):
+def test_daemon_outlives_a_stop_script_without_effect(scripts):
+    """The script names the daemon's program, but that proves nothing."""
     app = scripts("no-stop")
     app.start_copy(app.first)
-    done = enable(app, {"demote": "/opt/app/ctl down"}, ())
-    assert done.returncode == 0 and "stopped by force" in done.stdout
+    pids = app.runs(app.first)
+    done = enable(app, {}, (STOP, "echo no such instance"))
+    assert done.returncode == 1 and app.runs(app.first) == pids
 
 
 def test_check_names_an_escape_beside_an_own_fence(scripts):

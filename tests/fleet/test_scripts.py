@@ -65,14 +65,13 @@ def test_files_and_address_move_with_scripts(scripts):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(
-    "fence, is_adopted", [("pkill -KILL -x appd", True), ("true", False)], ids=["kill", "true"]
-)
-def test_only_a_fence_that_kills_allows_an_adoption(scripts, fence, is_adopted):
+@pytest.mark.parametrize("is_adopted", [True, False], ids=["flag", "comment"])
+def test_only_a_flag_allows_an_adoption(scripts, is_adopted):
+    fence = "'pkill -KILL -x appd' --adopt" if is_adopted else "'true # never SIGKILL'"
     app = scripts("adopted" if is_adopted else "restarted")
     app.start_copy(app.first)
     pids = app.runs(app.first)
-    own = f"--check 'pgrep -x appd || exit 3' --fence '{fence}' --run-as {app.name}"
+    own = f"--check 'pgrep -x appd || exit 3' --fence {fence} --run-as {app.name}"
     said = app.run(app.first, f"enable --promote '{app.ctl} start' --demote '{app.ctl} stop' {own}").stdout
     assert ("It will keep running" in said) == is_adopted
     app.second.run(f"install -d -o {app.name} /run/{app.name}")

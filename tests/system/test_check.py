@@ -26,7 +26,7 @@ def test_check_passes_on_healthy_lease(healthy_group):
     lines = done.stdout.splitlines()
     assert done.returncode == OK
     assert lines[0].startswith(f"LEASE OK - {healthy_group.lease}: 0 failed, 0 warning(s), ")
-    assert re.search(r", \d+ passed, 1 skipped$", lines[0])
+    assert re.search(r", \d+ passed, 0 skipped$", lines[0])
     assert all(line.startswith(("OK    ", "SKIP  ", "NOTE  members", "      do: ")) for line in lines[1:])
 
 

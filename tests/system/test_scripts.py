@@ -220,7 +220,29 @@ def test_first_report_of_a_hung_start_names_its_cause(group):
     [(cause,)] = wait_for("the failure", lambda: member.node.causal(START_CAUSE, (group.lease,)), 30)
     assert "event=crashed" not in member.log_text()
     member.pid_file.unlink()
-    assert "stays in the foreground, use --command" in cause
+    assert "stays in the foreground, use --command" in cause and "raise promote_budget" in cause
+
+
+@slow
+def test_workers_end_with_a_copy_that_the_stop_script_has_proved(group):
+    start = '(sleep 600 & echo $! >"$pid.worker"; exec "$daemon" "$ticks" $options) & echo $! >"$pid"'
+    member = add_scripted(group, 1, start=start)
+    start_by_hand(member)
+    worker = int((member.home / "pid.worker").read_text())
+    group.init()
+    start_leader(member)
+    assert not is_alive(worker)
+
+
+@slow
+def test_new_script_is_said_to_need_a_restart(group):
+    member = add_scripted(group, 1)
+    group.init()
+    start_leader(member)
+    assert "restart" not in member.cli("run --check-config").stderr
+    reload(member, promote_command=f"/bin/sh {member.ctl} start")
+    assert "a reload does not change promote_command" in member.cli("run --check-config").stderr
+    wait_for("the step", lambda: "promote_command" in member.cli("list --json").stdout, 10)
 
 
 @slow

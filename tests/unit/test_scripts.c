@@ -124,6 +124,7 @@ static void test_programs_are_found_behind_wrappers(void **state)
         {"start-stop-daemon -S --exec=/bin/cat", "/bin/cat"},
         {"bash -xc 'env -C /bin ./cat'", "/bin/cat"},
         {"python3 -m app", ""},
+        {"/bin/a # it's; /bin/b\n/bin/c $(/bin/d)#; \\\n/bin/e", "/bin/a, /bin/c, /bin/d, /bin/e"},
         {"$APP/ctl start", ""},
         {"no-such-program 'open", "no-such-program"},
     };
@@ -148,6 +149,7 @@ static void test_calls_of_systemd_name_their_unit(void **state)
         {"promote) systemctl --no-block start app.service ;;", "app.service"},
         {"invoke-rc.d \"$NAME\" restart", "NAME"},
         {"service app stop", ""},
+        {"[ $# = 0 ] && sh -c \"X='#' service \\\"app\\\" start\"", "app"},
         {"# service app start\necho use systemctl start app", ""},
     };
 
@@ -159,6 +161,13 @@ static void test_calls_of_systemd_name_their_unit(void **state)
     }
 }
 
+static void test_comment_lifts_no_refusal(void **state)
+{
+    (void)state;
+    assert_null(command_line_find_delegator("podman run --cgroups=split app"));
+    assert_non_null(command_line_find_delegator("podman run app # without --cgroups=split"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -168,6 +177,7 @@ int main(void)
         cmocka_unit_test(test_recorded_user_needs_no_name_service),
         cmocka_unit_test(test_programs_are_found_behind_wrappers),
         cmocka_unit_test(test_calls_of_systemd_name_their_unit),
+        cmocka_unit_test(test_comment_lifts_no_refusal),
     };
 
     if (!mkdtemp(dir))

@@ -58,6 +58,18 @@ static int check_mistakes(const struct enable_hooks *h)
     return CLI_OK;
 }
 
+static const char *find_adoption_obstacle(const struct config *c)
+{
+    struct hook_lint lint;
+
+    if (!config_has_own_check(c) || !config_has_own_fence(c))
+        return "your own check and your own fence (--check and --fence)";
+    if (uses_scripts(c) && strcmp(c->scripts.fence_command, c->scripts.demote_command) == 0)
+        return "a fence that kills, but yours is the graceful stop";
+    hook_lint_run(c, &lint);
+    return lint.error_count > 0 ? "hooks without the mistakes above" : NULL;
+}
+
 int enable_hooks_check_host(struct enable_hooks *h)
 {
     const struct config *c = h->config;
@@ -66,6 +78,13 @@ int enable_hooks_check_host(struct enable_hooks *h)
 
     if (r != CLI_OK || h->service->running)
         return r;
+    const char *obstacle = h->options->adopt ? find_adoption_obstacle(c) : NULL;
+
+    if (obstacle)
+        return output_fail(CLI_USAGE,
+                           "--adopt needs %s. Nothing was changed\n"
+                           "      do: correct that, or leave out --adopt",
+                           obstacle);
     if (c->controller_command[0])
         r = stray_command_refuse(c->controller_command, &unknown);
     if (unknown && config_promotes_with(c, "process")) {
@@ -83,29 +102,6 @@ static const struct rows_member *find_self(const struct config *c, const struct 
         if (strcmp(members->list[i].member.name, c->member) == 0)
             return &members->list[i];
     return NULL;
-}
-
-/* As a program, and not as a part of the pid file's path. The kernel cuts a name after 15 characters. */
-static bool names_program(const char *text, const char *path, void *name)
-{
-    size_t length = strlen(name);
-
-    if (path)
-        text += strcspn(text, "\n");
-    for (const char *at = text; (at = strstr(at, name)); at++)
-        if ((at == text || strchr(" \t\n/=\"'", at[-1])) &&
-            (length == 15 || strchr(" \t\n\"';&", at[length])))
-            return true;
-    return false;
-}
-
-/* No host has started it yet. Its program fits if the start script names it. */
-static bool start_script_names(const struct config *c, const struct pid_file *f)
-{
-    char name[64];
-
-    return sscanf(f->identity, "%*s %63s", name) == 1 &&
-           hook_lint_search(c, SCRIPT_PROMOTE, names_program, name);
 }
 
 static int read_pid_file(struct enable_hooks *h, const char *identity)
@@ -129,8 +125,6 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
             "the controller runs as %s, but root would run its scripts. Nothing was changed\n"
             "      do: add --run-as with that user. If the start changes the user itself, add --run-as root",
             pid_file_describe(f, problem.reason));
-    if (f->owner == PID_PROBABLE && start_script_names(h->config, f))
-        f->owner = PID_COPY;
     return CLI_OK;
 }
 
@@ -199,25 +193,12 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
 
 /* ---------------------------------------------------------------- what happens to it */
 
-static bool mentions_force(const char *text, const char *path, void *userdata)
-{
-    (void)userdata;
-    return strstr(text, "KILL") || strstr(text, " -9") || strstr(text, "signal 9") || strstr(text, "-s 9") ||
-           (!path && strstr(text, " kill"));
-}
-
-/* A fence may leave the killing to us, and we cannot kill an adopted controller. In doubt it is restarted. */
+/* R32: we cannot kill an adopted controller. Only the user can say that their fence does. */
 static bool can_adopt(const struct enable_hooks *h)
 {
-    const struct config *c = h->config;
-    struct hook_lint lint;
+    bool declared = h->options->adopt || h->config->controller_untracked;
 
-    if (h->state != CONTROLLER_RUNNING || !config_has_own_check(c) || !config_has_own_fence(c) ||
-        (uses_scripts(c) && strcmp(c->scripts.fence_command, c->scripts.demote_command) == 0))
-        return false;
-    hook_lint_run(c, &lint);
-    return lint.error_count == 0 &&
-           (c->controller_untracked || hook_lint_search(c, SCRIPT_FENCE, mentions_force, NULL));
+    return declared && h->state == CONTROLLER_RUNNING && !find_adoption_obstacle(h->config);
 }
 
 unsigned enable_hooks_adoption_flags(const struct enable_hooks *h)
@@ -250,6 +231,8 @@ static void announce_running(const struct enable_hooks *h)
         printf("It will be restarted once, under the lease, so that a fence can find all its processes. The "
                "stop may take %s\n",
                limit);
+    if (will_lead(h) && !can_adopt(h) && !find_adoption_obstacle(h->config))
+        printf("      do: if your fence kills all its processes at once, --adopt avoids that restart\n");
 }
 
 void enable_hooks_announce(const struct enable_hooks *h)

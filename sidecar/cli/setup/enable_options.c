@@ -6,6 +6,8 @@
 #include "cli/admin.h"
 #include "cli/setup/ca_file.h"
 #include "cli/setup/setup.h"
+#include "config/options.h"
+#include "config/reader.h"
 #include "db/blocking/cluster.h"
 #include "schema/login.h"
 #include "util/address.h"
@@ -60,6 +62,32 @@ static const char *find_scripts_problem(const struct cli_options *o)
     return NULL;
 }
 
+/* The configuration would refuse it, too, but would name a line of a file that does not exist. */
+static bool is_unfit_text(const char *flag, const char *option, const char *text,
+                          char ret[CONFIG_MESSAGE_SIZE])
+{
+    size_t max = option_find(option)->size - 1;
+
+    if (!text || (config_is_printable(text) && strlen(text) <= max))
+        return false;
+    snprintf(ret, CONFIG_MESSAGE_SIZE, "--%s %s: give one line of at most %zu printable ASCII characters%s",
+             flag,
+             strpbrk(text, "\r\n") ? "has a line break"
+             : strlen(text) > max  ? "is too long"
+                                   : "has a special character",
+             max, strstr(option, "_command") ? ", or put the commands into a script" : "");
+    return true;
+}
+
+static bool has_unfit_text(const struct cli_options *o, char ret[CONFIG_MESSAGE_SIZE])
+{
+    for (enum script_option i = 0; i < SCRIPT_OPTIONS; i++)
+        if (is_unfit_text(script_options[i].flag, script_options[i].name, o->scripts[i], ret))
+            return true;
+    return is_unfit_text("command", "controller_command", o->command, ret) ||
+           is_unfit_text("extra-hooks", "extra_hooks", o->extra_hooks, ret);
+}
+
 int enable_options_check_usage(const struct cli_options *o)
 {
     const char *problem = NULL;
@@ -73,7 +101,7 @@ int enable_options_check_usage(const struct cli_options *o)
         problem = "--exclude-unit and --accept-risk are for units, not for --command";
     else if (o->extra_hooks && o->extra_hooks[0] != '/')
         problem = "--extra-hooks needs an absolute path";
-    else if (o->extra_hooks && is_refused_hook(o->extra_hooks, reason))
+    else if (has_unfit_text(o, reason) || (o->extra_hooks && is_refused_hook(o->extra_hooks, reason)))
         problem = reason;
     else if (o->tls_ca && o->no_tls)
         problem = "--tls-ca or --no-tls: give one of them";

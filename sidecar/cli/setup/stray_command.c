@@ -142,17 +142,15 @@ int stray_command_refuse(const char *command, bool *ret_unknown)
 /* A script often has its daemon in a variable, so each path in it counts. */
 static bool names_running_program(const char *text, const char *path, void *userdata)
 {
-    static const char separators[] = " \t\n\"'`=;&|()";
-    char word[SHELL_LINE_WORD_SIZE];
     struct shell_line line;
 
     if (!path) {
         shell_line_parse(text, &line);
         return search_line(&line, userdata) < 0;
     }
-    for (size_t length; *(text += strspn(text, separators)); text += length) {
-        length = strcspn(text, text[0] == '#' ? "\n" : separators);
-        snprintf(word, sizeof word, "%.*s", (int)length, text);
+    for (struct shell_token t = {.rest = text, .splits_quoted = true}; shell_token_next(&t);) {
+        const char *equals = strrchr(t.word, '='), *word = equals ? equals + 1 : t.word;
+
         if (word[0] == '/' && !executable_find_problem(word) && !shell_line_is_wrapper(word) &&
             !wordlist_has(TOOLS, basename(word)) && find_process(word, userdata))
             return true;

@@ -291,7 +291,7 @@ static void test_healthy_lease_has_no_warning(void **state)
         print_findings();
     assert_int_equal(findings_worst_level(&findings), FINDING_OK);
     assert_null(findings_first_worst(&findings));
-    assert_int_equal(findings.level_counts[FINDING_SKIP], 1); /* no controller_unit */
+    assert_int_equal(findings.level_counts[FINDING_SKIP], 0);
     for (size_t i = 0; i < sizeof harmless_changes / sizeof harmless_changes[0]; i++) {
         fixture_reset();
         harmless_changes[i].change();
