@@ -33,7 +33,7 @@ static void list_programs(const struct config *c, enum script_option hook, struc
     struct stat st;
 
     shell_line_parse(scripts_value(&c->scripts, hook), ret);
-    if (config_hook_is_shipped(paths[hook]) || stat(paths[hook], &st) < 0 ||
+    if (c->is_shipped[hook] || stat(paths[hook], &st) < 0 ||
         fsio_glob(paths[hook], S_ISDIR(st.st_mode) ? "/*" : "", 0, &parts) != 0)
         return;
     for (size_t i = 0; i < parts.gl_pathc && ret->count < SHELL_LINE_PROGRAMS_MAX; i++)
@@ -119,7 +119,7 @@ static void check_hook(const struct config *c, enum script_option hook, struct h
         add_error(lint, &check.problem);
     list_programs(c, hook, &line);
     SHELL_LINE_FOREACH (p, &line)
-        if (!c->scripts.promote_command[0] && program_check(p->path, reason, sizeof reason) == 0 &&
+        if (!config_driver(c)->wraps_scripts && program_check(p->path, reason, sizeof reason) == 0 &&
             program_check_interpreter(p->path, reason, sizeof reason) != 0 &&
             problem_set(&check.problem, "%s\ninstall that program, or correct the line", reason))
             add_error(lint, &check.problem);

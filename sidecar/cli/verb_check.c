@@ -200,7 +200,7 @@ static void lint_hooks(const struct config *c, struct findings *f)
 
     hook_lint_run(c, &lint);
     for (size_t i = 0; i < lint.error_count; i++)
-        findings_add(f, config_hook_is_shipped(c->promote) ? FINDING_FAIL : FINDING_WARN, "hooks", NULL,
+        findings_add(f, c->is_shipped[SCRIPT_PROMOTE] ? FINDING_FAIL : FINDING_WARN, "hooks", NULL,
                      lint.errors[i].remedy, "%s", lint.errors[i].reason);
     if (lint.escape.reason[0])
         findings_add(

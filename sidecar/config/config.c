@@ -8,7 +8,6 @@
 #include "util/hash.h"
 #include "util/macro.h"
 #include "util/parse.h"
-#include "util/wordlist.h"
 
 #define FIRST_LISTED_PRIORITY 2000
 
@@ -181,35 +180,19 @@ const char *config_controller_endpoint(const struct config *config)
     return config->controller_endpoint[0] ? config->controller_endpoint : config->endpoints[0];
 }
 
-static bool is_shipped_as(const char *hook, const char *name)
+const struct driver *config_driver(const struct config *config)
 {
-    char tail[CONFIG_PATH_MAX];
-    size_t length = strlen(hook), wanted = (size_t)snprintf(tail, sizeof tail, "/hooks/%s", name);
-
-    return length >= wanted && strcmp(hook + length - wanted, tail) == 0;
-}
-
-bool config_promotes_with(const struct config *config, const char *name)
-{
-    return is_shipped_as(config->promote, name);
-}
-
-bool config_hook_is_shipped(const char *hook)
-{
-    WORDLIST_FOREACH (name, "address-only event-scheduler floating-ip process scripts systemd")
-        if (is_shipped_as(hook, name.word))
-            return true;
-    return false;
+    return &driver_rows[config->driver];
 }
 
 bool config_has_own_check(const struct config *c)
 {
-    return c->scripts.check_command[0] || (c->check[0] && !config_hook_is_shipped(c->check));
+    return c->scripts.check_command[0] || (c->check[0] && !c->is_shipped[SCRIPT_CHECK]);
 }
 
 bool config_has_own_fence(const struct config *c)
 {
-    return c->scripts.fence_command[0] || (c->fence[0] && !config_hook_is_shipped(c->fence));
+    return c->scripts.fence_command[0] || (c->fence[0] && !c->is_shipped[SCRIPT_FENCE]);
 }
 
 uint32_t config_fence_digest(const struct config *c)
@@ -224,7 +207,7 @@ uint32_t config_fence_digest(const struct config *c)
 
 bool config_is_address_only(const struct config *config)
 {
-    return config_promotes_with(config, "address-only");
+    return config_driver(config)->address_only;
 }
 
 bool config_enables_watchdog(const struct config *config)

@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "config/driver.h"
 #include "core/lease.h"
 #include "db/link/endpoint.h"
 #include "hook/hook.h"
@@ -105,6 +106,8 @@ struct config {
     char cgroup[CONFIG_TEXT_MAX], log_level[CONFIG_TEXT_MAX];
     char watchdog[CONFIG_TEXT_MAX], watchdog_device[CONFIG_PATH_MAX];
 
+    enum driver_id driver;
+    bool is_shipped[SCRIPT_COMMANDS];                 /* for each of the four hooks */
     char file[CONFIG_PATH_MAX];                       /* the main configuration file */
     struct config_origin origins[CONFIG_OPTIONS_MAX]; /* in the order of the table */
 };
@@ -180,11 +183,9 @@ bool config_paths_overlap(const char *a, const char *b);
 /* The facts for a hook that do not depend on the state of the lease. The other fields are empty. */
 struct hook_facts config_hook_facts(const struct config *config);
 
-/* Is the promote hook the shipped hook @name, such as "systemd"? */
-bool config_promotes_with(const struct config *config, const char *name);
+const struct driver *config_driver(const struct config *config);
 
 /* Has the user written the check, or the fence? A copy of a shipped hook counts as the user's. */
-bool config_hook_is_shipped(const char *path);
 bool config_has_own_check(const struct config *config);
 bool config_has_own_fence(const struct config *config);
 

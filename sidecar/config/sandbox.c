@@ -5,15 +5,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controller/controller.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
+
+static bool hook_fits_sandbox(const struct config *c, const char *hook)
+{
+    return driver_hook_is_shipped(hook, config_libexec_dir(c)) &&
+           driver_rows[driver_of_hook(hook, config_libexec_dir(c))].fits_sandbox;
+}
 
 const char *sandbox_custom_driver_option(const struct config *c)
 {
     const char *const hooks[][2] = {
         {"promote", c->promote}, {"demote", c->demote}, {"fence", c->fence}, {"check", c->check}};
-    char shipped[PATH_MAX];
 
     if (c->controller_command[0])
         return "controller_command";
@@ -21,11 +25,8 @@ const char *sandbox_custom_driver_option(const struct config *c)
         return "promote_command";
     if (c->extra_hooks[0])
         return "extra_hooks";
-    snprintf(shipped, sizeof shipped, "%s/hooks/%s", config_libexec_dir(c),
-             config_is_address_only(c) ? "address-only" : "systemd");
     for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
-        if (hooks[i][1][0] && strcmp(hooks[i][1], shipped) != 0 &&
-            controller_driver_of(hooks[i][1], config_libexec_dir(c)) != CONTROLLER_DRIVER_UNIT)
+        if (hooks[i][1][0] && !hook_fits_sandbox(c, hooks[i][1]))
             return hooks[i][0];
     return NULL;
 }

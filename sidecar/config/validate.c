@@ -21,20 +21,28 @@ static bool names_hook(const struct config_reader *r)
  * A unit, a command or a start script needs no custom hooks: the shipped hook serves as all four. It knows
  * only the controllers that it started, so it cannot be mixed with custom hooks.
  */
-static void set_shipped_hooks(struct config_reader *r)
+static void choose_driver(struct config_reader *r)
 {
     struct config *c = r->config;
-    char *const hooks[] = {c->promote, c->demote, c->fence, c->check};
-    const char *shipped = c->controller_unit[0]           ? "systemd"
-                          : c->controller_command[0]      ? "process"
-                          : c->scripts.promote_command[0] ? "scripts"
-                          : c->track_unit[0]              ? "address-only"
-                                                          : NULL;
+    char *const hooks[] = {[SCRIPT_PROMOTE] = c->promote,
+                           [SCRIPT_DEMOTE] = c->demote,
+                           [SCRIPT_CHECK] = c->check,
+                           [SCRIPT_FENCE] = c->fence};
+    const char *shipped = NULL;
 
     if (c->controller_unit[0] && c->controller_command[0])
         config_reject_option(r, "controller_command", "controller_unit is also set: remove one of them");
-    for (size_t i = 0; shipped && !names_hook(r) && i < ARRAY_SIZE(hooks); i++)
-        snprintf(hooks[i], CONFIG_PATH_MAX, "%s/hooks/%s", config_libexec_dir(c), shipped);
+    for (const struct driver *d = driver_rows; !shipped && d < driver_rows + DRIVERS; d++) {
+        const char *value = (const char *)c + option_find(d->option)->offset;
+
+        shipped = value[0] ? d->hook : NULL;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(hooks); i++) {
+        if (shipped && !names_hook(r))
+            snprintf(hooks[i], CONFIG_PATH_MAX, "%s/hooks/%s", config_libexec_dir(c), shipped);
+        c->is_shipped[i] = driver_hook_is_shipped(hooks[i], config_libexec_dir(c));
+    }
+    c->driver = driver_of_hook(c->promote, config_libexec_dir(c));
 }
 
 static void check_scripts(struct config_reader *r)
@@ -45,14 +53,14 @@ static void check_scripts(struct config_reader *r)
     if (c->controller_untracked && !config_has_own_fence(c))
         config_reject_option(r, "controller_untracked",
                              "needs a fence of your own: ours kills only the processes that it tracks");
-    if (s->run_as[0] && !s->promote_command[0] && !config_promotes_with(c, "process"))
+    if (s->run_as[0] && !s->promote_command[0] && !config_driver(c)->takes_run_as)
         config_reject_option(r, "run_as", "has no effect without promote_command or controller_command");
     for (enum script_option o = SCRIPT_DEMOTE; !s->promote_command[0] && o <= SCRIPT_PID_FILE; o++)
         if (scripts_value(s, o)[0])
             config_reject_option(r, script_options[o].name, "has no effect without promote_command");
     if (!s->promote_command[0])
         return;
-    if (!config_promotes_with(c, "scripts") || c->controller_unit[0] || c->controller_command[0] ||
+    if (!config_driver(c)->wraps_scripts || c->controller_unit[0] || c->controller_command[0] ||
         strcmp(c->promote, c->demote) != 0 || strcmp(c->promote, c->check) != 0 ||
         strcmp(c->promote, c->fence) != 0)
         config_reject_option(r, "promote_command",
@@ -315,7 +323,7 @@ void config_complete_and_check(struct config_reader *r)
 {
     struct config *c = r->config;
 
-    set_shipped_hooks(r);
+    choose_driver(r);
     check_scripts(r);
     complete_tracked_units(r);
     complete_address_only(r);

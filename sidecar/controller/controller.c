@@ -1,10 +1,8 @@
 #include "controller/controller.h"
 
 #include <inttypes.h>
-#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
-#include <sys/stat.h>
 
 #include "controller/freezer.h"
 #include "controller/process.h"
@@ -13,27 +11,6 @@
 #include "util/fsio.h"
 
 #define POLL_MAX_MS 20 /* a stop that cannot be confirmed must not keep a CPU busy */
-
-static bool is_shipped(const char *hook, const char *libexec_dir, const char *name)
-{
-    char path[PATH_MAX];
-    struct stat given, shipped;
-
-    snprintf(path, sizeof path, "%s/hooks/%s", libexec_dir, name);
-    return stat(hook, &given) == 0 && stat(path, &shipped) == 0 && given.st_dev == shipped.st_dev &&
-           given.st_ino == shipped.st_ino;
-}
-
-enum controller_driver controller_driver_of(const char *hook, const char *libexec_dir)
-{
-    if (is_shipped(hook, libexec_dir, "process"))
-        return CONTROLLER_DRIVER_PROCESS;
-    if (is_shipped(hook, libexec_dir, "scripts"))
-        return CONTROLLER_DRIVER_SCRIPTS;
-    if (is_shipped(hook, libexec_dir, "address-only"))
-        return CONTROLLER_DRIVER_ADDRESS_ONLY;
-    return is_shipped(hook, libexec_dir, "systemd") ? CONTROLLER_DRIVER_UNIT : CONTROLLER_DRIVER_CUSTOM;
-}
 
 /* Leaves out lost trees. The processes come first: while a promote lives, it can open a unit's gate. */
 static enum controller_state probe_tracked(const struct controller_ref *ref)

@@ -3,7 +3,7 @@
  * The one probe and the one kill of the controller. Sidecar, guardian, --orphan, the cleanup after a crash
  * and a failed promote all use them.
  *
- * Both always cover both drivers: the processes of the promote hook (process.h) and the units (unit.h). A
+ * Both always cover the processes of the promote hook (process.h) and the units (unit.h). A
  * custom hook may call a shipped one, and the configuration may have changed since the start.
  *
  * Any process, any thread. Only system calls are used, so a fence needs neither a disk nor a free pid. No
@@ -21,15 +21,6 @@
 /* In run_dir: see state/leader_file.h. */
 #define CONTROLLER_LEADER_FILE "leads"
 
-/* Which shipped hook checks the controller. The configuration selects it. */
-enum controller_driver {
-    CONTROLLER_DRIVER_CUSTOM,
-    CONTROLLER_DRIVER_PROCESS,
-    CONTROLLER_DRIVER_SCRIPTS,
-    CONTROLLER_DRIVER_UNIT,
-    CONTROLLER_DRIVER_ADDRESS_ONLY,
-};
-
 /* Only run_dir is required. The rest finds the controller even if its records are missing. */
 struct controller_ref {
     const char *run_dir;
@@ -38,9 +29,6 @@ struct controller_ref {
     struct tree trees[TREE_MAX]; /* the supervisors that the caller knows */
     bool promote_begun;          /* a promote has begun: without a record, its processes count as lost */
 };
-
-/* The driver whose shipped hook, in @libexec_dir/hooks, is the file @hook. A copy is a custom hook. */
-enum controller_driver controller_driver_of(const char *hook, const char *libexec_dir);
 
 enum controller_state controller_probe(const struct controller_ref *ref);
 

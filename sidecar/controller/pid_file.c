@@ -1,13 +1,11 @@
 #include "controller/pid_file.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "proc/cgroup.h"
 #include "proc/pidref.h"
 #include "proc/tree.h"
 #include "proc/user.h"
@@ -22,128 +20,93 @@
 #define EXEC_MS           1000 /* a shell writes the file before its child has become the program */
 #define CLOCK_STEP_MAX_MS (UINT64_C(24) * 3600 * 1000)
 #define STEM_LENGTH       3 /* an upgrade may change the version in a name */
-#define YOUNG_MS          60000
-#define UNREAD_FILE       "-"
+#define LINKS_MAX         32
+#define ANY_USER          ((uid_t)-1)
 
-/* ---------------------------------------------------------------- identities */
+/* ---------------------------------------------------------------- the file */
 
-struct identity {
-    char user[64], name[20], file[64];
-    uid_t uid;
-};
-
-static void make_word(char *text)
+/* The *author* is who decides what we read at a path: root alone (0), one more user, or ANY_USER. */
+static void add_author(uid_t *author, uid_t uid)
 {
-    for (; *text; text++)
-        if (!isgraph((unsigned char)*text))
-            *text = '_';
+    if (uid != 0)
+        *author = *author == 0 || *author == uid ? uid : ANY_USER;
 }
 
-/* -ESRCH also for a thread, because threads and processes share their numbers. */
-static int read_identity(pid_t pid, struct identity *ret)
+static int open_at(int directory, const char *name, struct stat *ret_stat)
 {
-    char status[1024] = "", file[PATH_MAX] = UNREAD_FILE;
-    int leader, r = fsio_read(FORMAT(64, "/proc/%d/status", (int)pid), status, sizeof status, NULL);
+    int fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 
-    if (r < 0 && r != -EFBIG)
-        return r;
-    status[sizeof status - 1] = '\0';
-    const char *tgid = strstr(status, "\nTgid:"), *uid = strstr(status, "\nUid:");
+    if (fd >= 0 && fstat(fd, ret_stat) == 0)
+        return fd;
+    int r = -errno;
 
-    if (!tgid || !uid || sscanf(status, "Name: %19[^\n]", ret->name) != 1 ||
-        sscanf(tgid, " Tgid: %d", &leader) != 1 || sscanf(uid, " Uid: %u", &ret->uid) != 1)
-        return -EIO;
-    if (readlink(FORMAT(64, "/proc/%d/exe", (int)pid), file, sizeof file - 1) > 0)
-        *strchrnul(basename(file), ' ') = '\0'; /* " (deleted)", after an upgrade */
-    snprintf(ret->file, sizeof ret->file, "%s", basename(file));
-    user_format(ret->uid, ret->user, sizeof ret->user);
-    make_word(ret->user);
-    make_word(ret->name);
-    make_word(ret->file);
-    return leader == pid ? 0 : -ESRCH;
+    closep(&fd);
+    return r;
 }
 
-static void format_identity(const struct identity *id, char ret[PID_FILE_IDENTITY_SIZE])
+/* Replaces @path with the target of @link, followed by @rest. */
+static int expand_link(int link, const char *rest, char path[PATH_MAX])
 {
-    snprintf(ret, PID_FILE_IDENTITY_SIZE, "%s %s %s", id->user, id->name, id->file);
+    char target[PATH_MAX];
+    ssize_t length = readlinkat(link, "", target, sizeof target);
+
+    if (length < 0)
+        return -errno;
+    if ((size_t)length + strlen(rest) >= sizeof target)
+        return -ENAMETOOLONG;
+    strcpy(target + length, rest);
+    strcpy(path, target);
+    return 0;
 }
 
-static bool parse_identity(const char *text, struct identity *ret)
+/* Like open() with O_PATH, but adds the owner of each link to @author. Returns a negative errno on failure.
+ */
+static int open_by_steps(const char *whole_path, struct stat *ret_stat, uid_t *author)
 {
-    return sscanf(text, "%63s %19s %63s", ret->user, ret->name, ret->file) == 3;
+    char path[PATH_MAX];
+    const char *rest = format_text(path, sizeof path, "%s", whole_path);
+    _cleanup_(closep) int at = AT_FDCWD;
+
+    for (unsigned links = 0; links < LINKS_MAX;) {
+        size_t length = *rest == '/' ? 1 : strcspn(rest, "/");
+        int next = open_at(at, FORMAT(PATH_MAX, "%.*s", (int)length, rest), ret_stat);
+
+        rest += length;
+        if (next >= 0 && S_ISLNK(ret_stat->st_mode)) {
+            int r = expand_link(next, rest, path);
+
+            close(next);
+            if (r < 0)
+                return r;
+            add_author(author, ret_stat->st_uid);
+            rest = path;
+            links++;
+            continue;
+        }
+        rest += strspn(rest, "/");
+        if (next < 0 || !*rest)
+            return next;
+        closep(&at);
+        at = next;
+    }
+    return -ELOOP;
 }
 
-static const char *load_identity(const char *run_dir, const char *name, char ret[PID_FILE_IDENTITY_SIZE])
+/* Many users have a group of their own, and a umask of 002. Anybody may have made a hard link. */
+static bool is_shared(const struct stat *st)
 {
-    return fsio_read(FSIO_PATH(run_dir, name), ret, PID_FILE_IDENTITY_SIZE, NULL) == 0 ? ret : "";
-}
-
-static uint64_t age_ms(uint64_t process)
-{
-    return sub_u64(clocks_boot_ns() / NS_PER_MS,
-                   pidref_start_ticks(process) * 1000 / (uint64_t)sysconf(_SC_CLK_TCK));
-}
-
-void pid_file_learn(const char *run_dir, uint64_t process)
-{
-    char text[PID_FILE_IDENTITY_SIZE], known[PID_FILE_IDENTITY_SIZE];
-    struct identity id;
-
-    if (read_identity(pidref_pid(process), &id) < 0 || !pidref_alive(process))
-        return;
-    format_identity(&id, text);
-    /* If this fails, a copy is only probable. */
-    if (strcmp(text, load_identity(run_dir, PID_FILE_OWN_IDENTITY, known)) != 0)
-        fsio_replace_printf(FSIO_PATH(run_dir, PID_FILE_OWN_IDENTITY), 0644, "%s", text);
-}
-
-void pid_file_learn_if_young(const char *run_dir, uint64_t process)
-{
-    if (age_ms(process) < YOUNG_MS)
-        pid_file_learn(run_dir, process);
-}
-
-/* ---------------------------------------------------------------- the verdict */
-
-/* A step of the wall clock makes a process seem younger. So that alone does not outweigh its program. */
-enum pid_owner pid_file_judge(struct pid_evidence e)
-{
-    if (e.program == PID_PROGRAM_OTHER)
-        return PID_FOREIGN;
-    if (!e.start_fits)
-        return e.program != PID_PROGRAM_SIMILAR && e.user_fits ? PID_UNKNOWN : PID_FOREIGN;
-    if (e.program == PID_PROGRAM_SAME)
-        return e.user_fits ? PID_COPY : PID_PROBABLE;
-    return e.program == PID_PROGRAM_UNKNOWN && e.user_fits ? PID_PROBABLE : PID_UNKNOWN;
-}
-
-/* The identity that fits best counts. */
-static void compare(const struct identity *id, const char *known_text, struct pid_file *f)
-{
-    struct identity known;
-
-    if (!parse_identity(known_text, &known))
-        return;
-    bool similar = strcmp(id->file, known.file) == 0 || strncmp(id->name, known.name, STEM_LENGTH) == 0 ||
-                   wordlist_has("bash busybox dash", id->file) || age_ms(f->process) < EXEC_MS;
-    enum pid_program program = strcmp(id->name, known.name) == 0 ? PID_PROGRAM_SAME
-                               : similar                         ? PID_PROGRAM_SIMILAR
-                                                                 : PID_PROGRAM_OTHER;
-
-    if (program <= f->evidence.program)
-        return;
-    f->evidence.program = program;
-    f->evidence.user_fits = strcmp(id->user, known.user) == 0;
+    return (st->st_mode & S_IWOTH) ||
+           (st->st_uid == 0 && (st->st_nlink > 1 || ((st->st_mode & S_IWGRP) && st->st_gid != 0)));
 }
 
 /* Returns the pid, 0 if the file has none, or a negative errno. A power cut can leave it empty, or zeroed. */
-static pid_t read_pid(const char *path, struct stat *ret_stat, bool *ret_removable)
+static pid_t read_pid(const char *path, struct stat *ret_stat, uid_t *author, bool *ret_removable)
 {
     char text[64] = "", *end;
-    _cleanup_(closep) int found = open(path, O_PATH | O_CLOEXEC);
+    _cleanup_(closep) int found = open_by_steps(path, ret_stat, author);
 
-    if (found < 0 || fstat(found, ret_stat) < 0)
-        return errno == ENOENT ? 0 : -errno;
+    if (found < 0)
+        return found == -ENOENT ? 0 : found;
     if (!S_ISREG(ret_stat->st_mode))
         return -EBADMSG;
     _cleanup_(closep) int fd = fsio_reopen_read_only(found);
@@ -152,10 +115,134 @@ static pid_t read_pid(const char *path, struct stat *ret_stat, bool *ret_removab
         return fd < 0 ? fd : -errno;
     long pid = strtol(text, &end, 10);
 
+    add_author(author, is_shared(ret_stat) ? ANY_USER : ret_stat->st_uid);
     *ret_removable = !end[strspn(end, BLANKS)] && ret_stat->st_size < (off_t)sizeof text;
     if (pid < 0 || pid >= 1L << PIDREF_PID_BITS || !strchr(BLANKS, *end) || (pid == 0 && !*ret_removable))
         return -EBADMSG;
     return (pid_t)pid;
+}
+
+#define DIRECTORY_OF(path) FORMAT(PATH_MAX, "%.*s", (int)(basename(path) - (path)), path)
+
+int pid_file_remove(const char *path)
+{
+    struct stat st = {0};
+    uid_t author = 0;
+
+    if (geteuid() != 0)
+        return unlink(path) == 0 || truncate(path, 0) == 0 ? 0 : -errno;
+    _cleanup_(closep) int directory = open_by_steps(DIRECTORY_OF(path), &st, &author);
+
+    if (directory < 0)
+        return directory;
+    if (author != 0 && author != st.st_uid)
+        return -EPERM;
+    return unlinkat(directory, basename(path), 0) < 0 ? -errno : 0;
+}
+
+static bool runs_as_user(const char *run_as)
+{
+    return run_as[0] && strcmp(run_as, "root") != 0;
+}
+
+/* -ENODATA: no identity tells. */
+static int find_writer(const char *run_as, const char *run_dir, struct user *ret)
+{
+    const struct identities known = identity_load_known(run_dir, "");
+
+    if (runs_as_user(run_as))
+        return user_find(run_as, ret);
+    for (const struct identity *id = known.list; id < known.list + known.count; id++)
+        if (id->writer == IDENTITY_WRITER_USER && sscanf(id->user, "%u%c", &ret->uid, &(char){0}) == 1)
+            return 0; /* a user from a name service */
+        else if (id->writer != IDENTITY_WRITER_UNKNOWN)
+            return id->writer == IDENTITY_WRITER_USER ? user_find(id->user, ret) : 0;
+    return -ENODATA;
+}
+
+/* A boot empties /run, and only root can make a directory there. The old start has usually done that. */
+void pid_file_make_directory(const char *path, const char *run_as, const char *run_dir, bool start)
+{
+    const char *directory = DIRECTORY_OF(path);
+    const char *name = directory + (starts_with(directory, "/var/") ? strlen("/var") : 0);
+    struct user user = {0};
+
+    if (!starts_with(name, "/run/") || strchr(name + strlen("/run/"), '/') != strrchr(name, '/') ||
+        fsio_exists(directory))
+        return;
+    int r = find_writer(run_as, run_dir, &user);
+
+    if ((r < 0 && !(r == -ENODATA && start)) || mkdir(directory, 0755) < 0)
+        return;
+    if (chmod(directory, 0755) < 0 || lchown(directory, user.uid, user.gid) < 0)
+        rmdir(directory);
+}
+
+/* ---------------------------------------------------------------- the verdict */
+
+enum pid_owner pid_file_judge(struct pid_evidence e)
+{
+    bool is_program = e.program >= PID_PROGRAM_VERSION;
+    bool is_unknown = e.program == PID_PROGRAM_UNKNOWN;
+
+    if (e.program == PID_PROGRAM_OTHER)
+        return PID_FOREIGN;
+    /* A step of the wall clock makes a process seem younger. Many others share an interpreter with it. */
+    if (!e.start_fits)
+        return e.user_fits && (is_unknown || (is_program && (e.same_arguments || e.same_name))) ? PID_UNKNOWN
+                                                                                                : PID_FOREIGN;
+    if (e.program == PID_PROGRAM_SAME && e.file_fits && (e.is_root ? e.same_arguments : e.user_fits))
+        return PID_COPY;
+    if (!e.scripts_may_use)
+        return PID_UNKNOWN;
+    return is_program || (is_unknown && e.user_fits) ? PID_PROBABLE : PID_UNKNOWN;
+}
+
+static enum pid_program compare_program(const struct pid_file *f, const struct identity *known)
+{
+    const struct identity *id = &f->identity;
+    bool same_file = id->path != 0 && strcmp(id->file, known->file) == 0;
+    bool same_name = strcmp(id->name, known->name) == 0;
+
+    if (same_file && (known->path != 0 ? id->path == known->path : same_name)) /* 0.5.0 publishes no path */
+        return PID_PROGRAM_SAME;
+    if (same_name && (same_file || id->path == 0 || known->path == 0 || id->arguments == known->arguments))
+        return PID_PROGRAM_VERSION;
+    bool is_similar = strcmp(id->file, known->file) == 0 ||
+                      strncmp(id->name, known->name, STEM_LENGTH) == 0 ||
+                      wordlist_has("bash busybox dash", id->file) || pidref_age_ms(f->process) < EXEC_MS;
+
+    return is_similar ? PID_PROGRAM_SIMILAR : PID_PROGRAM_OTHER;
+}
+
+/* The identity that fits best counts. */
+static void compare(struct pid_file *f, const struct identity *known)
+{
+    const struct identity *id = &f->identity;
+    enum pid_program program = compare_program(f, known);
+    struct pid_evidence *e = &f->evidence;
+
+    if (program < e->program)
+        return;
+    if (program > e->program)
+        *e = (struct pid_evidence){program};
+    e->user_fits |= strcmp(id->user, known->user) == 0;
+    e->same_name |= strcmp(id->name, known->name) == 0;
+    e->same_arguments |= id->arguments != 0 && id->arguments == known->arguments;
+}
+
+/* The file's author must not make us, or a script, kill what the author could not kill. */
+static void compare_users(struct pid_file *f, uid_t author, const char *run_as, const char *run_dir)
+{
+    struct pid_evidence *e = &f->evidence;
+    struct user user = {.uid = geteuid()};
+    bool is_known = !runs_as_user(run_as) || user_load(run_dir, run_as, &user) == 0;
+
+    if (runs_as_user(run_as))
+        e->user_fits = is_known && user.uid == f->identity.uid;
+    e->is_root = f->identity.uid == 0;
+    e->file_fits = author == 0 || author == f->identity.uid;
+    e->scripts_may_use = e->file_fits || (is_known && author == user.uid);
 }
 
 static struct pid_file end_probe(struct pid_file f, int error)
@@ -169,36 +256,31 @@ static struct pid_file end_probe(struct pid_file f, int error)
 struct pid_file pid_file_probe(const char *path, const char *run_as, const char *run_dir,
                                const char *holder_identity)
 {
-    char known[PID_FILE_IDENTITY_SIZE];
     struct pid_file f = {.evidence.user_fits = true};
     struct pidref_stat process;
-    struct identity id;
     struct stat st = {0};
-    struct user user;
-    pid_t pid = read_pid(path, &st, &f.removable);
+    uid_t author = 0;
+    pid_t pid = path[0] ? read_pid(path, &st, &author, &f.removable) : 0;
     int r = pid > 0 ? pidref_read_stat(pid, &process) : pid;
 
     if (pid <= 0 || r < 0 || process.is_zombie)
         return end_probe(f, r);
     f.process = pidref_make(pid, process.start_ticks);
+    f.writer = st.st_uid == 0 ? IDENTITY_WRITER_ROOT : IDENTITY_WRITER_USER;
     f.owner = tree_find_part(run_dir, pid) >= 0 ? PID_TRACKED : PID_FOREIGN;
     if (f.owner == PID_TRACKED || pid == 1 || pid == getpid())
         return f;
-    r = read_identity(pid, &id);
+    r = identity_read(pid, &f.identity);
     if (!pidref_alive(f.process))
         return end_probe(f, 0);
     if (r < 0)
         return r == -ESRCH ? f : end_probe(f, r);
-    format_identity(&id, f.identity);
-    compare(&id, load_identity(run_dir, PID_FILE_OWN_IDENTITY, known), &f);
-    compare(&id, load_identity(run_dir, PID_FILE_HOLDER_IDENTITY, known), &f);
-    compare(&id, holder_identity, &f);
-    if (run_as[0] && strcmp(run_as, "root") != 0)
-        f.evidence.user_fits = user_load(run_dir, run_as, &user) == 0 && user.uid == id.uid;
-    /* The file's owner must not make us kill what it could not kill itself. */
-    f.evidence.user_fits = f.evidence.user_fits && (st.st_uid == 0 || st.st_uid == id.uid);
-    uint64_t younger_ms = sub_u64(clocks_wall_ms(), age_ms(f.process) + (uint64_t)st.st_mtime * 1000);
+    const struct identities known = identity_load_known(run_dir, holder_identity);
+    uint64_t younger_ms = sub_u64(clocks_wall_ms(), pidref_age_ms(f.process) + (uint64_t)st.st_mtime * 1000);
 
+    for (size_t i = 0; i < known.count; i++)
+        compare(&f, &known.list[i]);
+    compare_users(&f, author, run_as, run_dir);
     f.evidence.start_fits = younger_ms <= START_SLACK_MS;
     f.owner = younger_ms > CLOCK_STEP_MAX_MS ? PID_FOREIGN : pid_file_judge(f.evidence);
     return f;
@@ -206,49 +288,31 @@ struct pid_file pid_file_probe(const char *path, const char *run_as, const char 
 
 /* ---------------------------------------------------------------- texts */
 
-/* A daemon leaves its parent, but stays in the cgroup of what has started it. */
-static void describe_origin(pid_t pid, char *ret, size_t size)
-{
-    char cgroup[CGROUP_PATH_MAX] = "";
-    struct pidref_stat stat;
-    struct identity parent;
-    const char *unit = cgroup_of_pid(pid, cgroup) == 0 ? basename(cgroup) : "", *type = strrchr(unit, '.');
-
-    if (type && strcmp(type, ".service") == 0)
-        snprintf(ret, size, ", started by the unit %s", unit);
-    else if (starts_with(unit, "session-"))
-        snprintf(ret, size, ", started in a login (%s)", unit);
-    else if (pidref_read_stat(pid, &stat) == 0 && stat.parent > 1 && read_identity(stat.parent, &parent) == 0)
-        snprintf(ret, size, ", a child of process %d (%s)", (int)stat.parent, parent.name);
-}
-
 const char *pid_file_describe(const struct pid_file *f, char ret[PROBLEM_TEXT_SIZE])
 {
-    struct identity id = {0};
-    char origin[160] = "";
+    return identity_describe(pidref_pid(f->process), &f->identity, ret);
+}
 
-    parse_identity(f->identity, &id);
-    describe_origin(pidref_pid(f->process), origin, sizeof origin);
-    return format_text(ret, PROBLEM_TEXT_SIZE, "process %d (%s, user %s)%s", (int)pidref_pid(f->process),
-                       id.name, id.user, origin);
+static const char *explain_doubt(struct pid_evidence e)
+{
+    if (!e.user_fits && !(e.is_root && e.same_arguments))
+        return "its user does not fit";
+    if (!e.file_fits)
+        return "another user can write the pid file";
+    if (!e.start_fits)
+        return "it is younger than the pid file";
+    return e.program == PID_PROGRAM_SAME ? "its arguments differ" : "its program is not proved";
 }
 
 void pid_file_explain(const struct pid_file *f, const char *path, struct problem *ret)
 {
-    struct identity id = {0};
-
-    if (f->error != 0) {
+    if (f->error != 0)
         problem_set(ret, "%s: %s\ncorrect pid_file, or repair that file", path,
                     f->error == EBADMSG ? "it does not begin with a pid" : strerror(f->error));
-        return;
-    }
-    parse_identity(f->identity, &id);
-    problem_set(ret,
-                "process %d (%s, user %s) may be the controller, but %s\n"
-                "stop it if it is, else remove %s",
-                (int)pidref_pid(f->process), id.name, id.user,
-                !f->evidence.user_fits    ? "its user, or the pid file's, does not fit"
-                : !f->evidence.start_fits ? "it is younger than the pid file"
-                                          : "its program is not proved",
-                path);
+    else
+        problem_set(ret,
+                    "process %d (%s, user %s) may be the controller, but %s\n"
+                    "stop it if it is, else remove %s",
+                    (int)pidref_pid(f->process), f->identity.name, f->identity.user,
+                    explain_doubt(f->evidence), path);
 }

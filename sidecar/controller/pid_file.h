@@ -1,22 +1,16 @@
 #pragma once
 /*
  * Whose process does the controller's pid file name (R32)? The file may be stale, and the controller's user
- * can write any number into it.
- *
- * An identity is three words: a process's user, its name, and the name of its program file. A member records
- * that of its own start, and that of the last holder. So a host knows the controller before it has led.
+ * can write any number into it, or replace it with a link.
  *
  * Any process, any thread. The functions can block on a file system, and see proc/user.h.
  */
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "util/problem.h"
+#include "controller/identity.h"
 
-#define PID_FILE_IDENTITY_SIZE   160
-#define PID_FILE_OWN_IDENTITY    "identity" /* in run_dir */
-#define PID_FILE_HOLDER_IDENTITY "identity.holder"
-#define PID_FILE_COPY_RECORD     "copy.record" /* record.h: a probable copy that is being stopped */
+#define PID_FILE_COPY_RECORD "copy.record" /* record.h: a probable copy that is being stopped */
 
 enum pid_owner {
     PID_NONE,     /* there is no file, or its process has ended */
@@ -27,13 +21,23 @@ enum pid_owner {
     PID_UNKNOWN,
 };
 
-enum pid_program { PID_PROGRAM_UNKNOWN, PID_PROGRAM_OTHER, PID_PROGRAM_SIMILAR, PID_PROGRAM_SAME };
+/* How a process compares with the daemon's identity. */
+enum pid_program {
+    PID_PROGRAM_UNKNOWN, /* no host has started the daemon yet */
+    PID_PROGRAM_OTHER,
+    PID_PROGRAM_SIMILAR, /* it may not have called exec() yet */
+    PID_PROGRAM_VERSION, /* probably another version of the executable, or one that we cannot read */
+    PID_PROGRAM_SAME,    /* the same executable */
+};
 
 /* What is known of a live process outside our trees. */
 struct pid_evidence {
-    enum pid_program program; /* similar: it may be another version, or not have run exec() yet */
+    enum pid_program program;
     bool user_fits;
     bool start_fits; /* it is not younger than the pid file */
+    bool is_root, same_arguments, same_name;
+    bool file_fits;       /* whoever can write the pid file could signal the process, too */
+    bool scripts_may_use; /* ... or do all that the scripts can do */
 };
 
 /* Pure. */
@@ -44,21 +48,25 @@ struct pid_file {
     uint64_t process; /* pidref; 0: none lives */
     bool removable;   /* the file exists, and has at most a number */
     int error;        /* why the file or its process could not be read; else 0 */
+    enum identity_writer writer;
     struct pid_evidence evidence;
-    char identity[PID_FILE_IDENTITY_SIZE]; /* of a process outside our trees */
+    struct identity identity; /* of a process outside our trees */
 };
 
 /* @run_as and @holder_identity may be empty. The latter counts beside those in @run_dir. */
 struct pid_file pid_file_probe(const char *path, const char *run_as, const char *run_dir,
                                const char *holder_identity);
 
-/* Records the identity of the controller's @process. */
-void pid_file_learn(const char *run_dir, uint64_t process);
+/* Removes or empties a stale file. Root follows no link of another user for that. 0 or a negative errno. */
+int pid_file_remove(const char *path);
 
-/* The same in its first minute only: a daemon may change its name or user after it has written the file. */
-void pid_file_learn_if_young(const char *run_dir, uint64_t process);
+/*
+ * Makes a missing directory directly in /run, for the user that writes the file (R32.12). With root's
+ * scripts, that user is unknown until a host has started the daemon. Then only a @start makes it, for root.
+ */
+void pid_file_make_directory(const char *path, const char *run_as, const char *run_dir, bool start);
 
-/* "process 7 (appd, user app), started by the unit cron.service". Returns @ret. */
+/* As identity_describe(). */
 const char *pid_file_describe(const struct pid_file *file, char ret[PROBLEM_TEXT_SIZE]);
 
 /* Why a PID_PROBABLE or PID_UNKNOWN gets no signal, and what to do. */

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The one search through all processes of the host. It is the last resort for processes that nothing tracks.
+ * A search through all processes of the host. It is the last resort for processes that nothing tracks.
  *
  * A search skips zombies, the caller, and processes that this user may not inspect. A search for tags can
  * hang if a process hangs in the kernel, so the event loop may only search by session.

@@ -49,15 +49,14 @@ static void describe_controller(const struct config *c, struct member_setting *r
         member_setting_set(ret, units, count);
     else if (c->controller_command[0])
         describe_command(c->controller_command, ret);
-    else if (!config_promotes_with(c, "process") && !config_promotes_with(c, "systemd"))
+    else if (!config_driver(c)->has_conf_file)
         set_text(ret, "its own hooks");
 }
 
 static void describe_scripts(const struct node *n, struct member_setting *ret)
 {
-    char own[PID_FILE_IDENTITY_SIZE];
-    bool has_own =
-        fsio_read(FSIO_PATH(n->config->run_dir, PID_FILE_OWN_IDENTITY), own, sizeof own, NULL) == 0;
+    char own[IDENTITY_TEXT_SIZE];
+    bool has_own = fsio_read(FSIO_PATH(n->config->run_dir, IDENTITY_OWN_FILE), own, sizeof own, NULL) == 0;
 
     member_setting_set_scripts(ret, has_own ? own : n->escapes.holder_identity);
 }
@@ -239,7 +238,7 @@ void detail_publish(struct node *n)
 
     if (n->lease.name.state != LEASE_NAME_OURS) /* R10 */
         return;
-    if (c->scripts.promote_command[0])
+    if (config_driver(c)->wraps_scripts)
         describe_scripts(n, &d.settings[SETTING_CONTROLLER]);
     else
         describe_controller(c, &d.settings[SETTING_CONTROLLER]);

@@ -13,27 +13,9 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
-static bool uses_scripts(const struct node *n)
-{
-    return n->config->scripts.promote_command[0] != '\0';
-}
-
 /* ---------------------------------------------------------------- a promote that leaves no process */
 
-/* A copy or a wrapper of such a hook names it, or the variable for its configuration. */
-static bool part_needs_no_process(const char *path)
-{
-    static const char *const marks[] = {"GALERA_LEASE_EVENT_SCHEDULER_CONF", "GALERA_LEASE_FLOATING_IP_CONF",
-                                        "hooks/event-scheduler", "hooks/floating-ip"};
-    char text[8192];
-
-    for (size_t i = 0; i < ARRAY_SIZE(marks) && fsio_read_beginning(path, text, sizeof text); i++)
-        if (strstr(text, marks[i]))
-            return true;
-    return false;
-}
-
-static bool needs_no_process(const char *hook)
+static bool needs_no_process(const char *hook, const char *libexec_dir)
 {
     _cleanup_(globfree) glob_t parts = {0};
     struct stat st;
@@ -41,7 +23,8 @@ static bool needs_no_process(const char *hook)
     if (stat(hook, &st) < 0 || fsio_glob(hook, S_ISDIR(st.st_mode) ? "/*" : "", 0, &parts) != 0)
         return false;
     for (size_t i = 0; i < parts.gl_pathc; i++)
-        if (!part_needs_no_process(parts.gl_pathv[i]))
+        if (!driver_hook_is_shipped(parts.gl_pathv[i], libexec_dir) ||
+            driver_of_hook(parts.gl_pathv[i], libexec_dir) != DRIVER_HOOKS)
             return false;
     return true;
 }
@@ -81,7 +64,7 @@ void escapes_begin_hook(struct node *n)
 
 void escapes_take_line(struct node *n, const char *line)
 {
-    if (!uses_scripts(n) || !starts_with(line, SCRIPTS_NOTICE))
+    if (!config_driver(n->config)->wraps_scripts || !starts_with(line, SCRIPTS_NOTICE))
         return;
     if (starts_with(line, SCRIPTS_ROGUE_NOTICE))
         utf8_copy(n->escapes.rogue, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_ROGUE_NOTICE));
@@ -92,6 +75,12 @@ static void queue_alarm(struct node *n)
 {
     n->escapes.alarm_due = true;
     strcpy(n->escapes.alarm_text, n->escapes.rogue);
+}
+
+void escapes_report_copy(struct node *n, const char *text)
+{
+    n->escapes.alarm_due = n->escapes.only_reported = true;
+    utf8_copy(n->escapes.alarm_text, DETAIL_TEXT_SIZE, text);
 }
 
 static void on_line(void *userdata, const char *line)
@@ -119,9 +108,10 @@ void escapes_init(struct node *n, const struct lease_saved_state *saved)
 
     if (!expects_controller(saved) || saved->adopt)
         user_forget(c->run_dir);
-    n->escapes.needs_no_process = config_has_own_check(c) && needs_no_process(c->promote);
+    n->escapes.needs_no_process =
+        config_has_own_check(c) && needs_no_process(c->promote, config_libexec_dir(c));
     if (expects_controller(saved) || n->escapes.needs_no_process ||
-        !(uses_scripts(n) || config_has_own_check(c)) ||
+        !(config_driver(c)->wraps_scripts || config_has_own_check(c)) ||
         controller_probe(&(struct controller_ref){.run_dir = c->run_dir}) != CONTROLLER_STOPPED)
         return;
     facts.promote_cgroup = n->cgroups.controller;
@@ -150,16 +140,16 @@ void escapes_end_hook(struct node *n, enum hook_outcome outcome)
 
 /* ---------------------------------------------------------------- identities */
 
-void escapes_observe_members(struct node *n)
+bool escapes_observe_members(struct node *n)
 {
     size_t count;
     const struct rows_member *members = client_members(n->client, &count);
     const char *identity = rows_controller_identity(members, count);
 
-    if (!n->config->scripts.pid_file[0] || !identity[0] || strlen(identity) >= PID_FILE_IDENTITY_SIZE ||
-        strcmp(identity, n->escapes.holder_identity) == 0)
-        return;
-    if (fsio_replace_printf(FSIO_PATH(n->config->run_dir, PID_FILE_HOLDER_IDENTITY), 0644, "%s", identity) ==
-        0)
-        strcpy(n->escapes.holder_identity, identity);
+    if (!config_driver(n->config)->wraps_scripts || !identity[0] || strlen(identity) >= IDENTITY_TEXT_SIZE ||
+        strcmp(identity, n->escapes.holder_identity) == 0 ||
+        fsio_replace_printf(FSIO_PATH(n->config->run_dir, IDENTITY_HOLDER_FILE), 0644, "%s", identity) < 0)
+        return false;
+    strcpy(n->escapes.holder_identity, identity);
+    return true;
 }

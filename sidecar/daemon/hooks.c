@@ -38,7 +38,7 @@ static void on_hook_line(void *userdata, const char *line)
 
     escapes_take_line(n, line);
     /* Other hooks may print secrets, and the cause of a failure goes into the database. */
-    if (n->hooks.kind == LEASE_HOOK_PROMOTE && config_promotes_with(n->config, "systemd") &&
+    if (n->hooks.kind == LEASE_HOOK_PROMOTE && config_driver(n->config)->prints_no_secret &&
         n->hooks.run.current_part + 1 == n->hooks.run.part_count)
         snprintf(n->hooks.last_line, sizeof n->hooks.last_line, "%s", line);
     bool repeats =

@@ -230,7 +230,8 @@ static void on_members(struct node *n, const struct client_answer *a)
         }
         requests_query_unfinished(n);
         starts_observe_members(n);
-        escapes_observe_members(n);
+        if (escapes_observe_members(n))
+            copy_watch_search_now(n);
         detail_publish(n);
         floating_ips_observe_use(n);
         floating_ips_compare_networks(n);
@@ -344,6 +345,7 @@ static void on_tick(void *userdata)
 
     client_tick(n->client, clocks_boot_ns());
     rehearsals_tick(n);
+    copy_watch_tick(n);
     fitness_update_endpoint(n);
     status_post_with_details(n);
     http_child_supervise(n);
@@ -425,6 +427,8 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
         r = loop_watch(n->loop, saver_fd(n->saver), on_saved, n);
     if (r >= 0)
         r = hooks_init(n);
+    if (r >= 0)
+        r = copy_watch_init(n, saved->adopt);
     if (r >= 0)
         r = floating_ips_init(n);
     if (r >= 0)

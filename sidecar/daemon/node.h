@@ -13,6 +13,7 @@
 #include "config/config.h"
 #include "daemon/condition.h"
 #include "daemon/controller_watch.h"
+#include "daemon/copy_watch.h"
 #include "daemon/crash_cleanup.h"
 #include "daemon/crashes.h"
 #include "daemon/detail.h"
@@ -99,6 +100,7 @@ struct node {
     struct controller_watch controller;
     struct hooks hooks;
     struct escapes escapes;
+    struct copy_watch *copy_watch; /* NULL: the controller has no scripts */
     struct floating_ips floating_ips;
     struct unit_watch unit_watch;
     struct packages packages;

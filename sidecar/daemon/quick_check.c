@@ -16,7 +16,7 @@ static bool pid_file_agrees(const struct quick_check *q)
         pid_file_probe(q->scripts->pid_file, q->scripts->run_as, q->command.run_dir, "");
 
     if (f.owner == PID_TRACKED)
-        pid_file_learn_if_young(q->command.run_dir, f.process);
+        identity_refresh(q->command.run_dir, f.process, f.writer);
     if (q->outcome == HOOK_OK)
         return f.owner == PID_TRACKED;
     return f.owner == PID_NONE && !fsio_exists(FSIO_PATH(q->command.run_dir, PID_FILE_COPY_RECORD));
@@ -26,11 +26,11 @@ static bool is_as_expected(const struct quick_check *q)
 {
     const struct command *c = &q->command;
 
-    if (q->driver == CONTROLLER_DRIVER_ADDRESS_ONLY)
+    if (q->driver == DRIVER_ADDRESS_ONLY)
         return unit_gate_is_open(c->run_dir) == (q->outcome == HOOK_OK);
-    if (q->driver == CONTROLLER_DRIVER_UNIT)
+    if (q->driver == DRIVER_UNIT)
         return q->outcome == HOOK_OK ? unit_known_running(c->run_dir) : unit_known_stopped(c->run_dir);
-    if (q->driver == CONTROLLER_DRIVER_SCRIPTS && !pid_file_agrees(q))
+    if (q->driver == DRIVER_SCRIPTS && !pid_file_agrees(q))
         return false;
     return q->outcome == HOOK_OK ? command_known_running(c) : command_known_stopped(c);
 }
@@ -49,8 +49,7 @@ int quick_check_init(struct quick_check *q, const struct config *c)
 {
     *q = (struct quick_check){
         .scripts = &c->scripts,
-        .driver = c->scripts.check_command[0] ? CONTROLLER_DRIVER_CUSTOM
-                                              : controller_driver_of(c->check, config_libexec_dir(c)),
+        .driver = config_has_own_check(c) ? DRIVER_HOOKS : driver_of_hook(c->check, config_libexec_dir(c)),
         .command = {.run_dir = c->run_dir, .state_dir = c->state_dir, .lease = c->name, .member = c->member}};
     q->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     return q->fd < 0 ? -errno : 0;
@@ -58,11 +57,11 @@ int quick_check_init(struct quick_check *q, const struct config *c)
 
 bool quick_check_start(struct quick_check *q, uint32_t id, enum hook_outcome expected, bool scan_rogue)
 {
-    if (q->busy || q->driver == CONTROLLER_DRIVER_CUSTOM)
+    if (q->busy || q->driver == DRIVER_HOOKS)
         return false;
     q->id = id;
     q->outcome = expected;
-    q->command.scan_rogue = scan_rogue;
+    q->command.scan_rogue = scan_rogue && q->driver != DRIVER_SCRIPTS; /* see daemon/copy_watch.h */
     q->busy = thread_start_detached(check_thread, q, STACK_SIZE) == 0;
     return q->busy;
 }

@@ -19,7 +19,7 @@ struct quick_check {
     int fd;
     bool busy; /* until the answer is taken; meanwhile checks run the hook */
     uint32_t id;
-    enum controller_driver driver;
+    enum driver_id driver; /* of the check hook */
     struct command command;
     const struct hook_scripts *scripts;
     enum hook_outcome outcome; /* owned by the thread until fd is readable */

@@ -93,6 +93,11 @@ static bool is_requested(const struct node *n, enum lease_reason reason)
             (reason == LEASE_REASON_RESTART && n->requests.current.action == ACTION_RESTART));
 }
 
+static const char *describe_rogue(const struct node *n)
+{
+    return n->escapes.alarm_due ? n->escapes.alarm_text : n->escapes.rogue;
+}
+
 /* Why, and who asked for it. */
 static void format_reason(const struct node *n, const struct lease_command *c, char *buf, size_t size)
 {
@@ -108,8 +113,8 @@ static void format_reason(const struct node *n, const struct lease_command *c, c
 
         get_host_names(n, own_host, sizeof own_host, &other_host);
         snprintf(buf, size, "%s: on %s and on %s", lease_reason_name(reason), own_host, other_host);
-    } else if (c->note.note == LEASE_NOTE_ROGUE && n->escapes.rogue[0]) {
-        snprintf(buf, size, "%s: %s", lease_reason_name(reason), n->escapes.rogue);
+    } else if (c->note.note == LEASE_NOTE_ROGUE && describe_rogue(n)[0]) {
+        snprintf(buf, size, "%s: %s", lease_reason_name(reason), describe_rogue(n));
     } else if (c->note.note == LEASE_NOTE_STALLED) {
         snprintf(buf, size, "writes are stalled; %s keeps %s", n->config->member,
                  n->lease.role == LEASE_DEMOTING ? "the lease while it stops" : "leading");
@@ -170,6 +175,11 @@ static void log_note(const struct node *n, const struct lease_command *c)
         log_role(n, c);
     else if (c->note.note == LEASE_NOTE_DUPLICATE)
         log_duplicate(n);
+    else if (c->note.note == LEASE_NOTE_ROGUE && n->escapes.only_reported)
+        log_error("rogue", "A copy of the controller runs here outside the lease. Two may act until it ends",
+                  "Stop it, and find what has started it: logrotate, cron, a person",
+                  "lease=%s member=%s reason=rogue epoch=%" PRIu64 " copy=%s", n->config->name,
+                  n->config->member, c->note.epoch, LOG_QUOTE(describe_rogue(n)));
     else if (c->note.note == LEASE_NOTE_NOT_ADOPTED)
         log_warning("not-adopted",
                     "The running controller is not taken over. It is stopped, and the leader starts it",
@@ -198,6 +208,8 @@ void report_note(struct node *n, const struct lease_command *c)
     stops_apply_note(n, c);
     starts_apply_note(n, c);
     log_note(n, c);
+    if (c->note.note == LEASE_NOTE_ROGUE)
+        copy_watch_note_alarm(n, describe_rogue(n));
     counters_count_note(&n->counters, c->note.note, c->note.role, event.alarm);
     format_reason(n, c, reason, sizeof reason);
     if (is_requested(n, c->note.reason))
@@ -223,13 +235,12 @@ void report_rogue_if_due(struct node *n)
 {
     if (!n->escapes.alarm_due)
         return;
-    n->escapes.alarm_due = false;
-    strcpy(n->escapes.rogue, n->escapes.alarm_text);
     report_note(n, &(struct lease_command){.type = LEASE_COMMAND_NOTE,
                                            .note = {.note = LEASE_NOTE_ROGUE,
                                                     .reason = LEASE_REASON_ROGUE,
                                                     .from = n->lease.role,
                                                     .role = n->lease.role}});
+    n->escapes.alarm_due = n->escapes.only_reported = false;
 }
 
 /* If it started no controller, the sidecar ends even though the check hook has not confirmed a stop. */

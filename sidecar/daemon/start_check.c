@@ -119,14 +119,14 @@ bool start_check_fails(struct start_check *s, const struct config *c, struct pro
 {
     if (state_dir_broken(s, c, ret) || hook_promote_would_fail(c->promote, s->extra_hooks, ret))
         return true;
-    if (config_promotes_with(c, "systemd"))
+    if (c->driver == DRIVER_UNIT)
         return run_dir_broken(c, ret) ||
                start_watch_find_problem(&s->units, c->controller_unit, c->run_dir, ret);
     if (scripts_find_problem(&c->scripts, ret))
         return true;
-    if (config_promotes_with(c, "process"))
+    if (c->driver == DRIVER_COMMAND)
         return (!has_process_record(c) && run_dir_broken(c, ret)) || command_would_fail(c, ret);
-    return (config_is_address_only(c) || config_promotes_with(c, "scripts")) && run_dir_broken(c, ret);
+    return c->driver != DRIVER_HOOKS && run_dir_broken(c, ret);
 }
 
 void start_check_deinit(struct start_check *s)

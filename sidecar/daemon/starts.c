@@ -60,7 +60,7 @@ const char *starts_timeout_hint(const struct node *n, const struct hook_run *run
     const struct config *c = n->config;
 
     if (n->hooks.kind != LEASE_HOOK_PROMOTE || run->current_part + 1 != run->part_count ||
-        (config_hook_is_shipped(c->promote) && !c->scripts.promote_command[0]))
+        (c->is_shipped[SCRIPT_PROMOTE] && !config_driver(c)->wraps_scripts))
         return NULL;
     return "A start must return: if it is slow, raise promote_budget. For a program that stays in the "
            "foreground, use --command (controller_command)";
@@ -80,7 +80,7 @@ void starts_record_hook(struct node *n, const struct hook_run *run, enum hook_ou
     if (outcome == HOOK_OK)
         return;
     if (path) {
-        if (n->config->scripts.promote_command[0] && !is_extra)
+        if (config_driver(n->config)->wraps_scripts && !is_extra)
             snprintf(text, DETAIL_TEXT_SIZE, "%s ", hook_kind_name(run->kind));
         else
             snprintf(text, DETAIL_TEXT_SIZE, "the %s hook %s ",

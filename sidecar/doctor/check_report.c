@@ -1,4 +1,6 @@
-/* Makes the report of the lease, and turns its findings into those of `check`. It judges nothing. */
+/* Makes the report of the lease, and turns its findings into those of `check`. */
+#include <string.h>
+
 #include "doctor/check.h"
 #include "doctor/lease_facts.h"
 #include "util/advice.h"
@@ -9,6 +11,20 @@ static bool all_nodes_current(const struct doctor_facts *facts)
         if (n->freshness.stale_ms > 0 || (n->server.galera && !n->server.synced) || n->unknown.text[0])
             return false;
     return true;
+}
+
+/* R13.5 */
+static void add_unreported_copy(const struct doctor_facts *facts, struct lease_report *report)
+{
+    const struct condition_kind *kind = condition_kind(CONDITION_ROGUE);
+
+    REPORT_FOREACH (finding, report)
+        if (strcmp(report_info(finding)->code, kind->name) == 0 &&
+            strcmp(finding->member, facts->config->member) == 0)
+            return;
+    if (facts->host.copies.count > 0)
+        report_add(report, REPORT_ROGUE, facts->config->member, advise(COPIES_REMEDY), "%s%s", kind->before,
+                   facts->host.copies.list[0].text);
 }
 
 void doctor_make_report(const struct doctor_facts *facts, struct lease_report *ret)
@@ -35,6 +51,7 @@ void doctor_make_report(const struct doctor_facts *facts, struct lease_report *r
                                                 responds ? h->role : "", responds ? h->reason : "",
                                                 responds ? h->remedy : ""});
     lease_report_make(&lease, ret);
+    add_unreported_copy(facts, ret);
 }
 
 void doctor_add_report(const struct lease_report *report, struct findings *f)

@@ -55,7 +55,7 @@ static void check_gate(const struct doctor_facts *facts, const struct doctor_uni
 /* The systemd hook relies on the gate. */
 static bool needs_gate(const struct doctor_facts *facts)
 {
-    return config_promotes_with(facts->config, "systemd");
+    return config_driver(facts->config)->needs_drop_ins;
 }
 
 /* R11. Only a notice with a custom promote hook, which may fix the problem. */

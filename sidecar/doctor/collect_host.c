@@ -45,6 +45,25 @@ static void read_status(struct doctor_facts *facts)
         utf8_copy(h->changes.need_restart, sizeof h->changes.need_restart, s.waits_for_restart);
 }
 
+/* R13.5: the sidecar reports a copy only after some seconds. In other roles, a stop or an adoption is under
+ * way. */
+static void search_copies(struct doctor_facts *facts)
+{
+    const struct config *c = facts->config;
+    bool leads = strcmp(facts->host.role, "leader") == 0;
+    struct copy_search search = {c->run_dir, c->scripts.pid_file, c->scripts.run_as,
+                                 .may_be_untracked = leads && config_has_own_fence(c)};
+
+    if (!config_driver(c)->wraps_scripts || !(leads || strcmp(facts->host.role, "follower") == 0))
+        return;
+    int r = copies_search(&search, 0);
+
+    if (r < 0)
+        unreadable_note("/proc", -r);
+    facts->host.copies = search.found;
+    copies_deinit(&search);
+}
+
 /* The process hook records the path of its controller's log. */
 static void find_controller_log(const char *run_dir, char *buf, size_t size)
 {
@@ -111,6 +130,7 @@ static void probe_state_dir(struct doctor_facts *facts)
 void doctor_collect_host(struct doctor_facts *facts)
 {
     read_status(facts);
+    search_copies(facts);
     facts->host.old_build = facts->host.status_fresh && executable_replaced(facts->host.pid);
     read_last_output(facts);
     probe_executables(facts);

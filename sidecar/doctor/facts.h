@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "config/running.h"
+#include "controller/copies.h"
 #include "config/watchdog.h"
 #include "db/report/selftest_record.h"
 #include "systemd/shape.h"
@@ -193,6 +194,7 @@ struct doctor_host {
     struct doctor_unit units[UNIT_SET_MAX];
     struct shape_problems shape;
     bool legacy_drop_in;                      /* 0.1.0 has enabled the unit */
+    struct copies copies;                     /* of a daemon with scripts */
     bool units_changed;                       /* the sidecar runs with another controller_unit */
     char unlisted_gated_unit[UNIT_NAME_SIZE]; /* has our drop-in, but is not configured; empty: none */
     char stopped_requirement[UNIT_NAME_SIZE]; /* systemd/dependencies.h; empty: none */

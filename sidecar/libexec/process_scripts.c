@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "controller/escaped.h"
@@ -21,7 +20,6 @@
 #include "hook/shell_line.h"
 #include "libexec/process_hook.h"
 #include "proc/pidref.h"
-#include "proc/user.h"
 #include "util/cleanup.h"
 #include "util/executable.h"
 #include "util/format.h"
@@ -106,8 +104,6 @@ static int run(const struct scripts *s, enum script_option command)
 
 static struct pid_file probe(const struct scripts *s)
 {
-    if (!s->options->pid_file[0])
-        return (struct pid_file){PID_NONE};
     return pid_file_probe(s->options->pid_file, s->options->run_as, s->command->run_dir, "");
 }
 
@@ -147,22 +143,8 @@ static void remove_if_stale(const struct scripts *s)
     pid_t pid = fork_as_user(s, false);
 
     if (pid == 0)
-        _exit(unlink(s->options->pid_file) < 0 && truncate(s->options->pid_file, 0) < 0);
+        _exit(pid_file_remove(s->options->pid_file) < 0);
     printf("%s is stale, %s\n", s->options->pid_file, await_exit(pid) == 0 ? "and was removed" : "but stays");
-}
-
-/* A boot empties /run, and only root can make a directory there. The old start has usually done that. */
-static void make_runtime_directory(const struct hook_scripts *o)
-{
-    const char *slash = strrchr(o->pid_file, '/');
-    const char *directory = FORMAT(PATH_MAX, "%.*s", slash ? (int)(slash - o->pid_file) : 0, o->pid_file);
-    const char *name = directory + (starts_with(directory, "/var/") ? strlen("/var") : 0);
-    struct user user;
-
-    if (!starts_with(name, "/run/") || strchr(name + strlen("/run/"), '/') || mkdir(directory, 0755) < 0)
-        return;
-    if (o->run_as[0] && (user_find(o->run_as, &user) < 0 || lchown(directory, user.uid, user.gid) < 0))
-        rmdir(directory);
 }
 
 /* From now on each probe and kill of the controller covers a proved copy and its descendants. */
@@ -239,10 +221,10 @@ static bool script_left_process(void)
     return others.count > 0;
 }
 
-static int accept_tracked(const struct scripts *s, uint64_t main_process)
+static int accept_tracked(const struct scripts *s, const struct pid_file *f)
 {
-    pid_file_learn(s->command->run_dir, main_process);
-    process_set_main(s->command->run_dir, main_process);
+    identity_learn(s->command->run_dir, f->process, f->writer);
+    process_set_main(s->command->run_dir, f->process);
     return EXIT_SUCCESS;
 }
 
@@ -271,14 +253,15 @@ static int await_daemon(struct scripts *s)
         bool tracked = script_left_process();
 
         if (f.owner == PID_TRACKED || (tracked && !o->pid_file[0]))
-            return accept_tracked(s, f.process);
+            return accept_tracked(s, &f);
         if (tracked || (o->fence_command[0] && o->pid_file[0]))
             until_ns = clocks_boot_ns() + LATE_COPY_NS;
         if (!is_copy(&f) && pause_until(s, until_ns, 0))
             continue;
         if (is_copy(&f) || (!tracked && !(o->fence_command[0] && o->pid_file[0])))
             return judge_untracked(s, &f);
-        notice("the daemon has not written its pid to %s. Correct pid_file, or raise promote_budget",
+        notice("the daemon has not written its pid to %s. Correct pid_file, or raise promote_budget, or let "
+               "the daemon's user write there",
                o->pid_file);
         return EXIT_FAILURE;
     }
@@ -317,7 +300,7 @@ static int promote(struct scripts *s)
         return report_unproved(s, &f);
     if (!process_hook_begin_start(s->command))
         return EXIT_FAILURE;
-    make_runtime_directory(s->options);
+    pid_file_make_directory(s->options->pid_file, s->options->run_as, s->command->run_dir, true);
     remove_if_stale(s);
     int code = run(s, SCRIPT_PROMOTE);
 
@@ -353,13 +336,27 @@ static int ask_own_check(const struct scripts *s, const struct pid_file *f)
     return run(s, SCRIPT_CHECK);
 }
 
+/* Without a pid file, the daemon is the process that the start script has left, if there is only one. */
+static void refresh_identity(const struct scripts *s, const struct pid_file *f)
+{
+    _cleanup_(pids_deinit) struct pids left = {0};
+    const char *run_dir = s->command->run_dir;
+    uint64_t supervisor = command_read_start(run_dir).tree.supervisor;
+
+    if (f->owner == PID_TRACKED)
+        identity_refresh(run_dir, f->process, f->writer);
+    if (!s->options->pid_file[0] && pidref_alive(supervisor))
+        pids_add_children(&left, pidref_pid(supervisor));
+    if (left.count == 1)
+        identity_refresh(run_dir, pidref_from_pid(left.list[0]), IDENTITY_WRITER_UNKNOWN);
+}
+
 static int check_leader(const struct scripts *s, const struct pid_file *f)
 {
     const char *run_dir = s->command->run_dir;
     bool tree_runs = command_read_start(run_dir).state == TREE_RUNNING;
 
-    if (f->owner == PID_TRACKED)
-        pid_file_learn_if_young(run_dir, f->process);
+    refresh_identity(s, f);
     if (is_copy(f) && (!s->options->fence_command[0] || process_read_main(run_dir) != 0)) {
         report_copy(f);
         return EXIT_FAILURE;
@@ -449,11 +446,18 @@ static bool has_daemon(const struct scripts *s, const struct pid_file *f)
            half_started || pidref_alive(process_read_main(run_dir));
 }
 
+/* The scripts' user cannot signal a copy of root. It gets SIGTERM from us, as a remaining process. */
+static bool is_beyond_scripts(const struct scripts *s, const struct pid_file *f)
+{
+    return f->owner == PID_COPY && !f->evidence.user_fits && s->options->run_as[0] &&
+           strcmp(s->options->run_as, "root") != 0;
+}
+
 static int demote(struct scripts *s)
 {
     struct pid_file f;
 
-    if (may_run_stop_script(s, &f) && has_daemon(s, &f)) {
+    if (may_run_stop_script(s, &f) && has_daemon(s, &f) && !is_beyond_scripts(s, &f)) {
         int code = run(s, SCRIPT_DEMOTE);
 
         if (!await_daemon_end(s, f.process)) {

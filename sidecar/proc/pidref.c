@@ -9,7 +9,9 @@
 #include <unistd.h>
 
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 
 int pidref_read_stat(pid_t pid, struct pidref_stat *ret)
 {
@@ -39,6 +41,12 @@ uint64_t pidref_from_pid(pid_t pid)
     struct pidref_stat stat;
 
     return pidref_read_stat(pid, &stat) == 0 ? pidref_make(pid, stat.start_ticks) : 0;
+}
+
+uint64_t pidref_age_ms(uint64_t pidref)
+{
+    return sub_u64(clocks_boot_ns() / NS_PER_MS,
+                   pidref_start_ticks(pidref) * 1000 / (uint64_t)sysconf(_SC_CLK_TCK));
 }
 
 bool pidref_alive(uint64_t pidref)

@@ -34,6 +34,8 @@ static inline uint64_t pidref_start_ticks(uint64_t pidref)
     return pidref >> PIDREF_PID_BITS;
 }
 
+uint64_t pidref_age_ms(uint64_t pidref);
+
 /* Is the process alive? A zombie counts as dead. */
 bool pidref_alive(uint64_t pidref);
 

@@ -39,6 +39,8 @@ static const struct report_kind_info kinds[REPORT_KINDS] = {
     [REPORT_SYNC_LINK] = {"files-link", REPORT_WARN, REPORT_WARN, "sync"},
     [REPORT_SYNC_TORN] = {"files-torn", REPORT_WARN, REPORT_WARN, "sync", .exits_0 = true},
     [REPORT_CRASH_LOOP] = {"crash-loop", REPORT_WARN, REPORT_WARN, "lease"},
+    [REPORT_ROGUE] = {"rogue", REPORT_FAIL, REPORT_FAIL, "members"},
+    [REPORT_ROGUE_ACKNOWLEDGED] = {"rogue", REPORT_NOTE, REPORT_NOTE, "members"},
     [REPORT_ALARMS] = {"alarms", REPORT_WARN, REPORT_WARN, "lease"},
     [REPORT_HOLD] = {"hold", REPORT_NOTE, REPORT_NOTE, "lease"},
     [REPORT_NOT_SEEN] = {"not-seen", REPORT_WARN, REPORT_WARN, "members"},

@@ -213,7 +213,17 @@ static bool is_hidden(const struct rows_member *m, const struct conditions *all,
            (condition_has_effect(c, EFFECT_START_PROBLEM) || c != conditions_first(all, EFFECT_UNFIT));
 }
 
-static void check_conditions(const struct rows_member *m, struct lease_report *report)
+/* R13.5: each new copy raises an alarm. */
+static bool rogue_is_acknowledged(const struct lease_facts *f)
+{
+    for (size_t i = 0; i < f->summary->alarms.kind_count; i++)
+        if (strcmp(f->summary->alarms.kinds[i].what, "rogue") == 0)
+            return false;
+    return !f->alarms_unknown;
+}
+
+static void check_conditions(const struct lease_facts *f, const struct rows_member *m,
+                             struct lease_report *report)
 {
     char sentence[REPORT_TEXT_SIZE];
     struct conditions all;
@@ -223,7 +233,10 @@ static void check_conditions(const struct rows_member *m, struct lease_report *r
         const char *remedy = c->remedy[0] ? c->remedy : advise("run {check} on that host");
 
         condition_sentence(c, sentence, sizeof sentence);
-        if (condition_has_effect(c, EFFECT_WARNS))
+        if (c->code == CONDITION_ROGUE && rogue_is_acknowledged(f))
+            report_add(report, REPORT_ROGUE_ACKNOWLEDGED, m->member.name,
+                       "stop that process, unless it may run", "%s", sentence);
+        else if (condition_has_effect(c, EFFECT_WARNS))
             report_add(report, report_kind_of_condition(condition_kind(c->code)->name), m->member.name,
                        remedy, "%s", sentence);
         else if (is_hidden(m, &all, c) && !is_reported(report, m, c->text))
@@ -285,7 +298,7 @@ void rules_members(const struct lease_facts *f, struct lease_report *report)
             continue;
         if (!check_sync(f, m, report))
             check_electable(f, m, report);
-        check_conditions(m, report);
+        check_conditions(f, m, report);
         compare_with_others(f, m, report);
         rules_changes(f, m, report);
     }

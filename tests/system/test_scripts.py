@@ -37,7 +37,7 @@ def start_pair(group, **options):
 
 def wait_identity(member):
     file = member.run / "identity.holder"
-    wait_for("the leader's program", lambda: file.exists() and file.read_text() == f"{USER} appd appd", 10)
+    wait_for("the leader's program", lambda: file.exists() and f"{USER} appd appd " in file.read_text(), 10)
 
 
 def rogue_alarms(member):

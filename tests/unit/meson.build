@@ -65,7 +65,7 @@ unit_tests = {
   'session': {'deps': [cli_dep], 'link_args': ['-Wl,--wrap=blocking_read_lease']},
   'scripts': {'deps': [hook_dep, units_dep]},
   'setup': {'deps': [cli_dep]},
-  'quick_check': {'deps': [hook_dep],
+  'quick_check': {'deps': [conf_dep],
     'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOKS': build_hooksdir},
     'depends': [exe_launch, exe_process]},
   'state': {'deps': [state_dep],

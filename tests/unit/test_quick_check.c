@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "config/driver.h"
 #include "controller/command.h"
 #include "controller/controller.h"
 #include "hook/hook.h"
@@ -92,27 +93,27 @@ static enum hook_outcome quick_check(const char *role)
     return command_known_stopped(&c) ? HOOK_STOPPED : HOOK_NOT_RUN;
 }
 
-static enum controller_driver driver_of(const char *directory, const char *name)
+static void assert_hook(const char *directory, const char *name, enum driver_id driver, bool is_shipped)
 {
-    char path[256];
-
-    snprintf(path, sizeof path, "%s/%s", directory, name);
-    return controller_driver_of(path, getenv("LIBEXEC"));
+    assert_int_equal(driver_of_hook(FSIO_PATH(directory, name), getenv("LIBEXEC")), driver);
+    assert_int_equal(driver_hook_is_shipped(FSIO_PATH(directory, name), getenv("LIBEXEC")), is_shipped);
 }
 
-static void test_only_shipped_hook_selects_driver(void **state)
+static void test_copy_of_a_hook_is_not_shipped(void **state)
 {
     const char *hooks = getenv("HOOKS");
 
     (void)state;
-    run_shell("cp %s/process %s; ln -s %s/process %s/link", hooks, base_dir, hooks, base_dir);
-    assert_int_equal(driver_of(hooks, "process"), CONTROLLER_DRIVER_PROCESS);
-    assert_int_equal(driver_of(hooks, "systemd"), CONTROLLER_DRIVER_UNIT);
-    assert_int_equal(driver_of(base_dir, "link"), CONTROLLER_DRIVER_PROCESS);
-    assert_int_equal(driver_of(hooks, "floating-ip"), CONTROLLER_DRIVER_CUSTOM);
-    assert_int_equal(driver_of(hooks, "."), CONTROLLER_DRIVER_CUSTOM);
-    assert_int_equal(driver_of(base_dir, "process"), CONTROLLER_DRIVER_CUSTOM); /* a copy may be edited */
-    assert_int_equal(driver_of(base_dir, "missing"), CONTROLLER_DRIVER_CUSTOM);
+    run_shell("cd %s; ln -s %s/process link; cp link process; mkdir hooks; cp process hooks", base_dir,
+              hooks);
+    assert_hook(hooks, "process", DRIVER_COMMAND, true);
+    assert_hook(hooks, "systemd", DRIVER_UNIT, true);
+    assert_hook(hooks, "floating-ip", DRIVER_HOOKS, true);
+    assert_hook(hooks, ".", DRIVER_HOOKS, false);
+    assert_hook(base_dir, "link", DRIVER_COMMAND, true);
+    assert_hook(base_dir, "process", DRIVER_HOOKS, false);
+    assert_hook(base_dir, "hooks/process", DRIVER_COMMAND, false);
+    assert_hook(base_dir, "missing", DRIVER_HOOKS, false);
 }
 
 /* While nothing changes, the quick check needs no hook. */
@@ -154,7 +155,7 @@ static void test_quick_check_does_not_hide_rogue(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_only_shipped_hook_selects_driver, clean_up, clean_up),
+        cmocka_unit_test_setup_teardown(test_copy_of_a_hook_is_not_shipped, clean_up, clean_up),
         cmocka_unit_test_setup_teardown(test_quick_check_agrees_with_hook, clean_up, clean_up),
         cmocka_unit_test_setup_teardown(test_quick_check_does_not_hide_rogue, clean_up, clean_up),
     };

@@ -30,14 +30,40 @@ static void test_only_full_evidence_allows_a_signal(void **state)
         [PID_PROGRAM_UNKNOWN] = {PID_FOREIGN, PID_UNKNOWN, PID_UNKNOWN, PID_PROBABLE},
         [PID_PROGRAM_OTHER] = {PID_FOREIGN, PID_FOREIGN, PID_FOREIGN, PID_FOREIGN},
         [PID_PROGRAM_SIMILAR] = {PID_FOREIGN, PID_UNKNOWN, PID_FOREIGN, PID_UNKNOWN},
+        [PID_PROGRAM_VERSION] = {PID_FOREIGN, PID_PROBABLE, PID_UNKNOWN, PID_PROBABLE},
         [PID_PROGRAM_SAME] = {PID_FOREIGN, PID_PROBABLE, PID_UNKNOWN, PID_COPY},
     };
 
     (void)state;
     for (enum pid_program program = 0; program <= PID_PROGRAM_SAME; program++)
-        for (unsigned i = 0; i < 4; i++)
-            assert_int_equal(pid_file_judge((struct pid_evidence){program, i >= 2, i % 2}),
-                             expected[program][i]);
+        for (unsigned i = 0; i < 4; i++) {
+            const struct pid_evidence e = {
+                program, i >= 2, i % 2, .same_name = true, .file_fits = true, .scripts_may_use = true};
+
+            assert_int_equal(pid_file_judge(e), expected[program][i]);
+        }
+}
+
+static void test_process_of_root_needs_equal_arguments_and_a_file_of_root(void **state)
+{
+    struct pid_evidence e = {PID_PROGRAM_SAME,       true, true, .is_root = true, .file_fits = true,
+                             .scripts_may_use = true};
+
+    (void)state;
+    assert_int_equal(pid_file_judge(e), PID_PROBABLE);
+    e.same_arguments = true;
+    e.user_fits = false;
+    assert_int_equal(pid_file_judge(e), PID_COPY);
+    e.file_fits = false;
+    assert_int_equal(pid_file_judge(e), PID_PROBABLE);
+    e.scripts_may_use = false;
+    assert_int_equal(pid_file_judge(e), PID_UNKNOWN);
+}
+
+static void test_younger_user_of_the_interpreter_is_foreign(void **state)
+{
+    (void)state;
+    assert_int_equal(pid_file_judge((struct pid_evidence){PID_PROGRAM_SAME, .user_fits = true}), PID_FOREIGN);
 }
 
 static struct pid_file probe(void)
@@ -81,14 +107,14 @@ static void test_process_is_judged_by_its_start_and_program(void **state)
     assert_int_equal(probe().owner, PID_PROBABLE);
     assert_int_equal(utime(FSIO_PATH(dir, "pid"), &before), 0);
     assert_int_equal(probe().owner, PID_UNKNOWN);
-    pid_file_learn(dir, pidref_from_pid(pid));
+    identity_learn(dir, pidref_from_pid(pid), IDENTITY_WRITER_ROOT);
     assert_int_equal(probe().owner, PID_UNKNOWN);
     assert_int_equal(utime(FSIO_PATH(dir, "pid"), &(struct utimbuf){.modtime = 1}), 0);
     assert_int_equal(probe().owner, PID_FOREIGN);
     assert_int_equal(utime(FSIO_PATH(dir, "pid"), NULL), 0);
     assert_int_equal(probe().owner, PID_COPY);
     if (chown(FSIO_PATH(dir, "pid"), getuid() + 1, (gid_t)-1) == 0) /* only root can */
-        assert_int_equal(probe().owner, PID_PROBABLE);
+        assert_int_equal(probe().owner, PID_UNKNOWN);
     kill(pid, SIGKILL);
     assert_int_equal(waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOWAIT), 0);
     assert_int_equal(probe().owner, PID_NONE);
@@ -172,6 +198,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_full_evidence_allows_a_signal),
+        cmocka_unit_test(test_process_of_root_needs_equal_arguments_and_a_file_of_root),
+        cmocka_unit_test(test_younger_user_of_the_interpreter_is_foreign),
         cmocka_unit_test(test_another_kind_of_file_is_unknown_and_stays),
         cmocka_unit_test(test_process_is_judged_by_its_start_and_program),
         cmocka_unit_test(test_recorded_user_needs_no_name_service),

@@ -27,7 +27,7 @@ static bool print_outcome(const struct config *c, const struct local_status *sta
     if (!status->adoption.asked)
         printf("%s is not taken over: an earlier sidecar has crashed. It is %s, unless this host still has "
                "the lease. To see that: galera-lease status --lease %s\n",
-               name, is_address ? "removed" : "stopped", c->name);
+               name, config_driver(c)->words->stopped, c->name);
     else if (status->adoption.refusal[0] && is_address)
         printf("the floating IP is not taken over: %s. It is removed now, and the leader will add it\n",
                status->adoption.refusal);
@@ -39,7 +39,7 @@ static bool print_outcome(const struct config *c, const struct local_status *sta
         printf("this host has the lease now, and restarts %s under it\n", name);
     else if (status->adoption.done)
         printf("%s %s, and the lease controls it now, with epoch %lld\n", name,
-               is_address ? "stays here" : "keeps running", status->epoch);
+               config_driver(c)->words->stays, status->epoch);
     else
         return false;
     return true;

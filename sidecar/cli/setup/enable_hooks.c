@@ -20,14 +20,14 @@
 
 static bool uses_scripts(const struct config *c)
 {
-    return c->scripts.promote_command[0] != '\0';
+    return config_driver(c)->wraps_scripts;
 }
 
 /* hooks/process finds only what it has started, and systemd knows the units. */
 static bool can_ask_check(const struct config *c)
 {
     return !c->controller_unit[0] && !config_is_address_only(c) &&
-           (config_has_own_check(c) || !config_promotes_with(c, "process"));
+           (config_has_own_check(c) || config_driver(c)->has_start_script);
 }
 
 static int refuse(const struct problem *problem, const char *more)
@@ -87,7 +87,7 @@ int enable_hooks_check_host(struct enable_hooks *h)
                            obstacle);
     if (c->controller_command[0])
         r = stray_command_refuse(c->controller_command, &unknown);
-    if (unknown && config_promotes_with(c, "process")) {
+    if (unknown && c->driver == DRIVER_COMMAND) {
         h->state = CONTROLLER_UNKNOWN;
         strcpy(h->unknown_reason, "the configuration does not show its program");
     }
@@ -114,12 +114,13 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
     if (f->owner == PID_NONE || f->owner == PID_FOREIGN)
         return CLI_OK;
     h->state = CONTROLLER_RUNNING;
-    if (f->owner == PID_UNKNOWN || !f->evidence.user_fits) {
+    if (f->owner == PID_UNKNOWN ||
+        (f->owner == PID_PROBABLE && !(f->evidence.user_fits && f->evidence.file_fits))) {
         h->state = CONTROLLER_UNKNOWN;
         pid_file_explain(f, s->pid_file, &problem);
         return refuse(&problem, f->error == 0 ? ". Or correct --pid-file or --run-as" : "");
     }
-    if (f->owner == PID_PROBABLE && !s->run_as[0] && !starts_with(f->identity, "root "))
+    if (f->owner == PID_PROBABLE && !s->run_as[0] && !f->evidence.is_root)
         return output_fail(
             CLI_FAILED,
             "the controller runs as %s, but root would run its scripts. Nothing was changed\n"
@@ -267,7 +268,7 @@ static int record_identity(void *context)
     const struct enable_hooks *h = context;
 
     if (fsio_mkdir_p(h->config->run_dir, 0755) == 0)
-        pid_file_learn(h->config->run_dir, h->pid_file.process);
+        identity_learn(h->config->run_dir, h->pid_file.process, h->pid_file.writer);
     return CLI_OK;
 }
 

@@ -141,8 +141,8 @@ void enable_reload_plan(struct plan *plan, struct enable_reload *r)
         return;
     }
     if (r->new_mark)
-        printf("%s. The sidecar restarts in its new sandbox once another member leads\n",
-               config_is_address_only(c) ? "the floating IP stays here" : "the controller keeps running");
+        printf("%s %s. The sidecar restarts in its new sandbox once another member leads\n", setup_subject(c),
+               config_driver(c)->words->stays);
     if (r->new_mark || needs_reload(c) || (c->sync.count > 0 && !files_worker_is_current(c))) {
         plan_call(plan, reload_sidecar, r, "systemctl reload %s", r->service->name);
         plan_set_progress(plan, "reloading the sidecar");

@@ -34,9 +34,9 @@ int enable_selftest_plan(struct plan *plan, struct enable_selftest *e, struct bl
                                 "--no-selftest is refused on Percona XtraDB Cluster: no member would lead");
     if (e->required)
         printf("Percona XtraDB Cluster is " DIALECT_PXC_LABEL ". Try a test cluster first.\n"
-               "A long schema change %s there. Before each one, run:\n"
+               "A long schema change %s %s there. Before each one, run:\n"
                "    galera-lease hold --for 1h --reason TEXT --lease %s\n",
-               config_is_address_only(e->config) ? "removes the floating IP" : "stops the controller",
+               config_driver(e->config)->words->stops, config_driver(e->config)->words->subject,
                e->config->name);
     else if (!server->galera || version_is_tested(server->version) || sidecar_runs || e->options->no_selftest)
         return CLI_OK;

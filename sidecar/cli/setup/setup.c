@@ -61,7 +61,7 @@ void setup_derive_lease_name(const struct cli_options *o, char *buf, size_t size
 
 const char *setup_subject(const struct config *c)
 {
-    return config_is_address_only(c) ? "the floating IP" : "the controller";
+    return config_driver(c)->words->subject;
 }
 
 static void print_flags(const char *name, const struct config_list *list)
@@ -189,7 +189,7 @@ static void warn_about_single_node(const struct setup *s, const struct config *c
         printf(
             "Each host uses its own database server only: when that server is stopped, %s moves to another "
             "host. A long schema change %s it. To avoid this, use TLS between the hosts (--tls-ca FILE).\n",
-            setup_subject(c), config_is_address_only(c) ? "removes" : "stops");
+            setup_subject(c), config_driver(c)->words->stops);
 }
 
 /* Two hosts were enabled at the same time, and the other one has made the account. */

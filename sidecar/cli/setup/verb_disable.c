@@ -299,12 +299,12 @@ static void announce_loss(const struct disable *d)
 
     if (d->facts.has_units || !d->facts.leads || !d->facts.service_enabled)
         return;
-    printf(
-        "Note: this member leads, so disable %s here. If no other member can lead, no host %s afterwards\n",
-        config_is_address_only(c)  ? "removes the floating IP"
-        : c->floating_ip.count > 0 ? "stops the controller and removes its floating IP"
-                                   : "stops the controller",
-        config_is_address_only(c) ? "has it" : "runs it");
+    printf("Note: this member leads, so disable %s here. If no other member can lead, no host %s it "
+           "afterwards\n",
+           config_is_address_only(c)  ? "removes the floating IP"
+           : c->floating_ip.count > 0 ? "stops the controller and removes its floating IP"
+                                      : "stops the controller",
+           config_driver(c)->words->runs);
 }
 
 static void plan_leave_to_others(struct plan *plan, struct disable *d)

@@ -53,6 +53,10 @@ static const struct condition_kind kinds[CONDITION_CODES] = {
                                       BY_PRECHECK "it has not answered yet", NULL, &precheck},
     [CONDITION_PRECHECK] = {"precheck", EFFECT_UNFIT, BY_PRECHECK, NULL, &precheck},
 
+    [CONDITION_ROGUE] = {"rogue", EFFECT_WARNS, "A copy of the controller runs on it outside the lease: "},
+    [CONDITION_COPY_SEARCH] = {"copy-search", EFFECT_WARNS,
+                               "It cannot search for copies of the controller: "},
+
     [CONDITION_CANNOT_CLAIM] = {"cannot-claim", EFFECT_WARNS | EFFECT_RANKS_LAST,
                                 "It could not claim the lease: a rehearsal failed on ", NULL, &rehearsal},
     [CONDITION_REHEARSAL] = {"rehearsal-failed", EFFECT_WARNS, "A rehearsal of its claim failed on ", NULL,

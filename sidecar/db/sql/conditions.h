@@ -11,7 +11,7 @@
 
 #include "util/problem.h"
 
-#define CONDITIONS_MAX       56   /* each code once, and a failed rehearsal for each endpoint */
+#define CONDITIONS_MAX       64   /* each code once, and a failed rehearsal for each endpoint */
 #define CONDITIONS_JSON_SIZE 3072 /* the column member_detail.conditions, with the NUL */
 
 /* In the order of their ranks. A place that has room for only one condition shows the first. */
@@ -32,6 +32,9 @@ enum condition_code {
     CONDITION_START_UNCHECKED,
     CONDITION_PRECHECK_UNCHECKED,
     CONDITION_PRECHECK,
+
+    CONDITION_ROGUE,       /* a copy of the daemon runs outside the lease (R13.5) */
+    CONDITION_COPY_SEARCH, /* ... or the search for one has failed */
 
     CONDITION_CANNOT_CLAIM, /* the rehearsal has failed on all nodes (R36) */
     CONDITION_REHEARSAL,    /* ... on some */

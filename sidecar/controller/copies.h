@@ -1,0 +1,52 @@
+#pragma once
+/*
+ * Finds the *copies* of a daemon: processes that run it, but that no sidecar has started (R13.5). It sends no
+ * signal. A copy has the executable and the arguments of a known identity, or is in the pid file and has that
+ * executable. Its workers and the processes of containers do not count.
+ *
+ * The cost of a pass must not grow with the number of processes. So only the first one examines all. Later
+ * ones examine the pids that the kernel has given out lately, and a few older processes in turn: those can
+ * become a copy only through exec().
+ *
+ * Any thread. The functions can block.
+ */
+#include <dirent.h>
+
+#include "controller/identity.h"
+
+#define COPIES_MAX           8
+#define COPIES_RECENT_PASSES 5 /* so often a new process is examined: a start script may call exec() late */
+
+#define COPIES_REMEDY                                                                                        \
+    "stop that process, and find what has started it. Then, or if it may run: {alarm ack} --reason TEXT"
+
+struct copy {
+    uint64_t process; /* pidref */
+    char text[PROBLEM_TEXT_SIZE];
+};
+
+struct copies {
+    size_t count;
+    struct copy list[COPIES_MAX];
+};
+
+struct copy_search {
+    const char *run_dir, *pid_file, *run_as; /* the last two may be empty */
+    bool may_be_untracked; /* the lease's own daemon may run outside our trees, as after an adoption */
+    struct copies found;
+    uint64_t known_digest; /* of what the last pass looked for. 0: the next one examines all processes */
+
+    /* Private; zero at first. */
+    pid_t last_pids[COPIES_RECENT_PASSES]; /* of the earlier passes, the oldest first */
+    DIR *proc;
+};
+
+/*
+ * Updates search->found. @last_pid is a pid that the kernel has just given out; with 0, all processes are
+ * examined. After a negative errno, there may be more copies.
+ */
+int copies_search(struct copy_search *search, pid_t last_pid);
+
+void copies_deinit(struct copy_search *search);
+
+bool copies_contain(const struct copies *copies, uint64_t process);

@@ -1,0 +1,218 @@
+#include "controller/identity.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proc/cgroup.h"
+#include "proc/pidref.h"
+#include "proc/user.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+#include "util/fsio.h"
+#include "util/hash.h"
+#include "util/macro.h"
+
+#define YOUNG_MS    60000
+#define UNREAD_FILE "-"
+#define DELETED     " (deleted)" /* the kernel appends it after an upgrade */
+
+/* ---------------------------------------------------------------- of a process */
+
+static void make_word(char *text)
+{
+    for (; *text; text++)
+        if (!isgraph((unsigned char)*text))
+            *text = '_';
+}
+
+static uint32_t shorten(uint64_t hash)
+{
+    return (uint32_t)(hash % UINT32_MAX) + 1;
+}
+
+static int read_link(pid_t pid, const char *name, char ret[PATH_MAX])
+{
+    ssize_t length = readlink(FORMAT(64, "/proc/%d/%s", (int)pid, name), ret, PATH_MAX - 1);
+
+    if (length < 0)
+        return -errno;
+    ret[length] = '\0';
+    if ((size_t)length > strlen(DELETED) && strcmp(ret + length - strlen(DELETED), DELETED) == 0)
+        ret[(size_t)length - strlen(DELETED)] = '\0';
+    return 0;
+}
+
+int identity_read_executable(pid_t pid, struct identity *ret)
+{
+    char path[PATH_MAX];
+    int r = read_link(pid, "exe", path);
+
+    ret->path = r < 0 ? 0 : shorten(hash_text(path));
+    snprintf(ret->file, sizeof ret->file, "%s", r < 0 ? UNREAD_FILE : basename(path));
+    make_word(ret->file);
+    return r;
+}
+
+/* An interpreter gets "./appd" for the same script as "/opt/app/appd". */
+static uint64_t hash_first_argument(pid_t pid, const char *argument)
+{
+    char directory[PATH_MAX];
+    uint64_t hash = HASH_INIT;
+
+    if (starts_with(argument, "./") && read_link(pid, "cwd", directory) == 0) {
+        hash = hash_bytes(hash, directory, strlen(directory));
+        argument++;
+    }
+    return hash_bytes(hash, argument, strlen(argument) + 1);
+}
+
+/*
+ * Argument 0 only says how the program was called, so it counts only if there is no other. That is the case
+ * if the daemon has replaced its arguments with a title, which it pads with NULs or blanks.
+ */
+int identity_read_arguments(pid_t pid, struct identity *ret)
+{
+    _cleanup_(fclosep) FILE *file = fopen(FORMAT(64, "/proc/%d/cmdline", (int)pid), "re");
+    char *word = NULL;
+    size_t size = 0, count = 0;
+    uint64_t hash = HASH_INIT;
+
+    ret->arguments = 0;
+    if (!file)
+        return -errno;
+    while (getdelim(&word, &size, '\0', file) > 0) {
+        size_t length = strlen(word);
+
+        while (length > 0 && word[length - 1] == ' ')
+            word[--length] = '\0';
+        if (length == 0)
+            continue;
+        hash = count == 0   ? hash_text(strchr(word, ' ') ? word : basename(word))
+               : count == 1 ? hash_first_argument(pid, word)
+                            : hash_bytes(hash, word, length + 1);
+        count++;
+    }
+    int r = !feof(file) ? -errno : count == 0 ? -ENODATA : 0;
+
+    free(word);
+    ret->arguments = r < 0 ? 0 : shorten(hash);
+    return r;
+}
+
+int identity_read(pid_t pid, struct identity *ret)
+{
+    char status[1024] = "";
+    int leader, r = fsio_read(FORMAT(64, "/proc/%d/status", (int)pid), status, sizeof status, NULL);
+
+    *ret = (struct identity){0};
+    if (r < 0 && r != -EFBIG)
+        return r;
+    status[sizeof status - 1] = '\0';
+    const char *tgid = strstr(status, "\nTgid:"), *uid = strstr(status, "\nUid:");
+
+    if (!tgid || !uid || sscanf(status, "Name: %19[^\n]", ret->name) != 1 ||
+        sscanf(tgid, " Tgid: %d", &leader) != 1 || sscanf(uid, " Uid: %u", &ret->uid) != 1)
+        return -EIO;
+    if (leader != pid)
+        return -ESRCH;
+    user_format(ret->uid, ret->user, sizeof ret->user);
+    make_word(ret->user);
+    make_word(ret->name);
+    identity_read_executable(pid, ret); /* a part that cannot be read stays unknown */
+    identity_read_arguments(pid, ret);
+    return 0;
+}
+
+/* ---------------------------------------------------------------- as a record */
+
+void identity_format(const struct identity *id, char ret[IDENTITY_TEXT_SIZE])
+{
+    snprintf(ret, IDENTITY_TEXT_SIZE, "%.54s %s %s %08" PRIx32 " %08" PRIx32 " %d", id->user, id->name,
+             id->file, id->path, id->arguments, (int)id->writer);
+}
+
+bool identity_parse(const char *text, struct identity *ret)
+{
+    unsigned writer = IDENTITY_WRITER_UNKNOWN;
+
+    *ret = (struct identity){0};
+    int words = sscanf(text, "%63s %19s %63s %8" SCNx32 " %8" SCNx32 " %1u", ret->user, ret->name, ret->file,
+                       &ret->path, &ret->arguments, &writer);
+
+    if (writer <= IDENTITY_WRITER_USER)
+        ret->writer = (enum identity_writer)writer;
+    return words >= 3;
+}
+
+static const char *load(const char *run_dir, const char *name, char ret[IDENTITY_TEXT_SIZE])
+{
+    return fsio_read(FSIO_PATH(run_dir, name), ret, IDENTITY_TEXT_SIZE, NULL) == 0 ? ret : "";
+}
+
+struct identities identity_load_known(const char *run_dir, const char *holder_text)
+{
+    char own[IDENTITY_TEXT_SIZE], holder[IDENTITY_TEXT_SIZE];
+    const char *const texts[] = {load(run_dir, IDENTITY_OWN_FILE, own),
+                                 load(run_dir, IDENTITY_HOLDER_FILE, holder), holder_text};
+    struct identities known = {0};
+
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
+        if (identity_parse(texts[i], &known.list[known.count]))
+            known.count++;
+    return known;
+}
+
+void identity_learn(const char *run_dir, uint64_t process, enum identity_writer writer)
+{
+    char text[IDENTITY_TEXT_SIZE], known[IDENTITY_TEXT_SIZE];
+    struct identity id;
+
+    /* A process has no arguments during exec() and exit(). */
+    if (identity_read(pidref_pid(process), &id) < 0 || id.arguments == 0 || !pidref_alive(process))
+        return;
+    id.writer = writer;
+    identity_format(&id, text);
+    /* If this fails, the next check tries again. */
+    if (strcmp(text, load(run_dir, IDENTITY_OWN_FILE, known)) != 0)
+        fsio_replace_printf(FSIO_PATH(run_dir, IDENTITY_OWN_FILE), 0644, "%s", text);
+}
+
+void identity_refresh(const char *run_dir, uint64_t process, enum identity_writer writer)
+{
+    char text[IDENTITY_TEXT_SIZE];
+    struct identity known;
+
+    if (pidref_age_ms(process) < YOUNG_MS ||
+        !identity_parse(load(run_dir, IDENTITY_OWN_FILE, text), &known) || known.arguments == 0)
+        identity_learn(run_dir, process, writer);
+}
+
+/* ---------------------------------------------------------------- for messages */
+
+/* A daemon leaves its parent, but stays in the cgroup of what has started it. */
+static void describe_origin(pid_t pid, char *ret, size_t size)
+{
+    char cgroup[CGROUP_PATH_MAX] = "";
+    struct pidref_stat stat;
+    struct identity parent;
+    const char *unit = cgroup_of_pid(pid, cgroup) == 0 ? basename(cgroup) : "", *type = strrchr(unit, '.');
+
+    if (type && strcmp(type, ".service") == 0)
+        snprintf(ret, size, ", started by the unit %s", unit);
+    else if (starts_with(unit, "session-"))
+        snprintf(ret, size, ", started in a login (%s)", unit);
+    else if (pidref_read_stat(pid, &stat) == 0 && stat.parent > 1 && identity_read(stat.parent, &parent) == 0)
+        snprintf(ret, size, ", a child of process %d (%s)", (int)stat.parent, parent.name);
+}
+
+const char *identity_describe(pid_t pid, const struct identity *id, char ret[PROBLEM_TEXT_SIZE])
+{
+    char origin[160] = "";
+
+    describe_origin(pid, origin, sizeof origin);
+    return format_text(ret, PROBLEM_TEXT_SIZE, "process %d (%s, user %s)%s", (int)pid, id->name, id->user,
+                       origin);
+}

@@ -1,0 +1,24 @@
+#pragma once
+/*
+ * Searches this host for copies of a daemon with scripts (controller/copies.h), and reports them (R13.5). It
+ * also makes the pid file's directory, so that a copy can write that file. The core hears nothing of it, so
+ * it blocks no stop and no election.
+ *
+ * Thread: the loop's. Each pass has a thread of its own.
+ */
+#include <stdbool.h>
+
+struct node;
+struct copy_watch;
+
+/* Does nothing for another driver. @adopts: the daemon ran before this sidecar, on request (R14). */
+int copy_watch_init(struct node *node, bool adopts);
+
+/* Call it once a second. */
+void copy_watch_tick(struct node *node);
+
+/* Call it when the holder's identity has changed. */
+void copy_watch_search_now(struct node *node);
+
+/* Call it for each alarm `rogue`, with its @text. The process that it names gets no second alarm. */
+void copy_watch_note_alarm(struct node *node, const char *text);
