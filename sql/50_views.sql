@@ -196,7 +196,8 @@ FROM (SELECT m.*,
                   WHEN m.digest = '?' THEN ' Its files have not been read yet.'
                   WHEN (m.digest LIKE '%:~%') = (h.digest LIKE '%:~%')
                       THEN ' Its files differ from those of the leader.' ELSE '' END AS drift,
-             CONCAT_WS(', ', IF(HEX(d.controller) <> HEX(hd.controller), 'controller', NULL),
+             CONCAT_WS(', ', IF(HEX(SUBSTRING_INDEX(d.controller, ': ', 1)) <>
+                                HEX(SUBSTRING_INDEX(hd.controller, ': ', 1)), 'controller', NULL),
                        IF(HEX(d.addresses) <> HEX(hd.addresses), 'floating_ip', NULL),
                        IF(HEX(d.sync_paths) <> HEX(hd.sync_paths), 'sync', NULL),
                        IF(HEX(d.extra_hooks) <> HEX(hd.extra_hooks), 'extra_hooks', NULL)) AS differs,

@@ -2,6 +2,7 @@
 
 import os
 import signal
+import subprocess
 import time
 
 import pytest
@@ -15,6 +16,7 @@ from measure import gap_ms, log_times, memory_mb, next_span, rates_at_rest, serv
 from member_steps import start_follower
 from mixed_versions import run_verb
 from observer import Observer
+from scripted import add_scripted
 from sidecars import boottime_ns, wait_for
 from sql_session import Session
 
@@ -28,6 +30,14 @@ STATEMENTS = Figure("at rest: statements of all three members", "/s", WITH_REHEA
 REPLICATED = Figure("at rest: replicated by all three members", "bytes/s", COUNT, 2000)
 RESIDENT = Figure("at rest: RSS of a member, with its guardian", "MB", MEMORY)
 PRIVATE = Figure("at rest: its private part", "MB", MEMORY, 3)
+
+SCRIPTS_CPU = {
+    count: [
+        Figure(f"at rest with scripts, {count} more processes: CPU of {who}", "% of a core", tolerance)
+        for who, tolerance in (("the leader", None), ("a follower", CPU))
+    ]
+    for count in (0, 5000)
+}
 
 RENEWAL = Figure("replicated by one renewal", "bytes", Tolerance())
 
@@ -65,6 +75,29 @@ def test_cost_at_rest_against_release(lab, tmp_path):
         yield from ((RESIDENT, resident / 3), (PRIVATE, private / 3))
 
     compare(lab, tmp_path, measure)
+
+
+@pytest.mark.parametrize("count", SCRIPTS_CPU)
+def test_cost_of_scripts_at_rest_against_release(lab, tmp_path, count):
+    """The other processes run the daemon's executable, so the search must read their arguments."""
+
+    def add(group, index, name, **options):
+        return add_scripted(group, index, start='sleep infinity & echo $! >"$pid"', **options)
+
+    def measure(group):
+        leader = group.start().wait_leader()
+        time.sleep(1 if SHORT else 2 * TTL_S)  # the first searches examine all processes
+        members = sorted(group.members, key=lambda member: member is not leader)
+        cpu = rates_at_rest(lab, *[(member.process.pid, member.guardian()) for member in members])
+        yield from zip(SCRIPTS_CPU[count], (cpu[0], sum(cpu[1:3]) / 2))
+
+    others = [subprocess.Popen(["sleep", "3600"]) for _ in range(count // 10 if SHORT else count)]
+    try:
+        compare(lab, tmp_path, measure, add)
+    finally:
+        for process in others:
+            process.kill()
+            process.wait()
 
 
 def test_renewal_against_release(lab, tmp_path):

@@ -18,6 +18,7 @@ from sidecars import TICKER, boottime_ns, wait_for
 from synced import switch_to
 
 IGNORES_SIGTERM = "--ends-after 600000"
+SLEEPS = '"$daemon" 600 & echo $! >"$pid"'  # the observer sees neither this daemon nor its copies
 START_CAUSE = (
     "SELECT start_cause FROM galera_lease.member_detail WHERE lease = %s AND start_result = 'failed'"
 )
@@ -29,6 +30,8 @@ def slow(test):
 
 def start_pair(group, **options):
     first, second = (add_scripted(group, index, **options) for index in (1, 2))
+    (second.home / "appd").unlink()
+    (second.home / "appd").symlink_to(first.home / "appd")  # real hosts have it at the same path
     group.init()
     start_leader(first)
     start_follower(second)
@@ -108,6 +111,54 @@ def test_rogue_is_killed_with_its_worker_on_a_host_that_never_led(group):
     wait_for("the end of both", lambda: not is_alive(pid) and not is_alive(worker), 10)
     [alarm] = wait_for("the alarm", lambda: rogue_alarms(first), 5)
     assert f"process {pid} (appd, user {USER})" in alarm
+
+
+def rogue_levels(member):
+    return [found["level"] for found in CheckReport(member).findings if found["code"] == "rogue"]
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("found_by", ["pid_file", pytest.param("check_command", marks=pytest.mark.full)])
+def test_copy_without_the_pid_file_fails_check_and_blocks_nothing(group, found_by):
+    first, second = (add_scripted(group, index, start=SLEEPS) for index in (1, 2))
+    for member in (first, second) if found_by == "check_command" else ():
+        member.options |= {"pid_file": "", "check_command": f"{member.ctl} status || exit 3"}
+    for member in first, second:
+        shutil.copy(shutil.which("sleep"), member.home / "appd")
+    group.init()
+    first.start()
+    group.wait_leader()
+    start_follower(second)
+    wait_identity(second)
+    with subprocess.Popen([first.home / "appd", "600"]) as copy:
+        try:
+            assert "FAIL" in rogue_levels(second), "check waits for no sidecar"
+            wait_for("the alarms of both members", lambda: len(rogue_alarms(first)) == 2, 10)
+            assert all(f"process {copy.pid} (appd, user root)" in alarm for alarm in rogue_alarms(first))
+            wait_for("both findings", lambda: rogue_levels(first) == ["FAIL", "FAIL"], 10)
+            assert first.cli("alarm ack --reason meant").returncode == 0
+            assert rogue_levels(first) == ["NOTE", "NOTE"]
+            switch_to(second)
+            wait_for("its identity", (second.run / "identity").exists, 5)
+            assert copy.poll() is None
+        finally:
+            copy.kill()
+    wait_for("the end of the findings", lambda: rogue_levels(first) == [], 15)
+    assert len(rogue_alarms(first)) == 2
+    rows = first.node.causal("SELECT * FROM galera_lease.controllers WHERE lease = %s", (group.lease,))
+    assert rows and "differ" not in str(rows), "each member has its own path"
+
+
+@slow
+def test_copy_of_root_with_equal_arguments_gets_sigterm(group):
+    member = add_scripted(group, 1, start=SLEEPS, restarts=1)
+    shutil.copy(shutil.which("sleep"), member.home / "appd")
+    group.init().start()
+    wait_identity(member)
+    copy = subprocess.Popen([member.home / "appd", "600"])
+    member.pid_file.unlink()
+    member.pid_file.write_text(f"{copy.pid}\n")
+    assert copy.wait(10) == -signal.SIGTERM
 
 
 @slow

@@ -63,6 +63,7 @@ unit_tests = {
   'schema': {'deps': [schema_dep]},
   'service': {'deps': [util_dep]},
   'session': {'deps': [cli_dep], 'link_args': ['-Wl,--wrap=blocking_read_lease']},
+  'copies': {'deps': [controller_dep]},
   'scripts': {'deps': [hook_dep, units_dep]},
   'setup': {'deps': [cli_dep]},
   'quick_check': {'deps': [conf_dep],
