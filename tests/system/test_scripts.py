@@ -137,7 +137,7 @@ def test_copy_without_the_pid_file_fails_check_and_blocks_nothing(group, found_b
             assert all(f"process {copy.pid} (appd, user root)" in alarm for alarm in rogue_alarms(first))
             wait_for("both findings", lambda: rogue_levels(first) == ["FAIL", "FAIL"], 10)
             assert first.cli("alarm ack --reason meant").returncode == 0
-            assert rogue_levels(first) == ["NOTE", "NOTE"]
+            assert rogue_levels(first) == ["OK", "OK"]  # the level of a note in JSON
             switch_to(second)
             wait_for("its identity", (second.run / "identity").exists, 5)
             assert copy.poll() is None
