@@ -31,8 +31,10 @@ static void on_output(void *userdata)
 
     if (now - n->controller.output_since_ns >= MINUTE_NS) {
         n->controller.output_since_ns = now;
-        for (unsigned i = 0; i < TREE_MAX; i++)
+        for (unsigned i = 0; i < TREE_MAX; i++) {
+            hook_output_forward_tail(&n->controller.trees[i].output);
             n->controller.trees[i].output.lines = 0;
+        }
     }
     int fd = t->child.out_fd;
 
@@ -42,15 +44,32 @@ static void on_output(void *userdata)
         loop_watch(n->loop, t->child.out_fd, on_output, t);
 }
 
+static void log_last_lines(struct watched_tree *t)
+{
+    if (t->child.out_fd >= 0)
+        loop_unwatch(t->node->loop, t->child.out_fd);
+    hook_output_drain(&t->output, &t->child.out_fd);
+    hook_output_flush(&t->output);
+}
+
+/* The workers of a dead daemon may go on printing, and would displace its last lines. */
+static void log_last_lines_of_main(struct node *n)
+{
+    for (struct watched_tree *t = n->controller.trees; t < n->controller.trees + TREE_MAX; t++) {
+        if (t->child.out_fd < 0 || t->main_end_logged)
+            continue;
+        t->main_end_logged = true;
+        log_last_lines(t);
+        if (t->child.out_fd >= 0)
+            loop_watch(n->loop, t->child.out_fd, on_output, t);
+    }
+}
+
 static void close_tree(struct watched_tree *t)
 {
     struct node *n = t->node;
 
-    if (t->child.out_fd >= 0) {
-        loop_unwatch(n->loop, t->child.out_fd);
-        hook_output_read(&t->output, &t->child.out_fd);
-        hook_output_flush(&t->output);
-    }
+    log_last_lines(t);
     if (t->child.pidfd >= 0)
         loop_unwatch(n->loop, t->child.pidfd);
     if (t->child.pid > 0)
@@ -139,6 +158,7 @@ static void watch_main(void *userdata)
     } else if (process_main_died(n->config->run_dir)) {
         loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, DEATH_REPEAT_NS, watch_main,
                        n); /* only a leader reacts */
+        log_last_lines_of_main(n);
         queue_part_ended(n);
     } else if ((fd >= 0 || process_read_main(n->config->run_dir) != main_ref) &&
                controller_watch_any_left(n)) {

@@ -15,6 +15,7 @@ struct watched_tree {
     struct child child; /* the standby; pidfd -1: none; pid 0: a child of the previous sidecar */
     uint64_t standby;   /* pidref */
     struct hook_output output;
+    bool main_end_logged;
 };
 
 struct controller_watch {

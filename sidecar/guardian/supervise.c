@@ -25,6 +25,8 @@
 #include "util/macro.h"
 
 #define FAILURE_COUNTS_NS (10 * NS_PER_S)
+#define READ_SIZE         4096
+#define PIPE_SIZE         65536 /* unless the controller has changed it */
 
 struct supervisor {
     const char *run_dir;
@@ -39,7 +41,7 @@ struct supervisor {
     int output_fd; /* what the hook and all below it print */
     struct child_report report;
     bool exit_reported;
-    char pending[4096]; /* not passed on yet */
+    char pending[4 * READ_SIZE]; /* not passed on yet */
     size_t pending_length;
     size_t unread_bytes; /* what is left of the output that the pipe had at the end of the hook */
 };
@@ -65,39 +67,35 @@ static _Noreturn void run_standby(pid_t supervisor, int record_fd)
     _exit(0);
 }
 
-static _Noreturn void record_stop_and_exit(const struct supervisor *s)
-{
-    tree_record_stopped(s->record_fd);
-    _exit(0);
-}
-
-static _Noreturn void kill_tree_and_exit(const struct supervisor *s)
-{
-    tree_kill_descendants();
-    record_stop_and_exit(s);
-}
-
 static void send_report(const struct supervisor *s)
 {
     if (s->report_fd >= 0 && write(s->report_fd, &s->report, sizeof s->report) < 0)
         errno = 0; /* the reader is gone: the next poll() notices */
 }
 
-/* True while there may be more to read at once. */
-static bool read_output(struct supervisor *s)
+static void drop_pending(struct supervisor *s, size_t count)
 {
-    ssize_t n = s->output_fd < 0 ? 0 : read(s->output_fd, s->pending, sizeof s->pending);
+    s->pending_length -= count;
+    memmove(s->pending, s->pending + count, s->pending_length);
+}
+
+/* Returns the number of new bytes. They displace the oldest ones. */
+static size_t read_output(struct supervisor *s)
+{
+    drop_pending(s, sub_u64(s->pending_length + READ_SIZE, sizeof s->pending));
+    ssize_t n = s->output_fd < 0 ? 0 : read(s->output_fd, s->pending + s->pending_length, READ_SIZE);
+    size_t count = n > 0 ? (size_t)n : 0;
 
     if (n == 0)
         closep(&s->output_fd);
-    s->pending_length = n > 0 ? (size_t)n : 0;
-    s->unread_bytes = sub_u64(s->unread_bytes, s->pending_length);
-    return n > 0;
+    s->pending_length += count;
+    s->unread_bytes = sub_u64(s->unread_bytes, count);
+    return count;
 }
 
 /*
  * While the hook runs, no output is lost: the hook waits for the reader, as with a plain pipe. After that the
- * controller must never wait, so we drop output that we cannot forward at once.
+ * controller must never wait, so we keep only the newest output for a reader that is behind.
  *
  * Returns after @limit bytes, so that continuous output cannot delay a kill.
  */
@@ -106,20 +104,45 @@ static void forward_output(struct supervisor *s, size_t limit)
     size_t taken = 0;
 
     for (;;) {
-        if (s->pending_length == 0) {
-            if (taken >= limit || !read_output(s))
-                return;
-            taken += s->pending_length;
-        }
-        ssize_t n = write(STDOUT_FILENO, s->pending, s->pending_length);
+        ssize_t n = s->pending_length > 0 ? write(STDOUT_FILENO, s->pending, s->pending_length) : 0;
 
-        if (n < 0 && errno == EAGAIN && !s->exit_reported)
+        if (n >= 0 || errno != EAGAIN)
+            drop_pending(s, n < 0 ? s->pending_length : (size_t)n);
+        if (taken >= limit || (s->pending_length > 0 && !s->exit_reported))
             return;
-        if (n < 0)
-            n = (ssize_t)s->pending_length;
-        s->pending_length -= (size_t)n;
-        memmove(s->pending, s->pending + n, s->pending_length);
+        size_t count = read_output(s);
+
+        if (count == 0)
+            return;
+        taken += count;
     }
+}
+
+/* The reader may be behind, and we must not wait for it. So its pipe grows for the last lines. */
+static void forward_last_output(struct supervisor *s, size_t limit)
+{
+    int bytes;
+
+    if (!s->exit_reported)
+        return;
+    forward_output(s, ioctl(s->output_fd, FIONREAD, &bytes) == 0 ? min_u64((size_t)bytes, limit) : 0);
+    if (s->pending_length == 0)
+        return;
+    fcntl(STDOUT_FILENO, F_SETPIPE_SZ, fcntl(STDOUT_FILENO, F_GETPIPE_SZ) + (int)sizeof s->pending);
+    forward_output(s, 0);
+}
+
+static _Noreturn void record_stop_and_exit(struct supervisor *s, size_t output_limit)
+{
+    forward_last_output(s, output_limit);
+    tree_record_stopped(s->record_fd);
+    _exit(0);
+}
+
+static _Noreturn void kill_tree_and_exit(struct supervisor *s)
+{
+    tree_kill_descendants();
+    record_stop_and_exit(s, PIPE_SIZE); /* a fence waits for this */
 }
 
 static void handle_signals(struct supervisor *s)
@@ -140,6 +163,7 @@ static void on_main_exit(struct supervisor *s, pid_t pid, int status)
         return; /* the tree ends */
     if (status != 0) {
         s->main_died = true;
+        forward_last_output(s, SIZE_MAX);
         tree_record_exit(s->record_fd, TREE_EXIT_MAIN, status);
         return;
     }
@@ -207,7 +231,7 @@ static void wait_for_event(struct supervisor *s)
     struct pollfd fds[] = {{.fd = s->signal_fd, .events = POLLIN},
                            {.fd = s->standby_fd, .events = POLLIN},
                            {.fd = s->exit_reported ? -1 : s->report_fd}, /* POLLERR: its reader is gone */
-                           {.fd = output_pending ? -1 : s->output_fd, .events = POLLIN},
+                           {.fd = output_pending && !s->exit_reported ? -1 : s->output_fd, .events = POLLIN},
                            {.fd = output_pending ? STDOUT_FILENO : -1, .events = POLLOUT}};
 
     poll(fds, ARRAY_SIZE(fds), -1);
@@ -237,13 +261,13 @@ static _Noreturn void run_supervisor(struct supervisor *s)
         wait_for_event(s);
         handle_signals(s);
         if (s->hook_pid != 0 || s->exit_reported)
-            forward_output(s, sizeof s->pending);
+            forward_output(s, READ_SIZE);
         bool has_children = reap_children(s);
 
         if (s->hook_pid == 0 && !s->exit_reported)
             report_hook_exit(s, has_children);
         if (!has_children && s->exit_reported)
-            record_stop_and_exit(s);
+            record_stop_and_exit(s, SIZE_MAX);
     }
 }
 

@@ -361,7 +361,7 @@ static enum hook_outcome on_part_exit(struct hook_run *run, int status)
 {
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 
-    hook_output_read(&run->output, &run->child.out_fd);
+    hook_output_drain(&run->output, &run->child.out_fd);
     hook_output_flush(&run->output);
     if (run->child.has_descendants) {
         run->trees[run->current_part] =
@@ -455,6 +455,7 @@ void hook_kill(struct hook_run *run)
 void hook_deinit(struct hook_run *run)
 {
     hook_kill(run);
+    hook_output_forward_tail(&run->output);
     close_child(&run->child);
     for (unsigned i = 0; i < HOOK_PARTS_MAX; i++) {
         if (run->trees[i].pid > 0)

@@ -1,8 +1,9 @@
 #pragma once
 /* A hook's output, line by line. It is limited in size, and has no control characters. */
 
-#define HOOK_LINE_MAX  512
-#define HOOK_LINES_MAX 200 /* per hook, or per minute for a controller; more is dropped, with a notice */
+#define HOOK_LINE_MAX   512
+#define HOOK_LINES_MAX  200 /* per hook, or per minute for a controller; more is dropped, with a notice */
+#define HOOK_TAIL_LINES 30  /* of the dropped lines, the last ones are kept */
 
 typedef void (*hook_line_fn)(void *userdata, const char *line); /* sanitised */
 
@@ -12,6 +13,8 @@ struct hook_output {
     unsigned lines;
     unsigned length;
     char line[HOOK_LINE_MAX];
+    char (*tail)[HOOK_LINE_MAX]; /* a ring; NULL: no line is kept */
+    unsigned long tail_count;    /* of all lines that went into it */
 };
 
 /*
@@ -20,5 +23,11 @@ struct hook_output {
  */
 void hook_output_read(struct hook_output *output, int *fd);
 
-/* Call at the end of the output. Forwards a last line that has no newline. */
+/* The same for all that the pipe has now. */
+void hook_output_drain(struct hook_output *output, int *fd);
+
+/* Forwards the kept lines, and frees them. */
+void hook_output_forward_tail(struct hook_output *output);
+
+/* Call at the end of the output. Forwards the kept lines, and a last line that has no newline. */
 void hook_output_flush(struct hook_output *output);

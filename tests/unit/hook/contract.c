@@ -112,7 +112,7 @@ static void test_output_is_bounded(void **state)
     (void)state;
     write_hook("noise", "i=0; while [ $i -lt 1000 ]; do echo line $i; i=$((i+1)); done");
     assert_int_equal(run_hook(HOOK_PROMOTE, "noise", 10 * S), HOOK_OK);
-    assert_int_equal(output_line_count, HOOK_LINES_MAX + 1);
+    assert_int_equal(output_line_count, HOOK_LINES_MAX + 1 + HOOK_TAIL_LINES);
     write_hook("escape", "printf 'a\\033[2Jb\\nno newline'; head -c 2000 /dev/zero | tr '\\0' x");
     assert_int_equal(run_hook(HOOK_PROMOTE, "escape", 5 * S), HOOK_OK);
     assert_int_equal(strncmp(output, "a?[2Jb|no newlinexxx", 20), 0);
