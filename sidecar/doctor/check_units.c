@@ -48,6 +48,10 @@ static void check_gate(const struct doctor_facts *facts, const struct doctor_uni
     else if (u->outdated)
         findings_add(f, FINDING_WARN, "unit", u->name, remedy,
                      "its drop-in no longer fits the unit or the configuration");
+    else if (u->lacks_spare)
+        findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, remedy,
+                     "its drop-in has no spare in /usr/lib/systemd/system: if configuration management "
+                     "deletes the drop-in, the unit can start without the lease");
     else
         findings_add(f, FINDING_OK, "unit", u->name, NULL, "only galera-lease starts the controller's unit");
 }
@@ -116,7 +120,7 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
             "controller");
     if (h->unlisted_gated_unit[0])
         findings_add(f, FINDING_WARN, "unit", h->unlisted_gated_unit,
-                     "add it to controller_unit, or remove its zz-galera-lease.conf",
+                     "add it to controller_unit, or remove its zz-galera-lease.conf in /etc and /usr/lib",
                      "it has our drop-in, but is not in controller_unit: it can start on the leader, and "
                      "nothing stops it");
     if (h->units_changed)

@@ -69,6 +69,7 @@ static void collect_unit_facts(const struct config *c, struct manager *m, const 
                                   .needs_reload = u->need_daemon_reload,
                                   .outdated = !drop_in_up_to_date(&settings, set, u)};
         d->unsafe_hold = geteuid() == 0 && drop_in_has_unsafe_hold(c->run_dir, u);
+        d->lacks_spare = !drop_in_has_spare(u->id);
         d->lacks_hold = d->outdated && drop_in_up_to_date(&without_hold, set, u);
         snprintf(d->name, sizeof d->name, "%s", u->id);
         snprintf(d->file_state, sizeof d->file_state, "%s",

@@ -154,6 +154,7 @@ struct doctor_unit {
     bool gated;                            /* its drop-in lets only the lease start it */
     bool needs_reload;                     /* systemd has not read its newest files */
     bool outdated;                         /* enable would write another drop-in */
+    bool lacks_spare;                      /* see drop_in_has_spare() */
     bool unsafe_hold;                      /* see drop_in_has_unsafe_hold() */
     bool lacks_hold;                       /* only that is outdated, as in a drop-in from before 0.5.0 */
     bool unloaded;                         /* masked, not installed, or with a bad setting */

@@ -12,10 +12,12 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/strbuf.h"
 #include "util/unreadable.h"
 #include "util/wordlist.h"
 
 #define ADMIN_UNIT_DIRECTORY "/etc/systemd/system/"
+#define SPARE_UNIT_DIRECTORY "/usr/lib/systemd/system/"
 #define GATE_HEADER          "# Written by galera-lease enable: "
 #define BLOCK_HEADER         "# Written by galera-lease disable: "
 #define ACCEPT_RISK_LINE     "X-GaleraLeaseAcceptRisk=yes\n"
@@ -23,6 +25,24 @@
 void drop_in_format_path(const char *unit, char ret[PATH_MAX])
 {
     snprintf(ret, PATH_MAX, ADMIN_UNIT_DIRECTORY "%s.d/" DROP_IN_NAME, unit);
+}
+
+void drop_in_format_spare_path(const char *unit, char ret[PATH_MAX])
+{
+    snprintf(ret, PATH_MAX, SPARE_UNIT_DIRECTORY "%s.d/" DROP_IN_NAME, unit);
+}
+
+const char *drop_in_name_files(const char *unit, char ret[PATH_MAX])
+{
+    char spare[PATH_MAX];
+
+    drop_in_format_path(unit, ret);
+    drop_in_format_spare_path(unit, spare);
+    if (!fsio_exists(ret))
+        ret[0] = '\0';
+    if (fsio_exists(spare))
+        strbuf_append_or_cut(ret, PATH_MAX, "%s%s", ret[0] ? " and " : "", spare);
+    return ret;
 }
 
 /* Only a service is ordered after the sidecar. Sockets and timers start early, and would form a cycle. */
@@ -82,12 +102,30 @@ void drop_in_format_gate(const struct drop_in_settings *s, const struct unit_set
               f);
 }
 
+static bool read_spare(const char *unit, char ret[DROP_IN_SIZE])
+{
+    char path[PATH_MAX];
+
+    drop_in_format_spare_path(unit, path);
+    return fsio_read(path, ret, DROP_IN_SIZE, NULL) == 0;
+}
+
+/* The one that systemd reads. */
 static bool read_drop_in(const char *unit, char ret[DROP_IN_SIZE])
 {
     char path[PATH_MAX];
 
     drop_in_format_path(unit, path);
-    return fsio_read(path, ret, DROP_IN_SIZE, NULL) == 0;
+    int r = fsio_read(path, ret, DROP_IN_SIZE, NULL);
+
+    return r == -ENOENT ? read_spare(unit, ret) : r == 0;
+}
+
+bool drop_in_has_spare(const char *unit)
+{
+    char text[DROP_IN_SIZE], spare[DROP_IN_SIZE];
+
+    return read_drop_in(unit, text) && read_spare(unit, spare) && strcmp(text, spare) == 0;
 }
 
 void drop_in_format_block(const char *lease, const char *key, char ret[DROP_IN_SIZE])
@@ -201,14 +239,14 @@ const char *drop_in_find_override(const struct unit_set *set, const struct unit_
     return NULL;
 }
 
-void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE])
+static void list_units_in(const char *directory, const char *lease, char names[UNIT_SET_NAMES_SIZE])
 {
     char unit[UNIT_NAME_SIZE];
     _cleanup_(globfree) glob_t found = {0};
 
-    fsio_glob(ADMIN_UNIT_DIRECTORY, "*.d/" DROP_IN_NAME, 0, &found);
+    fsio_glob(directory, "*.d/" DROP_IN_NAME, 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
-        const char *name = found.gl_pathv[i] + strlen(ADMIN_UNIT_DIRECTORY);
+        const char *name = found.gl_pathv[i] + strlen(directory);
 
         snprintf(unit, sizeof unit, "%.*s", (int)(strlen(name) - strlen(".d/" DROP_IN_NAME)), name);
         enum drop_in_file file = drop_in_probe_file(unit, lease);
@@ -216,6 +254,12 @@ void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE])
         if (file == DROP_IN_FILE_GATE || file == DROP_IN_FILE_BLOCK)
             wordlist_add(names, UNIT_SET_NAMES_SIZE, unit);
     }
+}
+
+void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE])
+{
+    list_units_in(ADMIN_UNIT_DIRECTORY, lease, names);
+    list_units_in(SPARE_UNIT_DIRECTORY, lease, names);
 }
 
 int drop_in_stamp_timer(const struct unit_info *timer)

@@ -4,6 +4,9 @@
  *
  * On a host that has left, a block replaces it under the same name, so the unit is never without one. A block
  * needs nothing of galera-lease, and so outlasts a purge.
+ *
+ * The gate's drop-in has a spare below /usr/lib. It has the same name, so systemd reads it only while the one
+ * in /etc is missing. /usr/local would not do: it may be mounted after systemd has loaded the units.
  */
 #include <limits.h>
 
@@ -28,6 +31,7 @@ struct drop_in_settings {
 };
 
 void drop_in_format_path(const char *unit, char ret[PATH_MAX]);
+void drop_in_format_spare_path(const char *unit, char ret[PATH_MAX]);
 void drop_in_format_gate(const struct drop_in_settings *settings, const struct unit_set *set,
                          const struct unit_info *unit, char ret[DROP_IN_SIZE]);
 
@@ -42,6 +46,12 @@ enum drop_in_file drop_in_probe_file(const char *unit, const char *lease);
 /* Does the file have the text of drop_in_format_gate()? */
 bool drop_in_up_to_date(const struct drop_in_settings *settings, const struct unit_set *set,
                         const struct unit_info *unit);
+
+/* Would the unit keep its present drop-in if the file in /etc were deleted? */
+bool drop_in_has_spare(const char *unit);
+
+/* For a message: the files that an operator must remove to free @unit. Returns @ret. */
+const char *drop_in_name_files(const char *unit, char ret[PATH_MAX]);
 
 enum drop_in_state drop_in_state(const struct unit_info *unit);
 bool drop_in_any_legacy(const struct unit_set *set);

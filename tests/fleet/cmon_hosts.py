@@ -20,7 +20,8 @@ TimeoutStopSec=2
 WantedBy=multi-user.target
 """
 DROP_IN = "/etc/systemd/system/cmon.service.d/zz-galera-lease.conf"
-REMOVE_CONFIG = f"rm -rf /etc/galera-lease /var/lib/galera-lease {DROP_IN}; systemctl daemon-reload"
+SPARE = DROP_IN.replace("/etc", "/usr/lib")
+REMOVE_CONFIG = f"rm -rf /etc/galera-lease /var/lib/galera-lease {DROP_IN} {SPARE}; systemctl daemon-reload"
 DROP_SCHEMA = (
     "DROP DATABASE IF EXISTS galera_lease; "
     + "; ".join(

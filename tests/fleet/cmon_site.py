@@ -21,7 +21,7 @@ HAPROXY = "etc/haproxy/haproxy.cfg"
 DOC_FILES = (
     "/usr/local/sbin/cmon-files /var/backups/cmon-files /etc/systemd/system/cmon-* "
     "/etc/systemd/system/cmon.service.d /etc/needrestart/conf.d/galera-lease-cmon.conf "
-    "/etc/systemd/system/galera-lease@cmon.service.d /root/example"
+    "/etc/systemd/system/galera-lease@cmon.service.d /usr/lib/systemd/system/cmon*.d /root/example"
 )
 cluster_numbers = itertools.count(1)
 

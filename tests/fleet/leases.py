@@ -113,6 +113,7 @@ class Lease:
                 (machine.root / path).unlink(missing_ok=True)
             for unit in self.shape.units:
                 shutil.rmtree(self.drop_in(machine, unit).parent, ignore_errors=True)
+                (machine.root / f"usr/lib/systemd/system/{unit}.d" / DROP_IN).unlink(missing_ok=True)
             shutil.rmtree(machine.root / UNITS / f"{self.sidecar}.service.d", ignore_errors=True)
             (machine.root / f"etc/needrestart/conf.d/galera-lease-{self.name}.conf").unlink(missing_ok=True)
             machine.run("systemctl daemon-reload")

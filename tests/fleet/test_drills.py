@@ -58,6 +58,7 @@ def worker_unit(drill_hosts):
         machine.run("systemctl daemon-reload")
     yield
     for machine in drill_hosts.machines:
+        machine.run("rm -rf /usr/lib/systemd/system/cmon-worker.service.d")
         machine.run(f"systemctl stop cmon-worker; rm -r /{WORKER}*; systemctl daemon-reload")
 
 

@@ -138,7 +138,8 @@ def test_second_lease_gets_its_own_ca(hosts):
     finally:
         machine.run(
             "systemctl disable --now galera-lease@queue; systemctl stop queue; "
-            "rm -rf /etc/galera-lease/queue* /etc/systemd/system/queue.service*"
+            "rm -rf /etc/galera-lease/queue* /etc/systemd/system/queue.service* "
+            "/usr/lib/systemd/system/queue.service.d"
         )
 
 

@@ -7,7 +7,7 @@ import activity
 import product
 import drills
 import pytest
-from cmon_hosts import DROP_IN, UNIT, assert_blocked, assert_ungated, controller_pid
+from cmon_hosts import DROP_IN, SPARE, UNIT, assert_blocked, assert_ungated, controller_pid
 from failover import drill
 from steps import apt, switch_over, wait_for, write
 
@@ -113,6 +113,7 @@ def test_removal_blocks_unit_despite_config_error(hosts):
     config.write_text(good + "nonsense = 1;\n")
     assert "could not be given up in order" in apt(leader, "remove galera-lease")
     assert_blocked(leader)
+    leader.run(f"test ! -e {SPARE}")
     wait_controller(hosts.wait_leader(other_than=leader))
     config.write_text(good)
     apt(leader, "install ./build-deb/galera-lease_*.deb")

@@ -41,7 +41,7 @@ FORESEEN = {
     "other_key": ("another key", *edited("/etc/galera-lease/site.key", "y/01234567/12345670/", RESTART)),
     "read_only_state_dir": (f"{STATE} is read-only", *read_only(STATE)),
     "masked_unit": ("haproxy.service is masked", "systemctl mask haproxy", "systemctl unmask haproxy"),
-    "no_drop_in": ("drop-in for haproxy.service", *moved_away(f"{DROP_INS}/zz-galera-lease.conf", RELOAD)),
+    "no_drop_in": ("drop-in for haproxy", *edited(f"{DROP_INS}/zz-galera-lease.conf", "4,$d", RELOAD)),
     "stopped_requirement": (
         "site-backend.service, which was stopped",
         "systemctl stop site-backend",

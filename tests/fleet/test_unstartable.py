@@ -49,7 +49,7 @@ CAUSES = {
         f"sed -i s/^#ExecStart/ExecStart/ {UNIT} && {RELOAD}",
     ),
     "no_drop_in": (
-        f"rm {UNIT}.d/zz-galera-lease.conf && {RELOAD}",
+        f"rm {UNIT}.d/zz-galera-lease.conf /usr/lib/systemd/system/cmon.service.d/zz-* && {RELOAD}",
         "drop-in for cmon.service is missing",
         "galera-lease enable",
         None,

@@ -1,4 +1,5 @@
 /* Plans the drop-ins. Nothing else keeps a second controller from starting on this host. */
+#include <errno.h>
 #include <string.h>
 
 #include "cli/service.h"
@@ -83,12 +84,29 @@ static bool any_runs_ungated(const struct units *units)
     return false;
 }
 
-static void refuse_other_lease(struct plan *plan, const char *unit, const char *path)
+static void refuse_other_lease(struct plan *plan, const char *unit)
 {
-    output_error("%s belongs to another lease, so another host may run %s. If none does, remove that file, "
+    char files[PATH_MAX];
+
+    output_error("%s belongs to another lease, so another host may run it. If none does, remove %s, "
                  "and enable again. Nothing was changed",
-                 path, unit);
+                 unit, drop_in_name_files(unit, files));
     plan->refused = true;
+}
+
+/* A host with a read-only /usr may still join. */
+static bool plan_spare(struct plan *plan, const char *unit, const char *text)
+{
+    char path[PATH_MAX];
+
+    drop_in_format_spare_path(unit, path);
+    if (fsio_check_writable(path) != -EROFS)
+        return plan_write(plan, path, text);
+    if (!drop_in_has_spare(unit))
+        output_error("warning: %s cannot be written: the file system is read-only. If the drop-in in /etc is "
+                     "deleted, %s can start without the lease",
+                     path, unit);
+    return false;
 }
 
 static bool plan_gate_files(struct plan *plan, const struct config *c, const struct units *units)
@@ -108,8 +126,9 @@ static bool plan_gate_files(struct plan *plan, const struct config *c, const str
         drop_in_format_path(u->id, path);
         drop_in_format_gate(&settings, &units->set, u, text);
         if (drop_in_probe_file(u->id, c->name) == DROP_IN_FILE_OTHER_LEASE)
-            refuse_other_lease(plan, u->id, path);
+            refuse_other_lease(plan, u->id);
         reload = plan_write(plan, path, text) || needs_reload(u, DROP_IN_CURRENT) || reload;
+        reload = plan_spare(plan, u->id, text) || reload;
     }
     return reload;
 }
@@ -122,7 +141,7 @@ static void report_former_units(const struct config *c, const struct unit_set *s
     drop_in_list_units(c->name, names);
     WORDLIST_FOREACH (name, names)
         if (!unit_set_find(set, name.word)) {
-            drop_in_format_path(name.word, path);
+            drop_in_name_files(name.word, path);
             output_error(
                 "warning: %s is not in controller_unit, so nothing stops it. Add it there, or remove %s",
                 name.word, path);
@@ -177,7 +196,8 @@ void units_list_for_lease(const struct config *c, const struct units *units, cha
     drop_in_list_units(c->name, ret);
 }
 
-/* Writes @text to each drop-in of this lease; NULL removes them. */
+/* Writes @text to each drop-in of this lease; NULL removes them. A spare would keep a lifted block in force.
+ */
 static bool plan_own_drop_ins(struct plan *plan, const struct config *c, const struct units *units,
                               const char *text)
 {
@@ -191,6 +211,8 @@ static bool plan_own_drop_ins(struct plan *plan, const struct config *c, const s
         drop_in_format_path(name.word, path);
         bool changes = text ? plan_write(plan, path, text) : plan_remove(plan, path);
 
+        drop_in_format_spare_path(name.word, path);
+        changes = plan_remove(plan, path) || changes;
         reload = reload || changes || (u && needs_reload(u, DROP_IN_NONE));
     }
     return reload;
