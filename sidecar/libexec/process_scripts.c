@@ -12,6 +12,7 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
+#include "controller/controller.h"
 #include "controller/escaped.h"
 #include "controller/pid_file.h"
 #include "controller/process.h"
@@ -453,6 +454,17 @@ static bool is_beyond_scripts(const struct scripts *s, const struct pid_file *f)
            strcmp(s->options->run_as, "root") != 0;
 }
 
+/* R5.11: the script has probably signalled nothing. False: only the user's fence reaches this daemon. */
+static bool replace_stop_script(const struct scripts *s, int code)
+{
+    const char *why =
+        FORMAT(PROBLEM_TEXT_SIZE, "demote_command exited with %d: it cannot run a program", code);
+
+    notice("%s", why);
+    controller_record_force(s->command->run_dir, why);
+    return check_what_is_left(s) != HOOK_EXIT_STOPPED;
+}
+
 static int demote(struct scripts *s)
 {
     struct pid_file f;
@@ -460,7 +472,10 @@ static int demote(struct scripts *s)
     if (may_run_stop_script(s, &f) && has_daemon(s, &f) && !is_beyond_scripts(s, &f)) {
         int code = run(s, SCRIPT_DEMOTE);
 
-        if (!await_daemon_end(s, f.process)) {
+        if (code == CHILD_EXIT_SETUP || code == CHILD_EXIT_EXEC) {
+            if (!replace_stop_script(s, code))
+                return CHILD_EXIT_EXEC;
+        } else if (!await_daemon_end(s, f.process)) {
             notice("the daemon has not stopped. demote_command exited with %d", code);
             return EXIT_FAILURE;
         }

@@ -184,6 +184,13 @@ static void find_change_in_time(const struct lease_facts *f, struct lease_report
                    "it is %s its controller, within the time limit", stops ? "stopping" : "starting");
 }
 
+static bool holder_starts(const struct lease_facts *f, const struct lease_report *report)
+{
+    const struct rows_member *m = find_holder(f);
+
+    return m && report_has(report, REPORT_CHANGING) && rows_member_has_role(m, "promoting");
+}
+
 static void explain_missing_leader(const struct lease_facts *f, struct lease_report *report)
 {
     const struct lease_row *row = f->context.row;
@@ -192,6 +199,12 @@ static void explain_missing_leader(const struct lease_facts *f, struct lease_rep
     bool needs_operator =
         report_has(report, REPORT_OUTAGE) || ((alive == 0 || remedy) && !report_has(report, REPORT_CHANGING));
 
+    if (holder_starts(f, report)) {
+        report_add(report, REPORT_NO_LEADER, NULL, "wait",
+                   "%s holds the lease, and leads once its controller has started; %zu member(s) alive",
+                   row->holder, alive);
+        return;
+    }
     if (!remedy)
         remedy = reason || alive > 0 ? LIST_REMEDY : "start the sidecars";
     if (reason && report_quotes(report, reason))
