@@ -32,6 +32,7 @@ foreach name, args : {
   'all-profiles': ['--seeds', '500', '--coverage', coverage / 'sim'],
   'adoption': ['--profile', 'adoption', '--seeds', '200'],
   'bars': ['--profile', 'bars', '--seeds', '50'],
+  'unstopped': ['--profile', 'unstopped', '--seeds', '20'],
   'deaths': ['--profile', 'deaths', '--seeds', '50'],
   'failover': ['--profile', 'failover', '--seeds', '50'],
   'files': ['--profile', 'files', '--seeds', '150'],

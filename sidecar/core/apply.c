@@ -30,6 +30,9 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     l->election.next_poll_fast_ns = l->now.fast_ns;
     l->guardian.died_fast_ns = l->now.fast_ns; /* no guardian runs yet */
     l->stop.required = !m->rebooted && !nonce_is_zero(&m->nonce);
+    l->resume.fencing = m->fencing;
+    if (l->stop.required)
+        l->resume.left_nonce = m->nonce;
     adoption_begin(l, m);
     if (m->rebooted) /* nothing to resume, but there may be a lease that only we can release early */
         l->abandoned.rebooted_nonce = l->abandoned.nonce = m->nonce;

@@ -202,6 +202,7 @@ struct lease_saved_state {
     uint64_t remaining_ns;          /* until the stored deadline, in this boot; 0: passed or erased */
     struct lease_nonce incarnation; /* of the sidecar before us on this host, in this boot; zero: not known */
     bool mid_promote;               /* that sidecar ended during a promote: a part may be missing (R9) */
+    bool fencing;                   /* its guardian still fences, and ours starts after it (R7.7) */
     bool rebooted;       /* the nonce is from an earlier boot of this host: its controller is dead */
     bool adopt;          /* an operator asks to keep the running controller (R14) */
     bool adopt_graceful; /* ... or to give it stop_timeout, if that is refused in BOOT */

@@ -41,15 +41,57 @@ static void begin_resume(struct lease *l, struct lease_commands *out)
     send_write(l, out, LEASE_WRITE_RESUME);
 }
 
+/* The previous sidecar had a lease, and a whole fence has not stopped its controller. */
+static bool stop_is_overdue(const struct lease *l)
+{
+    return l->stop.required && l->stop.phase == LEASE_STOP_FENCE &&
+           (l->resume.fencing || l->now.fast_ns >= stop_fence_end_fast_ns(l));
+}
+
+/* The state file may be a copy, so the name must be ours, too (R10). */
+static bool read_shows_left_lease(const struct lease *l)
+{
+    const struct lease_nonce *seen = &l->row.version.nonce;
+    bool fresh = l->watch.row_known && l->watch.read_fast_ns == l->now.fast_ns && l->op.id == 0;
+
+    return fresh && l->op.causal && l->name.state == LEASE_NAME_OURS && is_our_name(l, l->row.holder) &&
+           !nonce_is_zero(seen) &&
+           (nonce_equal(seen, &l->resume.left_nonce) || nonce_equal(seen, &l->resume.next_nonce));
+}
+
+/*
+ * R7.8: we renew where the previous sidecar has ended (R6.2). FENCED starts nothing, so this needs neither a
+ * deadline nor a new nonce.
+ */
+static void keep_lease(struct lease *l, struct lease_commands *out)
+{
+    l->holding = l->writes.lapsed = true;
+    l->own = l->row.version;
+    l->writes.counter_max = l->own.counter + 1; /* its last renewal may still land */
+    l->writes.epoch_max = l->own.epoch;
+    l->writes.ttl_ns = (uint64_t)l->row.ttl_ms * LEASE_NS_PER_MS;
+    if (l->writes.ttl_ns > l->config.timing.ttl_ns) /* R12 */
+        l->hold.until_fast_ns = from_now(l, l->writes.ttl_ns);
+    resume_handover(l);
+    lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_RESUME);
+    leave_fence(l, out, LEASE_REASON_RESUME);
+}
+
 /* R7: a boot either stops the controller or resumes the lease. */
 void resume_decide_boot(struct lease *l, struct lease_commands *out)
 {
+    if (l->resume.fencing && l->stop.phase == LEASE_STOP_NONE)
+        stop_begin_fence(l, out);
     if (adoption_decide(l, out))
         return;
+    if (stop_is_overdue(l) && read_shows_left_lease(l)) {
+        keep_lease(l, out);
+        return;
+    }
     if (send_allowed(l) && l->now.fast_ns >= l->election.next_poll_fast_ns &&
         (!l->resume.pending || !l->watch.row_known)) {
         l->election.next_poll_fast_ns = from_now(l, l->config.timing.poll_ns);
-        send_read(l, out, l->resume.pending ? READ_CAUSAL : READ_PLAIN);
+        send_read(l, out, l->resume.pending || stop_is_overdue(l) ? READ_CAUSAL : READ_PLAIN);
     }
     if (l->resume.pending) {
         bool ours = l->watch.row_known && resume_try_nonce(l, &l->row.version.nonce);

@@ -206,6 +206,8 @@ struct lease_resume {
     bool pending;                  /* BOOT: the state file gave us a nonce */
     bool mid_promote;              /* it ended during a promote */
     struct lease_nonce next_nonce; /* of its own unanswered resume; zero: none */
+    bool fencing;                  /* its guardian had not confirmed the stop when we started */
+    struct lease_nonce left_nonce; /* of its lease, also if that cannot be resumed; zero: none */
 };
 
 struct lease_controller {

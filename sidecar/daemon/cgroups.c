@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "util/log.h"
+#include "util/macro.h"
 
 void cgroups_init(struct cgroups *g, const struct config *c)
 {
@@ -40,11 +41,21 @@ void cgroups_init(struct cgroups *g, const struct config *c)
             NULL, "lease=%s kind=session why=\"no writable cgroup v2: %s\"", c->name, strerror(-r));
     } else {
         /* Kill the hooks of a previous sidecar: no process waits for their results. */
-        cgroup_kill(g->guardian);
         cgroup_kill(g->hook);
         cgroup_kill(g->notify);
         cgroup_kill(g->precheck);
         log_info("containment", "Hooks run in a cgroup", NULL, "lease=%s kind=cgroup path=%s", c->name,
                  g->base);
     }
+}
+
+void cgroups_take_over(const struct cgroups *g)
+{
+    const char *const paths[] = {g->base, g->controller, g->hook, g->guardian, g->notify, g->precheck};
+
+    if (!g->base[0])
+        return;
+    for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
+        mkdir(paths[i], 0755);
+    cgroup_kill(g->guardian);
 }

@@ -18,3 +18,6 @@ struct cgroups {
 
 /* Creates them, and kills the hooks that a previous sidecar left there. */
 void cgroups_init(struct cgroups *cgroups, const struct config *config);
+
+/* Call once the previous guardian has ended. It has removed the empty cgroups, or may have left a hook. */
+void cgroups_take_over(const struct cgroups *cgroups);

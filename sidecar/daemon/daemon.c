@@ -174,16 +174,19 @@ static int prepare_node(struct node *n, struct lease_saved_state *saved)
     if (!find_and_pin_helpers(n) || !confinement_allows_config(c))
         return EXIT_RUN_CONFIG;
     service_notify("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
-    int r = directories_acquire(c, &n->lock_fd);
+    int r = directories_acquire(c, &n->lock_fd, &n->guardian.predecessor);
 
     if (r != 0)
         return r;
     n->machine = machine_read_mark(MACHINE_SYS, c->state_dir);
     load_state(c, saved, &n->state_read_at);
+    saved->fencing = n->guardian.predecessor != 0;
     swap_incarnation(n, saved);
     take_adoption_request(c, saved);
     freezer_end(c->run_dir); /* R23: the last sidecar may have died in a pause */
     cgroups_init(&n->cgroups, c);
+    if (!saved->fencing)
+        cgroups_take_over(&n->cgroups);
     saved->mid_promote = crash_cleanup_kill_promote(n);
     escapes_init(n, saved);
     const struct sync_record record = load_sync_record(c);

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #include <unistd.h>
 
 #include "daemon/daemon.h"
+#include "proc/pidref.h"
 #include "state/state.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
@@ -19,6 +21,8 @@
 #include "util/service.h"
 
 #define OWNER_LOCK_TRIES 50 /* 1 s: a child of a killed sidecar may have the lock until its exec */
+
+#define GUARDIAN_RECORD "guardian" /* in run_dir: the pidrefs "SIDECAR GUARDIAN" */
 
 static const struct timespec pause_20ms = {.tv_nsec = 20000000};
 
@@ -29,9 +33,28 @@ int directories_log_start_error(const struct config *c, const char *path, const 
     return EXIT_RUN_FAILED;
 }
 
-/* The previous guardian keeps the lock until it has confirmed the stop (R7). */
-static int wait_for_lock(const struct config *c, int *ret_fd)
+void directories_record_guardian(const struct config *c, uint64_t guardian)
 {
+    fsio_replace_printf(FSIO_PATH(c->run_dir, GUARDIAN_RECORD), 0600, "%" PRIu64 " %" PRIu64 "\n",
+                        pidref_from_pid(getpid()), guardian);
+}
+
+/* 0: no guardian is known to have outlived its sidecar. */
+static uint64_t find_old_guardian(const struct config *c)
+{
+    uint64_t sidecar, guardian;
+    char text[64];
+
+    if (fsio_read(FSIO_PATH(c->run_dir, GUARDIAN_RECORD), text, sizeof text, NULL) < 0 ||
+        sscanf(text, "%" SCNu64 " %" SCNu64, &sidecar, &guardian) != 2)
+        return 0;
+    return sidecar != 0 && !pidref_alive(sidecar) && pidref_alive(guardian) ? guardian : 0;
+}
+
+/* The previous guardian keeps the lock until it has confirmed the stop (R7). */
+static int wait_for_lock(const struct config *c, int *ret_fd, uint64_t *ret_old_guardian)
+{
+    uint64_t since_ns = clocks_boot_ns();
     bool logged = false;
     sigset_t stop, reload;
 
@@ -47,6 +70,15 @@ static int wait_for_lock(const struct config *c, int *ret_fd)
 
         if (r != STATE_LOCKED)
             return r;
+        uint64_t guardian = find_old_guardian(c);
+
+        if (guardian == 0) {
+            since_ns = clocks_boot_ns();
+        } else if (clocks_boot_ns() - since_ns >= lease_timing_fence_lead_ns(&c->timing)) {
+            *ret_old_guardian = guardian;
+            *ret_fd = open(FSIO_PATH(c->state_dir, "lock"), O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+            return *ret_fd < 0 ? -errno : STATE_OK;
+        }
         if (!logged)
             log_warning("lock",
                         "Another sidecar or guardian of this lease runs on this host. Waiting for it to end",
@@ -127,7 +159,7 @@ static int claim_run_dir(const struct config *c)
     return 0;
 }
 
-int directories_acquire(const struct config *c, int *ret_lock_fd)
+int directories_acquire(const struct config *c, int *ret_lock_fd, uint64_t *ret_old_guardian)
 {
     int r = fsio_mkdir_p(c->state_dir, 0700);
 
@@ -136,7 +168,8 @@ int directories_acquire(const struct config *c, int *ret_lock_fd)
     r = fsio_mkdir_public(c->run_dir);
     if (r < 0)
         return directories_log_start_error(c, c->run_dir, "run_dir cannot be made", r);
-    r = wait_for_lock(c, ret_lock_fd);
+    *ret_old_guardian = 0;
+    r = wait_for_lock(c, ret_lock_fd, ret_old_guardian);
     if (r < 0)
         return directories_log_start_error(c, c->state_dir, "the lock in it cannot be taken", r);
     if (r != STATE_OK) {

@@ -8,8 +8,14 @@
 /*
  * Returns 0 and the fd of the lock (close it to unlock), or logs the reason and returns an exit code. Waits
  * while a guardian or sidecar with the same state_dir is alive.
+ *
+ * R7.7: a guardian without a sidecar gets only the time of one fence. @ret_old_guardian is then its pidref,
+ * and the fd is not locked yet. Otherwise it is 0.
  */
-int directories_acquire(const struct config *config, int *ret_lock_fd);
+int directories_acquire(const struct config *config, int *ret_lock_fd, uint64_t *ret_old_guardian);
+
+/* Tells the next sidecar who has the lock. Without this record, it waits until the lock is free. */
+void directories_record_guardian(const struct config *config, uint64_t guardian);
 
 /* Logs that the sidecar cannot start because a resource is missing. Returns the exit code. */
 int directories_log_start_error(const struct config *config, const char *path, const char *what, int error);

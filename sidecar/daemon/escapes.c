@@ -92,8 +92,17 @@ static bool expects_controller(const struct lease_saved_state *saved)
 {
     static const struct lease_nonce none;
 
-    return saved->adopt || saved->mid_promote ||
+    return saved->adopt || saved->mid_promote || saved->fencing ||
            (!saved->rebooted && memcmp(&saved->nonce, &none, sizeof none) != 0);
+}
+
+/* R13.4. The record of a unit outlasts its stop, so only an open gate shows that we have let it run. */
+static bool may_find_rogue(const struct config *c)
+{
+    if (config_driver(c)->needs_drop_ins)
+        return !unit_gate_is_open(c->run_dir) && !unit_is_detached(c->run_dir);
+    return (config_driver(c)->wraps_scripts || config_has_own_check(c)) &&
+           controller_probe(&(struct controller_ref){.run_dir = c->run_dir}) == CONTROLLER_STOPPED;
 }
 
 void escapes_init(struct node *n, const struct lease_saved_state *saved)
@@ -110,13 +119,13 @@ void escapes_init(struct node *n, const struct lease_saved_state *saved)
         user_forget(c->run_dir);
     n->escapes.needs_no_process =
         config_has_own_check(c) && needs_no_process(c->promote, config_libexec_dir(c));
-    if (expects_controller(saved) || n->escapes.needs_no_process ||
-        !(config_driver(c)->wraps_scripts || config_has_own_check(c)) ||
-        controller_probe(&(struct controller_ref){.run_dir = c->run_dir}) != CONTROLLER_STOPPED)
-        return;
     facts.promote_cgroup = n->cgroups.controller;
     facts.role = lease_role_name(LEASE_BOOT);
     facts.reason = lease_reason_name(LEASE_REASON_START);
+    if (saved->fencing && config_driver(c)->wraps_scripts) /* its notice says why the stop is not confirmed */
+        hook_run_blocking(&spec, &facts, on_line, n);
+    if (expects_controller(saved) || n->escapes.needs_no_process || !may_find_rogue(c))
+        return;
     if (hook_run_blocking(&spec, &facts, on_line, n) == HOOK_OK)
         queue_alarm(n);
 }

@@ -5,12 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/file.h>
 #include <sys/wait.h>
 
 #include "config/watchdog.h"
 #include "daemon/directories.h"
 #include "daemon/node.h"
 #include "guardian/device.h"
+#include "proc/pidref.h"
 #include "util/advice.h"
 #include "util/clocks.h"
 #include "util/log.h"
@@ -54,6 +56,14 @@ int guardian_init(struct node *n)
     r = guardian_process_init(&n->guardian.process, n->guardian_path, n->guardian.page_fd, n->lock_fd);
     if (r < 0)
         return directories_log_start_error(c, "-", "no descriptors to talk to the guardian", r);
+    if (n->guardian.predecessor == 0)
+        return 0;
+    directories_record_guardian(c, n->guardian.predecessor);
+    log_error("lock",
+              "The previous guardian has not confirmed the stop, so the controller may still run. This "
+              "sidecar starts nothing. If the lease is still this member's, it keeps it",
+              advise("Stop the controller by hand. {status} says more"), "lease=%s pid=%d", c->name,
+              (int)pidref_pid(n->guardian.predecessor));
     return 0;
 }
 
@@ -85,9 +95,26 @@ static void on_guardian_end(void *userdata)
         loop_set_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS / 2, guardian_start, n);
 }
 
+/* R7.7. False: the previous guardian still fences. */
+static bool take_lock(struct node *n)
+{
+    if (n->guardian.predecessor != 0 && flock(n->lock_fd, LOCK_EX | LOCK_NB) == 0) {
+        n->guardian.predecessor = 0;
+        cgroups_take_over(&n->cgroups);
+        crash_cleanup_report_fence(n);
+        late_fence_report_record(n);
+    }
+    return n->guardian.predecessor == 0;
+}
+
 void guardian_start(void *userdata)
 {
     struct node *n = userdata;
+
+    if (!take_lock(n)) {
+        loop_set_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, n);
+        return;
+    }
     int r = guardian_process_start(&n->guardian.process);
 
     n->guardian.started_ns = clocks_boot_ns();
@@ -104,6 +131,7 @@ void guardian_start(void *userdata)
         loop_set_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, n);
         return;
     }
+    directories_record_guardian(n->config, pidref_from_pid(n->guardian.process.pid));
     queue_event(n, LEASE_GUARDIAN_UP, 0);
 }
 

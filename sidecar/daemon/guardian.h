@@ -14,6 +14,7 @@ struct guardian_link {
     struct page *page;
     int page_fd;
     struct guardian_process process;
+    uint64_t predecessor; /* pidref of the previous guardian, while that has the lock (R7.7); else 0 */
     uint64_t started_ns, deadline_ns;
     uint64_t attempts, idle_ticks;  /* during a fence: its last sign of life, and the ticks since */
     unsigned logged_watchdog_state; /* enum device_state */
@@ -26,7 +27,7 @@ void guardian_extend(struct node *node, const struct lease_command *command);
 void guardian_disarm(struct node *node);
 void guardian_fence(struct node *node, uint64_t epoch);
 
-void guardian_start(void *node); /* a start that fails is retried */
+void guardian_start(void *node); /* retried while it fails, or while the predecessor lives */
 
 /* Call when the guardian's descriptor is readable. False: there was no report. */
 bool guardian_read_report(struct node *node);

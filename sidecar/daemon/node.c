@@ -232,6 +232,7 @@ static void on_members(struct node *n, const struct client_answer *a)
         starts_observe_members(n);
         if (escapes_observe_members(n))
             copy_watch_search_now(n);
+        late_fence_observe_members(n);
         detail_publish(n);
         floating_ips_observe_use(n);
         floating_ips_compare_networks(n);

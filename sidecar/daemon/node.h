@@ -114,6 +114,7 @@ struct node {
     struct starts starts;
     struct stops stops;
     struct late_fence late_fence;
+    struct lost_holder lost_holder;
     struct detail detail;
     struct known_facts facts;
     struct status status;

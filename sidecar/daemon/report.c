@@ -218,6 +218,8 @@ void report_note(struct node *n, const struct lease_command *c)
         event.last_push = n->sync.last_push ?: "unknown";
     if (role && c->note.role == LEASE_PROMOTING) /* a claim whose answer was lost has no note "acquired" */
         history_add_lost_leader(n, c->note.reason);
+    if (role && c->note.role == LEASE_ACQUIRING && c->note.reason == LEASE_REASON_EXPIRED)
+        late_fence_note_takeover(n);
     history_add(n, &event);
     notifications_queue_note(n, c, &event);
     bool startup = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;

@@ -5,6 +5,7 @@
 
 #include "daemon/node.h"
 #include "db/link/remedy.h"
+#include "proc/pidref.h"
 #include "report/stop_text.h"
 #include "db/report/sync_summary.h"
 #include "util/advice.h"
@@ -144,6 +145,8 @@ static const struct {
 /* The guardian runs the hooks of a fence, so only its log has their results. */
 static void explain_failed_stop(const struct node *n, struct why_not *w)
 {
+    if (n->lease.role == LEASE_FENCED)
+        SET_REASON(w, "It is stopping its controller by force.");
     if (n->escapes.notice[0])
         ADD_REASON(w, " That is not confirmed: %s.", n->escapes.notice);
     else if (n->hooks.bad_check_code != 0)
@@ -152,11 +155,18 @@ static void explain_failed_stop(const struct node *n, struct why_not *w)
             n->hooks.bad_check_code);
     else if (n->starts.stop_failure[0])
         ADD_REASON(w, " That is not confirmed: %s.", n->starts.stop_failure);
+    else if (n->guardian.predecessor != 0)
+        ADD_REASON(w, " The guardian of the previous sidecar has not confirmed the stop.");
     else
         ADD_REASON(w, " It waits until the check hook reports the stop%s.",
                    n->config->extra_hooks[0] ? ", and each extra hook succeeds" : "");
     if (n->hooks.bad_check_code != 0)
         set_remedy(w, advise("run the check hook by hand ({check --hooks}), and fix what it reports"));
+    if (n->guardian.predecessor != 0)
+        format_text(w->remedy, sizeof w->remedy,
+                    "stop the controller by hand. The previous guardian still uses the old configuration. If "
+                    "you have corrected that, let this sidecar fence: kill -KILL %d",
+                    (int)pidref_pid(n->guardian.predecessor));
 }
 
 /* The row is unchanged for a ttl, and names a much longer one: after a hold, or a manual edit. */

@@ -7,8 +7,8 @@
  * Only the sidecar starts the guardian. SIGTERM, SIGINT and SIGHUP are blocked, so an early signal stays
  * pending. The guardian fences on the sidecar's order. While armed, it also fences when the sidecar dies, at
  * deadline-(K+M), and on SIGTERM. It repeats fence and check until the check confirms the stop. Until then it
- * keeps a copy of the lease's flock, so no new sidecar can start on this host. If the sidecar is dead and the
- * check hook cannot tell, SIGTERM ends the guardian once no process of the controller is left.
+ * keeps a copy of the lease's flock, so a new sidecar can only renew the lease (R7.7). If the sidecar is dead
+ * and the check hook cannot tell, SIGTERM ends the guardian once no process of the controller is left.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -276,6 +276,16 @@ static void write_fence_record(const struct guardian *g, unsigned long long epoc
                     "lease=%s path=%s error=\"%s\"", g->page->config.lease, path, strerror(-r));
 }
 
+static void count_renewals_of_next_sidecar(const struct guardian *g)
+{
+    uint64_t end_ns = atomic_load(&g->page->lease_end_ns);
+    char text[32];
+
+    if (end_ns != 0 &&
+        fsio_read(FSIO_PATH(g->page->config.run_dir, PAGE_KEPT_FILE), text, sizeof text, NULL) == 0)
+        atomic_store(&g->page->lease_end_ns, max_u64(end_ns, strtoull(text, NULL, 10)));
+}
+
 /* R5.14: the sidecar has ended, and has not raised this alarm. The next one does, also after a boot. */
 static void record_if_late(const struct guardian *g)
 {
@@ -533,6 +543,7 @@ int main(int argc, char *argv[])
     notify_sidecar(&g); /* the previous guardian may have set "stopped" and died before notifying */
     run_guardian(&g);
     watchdog_stop_and_free(g.watchdog);
+    count_renewals_of_next_sidecar(&g);
     record_if_late(&g);
     if (g.page->config.cgroup_base[0])
         cgroup_remove(g.page->config.cgroup_base);

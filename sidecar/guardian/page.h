@@ -40,6 +40,8 @@
 #define PAGE_FENCE_FILE "fenced"
 /* In state_dir: "EPOCH TIME_MS LATE_NS" of a late fence that no sidecar has reported (R5.14). */
 #define PAGE_LATE_FILE "late-fence"
+/* In run_dir: lease_end_ns of a lease that the next sidecar keeps during this guardian's fence (R7.8). */
+#define PAGE_KEPT_FILE "kept-until"
 
 #define PAGE_SUPERVISORS_MAX 32 /* parts of a promote: HOOK_PARTS_MAX */
 

@@ -24,6 +24,7 @@ static const struct field start_fields[] = {{"epoch_seen", FIELD_U64, EVENT_OFFS
                                             {"remaining", FIELD_NS, EVENT_OFFSET(start.remaining_ns)},
                                             {"incarnation", FIELD_NONCE, EVENT_OFFSET(start.incarnation)},
                                             {"unfinished", FIELD_BOOL, EVENT_OFFSET(start.mid_promote)},
+                                            {"fencing", FIELD_BOOL, EVENT_OFFSET(start.fencing)},
                                             {"rebooted", FIELD_BOOL, EVENT_OFFSET(start.rebooted)},
                                             {"adopt", FIELD_BOOL, EVENT_OFFSET(start.adopt)},
                                             {"graceful", FIELD_BOOL, EVENT_OFFSET(start.adopt_graceful)},

@@ -421,6 +421,7 @@ static void start_core(struct world *w, struct input *in)
         w->nonces[0] = start.start.nonce;
     }
     start.start.mid_promote = b & 4;
+    start.start.fencing = (b & 36) == 36;
     start.start.rebooted = b & 8;
     start.start.adopt = b & 16;
     start.start.adopt_graceful = b & 64;

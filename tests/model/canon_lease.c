@@ -177,6 +177,8 @@ static void clear_dead_fields(struct lease *l)
         l->guardian.epoch = 0;
     if (l->adoption.state >= LEASE_ADOPTION_DONE)
         l->adoption.state = LEASE_ADOPTION_NONE; /* only for reports */
+    if (l->role != LEASE_BOOT)
+        memset(&l->resume.left_nonce, 0, sizeof l->resume.left_nonce);
     if (!l->restart.wanted)
         l->restart.due_fast_ns = 0;
     if (memcmp(&l->abandoned.nonce, &(struct lease_nonce){{0}}, sizeof l->abandoned.nonce) == 0)
@@ -227,6 +229,7 @@ void canon_add_lease(struct lease *l, const struct host *h)
     canon_add_version(&l->claim.expected);
     canon_add_nonce(&l->claim.nonce);
     canon_add_nonce(&l->resume.next_nonce);
+    canon_add_nonce(&l->resume.left_nonce);
     canon_add_epoch(&l->claim.epoch);
     if (l->epoch_started < l->epoch_seen)
         l->epoch_started = 0; /* a second use of it would raise nothing */

@@ -210,6 +210,16 @@ static bool restart_both(struct world *w, struct host *h)
     return true;
 }
 
+static bool restart_sidecar(struct world *w, struct host *h)
+{
+    if (h->next_delay_at > w->now)
+        return false;
+    h->next_delay_at = w->now + w->options.timing.ttl_ns;
+    sidecar_kill(w, h);
+    world_schedule(w, random_below(w, w->options.timing.ttl_ns / 10), EV_SIDECAR_UP, h->index, 0, 0, 0);
+    return true;
+}
+
 static bool inject_process_fault(struct world *w, struct host *h, enum fault fault)
 {
     const struct lease_timing *t = &w->options.timing;
@@ -220,6 +230,8 @@ static bool inject_process_fault(struct world *w, struct host *h, enum fault fau
     case FAULT_SIDECAR_KILL:
         if (!running)
             return false;
+        if (w->options.profile->restarts_soon)
+            return restart_sidecar(w, h);
         sidecar_kill(w, h);
         world_schedule(w, random_chance(w, 50) ? random_below(w, S) : random_below(w, 2 * t->ttl_ns),
                        EV_SIDECAR_UP, h->index, 0, 0, 0);

@@ -241,6 +241,12 @@ const struct profile profiles[] = {
                 [FAULT_HOLD] = 2},
      .members_min = 2,
      .watchdog = true},
+    {.name = "unstopped",
+     .purpose = "R7: a sidecar restarts beside a controller that cannot be killed, and keeps the lease",
+     .weight =
+         {[FAULT_CONTROLLER_STUCK] = 4, [FAULT_SIDECAR_KILL] = 6, [FAULT_STEP_DOWN] = 2, [FAULT_HOLD] = 1},
+     .members_min = 2,
+     .restarts_soon = true},
     {.name = "deaths",
      .purpose = "R6, R9: a controller dies, and leaves processes that pass its check",
      .weight = {PROCESS_FAULTS, OPERATOR_FAULTS, [FAULT_CUT_OFF] = 2, [FAULT_MAIN_DIES] = 15}},
@@ -349,7 +355,7 @@ const struct profile profiles[] = {
 };
 const unsigned profile_count = sizeof profiles / sizeof profiles[0];
 const unsigned profile_random_count = 16;
-const unsigned profile_first_control = 27;
+const unsigned profile_first_control = 28;
 
 const struct profile *profile_find(const char *name)
 {

@@ -13,6 +13,7 @@ struct profile {
     unsigned members_min, members_max;
     unsigned aim_percent; /* see struct options; 0: the seed chooses */
     bool can_pulse;       /* nothing keeps the leader from pulsing (R15) */
+    bool restarts_soon;   /* a killed sidecar returns long before its lease ends */
     bool duplicate_name;
     bool long_stops;  /* every planned stop takes the controller's own time */
     bool escaped;     /* every controller leaves its session and cgroup */

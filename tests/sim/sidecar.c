@@ -391,7 +391,10 @@ void sidecar_start(struct world *w, struct host *h)
 
     if (s->alive || !h->up || h->no_restart)
         return;
-    if (h->guardian.alive) { /* it has the lock until it has confirmed the stop (R7) */
+    /* R7.7. A host has only one guardian here, so the new one stands in for the old one. */
+    bool fencing = h->guardian.alive && h->guardian.phase == GUARDIAN_RETRY && !o->profile->watchdog;
+
+    if (h->guardian.alive && !fencing) { /* it has the lock until it has confirmed the stop (R7) */
         world_schedule(w, 20 * MS, EV_SIDECAR_UP, h->index, 0, 0, 0);
         return;
     }
@@ -418,6 +421,7 @@ void sidecar_start(struct world *w, struct host *h)
     make_page(w, h);
     s->machine = o->profile->one_machine ? 0 : h->index;
     state_load(w, h, &e.start);
+    e.start.fencing = fencing;
     e.start.incarnation = h->run_incarnation;
     h->run_incarnation = s->incarnation;
     e.start.mid_promote = h->promote.alive; /* recorded in run_dir */

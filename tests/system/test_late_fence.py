@@ -1,6 +1,7 @@
-"""A stop that the hooks do not confirm: what is reported, and the alarm if the lease ends first (R5.14)."""
+"""A stop that the hooks do not confirm: what is reported, and the alarm if the lease ends first (R5, R7)."""
 
 import json
+import os
 import re
 import signal
 import time
@@ -102,3 +103,57 @@ def test_unconfirmed_stop_under_a_renewed_lease_is_told_once(stuck):
     assert stuck.log_text().count("\n") - lines < (time.monotonic() - began) / 2
     let_stop(stuck)
     assert stuck.terminate() == 0 and "event=late-fence" not in stuck.log_text()
+
+
+def restart_and_assert_kept(member, other):
+    member.kill()
+    member.start()
+    time.sleep(1.5 * TTL)
+    assert other.role() == "follower" and not other.starts()
+    assert "previous sidecar has not confirmed the stop" in other.cli("list").stdout
+
+
+def test_unconfirmed_stop_keeps_the_lease_through_a_crash(group, stuck):
+    other = group.add(2).start()
+    other.wait_joined()
+    restart_and_assert_kept(stuck, other)
+    assert not stuck.status()["guardian"], "two guardians fence"
+    let_stop(stuck)
+    wait_for("the release", lambda: "event=released" in stuck.log_text(), 10)
+    group.wait_leader(10)
+    assert "event=late-fence" not in stuck.log_text() + other.log_text()
+
+
+@pytest.mark.full
+def test_corrected_check_counts_once_the_old_guardian_is_killed(group, stuck):
+    other, guardian = group.add(2).start(), stuck.guardian()
+    other.wait_joined()
+    restart_and_assert_kept(stuck, other)
+    stuck.hook["check"] = str(write_script(stuck.dir / "corrected", "exit 3\n"))
+    restart_and_assert_kept(stuck, other)
+    assert f"kill -KILL {guardian}" in stuck.cli("status").stdout
+    os.kill(guardian, signal.SIGKILL)
+    wait_for("the release", lambda: "event=released" in stuck.log_text(), 10)
+
+
+@pytest.mark.full
+def test_successor_raises_the_alarm_for_a_sidecar_that_is_gone(group, stuck):
+    def end_as_systemd_does():
+        stuck.signal(signal.SIGTERM)
+        wait_for("its reason", lambda: "It waits until the check hook" in stuck.cli("list").stdout, 15)
+        stuck.kill()
+
+    other = await_takeover(group, stuck, end_as_systemd_does)
+    [alarm] = wait_for("the alarm", lambda: alarms(other, "late-fence"), 2 * TTL)
+    assert "the controller may still run on m1" in str(alarm)
+    assert "until it is killed" in stuck.log_text()
+
+
+@pytest.mark.full
+def test_sidecar_that_returns_too_late_is_seen_and_raises_the_alarm(group, stuck):
+    other = await_takeover(group, stuck, stuck.kill)
+    stuck.start()
+    wait_for("the alarm", lambda: "two controllers may run" in str(alarms(other, "late-fence")), 2 * TTL)
+    for said in stuck.cli("status"), other.cli("list"):
+        assert "previous sidecar has not confirmed the stop" in said.stdout
+    assert other.role() == "leader"

@@ -95,6 +95,7 @@ static void random_start(struct lease_event *e)
                                           .epoch = random_number(),
                                           .remaining_ns = random_number(),
                                           .mid_promote = random_below(2),
+                                          .fencing = random_below(2),
                                           .rebooted = random_below(2)};
     random_nonce(e->start.nonce.bytes);
     random_nonce(e->start.next.bytes);

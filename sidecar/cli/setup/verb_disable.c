@@ -18,8 +18,10 @@
 #include "doctor/status_file.h"
 #include "net/owned.h"
 #include "schema/schema.h"
+#include "state/state.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
+#include "util/wordlist.h"
 #include "util/wordlist.h"
 
 #define PLAN_AGAIN        (-1) /* a step has found that the state has changed */
@@ -386,6 +388,19 @@ static void print_result(const struct disable *d, bool changed)
         print_next_step(d);
 }
 
+/* systemd has killed the sidecar in its stop, and the guardian still fences. */
+static int require_confirmed_stop(const struct config *c)
+{
+    const struct local_status status = local_status_last(c);
+    _cleanup_(closep) int lock = -1;
+
+    if (!wordlist_has("demoting fenced", status.role) || state_lock(c->state_dir, &lock) != STATE_LOCKED)
+        return CLI_OK;
+    return output_fail(CLI_FAILED, "this host is disabled, but the stop of its controller is not confirmed. "
+                                   "Another host may start a second one\n"
+                                   "      do: stop the controller here by hand now");
+}
+
 static void warn_of_forced_stop(const struct config *c)
 {
     const struct local_status status = local_status_last(c);
@@ -435,6 +450,8 @@ static int disable(const struct cli_options *o, json_t *lines, const struct conf
         puts("the state has changed meanwhile, so the plan changes");
         r = CLI_OK;
     }
+    if (r == CLI_OK && !o->dry_run)
+        r = require_confirmed_stop(&d.config);
     if (r == CLI_OK) {
         print_result(&d, changed);
         fflush(stdout);
