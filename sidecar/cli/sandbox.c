@@ -138,6 +138,18 @@ bool sandbox_format_drop_in(const struct config *c, char *buf, size_t size)
     return !s.overflow;
 }
 
+const char *sandbox_list_mounts(const char *path, char ret[UNIT_MOUNTS_SIZE])
+{
+    char real[PATH_MAX];
+
+    ret[0] = '\0';
+    unit_name_add_mounts(path, ret);
+    unit_name_add_mounts(sandbox_resolve(path, real), ret);
+    return ret;
+}
+
+/* With RequiresMountsFor, the stop of a mount would stop the sidecar for good. WantsMountsFor needs systemd
+ * 256. */
 bool sandbox_format_mounts(const struct config *c, char *buf, size_t size)
 {
     struct strbuf s;
@@ -145,12 +157,10 @@ bool sandbox_format_mounts(const struct config *c, char *buf, size_t size)
     strbuf_init(&s, buf, size);
     strbuf_add(&s, "# Written by galera-lease enable: the synced paths must be mounted first.\n[Unit]\n");
     for (size_t i = 0; i < c->sync.count; i++) {
-        char real[PATH_MAX];
+        char names[UNIT_MOUNTS_SIZE];
 
-        add_path(&s, "RequiresMountsFor=", "", c->sync.text[i]);
-        utf8_sanitise((char *)sandbox_resolve(c->sync.text[i], real));
-        if (strcmp(real, c->sync.text[i]) != 0)
-            add_path(&s, "RequiresMountsFor=", "", real);
+        sandbox_list_mounts(c->sync.text[i], names);
+        strbuf_add(&s, "Wants=%s\nAfter=%s\n", names, names);
     }
     return c->sync.count > 0 && !s.overflow;
 }

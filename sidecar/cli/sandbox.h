@@ -4,14 +4,17 @@
 #include <stddef.h>
 
 #include "config/config.h"
+#include "systemd/unit_name.h"
 
 /* %s: the lease */
 #define SANDBOX_DROP_IN_PATH "/etc/systemd/system/galera-lease@%s.service.d/sandbox.conf"
-#define SANDBOX_MOUNTS_PATH  "/etc/systemd/system/galera-lease@%s.service.d/mounts.conf"
 #define SANDBOX_TEXT_SIZE    81920
 
 /* False: this configuration gets no sandbox, because it has a hook or a command of its own. */
 bool sandbox_format_drop_in(const struct config *config, char *buf, size_t size);
+
+/* The mount units that may hold the synced @path, as a list of words. Returns @ret. */
+const char *sandbox_list_mounts(const char *path, char ret[UNIT_MOUNTS_SIZE]);
 
 /* The drop-in that makes the unit wait for the synced paths, also without a sandbox. False: it needs none. */
 bool sandbox_format_mounts(const struct config *config, char *buf, size_t size);

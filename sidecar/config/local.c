@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "config/local.h"
 #include "config/reader.h"
 #include "net/owned.h"
 #include "util/address.h"
@@ -63,9 +64,28 @@ static void put_own_node_first(struct config *c)
     }
 }
 
-static void resolve_address(struct config *c)
+void config_find_address(const char *network, const struct floating_ip_list *floating, const char *run_dir,
+                         char address[CONFIG_TEXT_MAX])
 {
     _cleanup_(interfaces_deinit) struct interfaces host = {0};
+    char found[ADDRESS_TEXT_SIZE] = "";
+    struct address prefix;
+    unsigned bits;
+
+    if (!address_parse_network(network, &prefix, &bits) || interfaces_read(&host) < 0)
+        return;
+    for (size_t i = 0; i < host.address_count; i++) {
+        const struct address *own = &host.addresses[i].address;
+
+        if (address_in_network(own, &prefix, bits) && !floating_ip_find(floating, own) &&
+            !owned_has(run_dir, own) && (!found[0] || strcmp(ADDRESS_TEXT(own), address) == 0))
+            address_format(own, found);
+    }
+    strcpy(address, found);
+}
+
+static void resolve_address(struct config *c)
+{
     const struct floating_ip_list floating = config_floating_ips(&c->floating_ip);
     struct address network;
     unsigned bits;
@@ -74,14 +94,7 @@ static void resolve_address(struct config *c)
         return;
     strcpy(c->address_network, c->address);
     c->address[0] = '\0';
-    interfaces_read(&host);
-    for (size_t i = 0; i < host.address_count && !c->address[0]; i++) {
-        const struct address *own = &host.addresses[i].address;
-
-        if (address_in_network(own, &network, bits) && !floating_ip_find(&floating, own) &&
-            !owned_has(c->run_dir, own))
-            address_format(own, c->address);
-    }
+    config_find_address(c->address_network, &floating, c->run_dir, c->address);
 }
 
 void config_adapt_to_host(struct config *c)

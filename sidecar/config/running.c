@@ -23,6 +23,8 @@ uint64_t config_option_digest(const struct config *c, const struct option_row *o
     const char *value = (const char *)c + o->offset;
     uint64_t digest = HASH_INIT;
 
+    if (value == c->address && c->address_network[0]) /* a new address in that network is no edit */
+        return hash_text(c->address_network);
     switch (o->type) {
     case OPTION_NAME:
     case OPTION_TEXT:

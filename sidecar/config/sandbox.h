@@ -10,6 +10,9 @@
 
 #define SANDBOX_VARIABLE "GALERA_LEASE_SANDBOX" /* the drop-in sets it for the sidecar */
 
+/* enable writes it for each lease with synced paths. %s: the lease */
+#define SANDBOX_MOUNTS_PATH "/etc/systemd/system/galera-lease@%s.service.d/mounts.conf"
+
 /* The first option with a custom program that starts, stops or checks the controller. NULL: none. */
 const char *sandbox_custom_driver_option(const struct config *config);
 

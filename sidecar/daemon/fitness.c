@@ -174,6 +174,7 @@ static void run_start_check(void *userdata, struct poller_result *ret)
     pthread_mutex_lock(&n->config_lock);
     n->fitness.listed_extra_hooks = extra_hooks;
     pthread_mutex_unlock(&n->config_lock);
+    own_address_look(n);
     ret->ok = !start_check_fails(&n->fitness.start_check, n->config, &problem);
     if (!ret->ok)
         snprintf(ret->text, sizeof ret->text, "%s\n%s", problem.reason, problem.remedy);
@@ -194,6 +195,7 @@ static void on_start_check(void *userdata)
     problem_set(&problem, "%s", result.text);
     f->start_wait_end_ns = 0;
     condition_set_each(n, CONDITION_START_CHECK, &problem, 1);
+    own_address_update(n);
 }
 
 void fitness_mark_save_failed(struct node *n)

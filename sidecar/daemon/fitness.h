@@ -4,6 +4,7 @@
  * no other part: those of the controller's database node, the watchdog, the precheck hook and the start
  * check.
  */
+#include "daemon/own_address.h"
 #include "daemon/start_check.h"
 #include "db/sql/rows.h"
 #include "monitor/poller.h"
@@ -21,6 +22,7 @@ struct fitness {
 
     /* That poller also lists the extra hooks. It passes them on under config_lock. */
     struct member_setting extra_hooks, listed_extra_hooks;
+    struct own_address address;
 };
 
 void fitness_start(struct node *node); /* if a configured precheck cannot start, this member never leads */

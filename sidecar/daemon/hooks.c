@@ -265,7 +265,7 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
     char error[HOOK_LINE_MAX];
 
     spec.extra = check ? NULL : extra_hooks(n);
-    facts.address = promote ? n->config->address : NULL;
+    facts.address = promote ? own_address_for_promote(n) : NULL;
     facts.role = lease_role_name(n->lease.role);
     facts.reason = lease_reason_name(c->hook.reason);
     facts.previous = c->hook.previous;

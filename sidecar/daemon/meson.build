@@ -23,7 +23,7 @@ libdaemon = static_library('daemon',
   'guardian.c', 'history.c', 'hooks.c', 'ip_keeper.c', 'late_fence.c', 'lease_facts.c', 'members.c',
   'monitors.c', 'node.c', 'notifications.c', 'packages.c', 'pauses.c', 'quick_check.c', 'rehearsals.c',
   'reload.c', 'report.c', 'requests.c', 'stall_status.c', 'start_check.c', 'starts.c', 'status.c', 'stops.c',
-  'tracing.c', 'tracking.c', 'unit_watch.c', 'used_ips.c', 'warnings.c', 'why_not.c',
+  'tracing.c', 'tracking.c', 'unit_watch.c', 'used_ips.c', 'warnings.c', 'why_not.c', 'own_address.c',
   include_directories: inc_sidecar, dependencies: daemon_deps,
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir)])
 daemon_dep = declare_dependency(link_with: libdaemon, include_directories: inc_sidecar,

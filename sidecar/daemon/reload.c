@@ -135,6 +135,10 @@ static void apply_option(struct reload *r, size_t i)
     r->config->origins[i] = r->loaded.origins[i];
     if (o->type == OPTION_ENDPOINTS)
         r->config->endpoint_count = r->loaded.endpoint_count;
+    if (option_value(r->config, o) == r->config->address) {
+        strcpy(r->config->address_network, r->loaded.address_network);
+        own_address_reset(&r->node->fitness.address, r->config);
+    }
 }
 
 /* Skips an option that neither file sets: it changed only because it derives from another option. */
@@ -392,6 +396,7 @@ int reload_start(struct node *n, struct config *config)
     n->reload = r; /* never freed: its thread may hang in a read */
     r->node = n;
     r->config = config;
+    own_address_reset(&n->fitness.address, config);
     prepare_for(r, config);
     config_refusal_load(config, &r->refusal);
     record_refusal(r);

@@ -14,8 +14,8 @@ void warnings_check_config(const struct config *c)
                     "Set tls_ca instead", "lease=%s endpoint=%s", c->name, config_unencrypted_endpoint(c));
     if (c->address_network[0] && !c->address[0])
         log_warning("address", "This host has no address in the network, so the list shows none",
-                    "Fix the option address, or reload once the host has one", "lease=%s network=%s", c->name,
-                    c->address_network);
+                    "Fix the option address, unless the host is about to get one", "lease=%s network=%s",
+                    c->name, c->address_network);
     if (c->experimental_pxc)
         log_warning("server", "Percona XtraDB Cluster is " DIALECT_PXC_LABEL,
                     advise("Run {hold --for 1h} --reason TEXT before each long schema change"), "lease=%s",

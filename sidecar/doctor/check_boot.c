@@ -1,7 +1,8 @@
-/* What works on this host now, but not after its next boot. */
+/* What works on this host now, but not in its next shutdown, or after the boot. */
 #include <string.h>
 
 #include "doctor/check.h"
+#include "util/advice.h"
 #include "util/format.h"
 #include "util/macro.h"
 
@@ -32,6 +33,42 @@ static void check_paths(const struct config *c, struct findings *f)
                          "the configuration needs it, but a boot empties that directory");
 }
 
+/* R10.4 */
+static void check_name(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_host *h = &facts->host;
+    bool renamed = strcmp(h->running_member, facts->config->member) != 0;
+    const char *next = renamed ? facts->config->member : h->boot_member;
+
+    if (h->running_member[0] && next[0] && strcmp(next, h->running_member) != 0)
+        findings_add(f, FINDING_WARN, TOPIC, h->running_member,
+                     FORMAT(FINDINGS_TEXT_MAX,
+                            "to keep its name, add this to this host's configuration: member = \"%s\";",
+                            h->running_member),
+                     "%s is now %s: after %s this host comes back as another member",
+                     renamed ? "the host name" : "the name in /etc/hostname", next,
+                     renamed ? "a restart of the sidecar" : "a boot");
+}
+
+static void check_proxy(const struct proxy *p, struct findings *f)
+{
+    const char *remedy =
+        !p->obstacle[0]
+            ? FORMAT(FINDINGS_TEXT_MAX, advise("this adds After=%s to the sidecar's unit: {enable}"), p->unit)
+        : strcmp(p->obstacle, p->unit) == 0
+            ? "it belongs to this lease: list the database nodes themselves in endpoints"
+            : FORMAT(FINDINGS_TEXT_MAX,
+                     advise("it starts after %s, so the sidecar cannot wait for it. Remove that order, and "
+                            "run: {enable}"),
+                     p->obstacle);
+
+    if (!p->ordered || p->obstacle[0])
+        findings_add(
+            f, FINDING_WARN, TOPIC, p->unit, remedy,
+            "the sidecar reaches the database through it, but a shutdown may stop it first. A leader then "
+            "cannot release the lease, or store its last changes of synced files");
+}
+
 void doctor_check_boot(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
@@ -44,6 +81,9 @@ void doctor_check_boot(const struct doctor_facts *facts, struct findings *f)
         if (u->is_volatile)
             findings_add(f, FINDING_WARN, TOPIC, u->name, "put its file into /etc/systemd/system",
                          "the controller's unit exists only until the next boot");
+    check_name(facts, f);
+    for (size_t i = 0; i < h->proxies.count; i++)
+        check_proxy(&h->proxies.list[i], f);
     if (!h->service_state[0])
         return;
     if (strcmp(h->service_state, "enabled") == 0)

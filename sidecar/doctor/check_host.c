@@ -62,8 +62,13 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
     if (h->status_unknown)
         return;
     if (!h->sidecar_running) {
-        findings_add(f, FINDING_WARN, "sidecar", NULL, advise("start it: {run}"),
-                     "no sidecar of lease %s runs on this host", facts->config->name);
+        findings_add(
+            f, FINDING_WARN, "sidecar", NULL,
+            h->service_enabled
+                ? FORMAT(CONFIG_PATH_MAX, "start it: systemctl start galera-lease@%s", facts->config->name)
+            : h->service_installed ? advise("start it, unless you have your own unit for it: {enable}")
+                                   : advise("start it: {run}"),
+            "no sidecar of lease %s runs on this host", facts->config->name);
         return;
     }
     if (!h->status_fresh) {
@@ -79,7 +84,9 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
                      "another build is installed: this sidecar runs the old one until it is restarted");
     if (h->changes.need_reload[0])
         findings_add(f, FINDING_WARN, "sidecar", NULL,
-                     FORMAT(CONFIG_PATH_MAX, "systemctl reload galera-lease@%s", facts->config->name),
+                     h->outside_service
+                         ? FORMAT(CONFIG_PATH_MAX, "kill -HUP %lld", h->pid)
+                         : FORMAT(CONFIG_PATH_MAX, "systemctl reload galera-lease@%s", facts->config->name),
                      "the configuration has changed, but the sidecar has not reloaded it: %s",
                      h->changes.need_reload);
     if (h->changes.need_restart[0])

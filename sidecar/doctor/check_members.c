@@ -10,6 +10,16 @@ static bool is_alive(const struct doctor_facts *facts, const struct rows_member 
     return !rows_member_silent(m, doctor_ttl_ms(facts), &facts->database.row);
 }
 
+/* The sidecar here may still publish an earlier address. */
+static bool own_address_is_unknown(const struct doctor_facts *facts)
+{
+    const struct doctor_host *h = &facts->host;
+
+    return h->sidecar_running &&
+           (!h->running_member[0] || strcmp(h->running_member, facts->config->member) == 0) &&
+           (facts->config->address_network[0] || strstr(h->changes.need_reload, "address"));
+}
+
 /* Two live sidecars with the same name share one row. A foreign address in the row shows the duplicate. */
 static void check_own_name_is_unique(const struct doctor_facts *facts, const struct rows_member *m,
                                      struct findings *f)
@@ -19,7 +29,7 @@ static void check_own_name_is_unique(const struct doctor_facts *facts, const str
 
     if (!is_alive(facts, m) || m->pace == ROWS_PACE_UNKNOWN)
         return;
-    if (strcmp(m->address, c->address) != 0)
+    if (strcmp(m->address, c->address) != 0 && !own_address_is_unknown(facts))
         findings_add(f, FINDING_FAIL, "members", m->member.name, remedy,
                      "a live sidecar with another address uses this member's name (\"%s\", here \"%s\"): the "
                      "sidecar that starts later exits",

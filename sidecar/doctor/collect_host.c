@@ -14,6 +14,8 @@
 #include "util/clocks.h"
 #include "util/executable.h"
 #include "util/fsio.h"
+#include "util/macro.h"
+#include "util/parse.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
@@ -29,6 +31,8 @@ static void read_status(struct doctor_facts *facts)
     h->status_unknown = !s.exists && status_file_is_unreadable(c);
     h->run_dir_full = status_file_disk_full(c->run_dir);
     h->pid = s.pid;
+    if (c->origins[option_find("member") - option_rows].line == 0)
+        strcpy(h->running_member, s.member);
     if (!s.fresh) /* the rest may have changed since */
         return;
     h->guardian_up = s.guardian_up;
@@ -127,6 +131,22 @@ static void probe_state_dir(struct doctor_facts *facts)
         statvfs(facts->config->state_dir, &v) == 0 && (v.f_flag & ST_RDONLY) != 0;
 }
 
+/* systemd sets this name at boot. Without one, or with localhost, the network may name the host. */
+static void read_boot_name(struct doctor_host *h)
+{
+    char text[4096], *rest = text;
+
+    if (!h->running_member[0] || !h->service_state[0] ||
+        fsio_read("/etc/hostname", text, sizeof text, NULL) < 0)
+        return;
+    for (char *line; !h->boot_member[0] && (line = strsep(&rest, "\n"));) {
+        line += strspn(line, " \t");
+        line[strcspn(line, " \t\r")] = '\0';
+        if (parse_name_valid(line) && !starts_with(line, "localhost"))
+            utf8_copy(h->boot_member, sizeof h->boot_member, line);
+    }
+}
+
 void doctor_collect_host(struct doctor_facts *facts)
 {
     read_status(facts);
@@ -137,6 +157,7 @@ void doctor_collect_host(struct doctor_facts *facts)
     probe_state_dir(facts);
     doctor_collect_units(facts);
     doctor_collect_other_units(facts);
+    read_boot_name(&facts->host);
     config_watchdog_probe(facts->config, &facts->host.next_watchdog);
 }
 

@@ -7,6 +7,7 @@
 #include "systemd/dependencies.h"
 #include "systemd/drop_in.h"
 #include "systemd/inspect.h"
+#include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
@@ -120,6 +121,21 @@ static bool read_units(struct unit_set *set, struct manager *m, const char *name
     return r == 0;
 }
 
+static void collect_service(const struct config *c, struct manager *m, struct doctor_host *h)
+{
+    _cleanup_(unit_set_deinit) struct unit_set set = {0};
+    bool known = read_units(&set, m, FORMAT(UNIT_NAME_SIZE, "galera-lease@%s.service", c->name));
+    const struct unit_info *u = known ? &set.units[0] : NULL;
+
+    if (u && h->sidecar_running && u->main_pid == (uint64_t)h->pid)
+        snprintf(h->service_state, sizeof h->service_state, "%s", u->unit_file_state);
+    else
+        h->outside_service = h->sidecar_running && (u || access(UNIT_RUNTIME_DIR, F_OK) < 0);
+    h->service_installed = u && strcmp(u->load_state, "not-found") != 0 &&
+                           strcmp(c->file, FORMAT(PATH_MAX, ADVICE_CONFIG_DIR "%s.conf", c->name)) == 0;
+    h->service_enabled = u && strcmp(u->unit_file_state, "enabled") == 0;
+}
+
 void doctor_collect_other_units(struct doctor_facts *facts)
 {
     const struct config *c = facts->config;
@@ -128,11 +144,10 @@ void doctor_collect_other_units(struct doctor_facts *facts)
                                                      clocks_boot_ns() + SYSTEMD_TIMEOUT_MS * LEASE_NS_PER_MS};
     _cleanup_(unit_set_deinit) struct unit_set set = {0};
 
-    if (h->sidecar_running &&
-        read_units(&set, &m, FORMAT(UNIT_NAME_SIZE, "galera-lease@%s.service", c->name)) &&
-        set.units[0].main_pid == (uint64_t)h->pid)
-        snprintf(h->service_state, sizeof h->service_state, "%s", set.units[0].unit_file_state);
+    collect_service(c, &m, h);
     if (read_units(&set, &m, c->track_unit))
         UNIT_SET_FOREACH (u, &set)
             trackable_check(&set, u, &h->tracked[h->tracked_count++]);
+    if (h->service_state[0])
+        proxies_find(c, "", &h->proxies);
 }

@@ -8,6 +8,7 @@
 #include "controller/copies.h"
 #include "config/watchdog.h"
 #include "db/report/selftest_record.h"
+#include "doctor/proxies.h"
 #include "systemd/shape.h"
 #include "systemd/startable.h"
 #include "db/report/lease_summary.h"
@@ -200,6 +201,12 @@ struct doctor_host {
     char unlisted_gated_unit[UNIT_NAME_SIZE]; /* has our drop-in, but is not configured; empty: none */
     char stopped_requirement[UNIT_NAME_SIZE]; /* systemd/dependencies.h; empty: none */
     char service_state[64]; /* of galera-lease@NAME, as systemctl is-enabled says; empty: it does not run */
+    bool outside_service;   /* a sidecar runs, but surely not as that unit */
+    bool service_installed; /* that unit exists, and would read this configuration */
+    bool service_enabled;
+    struct proxies proxies;
+    char running_member[LEASE_NAME_MAX + 1]; /* the sidecar's name, if the host name decides; else empty */
+    char boot_member[LEASE_NAME_MAX + 1];    /* the host name after the next boot; empty: unknown */
     size_t tracked_count;
     struct trackable tracked[UNIT_SET_MAX];
     enum doctor_hook_result check;

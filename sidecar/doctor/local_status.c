@@ -82,6 +82,7 @@ static struct local_status decode(const json_t *json)
                                           .watch_left_ms = number_of(adoption, "watch_left_ms")}};
 
     COPY_TEXT(s.role, json, "role");
+    COPY_TEXT(s.member, json, "member");
     COPY_TEXT(s.holder, json, "holder");
     COPY_TEXT(s.why_not, json, "why_not_leader");
     COPY_TEXT(s.remedy, json, "action");

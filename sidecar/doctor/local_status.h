@@ -10,7 +10,7 @@ struct local_status {
     bool exists; /* false: there is no such status, and all fields are zero */
     bool fresh;
     long long pid, age_s, epoch;
-    char role[ROWS_WORD_MAX + 1], holder[LEASE_NAME_MAX + 1];
+    char role[ROWS_WORD_MAX + 1], holder[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
     char why_not[VIEW_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX];
     bool guardian_up, regression, starting, name_pending;
     char health_error[VIEW_TEXT_MAX]; /* empty: healthy, or not asked */

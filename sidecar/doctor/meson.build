@@ -6,7 +6,7 @@ libdoctor = static_library('doctor',
   'check_stall.c', 'check_stall_protection.c', 'check_sync.c', 'check_times.c', 'check_units.c',
   'check_unknown.c', 'check_watchdog.c', 'collect_certificates.c', 'collect_database.c', 'collect_host.c',
   'collect_http.c', 'collect_nodes.c', 'collect_sync.c', 'collect_units.c', 'facts.c', 'findings.c',
-  'lease_facts.c', 'local_status.c', 'provider.c', 'status_file.c',
+  'lease_facts.c', 'local_status.c', 'provider.c', 'proxies.c', 'status_file.c',
   include_directories: inc_sidecar,
   dependencies: [conf_dep, schema_dep, hook_dep, sync_dep, report_dep, dep_crypto, dep_threads],
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir)])

@@ -243,3 +243,7 @@ void protocol_done(struct sync_protocol *protocol, const struct sync_step *step,
 
 /* Leaves files, bytes, the progress and sent_bytes at zero. */
 void protocol_status(const struct sync_protocol *protocol, struct sync_status *ret);
+
+/* False: the next start on this host surely replaces its files with the head (R18, R24). */
+bool protocol_may_keep(const struct sync_record *record, const struct sync_seed *seed,
+                       const struct sync_stored *stored);

@@ -45,6 +45,15 @@ static bool may_correct(const struct sync_protocol *p)
     return p->record.end == SYNC_END_FAILED && starts_fail(p) && only_failed_starts_followed(p);
 }
 
+bool protocol_may_keep(const struct sync_record *record, const struct sync_seed *seed,
+                       const struct sync_stored *stored)
+{
+    const struct sync_protocol p = {.record = *record, .stored = *stored};
+
+    return protocol_plan(record, seed, stored) != SYNC_PLAN_APPLY || protocol_keeps_own(&p) ||
+           may_correct(&p);
+}
+
 /* This host keeps its files only as its controller has left them. */
 static bool keeps_if_unedited(const struct sync_protocol *p)
 {

@@ -320,6 +320,8 @@ void steps_perform(struct steps *s, struct sync_step *step, const struct sync_re
 {
     *o = (struct sync_outcome){0};
     s->kept = (struct disk_kept){0};
+    if (step->kind == SYNC_CHECK_OWN || step->kind == SYNC_CHECK_HEAD)
+        disk_record_new_mounts(s->disk);
     switch (step->kind) {
     case SYNC_WAIT: break;
     case SYNC_READ:

@@ -1,6 +1,5 @@
 #include "systemd/startable.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -110,20 +109,12 @@ static bool waits_for_inactive_unit(struct manager *m, const struct unit_set *se
 /* Is @path below a mount unit that is not active? A start may pull that in through other units. */
 static bool is_below_inactive_mount(struct manager *m, const char *path)
 {
-    char stem[UNIT_NAME_SIZE] = "", name[UNIT_NAME_SIZE + sizeof ".mount"];
-    size_t used = 0;
+    char names[UNIT_MOUNTS_SIZE] = "";
 
-    for (const char *c = path + 1; path[0] == '/' && *c && used + sizeof "\\x00" < sizeof stem; c++) {
-        snprintf(name, sizeof name, "%s.mount", stem);
-        if (*c == '/' && would_start(m, name))
+    unit_name_add_mounts(path, names);
+    WORDLIST_FOREACH (name, names)
+        if (would_start(m, name.word))
             return true;
-        bool plain = isalnum((unsigned char)*c) || strchr(":_", *c) || (*c == '.' && used > 0);
-
-        if (plain || *c == '/')
-            used += (size_t)sprintf(stem + used, "%c", plain ? *c : '-');
-        else
-            used += (size_t)sprintf(stem + used, "\\x%02x", (unsigned char)*c);
-    }
     return false;
 }
 

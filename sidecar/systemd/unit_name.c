@@ -35,3 +35,21 @@ bool unit_name_is_listed(const char *names, const char *unit)
             return true;
     return false;
 }
+
+void unit_name_add_mounts(const char *path, char names[UNIT_MOUNTS_SIZE])
+{
+    char name[UNIT_NAME_SIZE];
+    size_t used = 0;
+
+    for (const char *c = path + 1; path[0] == '/' && *c && used + sizeof "\\x00.mount" <= sizeof name; c++) {
+        bool plain = isalnum((unsigned char)*c) || strchr(":_", *c) || (*c == '.' && used > 0);
+
+        if (plain || *c == '/')
+            used += (size_t)sprintf(name + used, "%c", plain ? *c : '-');
+        else
+            used += (size_t)sprintf(name + used, "\\x%02x", (unsigned char)*c);
+        strcpy(name + used, ".mount");
+        if (c[1] == '/' || c[1] == '\0')
+            wordlist_add(names, UNIT_MOUNTS_SIZE, name);
+    }
+}

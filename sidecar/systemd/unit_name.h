@@ -18,3 +18,8 @@ bool unit_name_has_type(const char *name, const char *types);
 
 /* Does the list @names, which may lack suffixes, have @unit? */
 bool unit_name_is_listed(const char *names, const char *unit);
+
+#define UNIT_MOUNTS_SIZE 8192
+
+/* Adds to the list @names the mount units that @path and its parents would have, except that of "/". */
+void unit_name_add_mounts(const char *path, char names[UNIT_MOUNTS_SIZE]);

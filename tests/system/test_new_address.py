@@ -133,7 +133,7 @@ def test_root_only_signals_the_sidecar_of_another_user(group):
     start_members(group)
     member.options["controller_accept_risk"] = True
     member.write_config()
-    assert f"systemctl reload galera-lease@{group.lease}\n" in member.cli("check", inside=True).stdout
+    assert "do: kill -HUP " in member.cli("check", inside=True).stdout
     assert service_reload(member, user="app") == 0
     wait_for("the reload", lambda: "option=controller_accept_risk from" in member.log_text(), 5)
     assert not (member.run / "reload.lock").exists()

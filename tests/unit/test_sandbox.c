@@ -129,8 +129,9 @@ static void test_synced_paths_are_resolved_and_quoted(void **state)
     assert_true(sandbox_format_drop_in(&config, text, sizeof text));
     assert_non_null(strstr(text, "ReadWritePaths=\"-/usr/share\"\n"));
     assert_true(sandbox_format_mounts(&config, text, sizeof text));
-    assert_non_null(strstr(text, "\nRequiresMountsFor=\"/usr/share/doc\"\n"
-                                 "RequiresMountsFor=\"/srv/a \\\"b\\\" 5%%\\\\\"\n"));
+    assert_non_null(strstr(text,
+                           "-link.mount usr.mount usr-share.mount usr-share-doc.mount\n"
+                           "Wants=srv.mount srv-a\\x20\\x22b\\x22\\x205\\x25\\x5c.mount\nAfter=srv.mount "));
     unlink(config.sync.text[0]);
     rmdir(directory);
 }

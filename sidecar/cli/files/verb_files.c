@@ -213,7 +213,7 @@ static int check_seed(struct files *f, struct membership *ret_lease, bool sideca
     if (r == CLI_OK)
         r = files_check_versions(c, f->store.db, sidecar_runs);
     if (r == CLI_OK)
-        r = files_report(files_scan(f, false, DISK_ACCEPT, &scan, &problem), &problem, UNCHANGED);
+        r = files_report(files_scan(f, false, DISK_ANY_MOUNT, &scan, &problem), &problem, UNCHANGED);
     if (r == CLI_OK)
         r = session_require_readable_files("nothing was changed");
     if (r == CLI_OK && sidecar_runs)
@@ -221,6 +221,21 @@ static int check_seed(struct files *f, struct membership *ret_lease, bool sideca
     if (r == CLI_OK)
         warn_of_replaced_files(f, &scan.manifest);
     return r;
+}
+
+/* R18.23: the worker accepts no mount, because its seed may come after the next boot. */
+static int accept_mounts(const struct disk_settings *disk)
+{
+    struct disk_mount mount;
+    struct problem problem;
+    enum sync_result r = SYNC_OK;
+
+    for (size_t i = 0; r == SYNC_OK && i < disk->paths.count; i++) {
+        r = disk_read_mount(disk, disk->paths.items[i], &mount, &problem);
+        if (r == SYNC_OK && mount.changed)
+            r = disk_accept_mount(disk, &mount, true, &problem);
+    }
+    return files_report(r, &problem, NULL);
 }
 
 static int seed(struct files_job *job)
@@ -238,7 +253,7 @@ static int seed(struct files_job *job)
     if (r == CLI_OK && !f->has_key)
         r = files_create_key(f);
     if (r == CLI_OK)
-        r = files_write_seed(f, true);
+        r = accept_mounts(&f->settings.disk) ?: files_write_seed(f, true);
     if (r != CLI_OK)
         return r;
     if (new_key)

@@ -31,14 +31,19 @@ static const struct config_list *paths_to_seed(const struct enable_sync *s)
 
 /* ------------------------------------------------------------------ refusals */
 
+static unsigned mount_flag(const struct enable_sync *s)
+{
+    return s->mount_count > 0 ? DISK_ANY_MOUNT : 0;
+}
+
 static int check_paths(struct enable_sync *s, struct blocking *db)
 {
     const struct config_list *given = paths_to_seed(s);
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
     struct problem problem;
     struct stat st;
-    enum sync_result r =
-        files_scan(&s->files, false, files_are_on(&s->files) ? 0 : DISK_ACCEPT, &scan, &problem);
+    enum sync_result r = files_scan(
+        &s->files, false, files_are_on(&s->files) ? mount_flag(s) : DISK_ANY_MOUNT, &scan, &problem);
 
     if (r != SYNC_OK && !s->seeds && files_would_be_replaced(&s->files))
         return CLI_OK;
@@ -84,7 +89,8 @@ static int check_adoption(struct enable_sync *s)
                            SHELL_PATH(s->config->sync.text[0]));
     if (r != CLI_OK || plan != SYNC_PLAN_APPLY || (r = files_load_head(f)) != CLI_OK)
         return r;
-    r = files_report(files_scan(f, !seed.present, DISK_FINAL, &scan, &problem), &problem, UNCHANGED);
+    r = files_report(files_scan(f, !seed.present, DISK_FINAL | mount_flag(s), &scan, &problem), &problem,
+                     UNCHANGED);
     if (r != CLI_OK || manifest_same_files(&scan.manifest, &f->head))
         return r;
     return output_fail(CLI_FAILED,
@@ -155,6 +161,8 @@ int enable_sync_check(struct enable_sync *s, struct blocking *db, bool adopts)
     if (r == CLI_OK && s->seeds)
         r = check_seed(s, db);
     if (r == CLI_OK)
+        r = enable_sync_check_mounts(s);
+    if (r == CLI_OK)
         r = enable_sync_check_databases(s);
     if (r == CLI_OK && !s->seeds && files_are_on(&s->files))
         r = files_load_head(&s->files) ?: files_warn_of_access(&s->files, db, &s->files.head);
@@ -188,6 +196,7 @@ static int write_seed(void *context)
 /* The worker may be about to drop an earlier seed, so that one is written again. */
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *s)
 {
+    enable_sync_plan_mounts(plan, s);
     if (s->needs_key)
         plan_call(plan, create_key, &s->files, "write %s", s->files.settings.key_file);
     if (s->seeds && has_current_seed(s))

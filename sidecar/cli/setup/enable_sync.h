@@ -22,6 +22,10 @@ struct enable_sync {
     struct sync_seed seed; /* before this run */
     bool needs_init, needs_key, was_seeded;
     bool seeds; /* this host's files are to be stored */
+
+    struct disk_mount mounts[SYNC_PATHS_MAX]; /* those that have changed */
+    size_t mount_count, accepted_mounts;
+    bool keeps_files; /* known only if one has: the next start here may keep this host's files */
 };
 
 void enable_sync_deinit(struct enable_sync *sync);
@@ -33,7 +37,11 @@ int enable_sync_check(struct enable_sync *sync, struct blocking *db, bool adopts
 /* A part of that check (enable_databases.c). It only warns of what was configured before. */
 int enable_sync_check_databases(struct enable_sync *sync);
 
-/* The key and the seed. They come before the sidecar starts or reloads. */
+/* A part of that check, and its steps (enable_mounts.c). */
+int enable_sync_check_mounts(struct enable_sync *sync);
+void enable_sync_plan_mounts(struct plan *plan, struct enable_sync *sync);
+
+/* The mounts, the key and the seed. They come before the sidecar starts or reloads. */
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *sync);
 
 /* The last step. */

@@ -9,14 +9,20 @@
 
 #include "cli/output.h"
 #include "cli/sandbox.h"
+#include "config/sandbox.h"
+#include "doctor/proxies.h"
 #include "systemd/unit_info.h"
 #include "systemd/unit_name.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/unreadable.h"
+#include "util/wordlist.h"
 
 #define NEEDRESTART_DIR "/etc/needrestart"
 #define EXEMPTION_PATH  NEEDRESTART_DIR "/conf.d/galera-lease-%s.conf"
+#define PROXIES_PATH    "/etc/systemd/system/galera-lease@%s.service.d/proxies.conf"
+#define PROXIES_HEADER  PLAN_FILE_HEADER "enable: a shutdown keeps the way to the database.\n[Unit]\nAfter="
 #define TEMPLATE_FILE   "/galera-lease@.service"
 
 /* Escapes @text for a Perl regular expression. */
@@ -90,12 +96,32 @@ static bool plan_template_link(struct plan *plan, const struct config *c, bool d
     return false;
 }
 
+static bool plan_proxies(struct plan *plan, const struct config *c)
+{
+    const char *path = FORMAT(PATH_MAX, PROXIES_PATH, c->name);
+    struct proxies proxies;
+    char old[sizeof proxies], units[sizeof proxies / 2] = "";
+    bool has_old = fsio_read(path, old, sizeof old, NULL) == 0 && starts_with(old, PROXIES_HEADER);
+
+    proxies_find(c, has_old ? old + strlen(PROXIES_HEADER) : "", &proxies);
+    for (const struct proxy *p = proxies.list; p < proxies.list + proxies.count; p++)
+        if (!p->obstacle[0])
+            wordlist_add(units, sizeof units, p->unit);
+        else
+            output_error("warning: a shutdown may stop %s, the way to the database, before the lease is "
+                         "released\n      do: see why: galera-lease check --lease %s",
+                         p->unit, c->name);
+    return units[0] ? plan_write(plan, path, FORMAT(sizeof old, PROXIES_HEADER "%s\n", units))
+                    : plan_remove(plan, path);
+}
+
 bool service_plan_files(struct plan *plan, const struct config *c, bool dry_run)
 {
     char path[PATH_MAX], text[SANDBOX_TEXT_SIZE];
     bool reload = plan_template_link(plan, c, dry_run);
 
     plan_needrestart_exemption(plan, c);
+    reload = plan_proxies(plan, c) || reload;
     snprintf(path, sizeof path, SANDBOX_MOUNTS_PATH, c->name);
     if (sandbox_format_mounts(c, text, sizeof text) ? plan_write(plan, path, text) : plan_remove(plan, path))
         reload = true;
@@ -122,6 +148,8 @@ bool service_plan_remove_files(struct plan *plan, const struct config *c)
     snprintf(path, sizeof path, SANDBOX_MOUNTS_PATH, c->name);
     bool reload = plan_remove(plan, path);
 
+    snprintf(path, sizeof path, PROXIES_PATH, c->name);
+    reload = plan_remove(plan, path) || reload;
     snprintf(path, sizeof path, SANDBOX_DROP_IN_PATH, c->name);
     return plan_remove(plan, path) || reload;
 }

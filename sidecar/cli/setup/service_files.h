@@ -4,7 +4,7 @@
 #include "config/config.h"
 
 /*
- * Plans the service's files: a link to its unit, its sandbox, and an exemption from needrestart.
+ * Plans the service's files: a link to its unit, its sandbox, its order, and an exemption from needrestart.
  * True: systemd must reload.
  */
 bool service_plan_files(struct plan *plan, const struct config *config, bool dry_run);

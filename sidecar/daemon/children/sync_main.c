@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 
 #include "config/running.h"
+#include "config/sandbox.h"
 #include "config/sync.h"
 #include "daemon/children/sync_messages.h"
 #include "daemon/children/sync_pause.h"
@@ -293,6 +294,8 @@ static enum sync_result load_setup(struct sync_worker *w, struct seal_key *key, 
     enum sync_result r = local_load_record(w->config.state_dir, record, problem);
 
     w->setup_ns = clocks_boot_ns();
+    w->options.disk.without_enable =
+        geteuid() != 0 || !fsio_exists(FORMAT(PATH_MAX, SANDBOX_MOUNTS_PATH, w->config.name));
     if (r == SYNC_OK)
         r = local_load_key(w->options.key_file, w->config.name, key, problem);
     return r == SYNC_OK ? disk_new(&w->options.disk, disk, problem) : r;
@@ -527,6 +530,8 @@ _Noreturn void sync_main(void)
 
     enter_process(w);
     set_up(w);
+    if (w->steps.disk)
+        disk_record_new_mounts(w->steps.disk);
     for (uint64_t until_ns = 0;;) {
         take_input(w, until_ns);
         struct sync_step step = protocol_next(&w->protocol, clocks_boot_ns());

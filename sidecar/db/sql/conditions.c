@@ -29,6 +29,9 @@ static const struct condition_log rehearsal = {
 static const struct condition_log lookup = {
     "lookup", "The name of an endpoint cannot be resolved. Its last addresses are used", NULL,
     "The names of the endpoints can be resolved again"};
+static const struct condition_log own_address = {
+    "address", "This host has lost its address in the network, so the list shows none", NULL,
+    "This host no longer lacks its address"};
 
 static const struct condition_kind kinds[CONDITION_CODES] = {
     [CONDITION_NONE] = {""},
@@ -63,6 +66,10 @@ static const struct condition_kind kinds[CONDITION_CODES] = {
                              &rehearsal},
     [CONDITION_LOOKUP] = {"name-unresolved", EFFECT_WARNS, "It cannot resolve ",
                           ". It uses the last known addresses", &lookup},
+    [CONDITION_ADDRESS_GONE] = {"own-address-gone", EFFECT_WARNS, "It has lost its address in ",
+                                ", so clients cannot be sent to it", &own_address},
+    [CONDITION_ADDRESS_STALE] = {"own-address-stale", EFFECT_WARNS,
+                                 "Its hooks have run before it got the address "},
 
     [CONDITION_WITHHELD] = {"withheld", EFFECT_STEP},
     [CONDITION_CORRECTION] = {"correction", EFFECT_STEP},

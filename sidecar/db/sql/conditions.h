@@ -39,6 +39,8 @@ enum condition_code {
     CONDITION_CANNOT_CLAIM, /* the rehearsal has failed on all nodes (R36) */
     CONDITION_REHEARSAL,    /* ... on some */
     CONDITION_LOOKUP,
+    CONDITION_ADDRESS_GONE, /* the host's own address (R10.3) */
+    CONDITION_ADDRESS_STALE,
 
     CONDITION_WITHHELD,    /* floating IPs (R19). It is the first step, because other members act on it */
     CONDITION_CORRECTION,  /* the configuration has an error */

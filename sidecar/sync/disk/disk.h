@@ -12,6 +12,8 @@
  * All calls block. They return SYNC_OK, or fill @ret_problem.
  */
 
+#include <limits.h>
+
 #include "sync/manifest.h"
 
 #define DISK_BACKUPS_KEPT 5
@@ -28,6 +30,7 @@ struct disk_settings {
     struct disk_list ignore_lines; /* extended regular expressions */
     struct disk_list reserved;     /* our own files and directories: no synced path may overlap them */
     const char *directory;         /* for the known manifest and the backups; it is made when needed */
+    bool without_enable;           /* `enable` does not manage this sidecar, so no remedy names it */
     const struct seal_key *key;
     void (*progress)(void *userdata, uint64_t done_bytes, uint64_t total_bytes); /* of writing; may be NULL */
     void (*pause)(void *userdata, bool begin);                                   /* for DISK_PAUSE */
@@ -43,12 +46,13 @@ struct disk *disk_free(struct disk *disk);
 /* ------------------------------------------------------------------ reading */
 
 enum disk_scan_flags {
-    DISK_DURABLE = 1 << 0, /* syncs changed files and directories to the disk */
-    DISK_FINAL = 1 << 1,   /* also reads the files whose times cannot show a write through mmap() */
-    DISK_WATCH = 1 << 2,   /* disk_take_changes() reports later changes */
-    DISK_ACCEPT = 1 << 3,  /* a directory that has vanished, or a mount that has changed, is no fault */
-    DISK_INSTANT = 1 << 4, /* the scan shows one instant of all paths, unless it is unsteady */
-    DISK_PAUSE = 1 << 5,   /* with DISK_INSTANT: calls `pause` around the read of the busy entries */
+    DISK_DURABLE = 1 << 0,   /* syncs changed files and directories to the disk */
+    DISK_FINAL = 1 << 1,     /* also reads the files whose times cannot show a write through mmap() */
+    DISK_WATCH = 1 << 2,     /* disk_take_changes() reports later changes */
+    DISK_ACCEPT = 1 << 3,    /* a directory that has vanished is no fault */
+    DISK_INSTANT = 1 << 4,   /* the scan shows one instant of all paths, unless it is unsteady */
+    DISK_PAUSE = 1 << 5,     /* with DISK_INSTANT: calls `pause` around the read of the busy entries */
+    DISK_ANY_MOUNT = 1 << 6, /* as DISK_ACCEPT, and for a changed mount. Never store such a scan */
 };
 
 /* Begins as zero. */
@@ -81,7 +85,7 @@ bool disk_take_changes(struct disk *disk);
 bool disk_watches_all(const struct disk *disk);
 void disk_stop_watching(struct disk *disk);
 
-/* @manifest is stored, and was read from this disk. It becomes the known one, with today's mounts. */
+/* @manifest is stored, and was read from this disk. It becomes the known one. */
 enum sync_result disk_remember(struct disk *disk, const struct manifest *manifest,
                                struct problem *ret_problem);
 
@@ -103,6 +107,26 @@ struct disk_start {
 enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
                                  const struct chunk_source *source, struct disk_start start,
                                  struct sync_found_edits *ret, struct problem *ret_problem);
+
+/* ------------------------------------------------------------------ mounts */
+
+/* Records the mount of each path that has no record yet. After a failure the next call tries again. */
+void disk_record_new_mounts(const struct disk *disk);
+
+/* The present mount of a configured path. */
+struct disk_mount {
+    const char *path;
+    char record[PATH_MAX + 16];
+    bool recorded, changed;
+    char missing[SYNC_TEXT_SIZE]; /* if it has changed: a known file that it lacks; empty: none */
+};
+
+enum sync_result disk_read_mount(const struct disk_settings *settings, const char *path,
+                                 struct disk_mount *ret, struct problem *ret_problem);
+
+/* Makes it the recorded one. @own_files: the next start here may keep this host's files. */
+enum sync_result disk_accept_mount(const struct disk_settings *settings, const struct disk_mount *mount,
+                                   bool own_files, struct problem *ret_problem);
 
 /* ------------------------------------------------------------------ writing */
 

@@ -15,9 +15,8 @@
 #include "util/fsio.h"
 #include "util/hash.h"
 
-#define HASH_SIZE           ((size_t)8)
-#define BASELINE_SIZE_MAX   ((off_t)64 << 20)
-#define BASELINE_PATH(disk) FSIO_PATH((disk)->settings.directory, "baseline")
+#define HASH_SIZE         ((size_t)8)
+#define BASELINE_SIZE_MAX ((off_t)64 << 20)
 
 /* Of an entry's content and access. Zero: it does not exist. */
 struct hashes {

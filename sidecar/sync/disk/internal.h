@@ -17,7 +17,9 @@
 #define DISK_UNFINISHED_BACKUP DISK_TEMPORARY_PREFIX "backup"
 #define DISK_TEMPORARY_SIZE    (sizeof DISK_TEMPORARY_PREFIX + 16)
 
-/* A mount, in terms that survive a reboot and do not depend on the sandbox's bind mounts. */
+#define BASELINE_PATH(disk) FSIO_PATH((disk)->settings.directory, "baseline")
+
+/* A mount, as releases before 0.6.0 compare it. It shows no bind mount. See disk/mounts.c. */
 struct mount_mark {
     uint32_t depth; /* components of the mount point */
     uint32_t type;  /* the magic number of the file system; 0: no mark */
@@ -135,6 +137,7 @@ struct place {
     bool parent_missing, exists;
     struct statx st;
     struct mount_mark mount; /* of the parent, unless the path is a directory */
+    size_t mount_length;     /* so much of @real is its mount point; 0: that is "/" */
     uint32_t dynamic_id;     /* see disk/dynamic.c; 0: none */
 };
 
@@ -152,6 +155,9 @@ void folder_close(struct folder *folder);
 int disk_stat(int fd, const char *name, struct statx *ret);
 struct stamp disk_stamp(const struct statx *st);
 bool disk_is_mount_point(const struct statx *st);
+
+/* Has a mount come or gone since @place was resolved? @now: the same path, opened again. */
+bool place_has_other_mount(const struct place *place, const struct statx *now);
 
 /* fsync(), also of an O_PATH directory. */
 int disk_sync(int fd);
@@ -330,6 +336,15 @@ void known_mark(const struct disk *disk, struct known *known, const struct disk_
 /* Is each path on its mount? For @own_files, each directory must also be there. */
 enum sync_result known_check(const struct disk *disk, const struct known *known, const struct disk_tree *tree,
                              bool own_files, struct problem *problem);
+
+/* ------------------------------------------------------------------ disk/mounts.c */
+
+/* 1: @entry is a mount point. 0: it is none, or is only bound to itself, as in a sandbox. Else -errno. */
+int mounts_hides_entry(const struct statx *parent, const struct statx *entry);
+
+/* Is @place on its recorded mount? */
+enum sync_result mounts_check(const struct disk *disk, const struct known *known, const struct place *place,
+                              bool own_files, struct problem *problem);
 
 /* ------------------------------------------------------------------ disk/check.c */
 

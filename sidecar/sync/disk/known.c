@@ -14,14 +14,12 @@
 #include "sync/disk/internal.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
-#include "util/format.h"
 #include "util/fsio.h"
 #include "util/hash.h"
 
 #define MAGIC         0x474c4b01
 #define PART_SIZE_MAX ((size_t)256 << 20)
 #define HASH_SIZE     8
-#define REMEDY_SIZE   (2 * (size_t)SYNC_TEXT_SIZE)
 
 enum { FLAG_UNFINISHED = 1, FLAG_BACKED_UP = 2 };
 enum { LIST_HERE, LIST_STAGED };
@@ -345,17 +343,10 @@ enum sync_result known_check(const struct disk *disk, const struct known *known,
     for (size_t i = 0; i < tree->count; i++) {
         const struct place *place = &tree->places[i];
         const struct known_path *was = &known->paths[disk_list_find(disk->settings.paths, place->path)];
+        enum sync_result r = mounts_check(disk, known, place, own_files, problem);
 
-        if (was->mount.type == 0)
-            continue;
-        if (was->mount.type != place->mount.type || was->mount.depth != place->mount.depth)
-            return sync_fail(problem,
-                             own_files ? advise("mount its file system again; " REMEDY_SEED)
-                                       : FORMAT(REMEDY_SIZE,
-                                                "mount its file system again; if it has moved "
-                                                "for good, remove %s",
-                                                KNOWN_PATH(disk)),
-                             "%s is on another mount than before", SHORT_PATH(place->path));
+        if (r != SYNC_OK)
+            return r;
         if (own_files && was->directory && !(place->exists && S_ISDIR(place->st.stx_mode)))
             return sync_fail(problem, advise("bring it back, or restore a snapshot; " REMEDY_SEED),
                              "the synced directory %s is gone", SHORT_PATH(place->path));

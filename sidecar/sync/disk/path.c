@@ -338,6 +338,11 @@ static enum sync_result walk_step(struct walk *w, bool last)
         return r == -ENOENT ? end_at_missing(w) : walk_fail(w, r);
     if (child.fd < 0 && S_ISLNK(place->st.stx_mode))
         return follow_link(w);
+    r = w->synced ? mounts_hides_entry(&place->parent.st, child.fd < 0 ? &place->st : &child.st) : 0;
+    if (r < 0)
+        return walk_fail(w, r);
+    if (r > 0)
+        place->mount_length = strlen(place->real);
     place->exists = w->done = last;
     if (child.fd < 0)
         return last ? SYNC_OK : walk_fail(w, -ENOTDIR);
@@ -391,7 +396,7 @@ static enum sync_result walk_to(struct place *place, bool synced, struct problem
         int error = round > LINKS_MAX ? -ELOOP : open_step(NULL, "/", O_PATH, &place->parent);
 
         place->real[0] = '\0';
-        w.at = w.depth = 0;
+        place->mount_length = w.at = w.depth = 0;
         w.again = false;
         r = error < 0 ? walk_fail(&w, error) : note_directory(&w, &place->parent, true);
         while (r == SYNC_OK && !w.done && !w.again)
@@ -518,6 +523,11 @@ int place_make_parents(struct place *place, mode_t mode)
     return 0;
 }
 
+bool place_has_other_mount(const struct place *place, const struct statx *now)
+{
+    return place->exists && now->stx_mnt_id != place->st.stx_mnt_id;
+}
+
 static int open_current(struct disk_tree *tree, const struct place *place, const char *path, size_t length)
 {
     char name[NAME_MAX + 1];
@@ -526,6 +536,8 @@ static int open_current(struct disk_tree *tree, const struct place *place, const
     tree->current_path[0] = '\0';
     folder_close(&tree->current);
     r = folder_open(&place->parent, place->name, &tree->current);
+    if (r == 0 && place_has_other_mount(place, &tree->current.st))
+        r = -ESTALE;
     for (size_t at = strlen(place->path); r == 0 && at < length;) {
         at += 1 + first_component(path + at + 1, name);
         r = descend(&tree->current, name, O_RDONLY);

@@ -448,8 +448,8 @@ static enum sync_result scan_directory(struct scanner *s, const struct folder *p
 
     if (error < 0)
         return look_again_or_fail(s, error);
-    if (depth == 0 && disk_stamp(&folder.st).device != disk_stamp(&s->place->st).device && s->place->exists)
-        return fail(s, -ESTALE); /* its mount has changed since the checks */
+    if (depth == 0 && place_has_other_mount(s->place, &folder.st))
+        return fail(s, -ESTALE);
     if (depth > 0 && disk_stamp(&folder.st).device != disk_stamp(&parent->st).device)
         return fail_mount(s);
     if (s->flags & DISK_WATCH)
@@ -766,9 +766,9 @@ enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const stru
     enum sync_result r =
         disk_tree_open(disk, disk_list_of(manifest.paths, manifest.path_count), &tree, ret_problem);
 
-    if (r == SYNC_OK && !(flags & DISK_ACCEPT))
+    if (r == SYNC_OK && !(flags & (DISK_ACCEPT | DISK_ANY_MOUNT)))
         r = known_load(disk, false, &known, ret_problem);
-    if (r == SYNC_OK)
+    if (r == SYNC_OK && !(flags & DISK_ANY_MOUNT))
         r = known_check(disk, &known, &tree, true, ret_problem);
     if (r == SYNC_OK)
         r = scan_tree(s, &tree);

@@ -719,6 +719,7 @@ static uint64_t hash_inputs(const struct manifest *manifest, const struct disk_t
         struct stamp stamp = tree->places[i].exists ? disk_stamp(&tree->places[i].st) : (struct stamp){0};
 
         hash = hash_bytes(hash, &stamp, sizeof stamp);
+        hash = hash_bytes(hash, &tree->places[i].mount_length, sizeof tree->places[i].mount_length);
     }
     return hash;
 }

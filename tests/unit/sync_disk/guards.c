@@ -214,6 +214,7 @@ static void test_changed_mount_is_a_fault_as_root(void **state)
     assert_ok(scan(0));
     assert_int_equal(umount("disk"), 0);
     assert_ok(disk_remember(t.disk, &t.scan.manifest, &t.problem));
+    disk_record_new_mounts(t.disk); /* as after an upgrade: only the known manifest has the mount */
     assert_fault(disk_check_known(t.disk, &t.problem), "on another mount");
     assert_fault(disk_check_apply(t.disk, &t.scan.manifest, &t.problem), "on another mount");
     assert_fault(stage(&t.scan.manifest), "on another mount");
@@ -229,6 +230,86 @@ static void test_changed_mount_is_a_fault_as_root(void **state)
 
     assert_int_equal(mount(NULL, "disk/data", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL), 0);
     assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "Read-only");
+}
+
+static void bind_to(const char *from, const char *to)
+{
+    assert_int_equal(mount(from, to, NULL, MS_BIND, NULL), 0);
+}
+
+/* Both directories are on one device. Returns a snapshot of the mounted one. */
+static const struct manifest *push_from_bind_mount(const char *synced)
+{
+    mount_tmpfs("live", "mode=755");
+    shell("mkdir -p 'live/a disk/sub' live/data/sub; echo 1 >'live/a disk/sub/file'");
+    bind_to("live/a disk", "live/data");
+    sync_paths(LIST(synced));
+    disk_record_new_mounts(t.disk);
+    return push();
+}
+
+static void test_lost_bind_mount_is_no_deletion_as_root(void **state)
+{
+    const char *const paths[] = {"live/data", "live/data/sub", "live/data/sub/file"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
+        push_from_bind_mount(paths[i]);
+        assert_int_equal(umount("live/data"), 0);
+        restart();
+        disk_record_new_mounts(t.disk);
+        assert_fault(scan(0), "on another mount");
+        assert_fault(scan(DISK_ACCEPT), "on another mount");
+        bind_to("live/data", "live/data"); /* a sandbox's */
+        assert_fault(scan(0), "on another mount");
+        bind_to("live/a disk", "live/data");
+        bind_to(paths[i], paths[i]);
+        assert_ok(scan(0));
+    }
+}
+
+static void test_host_that_never_led_writes_nothing_under_its_mount_point_as_root(void **state)
+{
+    const struct manifest *snapshot = push_from_bind_mount("live/data");
+
+    (void)state;
+    become_another_host();
+    disk_record_new_mounts(t.disk);
+    assert_int_equal(umount("live/data"), 0);
+    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "on another mount");
+    assert_fault(stage(snapshot), "on another mount");
+}
+
+static void test_new_mount_counts_once_it_is_accepted_as_root(void **state)
+{
+    const struct manifest *snapshot = push_from_bind_mount("live/data/sub");
+    struct disk_mount found;
+
+    (void)state;
+    shell("mkdir live/empty");
+    bind_to("live/empty", "live/data/sub");
+    assert_fault(scan(0), "on another mount");
+    assert_ok(disk_read_mount(&t.settings, at("live/data/sub"), &found, &t.problem));
+    assert_has(found.missing, "sub/file");
+    assert_ok(disk_accept_mount(&t.settings, &found, false, &t.problem));
+    apply(snapshot);
+    assert_int_equal(t.kept.removed, 0);
+    assert_true(exists("live/empty/file"));
+}
+
+static void unmount_data(void *userdata, bool begin)
+{
+    (void)userdata;
+    if (begin)
+        umount2("live/data", MNT_DETACH);
+}
+
+static void test_unmount_during_a_scan_is_no_deletion_as_root(void **state)
+{
+    (void)state;
+    t.settings.pause = unmount_data;
+    push_from_bind_mount("live/data");
+    assert_fault(scan(DISK_INSTANT | DISK_PAUSE), "has just changed it");
 }
 
 static void test_mounts_and_devices_below_a_path_are_not_read_as_root(void **state)
@@ -343,6 +424,10 @@ int guard_tests(void)
         TEST(test_setuid_and_setgid_bits_are_dropped),
         TEST(test_path_that_is_not_configured_is_not_written),
         TEST(test_changed_mount_is_a_fault_as_root),
+        TEST(test_lost_bind_mount_is_no_deletion_as_root),
+        TEST(test_host_that_never_led_writes_nothing_under_its_mount_point_as_root),
+        TEST(test_new_mount_counts_once_it_is_accepted_as_root),
+        TEST(test_unmount_during_a_scan_is_no_deletion_as_root),
         TEST(test_mounts_and_devices_below_a_path_are_not_read_as_root),
         TEST(test_swapped_directory_gets_no_file_and_no_mode),
         TEST(test_directory_is_closed_before_it_gets_private_files_as_root),

@@ -1,0 +1,10 @@
+#pragma once
+/* This host's address, if the option `address` is a network. */
+#include "config/config.h"
+
+/*
+ * Keeps @address while this host has it. Otherwise replaces it by the first one in @network that does not
+ * float, or by "". If the interfaces cannot be read, it stays. May block (net/interfaces.h).
+ */
+void config_find_address(const char *network, const struct floating_ip_list *floating, const char *run_dir,
+                         char address[CONFIG_TEXT_MAX]);
