@@ -84,6 +84,8 @@ static const struct flag {
      "also prove the fence: kill the controller on each host"},
     {FLAG_IS_LEADER, "is-leader", NULL, STORE_TRUE, FIELD(is_leader),
      "print nothing; exit with 0 only if this host leads now"},
+    {FLAG_START_AS_BEFORE, "start-as-before", NULL, STORE_TRUE, FIELD(start_as_before),
+     "on the last member: run the start script as before enable, without the lease"},
     {FLAG_YES, "yes", NULL, STORE_TRUE, FIELD(yes), "do not ask for a confirmation"},
     {FLAG_SOCKET, "socket", "PATH", STORE_TEXT, FIELD(socket),
      "unix socket of the database; else the first endpoint"},

@@ -60,6 +60,7 @@ enum cli_flag {
     FLAG_IS_LEADER = 1ULL << 54,
     FLAG_SCRIPTS = 1ULL << 55, /* --promote, and those that go with it */
     FLAG_IGNORE_REHEARSAL = 1ULL << 56,
+    FLAG_START_AS_BEFORE = 1ULL << 57,
 };
 
 struct cli_verb {

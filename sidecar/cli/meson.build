@@ -16,6 +16,7 @@ libcli = static_library('cli',
   'times.c', 'verb_check.c', 'verb_forget.c', 'verb_history.c', 'verb_init.c', 'verb_list.c', 'verb_replay.c',
   'verb_request.c', 'verb_run.c', 'verb_selftest.c', 'verb_status.c', 'verb_stop.c', 'verbs.c', 'wrap.c',
   'hook_lint.c', 'other_nodes.c', 'setup/enable_hooks.c',
+  'setup/last_lines.c', 'setup/old_daemon.c', 'setup/start_as_before.c', 'setup/start_context.c',
   include_directories: inc_sidecar, dependencies: cli_deps,
   c_args: '-DGALERA_LEASE_UNITDIR="@0@"'.format(unitdir))
 cli_dep = declare_dependency(link_with: libcli, include_directories: inc_sidecar, dependencies: cli_deps)

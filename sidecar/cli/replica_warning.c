@@ -1,7 +1,5 @@
 #include "cli/replica_warning.h"
 
-#include <unistd.h>
-
 #include "cli/terminal.h"
 #include "schema/replicas.h"
 
@@ -36,7 +34,5 @@ int replica_warning_give(const struct cli_options *o, struct blocking *db, bool 
                  "REPLICA afterwards",
                  signs[sign]);
     replicas_print_step(stderr, blocking_facts(db)->server, "          ");
-    bool may_ask = !o->yes && !o->dry_run && !o->json && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
-
-    return may_ask && first_installation && sign >= REPLICA_ACCOUNT ? ask(db) : CLI_OK;
+    return terminal_may_ask(o) && first_installation && sign >= REPLICA_ACCOUNT ? ask(db) : CLI_OK;
 }

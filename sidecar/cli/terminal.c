@@ -6,6 +6,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "cli/cli.h"
 #include "cli/wrap.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
@@ -126,6 +127,11 @@ void terminal_end(void)
     stdout = out.real ? out.real : stdout;
     stderr = err.real ? err.real : stderr;
     out.has_data = err.has_data = true;
+}
+
+bool terminal_may_ask(const struct cli_options *o)
+{
+    return !o->yes && !o->dry_run && !o->json && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
 }
 
 bool terminal_confirm(const char *question)

@@ -19,3 +19,7 @@ void terminal_copy(int from_fd, int to_fd);
 
 /* Asks on stderr, and reads a line from stdin. Only "y" and "yes" confirm. */
 bool terminal_confirm(const char *question);
+
+/* False: this is a script or a dry run, or --yes has answered already. */
+struct cli_options;
+bool terminal_may_ask(const struct cli_options *options);

@@ -201,7 +201,7 @@ static void follow_descendants(const struct scripts *s, const struct pid_file *f
     _cleanup_(fclosep) FILE *record = NULL;
     struct record_entry entry;
 
-    if (f->owner != PID_PROBABLE || !f->evidence.user_fits ||
+    if (f->owner != PID_PROBABLE || !f->evidence.user_fits || !f->evidence.file_fits ||
         record_open(s->command->run_dir, PID_FILE_COPY_RECORD, &record) < 0 ||
         record_next(record, &entry) <= 0 || entry.main != f->process)
         return;

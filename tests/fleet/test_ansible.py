@@ -13,6 +13,7 @@ import pytest
 import released as releases
 from cmon_hosts import controller_pid
 from machines import ADDRESS
+from product import ROOT
 from steps import switch_over, track_changes, write
 
 ROLES, PLAYBOOK = "usr/share/ansible/roles", "usr/share/doc/galera-lease/examples/playbook.yml"
@@ -154,6 +155,20 @@ def test_role_moves_only_an_address(hosts, package, tmp_path, proxies):
     assert ansible.play("--limit=h1,h2", settings=settings, **lease) == []
     proxies.second.run("systemctl stop haproxy")
     proxies.wait_served(proxies.first)
+
+
+@pytest.mark.full
+def test_role_takes_over_a_daemon_with_scripts(hosts, package, tmp_path, scripts):
+    ansible, app = Ansible(hosts, package, tmp_path), scripts("played")
+    example = (ROOT / "docs/guides/ansible.md").read_text().split("## Start and stop scripts")[1]
+    settings = dict(re.findall(r"(?m)^  (\w+): (.*)", app.renamed(example.split("```")[1])))
+    lease = {"name": app.name, "package": "", "units": [], "sync": [], "settings": settings}
+    app.start_copy(app.second)
+    assert ansible.play("--limit=h1,h2", **lease) == ["h1", "h2"]
+    assert ansible.play("--limit=h1,h2", **lease) == []
+    assert len(app.spans(app.second)) == 2 and not app.spans(app.first)
+    app.move_to(app.first)
+    app.wait_work(app.first)
 
 
 @releases.each((releases.THIRD, releases.FOURTH, releases.FIFTH, releases.LATEST), in_ci=())

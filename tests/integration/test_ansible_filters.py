@@ -55,6 +55,14 @@ def test_first_enable_gets_the_address_and_the_hooks():
     assert apply_settings(apply_settings(written, settings, is_new=True), {}) == BASE
 
 
+def test_first_enable_gets_the_scripts():
+    settings = {"promote_command": "ctl up", "controller_untracked": False, "controller_accept_risk": True}
+    assert FILTERS["make_flags"](settings) == ["--promote=ctl up", "--accept-risk"]
+    assert FILTERS["make_flags"]({"run_as": "app", "controller_accept_risk": True}) == ["--run-as=app"]
+    written = BASE + 'promote_command = "ctl up";\n'
+    assert apply_settings(apply_settings(written, settings, is_new=True), {}) == BASE
+
+
 def hosts(**states):
     flags = ("configured", "active", "leads")
     return [{"name": name} | {flag: flag in state for flag in flags} for name, state in states.items()]

@@ -65,6 +65,7 @@ unit_tests = {
   'session': {'deps': [cli_dep], 'link_args': ['-Wl,--wrap=blocking_read_lease']},
   'copies': {'deps': [controller_dep]},
   'scripts': {'deps': [hook_dep, units_dep]},
+  'start_context': {'deps': [cli_dep]},
   'setup': {'deps': [cli_dep]},
   'quick_check': {'deps': [conf_dep],
     'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOKS': build_hooksdir},

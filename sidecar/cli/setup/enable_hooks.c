@@ -4,10 +4,13 @@
 #include <string.h>
 
 #include "cli/hook_lint.h"
+#include "cli/setup/last_lines.h"
 #include "cli/setup/stray_command.h"
+#include "cli/terminal.h"
 #include "controller/command.h"
 #include "doctor/collect.h"
 #include "doctor/local_status.h"
+#include "proc/pidref.h"
 #include "state/adoption.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -16,6 +19,7 @@
 #include "util/wordlist.h"
 
 #define POLL_MS         250
+#define SETTLE_NS       (3 * LEASE_NS_PER_S) /* a daemon that lacks something often ends just after its start */
 #define READ_TIMEOUT_NS (5 * LEASE_NS_PER_S)
 
 static bool uses_scripts(const struct config *c)
@@ -111,6 +115,9 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
     struct problem problem = {0};
 
     *f = pid_file_probe(s->pid_file, s->run_as, h->config->run_dir, identity);
+    /* A reused pid is younger than the file. The known program may be that of a start that has failed. */
+    if (f->owner == PID_FOREIGN && f->evidence.start_fits && f->evidence.file_fits)
+        f->owner = PID_UNKNOWN;
     if (f->owner == PID_NONE || f->owner == PID_FOREIGN)
         return CLI_OK;
     h->state = CONTROLLER_RUNNING;
@@ -129,36 +136,36 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
     return CLI_OK;
 }
 
-static void ask_check(struct enable_hooks *h)
+enum controller_state enable_hooks_ask_check(const struct config *c, char ret_reason[PROBLEM_TEXT_SIZE])
 {
     static struct doctor_facts facts;
 
-    facts.config = h->config;
+    facts.config = c;
     strcpy(facts.host.role, lease_role_name(LEASE_BOOT));
     doctor_collect_check_hook(&facts);
-    h->state = facts.host.check == DOCTOR_HOOK_RUNNING   ? CONTROLLER_RUNNING
-               : facts.host.check == DOCTOR_HOOK_STOPPED ? CONTROLLER_STOPPED
-                                                         : CONTROLLER_UNKNOWN;
-    snprintf(h->unknown_reason, sizeof h->unknown_reason, "its check gave %s", facts.host.check_error);
+    snprintf(ret_reason, PROBLEM_TEXT_SIZE, "its check gave %s", facts.host.check_error);
+    return facts.host.check == DOCTOR_HOOK_RUNNING   ? CONTROLLER_RUNNING
+           : facts.host.check == DOCTOR_HOOK_STOPPED ? CONTROLLER_STOPPED
+                                                     : CONTROLLER_UNKNOWN;
 }
 
 /* Otherwise the restart would stop the controller, and no check would confirm that. */
 static int compare_check_with_pid_file(const struct enable_hooks *h)
 {
     static struct config without_pid_file;
-    struct enable_hooks asked = {.config = &without_pid_file};
+    char reason[PROBLEM_TEXT_SIZE];
 
     without_pid_file = *h->config;
     without_pid_file.scripts.pid_file[0] = '\0';
-    ask_check(&asked);
-    if (asked.state == CONTROLLER_RUNNING)
+    enum controller_state state = enable_hooks_ask_check(&without_pid_file, reason);
+
+    if (state == CONTROLLER_RUNNING)
         return CLI_OK;
     return output_fail(CLI_FAILED,
                        "%s names a running controller, but %s. Nothing was changed\n"
                        "      do: correct --check, or leave it out",
                        h->config->scripts.pid_file,
-                       asked.state == CONTROLLER_STOPPED ? "its check says that it is stopped"
-                                                         : asked.unknown_reason);
+                       state == CONTROLLER_STOPPED ? "its check says that it is stopped" : reason);
 }
 
 int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
@@ -180,7 +187,7 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
     if (c->scripts.check_command[0] && h->state == CONTROLLER_RUNNING)
         return compare_check_with_pid_file(h);
     if (!c->scripts.pid_file[0] || c->scripts.check_command[0])
-        ask_check(h);
+        h->state = enable_hooks_ask_check(c, h->unknown_reason);
     if (!uses_scripts(c) || h->state == CONTROLLER_RUNNING)
         return CLI_OK;
     if (h->state == CONTROLLER_STOPPED)
@@ -216,10 +223,26 @@ static bool will_lead(const struct enable_hooks *h)
     return !h->lease->held && !h->lease->has_other_members && !h->lease->stopped && h->config->priority > 0;
 }
 
+/* With controller_untracked, another daemon starts it, so it inherits nothing from the scripts. */
+static bool has_old_daemon(const struct enable_hooks *h)
+{
+    return h->state == CONTROLLER_RUNNING && !h->config->controller_untracked;
+}
+
+static bool stops_old_daemon(const struct enable_hooks *h)
+{
+    return has_old_daemon(h) && !(will_lead(h) && can_adopt(h));
+}
+
+static bool pid_file_names_it(const struct enable_hooks *h)
+{
+    return h->pid_file.owner == PID_COPY || h->pid_file.owner == PID_PROBABLE;
+}
+
 static void announce_running(const struct enable_hooks *h)
 {
     const char *limit = FORMAT_DURATION(h->config->stop_timeout_ns);
-    bool has_pid = h->pid_file.owner == PID_COPY || h->pid_file.owner == PID_PROBABLE;
+    bool has_pid = pid_file_names_it(h);
     char process[PROBLEM_TEXT_SIZE];
 
     printf("Note: the controller runs here%s%s. ", has_pid ? " as " : "",
@@ -253,6 +276,29 @@ void enable_hooks_announce(const struct enable_hooks *h)
     fflush(stdout);
 }
 
+int enable_hooks_confirm_stop(struct enable_hooks *h, struct blocking *db)
+{
+    pid_t pid = pid_file_names_it(h) ? pidref_pid(h->pid_file.process) : 0;
+    bool differs = has_old_daemon(h) && old_daemon_inspect(&h->old, h->config, pid);
+
+    if (!stops_old_daemon(h))
+        return CLI_OK;
+    if (pid == 0)
+        output_error("warning: no pid file names the daemon, so only your scripts can end its processes\n"
+                     "      do: %smake sure afterwards that none of the old ones is left",
+                     uses_scripts(h->config) ? "name it with --pid-file, or " : "");
+    if (!differs || !terminal_may_ask(h->options))
+        return CLI_OK;
+    uint64_t left_ns = db ? blocking_time_left_ns(db) : 0;
+
+    if (!terminal_confirm("Stop the daemon now?"))
+        return output_fail(CLI_FAILED, "not confirmed. Nothing was changed, and the daemon runs on\n"
+                                       "      do: prepare the scripts, and repeat this command");
+    if (db)
+        blocking_set_timeout(db, left_ns);
+    return CLI_OK;
+}
+
 void enable_hooks_warn_about_two(const struct enable_hooks *h)
 {
     if (h->state == CONTROLLER_RUNNING && membership_other_holds(h->lease, h->config) &&
@@ -272,36 +318,71 @@ static int record_identity(void *context)
     return CLI_OK;
 }
 
-void enable_hooks_plan_identity(struct plan *plan, struct enable_hooks *h)
+void enable_hooks_plan_records(struct plan *plan, struct enable_hooks *h)
 {
+    h->began_ms = clocks_wall_ms();
+    if (stops_old_daemon(h))
+        plan_call_quietly(plan, old_daemon_record, &h->old);
     if (h->pid_file.owner == PID_COPY)
         plan_call_quietly(plan, record_identity, h);
 }
 
 /* ---------------------------------------------------------------- the first start */
 
-static int report_failure(const struct config *c, const char *what, const char *cause)
+static void print_way_back(const struct enable_hooks *h)
 {
-    return output_fail(CLI_FAILED,
-                       "%s: %s\n"
-                       "      do: the sidecar keeps trying. Its log has the scripts' output: journalctl -u "
-                       "galera-lease@%s\n"
-                       "          After a change of %s: systemctl restart galera-lease@%s",
-                       what, cause, c->name, c->file, c->name);
+    if (h->state != CONTROLLER_RUNNING)
+        return;
+    if (uses_scripts(h->config))
+        fputs(advise("          To get the daemon back as it was, without the lease: {disable} "
+                     "--start-as-before\n"),
+              stderr);
+    else
+        fputs(advise("          Before you start the daemon by hand: {disable}\n"), stderr);
 }
 
-/* -1: there is no result yet. */
-static int judge_start(const struct enable_hooks *h, const struct rows_member *self)
+static int report_failure(const struct enable_hooks *h, enum hook_kind hook, const char *cause)
+{
+    const struct config *c = h->config;
+    bool is_start = hook == HOOK_PROMOTE;
+
+    output_error("%s: %s",
+                 is_start ? "the controller's start has failed"
+                          : "the restart has failed, because the stop is not confirmed",
+                 cause);
+    last_lines_print(c->name, hook, h->began_ms);
+    fprintf(stderr,
+            "      do: %s. Its log has all output: journalctl -u galera-lease@%s\n"
+            "          After a change of %s: systemctl restart galera-lease@%s\n",
+            is_start ? "correct the start. The sidecar keeps trying"
+                     : "correct the scripts, and stop the daemon by hand. The sidecar then starts it",
+            c->name, c->file, c->name);
+    if (is_start)
+        print_way_back(h);
+    return CLI_FAILED;
+}
+
+/* -1: there is no result yet. *@good_ns: when the first good start was seen. */
+static int judge_start(const struct enable_hooks *h, const struct rows_member *self, uint64_t *good_epoch,
+                       uint64_t *good_ns)
 {
     const struct member_start *start = &self->detail.start;
     const struct local_status status = local_status_running(h->config);
 
     if (status.adoption.restarted && !status.adoption.stopped)
-        return report_failure(h->config, "the restart has failed", self->why_not);
+        return report_failure(h, HOOK_DEMOTE, self->why_not);
     if (start->epoch <= h->last_start_epoch)
         return -1;
     if (start->result == START_FAILED)
-        return report_failure(h->config, "the controller's start has failed", start->cause);
+        return report_failure(h, HOOK_PROMOTE, start->cause);
+    if (*good_ns == 0) {
+        *good_epoch = start->epoch;
+        *good_ns = clocks_boot_ns();
+    }
+    if (start->epoch != *good_epoch)
+        return report_failure(h, HOOK_PROMOTE, "it ended just after its start");
+    if (h->state == CONTROLLER_RUNNING && clocks_boot_ns() < *good_ns + SETTLE_NS)
+        return -1;
     if (member_detail_has(&self->detail, CONDITION_DECLARATION) ||
         member_detail_has(&self->detail, CONDITION_PID_FILE))
         output_error("warning: the daemon has escaped from galera-lease, or from its pid file\n"
@@ -316,6 +397,7 @@ static int await_first_start(void *context)
     const struct config *c = h->config;
     uint64_t until_ns =
         clocks_boot_ns() + lease_adoption_timeout_ns(&c->timing) + c->timing.promote_budget_ns;
+    uint64_t good_epoch = 0, good_ns = 0;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     int r = session_open(h->options, c, false, &db);
 
@@ -325,7 +407,7 @@ static int await_first_start(void *context)
         blocking_set_timeout(db, READ_TIMEOUT_NS);
         r = session_read_members(db, false, c->name, &members.list, &members.count);
         const struct rows_member *self = find_self(c, &members);
-        int verdict = self ? judge_start(h, self) : -1;
+        int verdict = self ? judge_start(h, self, &good_epoch, &good_ns) : -1;
 
         if (verdict >= 0)
             return verdict;
@@ -333,12 +415,17 @@ static int await_first_start(void *context)
     output_error("warning: the controller has not passed its check yet\n"
                  "      do: see galera-lease status --lease %s",
                  c->name);
+    print_way_back(h);
     return CLI_OK;
 }
 
 void enable_hooks_plan_wait(struct plan *plan, struct enable_hooks *h)
 {
-    if (h->service->running || !uses_scripts(h->config) || !will_lead(h) || can_adopt(h))
+    bool awaits_stop = stops_old_daemon(h) && enable_hooks_adoption_flags(h) != 0;
+
+    if (awaits_stop)
+        plan_call_quietly(plan, old_daemon_name_leftovers, &h->old);
+    if (h->service->running || !(uses_scripts(h->config) || awaits_stop) || !will_lead(h) || can_adopt(h))
         return;
     plan_call(plan, await_first_start, h, "wait for the controller's start");
     plan_set_progress(plan, "starting the controller");

@@ -5,6 +5,7 @@
  */
 #include "cli/membership.h"
 #include "cli/service.h"
+#include "cli/setup/old_daemon.h"
 #include "cli/setup/plan.h"
 #include "controller/pid_file.h"
 #include "controller/state.h"
@@ -19,11 +20,16 @@ struct enable_hooks {
     char unknown_reason[PROBLEM_TEXT_SIZE];
     struct pid_file pid_file;
     uint64_t last_start_epoch; /* of this member, before the plan */
+    uint64_t began_ms;         /* of the plan, on the wall clock */
+    struct old_daemon old;
 };
 
 /* These return CLI_OK, or an exit code after a line on stderr. They change nothing. */
 int enable_hooks_check_host(struct enable_hooks *hooks);
 int enable_hooks_find_controller(struct enable_hooks *hooks, struct blocking *db); /* once lease is read */
+
+/* Runs the check hook once. @ret_reason explains CONTROLLER_UNKNOWN. */
+enum controller_state enable_hooks_ask_check(const struct config *config, char ret_reason[PROBLEM_TEXT_SIZE]);
 
 /* For adopt_and_start(). 0: there is nothing to adopt or to stop. */
 unsigned enable_hooks_adoption_flags(const struct enable_hooks *hooks);
@@ -31,8 +37,11 @@ unsigned enable_hooks_adoption_flags(const struct enable_hooks *hooks);
 /* Before the plan runs. */
 void enable_hooks_announce(const struct enable_hooks *hooks);
 
+/* After that: looks at a running daemon, and asks before its stop. @db may be NULL. CLI_OK or CLI_FAILED. */
+int enable_hooks_confirm_stop(struct enable_hooks *hooks, struct blocking *db);
+
 /* Before the sidecar's start, and after it: the first host waits for the result of its start. */
-void enable_hooks_plan_identity(struct plan *plan, struct enable_hooks *hooks);
+void enable_hooks_plan_records(struct plan *plan, struct enable_hooks *hooks);
 void enable_hooks_plan_wait(struct plan *plan, struct enable_hooks *hooks);
 
 /* After a refusal, if the controller runs beside another host's. */

@@ -171,3 +171,10 @@ int stray_command_refuse_for_scripts(const struct config *c)
                        c->scripts.pid_file[0] ? "does not name it" : "says that nothing runs",
                        c->scripts.pid_file[0] ? "--pid-file" : "--check");
 }
+
+pid_t stray_command_guess_daemon(const struct config *c)
+{
+    struct stray stray;
+
+    return hook_lint_search(c, SCRIPT_PROMOTE, names_running_program, &stray) ? stray.pid : 0;
+}

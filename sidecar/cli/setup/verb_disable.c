@@ -12,7 +12,9 @@
 #include "cli/setup/plan_json.h"
 #include "cli/service.h"
 #include "cli/setup/service_files.h"
+#include "cli/setup/start_as_before.h"
 #include "cli/setup/units.h"
+#include "cli/terminal.h"
 #include "controller/unit.h"
 #include "doctor/local_status.h"
 #include "doctor/status_file.h"
@@ -39,7 +41,8 @@ struct disable {
     bool sidecar_can_detach;          /* it is new enough to leave the units alone */
     bool self_unelectable;            /* the sidecar reported that before its end */
     bool retire_failed;
-    bool had_files; /* its sidecar led with synced files */
+    bool ends_service; /* it has no units, and no other member can lead */
+    bool had_files;    /* its sidecar led with synced files */
 };
 
 static int read_host(struct disable *d)
@@ -294,26 +297,47 @@ static void plan_leave_as_last(struct plan *plan, struct disable *d)
     plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
 }
 
+static enum liveness find_successor(struct disable *d)
+{
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+
+    if (session_open_current(d->options, &d->config, &db) != CLI_OK)
+        return LIVENESS_UNKNOWN;
+    return membership_watch_successors(db, d->options, &d->config, &d->silent_members);
+}
+
 /* Only units can run on without the lease. So here the last member, too, ends the service. */
-static void announce_loss(const struct disable *d)
+static int confirm_loss(struct disable *d)
 {
     const struct config *c = &d->config;
 
     if (d->facts.has_units || !d->facts.leads || !d->facts.service_enabled)
-        return;
-    printf("Note: this member leads, so disable %s here. If no other member can lead, no host %s it "
-           "afterwards\n",
+        return CLI_OK;
+    enum liveness successor = find_successor(d);
+
+    d->ends_service = successor == LIVENESS_NONE_ALIVE;
+    printf("Note: this member leads, so disable %s here\n",
            config_is_address_only(c)  ? "removes the floating IP"
            : c->floating_ip.count > 0 ? "stops the controller and removes its floating IP"
-                                      : "stops the controller",
-           config_driver(c)->words->runs);
+                                      : "stops the controller");
+    fflush(stdout);
+    if (successor == LIVENESS_ALIVE)
+        return CLI_OK;
+    output_error("warning: %s no host %s %s afterwards%s",
+                 d->ends_service ? "no other member can lead, so" : "if no other member can lead,",
+                 config_driver(c)->words->runs, config_driver(c)->words->subject,
+                 config_driver(c)->wraps_scripts
+                     ? "\n      do: to start it again without the lease, add --start-as-before"
+                     : "");
+    if (terminal_may_ask(d->options) && !terminal_confirm("End the service?"))
+        return output_fail(CLI_FAILED, "not confirmed. Nothing was changed");
+    return CLI_OK;
 }
 
 static void plan_leave_to_others(struct plan *plan, struct disable *d)
 {
     bool blocks = d->departure != DEPARTURE_NOT_UNDER_LEASE;
 
-    announce_loss(d);
     plan_push_if_failing(plan, d);
     plan_call_with_path(plan, unit_attach, d->config.run_dir);
     plan_disable_sidecar(plan, d);
@@ -352,6 +376,8 @@ static void print_next_step(const struct disable *d)
 
     if (d->departure == DEPARTURE_LAST_MEMBER)
         printf("\nTo use the lease again: galera-lease enable --lease %s\n", lease);
+    else if (d->ends_service)
+        printf("\nNo member leads now. To use the lease again: galera-lease enable --lease %s\n", lease);
     else if (d->departure == DEPARTURE_LEASE_STOPPED)
         printf("\nTo let another member run it: galera-lease start --lease %s\n", lease);
     else
@@ -421,6 +447,43 @@ static int check_admin_login(const struct cli_options *o, const struct config *c
     return r;
 }
 
+static int retire_before_start(void *context)
+{
+    const struct disable *d = context;
+
+    return start_as_before_retire(d->options, &d->config);
+}
+
+static int leave_and_start_as_before(struct disable *d, json_t *lines)
+{
+    _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
+    struct config *c = &d->config;
+    int r = read_host(d) ?: start_as_before_check(d->options, c, &d->service);
+
+    units_deinit(&d->units);
+    d->facts.db_answered = r == CLI_OK;
+    if (r != CLI_OK || (r = check_files_of_last_member(d)) != CLI_OK)
+        return r;
+    plan_call(&plan, retire_before_start, d, "retire the lease %s: it has no other member", c->name);
+    plan_disable_sidecar(&plan, d);
+    if (service_plan_remove_files(&plan, c))
+        plan_systemctl(&plan, "daemon-reload");
+    if (c->floating_ip.count > 0)
+        plan_call(&plan, floating_ip_setup_make_permanent, c, "keep the floating IPs on this host");
+    plan_call_with_path(&plan, owned_forget_all, c->run_dir);
+    plan_call(&plan, start_as_before_run, c, "run promote_command without the lease");
+    plan_set_progress(&plan, "starting the controller");
+    r = plan_run(&plan, d->options->dry_run);
+    if (r != CLI_OK || d->options->dry_run)
+        return r;
+    plan_begin_result();
+    printf("The controller runs here without a lease. No member can lead until this host is enabled again\n");
+    floating_ip_setup_print_kept(c);
+    printf("\nTo use the lease again, correct the scripts or %s, and run: galera-lease enable --lease %s\n",
+           c->file, c->name);
+    return CLI_OK;
+}
+
 static int disable(const struct cli_options *o, json_t *lines, const struct config **ret_config)
 {
     static struct disable d;
@@ -432,11 +495,14 @@ static int disable(const struct cli_options *o, json_t *lines, const struct conf
 
     if (r == CLI_OK)
         r = check_admin_login(o, &d.config);
+    if (r == CLI_OK && o->start_as_before)
+        return leave_and_start_as_before(&d, lines);
     /* This ends: the sidecar stops only once, and a refused retirement is not tried again. */
     while (r == CLI_OK && (r = read_state_and_decide(&d)) == CLI_OK) {
         _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
 
-        if (d.departure == DEPARTURE_LAST_MEMBER && (r = check_files_of_last_member(&d)) != CLI_OK)
+        r = d.departure == DEPARTURE_LAST_MEMBER ? check_files_of_last_member(&d) : confirm_loss(&d);
+        if (r != CLI_OK)
             break;
         if (d.departure == DEPARTURE_LAST_MEMBER)
             plan_leave_as_last(&plan, &d);

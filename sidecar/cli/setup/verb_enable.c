@@ -318,7 +318,7 @@ static void plan_start(struct plan *plan, struct enable *e)
     bool adopts = will_adopt(e);
 
     e->units.config = c;
-    enable_hooks_plan_identity(plan, &e->hooks);
+    enable_hooks_plan_records(plan, &e->hooks);
     if (adopts && config_is_address_only(c))
         plan_call_quietly(plan, units_open_gate_for_adoption, &e->units);
     if (retired_here(e) && adopts)
@@ -484,8 +484,11 @@ static int plan_and_run(struct enable *e, json_t *lines)
     if (r != CLI_OK)
         return r;
     plan_host(&plan, e);
-    if (!plan.refused && !unreadable_any())
+    if (!plan.refused && !unreadable_any()) {
         warn_about_side_effects(e);
+        if (enable_hooks_confirm_stop(&e->hooks, e->first_host.db) != CLI_OK)
+            return CLI_FAILED;
+    }
     e->is_alone = false; /* another host may be enabled while the plan runs */
     r = plan_run(&plan, o->dry_run);
     if (r == CLI_OK && !o->reload)

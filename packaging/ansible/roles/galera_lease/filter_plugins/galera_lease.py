@@ -13,6 +13,17 @@ FLAGS = {
     "neighbours": "--neighbour",
     "track_unit": "--track-unit",
     "extra_hooks": "--extra-hooks",
+    "run_as": "--run-as",
+}
+# enable takes these only with a start script.
+SCRIPT_FLAGS = {
+    "promote_command": "--promote",
+    "demote_command": "--demote",
+    "pid_file": "--pid-file",
+    "check_command": "--check",
+    "fence_command": "--fence",
+    "controller_untracked": "--untracked",
+    "controller_accept_risk": "--accept-risk",
 }
 TOKEN = re.compile(r""""(?:\\.|[^"\\])*"|(?:#|//)[^\n]*|/\*.*?\*/|[\w.+-]+|\S""", re.S)
 
@@ -73,12 +84,16 @@ def comment_out(text: str, names: Mapping[str, Any]) -> str:
     return text
 
 
+def choose_flags(settings: Mapping[str, Any]) -> Mapping[str, str]:
+    return {**FLAGS, **SCRIPT_FLAGS} if settings.get("promote_command") else FLAGS
+
+
 def make_flags(settings: Mapping[str, Any]) -> list[str]:
-    given = {flag: settings.get(name) or [] for name, flag in FLAGS.items()}
+    given = {flag: settings.get(name) or [] for name, flag in choose_flags(settings).items()}
     return [
-        f"{flag}={one}"
+        flag if one is True else f"{flag}={one}"
         for flag, value in given.items()
-        for one in ([value] if isinstance(value, str) else value)
+        for one in ([value] if isinstance(value, (str, int)) else value)
     ]
 
 
@@ -87,7 +102,7 @@ def apply_settings(text: str, settings: Mapping[str, Any], is_new: bool = False)
     if "sync" in settings or "sync_exclude" in settings:
         raise ValueError("name synced paths in galera_lease_sync and galera_lease_sync_exclude")
     if is_new:  # these lines come from make_flags(), so they are not the file's own
-        for name in FLAGS.keys() & settings.keys():
+        for name in choose_flags(settings).keys() & settings.keys():
             text = re.sub(rf"(?m)^{name} = .*\n", "", text)
     head, begin, rest = text.replace(REPLACED, "").partition(BEGIN)
     _, end, tail = rest.partition(END)

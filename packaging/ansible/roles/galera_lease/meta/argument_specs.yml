@@ -26,13 +26,15 @@ argument_specs:
         type: list
         elements: str
       galera_lease_settings:
-        description: Options of galera-lease.conf(5). One that you take out gets its earlier value back.
+        description: >-
+          Options of galera-lease.conf(5), also promote_command and the others for start and stop scripts.
+          One that you take out gets its earlier value back.
         type: dict
       galera_lease_first_host:
         description: The host whose controller and files count at the first setup.
         type: str
       galera_lease_enable_flags:
-        description: More flags for the first enable, such as --no-tls.
+        description: More flags for the first enable, such as --no-tls or --adopt.
         type: list
         elements: str
       galera_lease_init_flags:

@@ -14,6 +14,11 @@
          + galera_lease_settings | galera_lease_flags
          + galera_lease_enable_flags + galera_lease_init_flags }}
 
+- name: Show its warnings
+  ansible.builtin.debug:
+    var: galera_lease_added.stderr_lines
+  when: "'warning: ' in galera_lease_added.stderr | default('') | lower"
+
 - name: Read the configuration
   ansible.builtin.slurp:
     src: "{{ galera_lease_config }}"
@@ -51,6 +56,11 @@
       ansible.builtin.fail:
         msg: "{{ galera_lease_run.stderr }}"
       when: galera_lease_run.rc != 0
+
+    - name: Show the warnings of enable
+      ansible.builtin.debug:
+        var: galera_lease_run.stderr_lines
+      when: "'warning: ' in galera_lease_run.stderr | lower"
 
     - name: Note the options that need a restart
       ansible.builtin.set_fact:

@@ -27,12 +27,22 @@
   changed_when: false
   failed_when: false
 
+- name: Look for the process of the pid file
+  ansible.builtin.shell: >-
+    read -r pid rest <{{ galera_lease_settings.pid_file | quote }};
+    test "$pid" -gt 1 && test -d "/proc/$pid"
+  register: galera_lease_daemon
+  when: galera_lease_settings.pid_file | default('') | length > 0
+  check_mode: false
+  changed_when: false
+  failed_when: false
+
 - name: Sum up this host
   ansible.builtin.set_fact:
     galera_lease_host:
       name: "{{ inventory_hostname }}"
       configured: "{{ galera_lease_file.stat.exists }}"
-      active: "{{ galera_lease_active.rc | default(1) == 0 }}"
+      active: "{{ galera_lease_active.rc | default(1) == 0 or galera_lease_daemon.rc | default(1) == 0 }}"
       old_build: "{{ '(deleted)' in galera_lease_program.stdout | default('') }}"
       leads: >-
         {{ galera_lease_program.rc | default(1) == 0

@@ -1,0 +1,184 @@
+#include "cli/setup/start_as_before.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <syslog.h>
+#include <systemd/sd-journal.h>
+
+#include "cli/membership.h"
+#include "cli/setup/enable_hooks.h"
+#include "cli/setup/start_context.h"
+#include "proc/child.h"
+#include "proc/user.h"
+#include "util/cleanup.h"
+#include "util/executable.h"
+#include "util/fsio.h"
+#include "util/macro.h"
+
+#define POLL_MS 1000
+#define LATE_NS (10 * NS_PER_S) /* for a pid file that comes after the script's end */
+
+static int refuse(const char *reason, const char *remedy)
+{
+    return output_fail(CLI_FAILED, "%s. Nothing was changed\n      do: %s", reason, remedy);
+}
+
+int start_as_before_check(const struct cli_options *o, const struct config *c, const struct service *service)
+{
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct problem problem = {0};
+    struct membership lease;
+
+    if (!config_driver(c)->wraps_scripts)
+        return output_verb_fail(CLI_USAGE, "disable",
+                                "--start-as-before is only for a start script (--promote)");
+    if (scripts_find_problem(&c->scripts, &problem))
+        return refuse(problem.reason, problem.remedy);
+    int r = session_open_current(o, c, &db) ?: membership_read(db, c, &lease);
+
+    if (r != CLI_OK || membership_retired_here(&lease, c))
+        return r;
+    if (lease.has_other_members || membership_other_holds(&lease, c))
+        return refuse("the lease has other members, which may run the controller",
+                      advise("run {disable} on those hosts first. For a dead one: {forget} NAME"));
+    if (lease.held && !service->running) /* a sidecar on another host may have our name */
+        return refuse("the lease is held, but no sidecar runs here", advise("see {list}"));
+    if (lease.held || o->dry_run)
+        return CLI_OK;
+    /* R4. If another member takes the row meanwhile, the retirement fails. */
+    return membership_watch_free_row(db, o, c, &(struct lease_version){0}) == LIVENESS_UNKNOWN
+               ? refuse("it is unknown whether another member leads", "repeat this command")
+               : CLI_OK;
+}
+
+int start_as_before_retire(const struct cli_options *o, const struct config *c)
+{
+    bool retired = false;
+    int r = membership_retire(o, c, &retired);
+
+    if (r != CLI_OK || retired)
+        return r;
+    return refuse("the lease is stopped, or another member has taken or retired it", advise("see {list}"));
+}
+
+/* The daemon must outlive our terminal, and must not keep our pipe open. */
+static bool detach(const char *lease)
+{
+    int log = sd_journal_stream_fd(lease, LOG_INFO, false);
+
+    signal(SIGPIPE, SIG_DFL);
+    return log >= 0 && setsid() >= 0 && freopen("/dev/null", "r", stdin) && dup2(log, STDOUT_FILENO) >= 0 &&
+           dup2(log, STDERR_FILENO) >= 0;
+}
+
+/* @old may be NULL. Its directory and its environment apply only after the change of user. */
+static _Noreturn void exec_start(const struct config *c, const struct user *user,
+                                 const struct start_context *old)
+{
+    bool has_environment = old && old->has_environment;
+
+    for (int i = 0; old && i < RLIM_NLIMITS; i++)
+        if (setrlimit(i, &old->limits[i]) < 0)
+            output_error("warning: a resource limit of the old start cannot be set: %m");
+    clearenv();
+    if (!detach(c->name) || user_become(user) < 0 || setenv("PATH", EXECUTABLE_PATH, 1) < 0)
+        _exit(CHILD_EXIT_SETUP);
+    if (old) {
+        umask(old->umask);
+        if (chdir(old->directory) < 0 && chdir("/") < 0)
+            _exit(CHILD_EXIT_SETUP);
+        START_CONTEXT_FOREACH (entry, old)
+            putenv((char *)entry);
+    }
+    /* As under the lease, the line is no argument that pgrep -f could find. */
+    if (setenv("_L", c->scripts.promote_command, 1) == 0)
+        execl("/bin/sh", "sh", has_environment ? "-c" : "-lc", "eval \"unset _L; $_L\"", (char *)NULL);
+    _exit(CHILD_EXIT_EXEC);
+}
+
+/* A failed start may have recorded a shell as the daemon. The real one would then count as foreign. */
+static enum controller_state find_daemon(const struct config *c, char ret_reason[PROBLEM_TEXT_SIZE])
+{
+    if (enable_hooks_ask_check(c, ret_reason) == CONTROLLER_RUNNING)
+        return CONTROLLER_RUNNING;
+    unlink(FSIO_PATH(c->run_dir, IDENTITY_OWN_FILE));
+    unlink(FSIO_PATH(c->run_dir, IDENTITY_HOLDER_FILE));
+    return enable_hooks_ask_check(c, ret_reason);
+}
+
+/* For the next enable: the database may still have that wrong identity. */
+static void learn_daemon(const struct config *c)
+{
+    const struct pid_file f = pid_file_probe(c->scripts.pid_file, c->scripts.run_as, c->run_dir, "");
+
+    if (f.owner == PID_PROBABLE && f.evidence.user_fits && f.evidence.file_fits)
+        identity_learn(c->run_dir, f.process, f.writer);
+}
+
+/* The script may be slow, or stay in the foreground. That may be why it has failed under the lease. */
+static int await_daemon(const struct config *c, pid_t script)
+{
+    char reason[PROBLEM_TEXT_SIZE];
+
+    for (uint64_t until_ns = clocks_boot_ns() + c->start_timeout_ns; clocks_boot_ns() < until_ns;) {
+        poll(NULL, 0, POLL_MS);
+        if (enable_hooks_ask_check(c, reason) == CONTROLLER_RUNNING) {
+            learn_daemon(c);
+            start_context_forget(c->run_dir);
+            return CLI_OK;
+        }
+        if (waitpid(script, NULL, WNOHANG) == script)
+            until_ns = clocks_boot_ns() + LATE_NS;
+    }
+    return output_fail(
+        CLI_FAILED,
+        "this host has left the lease, and ran promote_command. But its check finds no daemon\n"
+        "      do: if none runs, start it yourself. The script's output: journalctl -t %s",
+        c->name);
+}
+
+/* Not from the record in run_dir: with User=, another user could have written that. */
+static int find_user(const struct config *c, struct user *ret)
+{
+    int r = user_find(c->scripts.run_as[0] ? c->scripts.run_as : "root", ret);
+
+    ret->group_count = USER_GROUPS_MAX;
+    return r == 0 && getgrouplist(ret->name, ret->gid, ret->groups, &ret->group_count) < 0 ? -E2BIG : r;
+}
+
+int start_as_before_run(void *config)
+{
+    static struct start_context old;
+    const struct config *c = config;
+    char reason[PROBLEM_TEXT_SIZE];
+    struct user user;
+    enum controller_state state = find_daemon(c, reason);
+
+    if (state == CONTROLLER_RUNNING) {
+        puts("the controller still runs, so it is not started");
+        return CLI_OK;
+    }
+    if (state != CONTROLLER_STOPPED || find_user(c, &user) < 0)
+        return output_fail(CLI_FAILED,
+                           "this host has left the lease, but the controller is not started: %s\n"
+                           "      do: if it does not run, start it yourself",
+                           state == CONTROLLER_STOPPED ? "its user cannot be looked up" : reason);
+    bool is_known = start_context_load(c->run_dir, user.uid, &old);
+
+    if (!is_known || !old.has_environment)
+        printf("the old environment is not known, so the script gets that of a login%s\n",
+               is_known ? "" : ", and your directory");
+    fflush(stdout);
+    pid_file_make_directory(c->scripts.pid_file, c->scripts.run_as, c->run_dir, true);
+    pid_t pid = fork();
+
+    if (pid == 0)
+        exec_start(c, &user, is_known ? &old : NULL);
+    return pid > 0 ? await_daemon(c, pid)
+                   : output_fail(CLI_FAILED, "cannot start a process: %m. Repeat this command");
+}
