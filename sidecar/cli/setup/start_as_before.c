@@ -45,7 +45,7 @@ int start_as_before_check(const struct cli_options *o, const struct config *c, c
         return r;
     if (lease.has_other_members || membership_other_holds(&lease, c))
         return refuse("the lease has other members, which may run the controller",
-                      advise("run {disable} on those hosts first. For a dead one: {forget} NAME"));
+                      advise("run {disable} on those hosts first. For a dead one: {forget} --member NAME"));
     if (lease.held && !service->running) /* a sidecar on another host may have our name */
         return refuse("the lease is held, but no sidecar runs here", advise("see {list}"));
     if (lease.held || o->dry_run)
