@@ -15,7 +15,6 @@
 #include "doctor/local_status.h"
 #include "util/advice.h"
 #include "util/fsio.h"
-#include "util/unreadable.h"
 
 /* Warns about settings that are allowed but risky. */
 static void warn_about_risks(const struct config *c)
@@ -113,13 +112,14 @@ static void announce_restart(const struct config *c)
 {
     struct config_changes changes;
 
-    if (local_status_running(c).exists && config_running_compare(c, &changes) && changes.need_restart[0])
+    if (access(c->run_dir, W_OK) < 0) /* only the sidecar's user may read its options */
+        return;
+    if (config_running_compare(c, &changes) && changes.need_restart[0] && local_status_running(c).exists)
         fprintf(stderr,
                 "Note: a reload does not change %s. That needs a restart of the sidecar, which moves the "
                 "controller if this host leads\n"
                 "      do: systemctl restart galera-lease@%s\n",
                 changes.need_restart, c->name);
-    unreadable_take(); /* only root may read the sidecar's options, and the verdict does not need them */
 }
 
 static int check_config(const struct cli_options *o)
@@ -135,12 +135,12 @@ static int check_config(const struct cli_options *o)
         return print_errors_json(o->config_path, c, &errors) ?: require_whole_check();
     if (r != CLI_OK || errors.nonfatal_count > 0)
         return CLI_USAGE;
+    announce_restart(c);
     if (require_whole_check() != CLI_OK)
         return CLI_FAILED;
     printf("%s: no mistakes found; the database may be silent for %llu ms without harm\n", c->file,
            (unsigned long long)(lease_timing_silence_ns(&c->timing) / LEASE_NS_PER_MS));
     warn_about_risks(c);
-    announce_restart(c);
     return CLI_OK;
 }
 

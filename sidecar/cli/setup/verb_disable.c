@@ -24,7 +24,6 @@
 #include "util/cleanup.h"
 #include "util/utf8.h"
 #include "util/wordlist.h"
-#include "util/wordlist.h"
 
 #define PLAN_AGAIN        (-1) /* a step has found that the state has changed */
 #define SCHEMA_TIMEOUT_NS (60 * LEASE_NS_PER_S)
