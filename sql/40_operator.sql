@@ -78,7 +78,7 @@ BEGIN
             WHEN lease_state IS NULL
                 THEN CONCAT('there is no such lease as ', lease_key,
                     '; SELECT lease FROM galera_lease.leader lists them')
-            WHEN is_damaged THEN NULL
+            WHEN is_damaged OR origin_name = 'start' THEN NULL
             WHEN is_barred
                 THEN CONCAT(member_key, ' cannot take the lease: upgrade it to galera-lease 0.5.0 or later')
             WHEN action_name = 'switchover' AND backs_off
@@ -105,13 +105,15 @@ BEGIN
     IF error_text IS NOT NULL THEN
         CALL galera_lease.fail(CONCAT('galera_lease.',
             CASE action_name WHEN 'ack' THEN 'alarm_ack' WHEN 'release' THEN 'release_stopped'
-                ELSE action_name END,
+                ELSE IF(origin_name = 'start', 'start_with_hold', action_name) END,
             ': ', error_text));
     END IF;
     -- A new action would block the requests of a released leader. So a restart is a step_down whose epoch has
     -- bit 63 set. No leader has that epoch: one that does not know restarts refuses the request.
     IF action_name = 'restart' THEN
         SET action_name = 'step_down', lease_epoch = lease_epoch | 1 << 63;
+    ELSEIF origin_name = 'start' THEN
+        SET lease_epoch = 0; -- for a leader of any epoch
     END IF;
     INSERT INTO galera_lease.request
             (lease, action, target, hold_ms, epoch, who, why, asked_at, origin, drill_id, login)

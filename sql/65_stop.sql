@@ -90,18 +90,17 @@ BEGIN
         FROM galera_lease.lease WHERE name = lease_key;
 END$$
 
+-- Also withdraws what no leader has claimed: the step-down of the stop, and the hold of an earlier start.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-PROCEDURE galera_lease.start(IN lease_name TEXT)
+PROCEDURE galera_lease.end_stop(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN own_hold BIGINT UNSIGNED,
+        OUT has_changed BOOLEAN)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
-    COMMENT 'ends a stop: the members elect a leader'
+    COMMENT 'for start and start_with_hold'
 BEGIN
-    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
-    DECLARE has_changed BOOLEAN;
     DECLARE tries INT;
 
-    CALL galera_lease.check_bar('start', lease_name, NULL, NULL);
-    SET lease_key = lease_name;
     CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
@@ -116,8 +115,9 @@ BEGIN
         BEGIN
             DECLARE request_id BIGINT UNSIGNED;
             DECLARE unclaimed CURSOR FOR SELECT id FROM galera_lease.request WHERE lease = lease_key
-                AND claimed_by = '' AND outcome = '' AND action = 'step_down'
-                AND (origin = 'stop' OR (origin = '' AND why LIKE 'stop: %'));
+                AND claimed_by = '' AND outcome = '' AND id <> own_hold
+                AND (origin IN ('stop', 'start')
+                     OR (origin = '' AND action = 'step_down' AND why LIKE 'stop: %'));
             DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
             OPEN unclaimed;
@@ -129,7 +129,50 @@ BEGIN
             END LOOP;
         END;
     END IF;
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.start(IN lease_name TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'ends a stop: the members elect a leader'
+BEGIN
+    DECLARE has_changed BOOLEAN;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
+
+    CALL galera_lease.check_bar('start', lease_name, NULL, NULL);
+    CALL galera_lease.end_stop(lease_name, 0, has_changed);
     SELECT has_changed AS `changed`;
+END$$
+
+-- R12.2: the request comes first, so the next holder sees it with its claim. Returns its id.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.start_with_hold(IN lease_name TEXT, IN seconds TEXT, IN reason TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'ends a stop: the next leader begins a hold, and then starts its controller'
+BEGIN
+    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+    DECLARE old_member, error_text TEXT;
+    DECLARE has_changed BOOLEAN;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
+
+    CALL galera_lease.check_bar('start_with_hold', lease_name, NULL, NULL);
+    SET lease_key = lease_name;
+    -- R12.4: it would start its controller first.
+    SELECT MIN(name) INTO old_member FROM galera_lease.member WHERE lease = lease_key AND role <> 'ended'
+        AND LEFT(sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.', '0.5.');
+    SELECT CASE
+        WHEN retired_at IS NOT NULL THEN 'the lease is retired: run galera-lease enable first'
+        WHEN stopped_at IS NULL THEN 'the lease is not stopped; for a running controller, use hold'
+        WHEN state <> 'free' THEN 'the leader has not confirmed the stop: repeat stop first'
+        ELSE CONCAT(old_member, ' runs a sidecar before 0.6.0: upgrade it, end it, or forget it')
+        END INTO error_text FROM galera_lease.lease WHERE name = lease_key;
+    IF error_text IS NOT NULL THEN
+        CALL galera_lease.fail(CONCAT('galera_lease.start_with_hold: ', error_text));
+    END IF;
+    CALL galera_lease.write_request('hold', lease_name, NULL, seconds, reason, 'start', 0);
+    CALL galera_lease.end_stop(lease_key, LAST_INSERT_ID(), has_changed);
 END$$
 
 -- The last member leaves. 0: the lease is stopped, or another member holds it or has retired it.

@@ -61,6 +61,7 @@ GRANT EXECUTE ON PROCEDURE galera_lease.request_outcome TO galera_lease_operator
 GRANT EXECUTE ON PROCEDURE galera_lease.forget_member TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.stop TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.start TO galera_lease_operator;
+GRANT EXECUTE ON PROCEDURE galera_lease.start_with_hold TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.files_off TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.drill_switchover TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.drill_progress TO galera_lease_operator;

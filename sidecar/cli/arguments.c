@@ -75,6 +75,8 @@ static const struct flag {
     {FLAG_MEMBER, "member", "NAME", STORE_MEMBER, FIELD(member),
      "the member to remove; it must not be alive or hold the lease"},
     {FLAG_FOR, "for", "TIME", STORE_TIME, FIELD(hold_ns), "how long, like 10m; at most 24h", &hold_range},
+    {FLAG_HOLD, "hold", "TIME", STORE_TIME, FIELD(hold_ns),
+     "begin with a hold, like 1h, so that the controller can migrate its schema", &hold_range},
     {FLAG_REASON, "reason", "TEXT", STORE_REASON, FIELD(reason), "why; kept in the history"},
     {FLAG_PATH, "path", "PATH", STORE_PATH, FIELD(paths), "only this file or directory; can be repeated"},
     {FLAG_FORCE, "force", NULL, STORE_TRUE, FIELD(force), "hand over although synced files are not stored"},

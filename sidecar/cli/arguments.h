@@ -61,6 +61,7 @@ enum cli_flag {
     FLAG_SCRIPTS = 1ULL << 55, /* --promote, and those that go with it */
     FLAG_IGNORE_REHEARSAL = 1ULL << 56,
     FLAG_START_AS_BEFORE = 1ULL << 57,
+    FLAG_HOLD = 1ULL << 58,
 };
 
 struct cli_verb {

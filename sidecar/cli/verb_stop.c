@@ -6,6 +6,7 @@
 
 #include "cli/cli.h"
 #include "cli/lease_rows.h"
+#include "cli/outcome.h"
 #include "report/stop_text.h"
 #include "db/sql/sync_sql.h"
 #include "db/sql/verb_sql.h"
@@ -353,13 +354,57 @@ static int check_started(const struct bar_job *job)
     return CLI_NO_LEADER;
 }
 
+/* R12.2. It waits for the hold, and not for a leader: the migration may stop all commits. */
+static int start_with_hold(struct bar_job *job, struct config *config)
+{
+    const struct cli_options *o = job->options;
+    const struct blocking_request_args request = {.action = ACTION_HOLD,
+                                                  .starts = true,
+                                                  .lease = config->name,
+                                                  .hold_s = o->hold_ns / LEASE_NS_PER_S,
+                                                  .reason = o->reason};
+    struct outcome_wait wait = {.options = o,
+                                .config = config,
+                                .db = &job->latest.db,
+                                .until_ns = job->until_ns - o->timeout_ns / 10, /* for a last read */
+                                .action = &action_specs[ACTION_HOLD]};
+    struct blocking_error error = {0};
+    int r = session_open_and_read_lease(o, config, true, false, &job->latest.db, &job->latest.row);
+
+    if (r != CLI_OK)
+        return r;
+    r = blocking_submit_request(job->latest.db, &request, &wait.request_id, &error);
+    if (r != BLOCKING_OK)
+        return report_refusal(job, r, &error);
+    if (!o->json) {
+        printf("the lease %s is started\n", config->name);
+        fflush(stdout);
+    }
+    if (!o->wait)
+        return outcome_print_pending(o, wait.request_id);
+    r = outcome_await(&wait);
+    if (r != CLI_OK)
+        output_error("the lease is started, but its hold is not confirmed: {list} shows who leads");
+    else if (!o->json)
+        fputs(advise("the controller starts. There is no failover in a hold: once it works, run {unhold}\n"),
+              stdout);
+    return r;
+}
+
 int verb_start(const struct cli_options *o)
 {
     static struct config config;
     _cleanup_(job_deinit) struct bar_job job = {
         .verb = "start", .options = o, .config = &config, .until_ns = clocks_boot_ns() + o->timeout_ns};
+
+    if ((o->hold_ns != 0) != (o->reason && o->reason[0]))
+        return output_verb_fail(
+            CLI_USAGE, "start",
+            "give --hold TIME and --reason TEXT together: {list} shows the reason of a hold");
     int r = session_load_config(o, false, &config);
 
+    if (r == CLI_OK && o->hold_ns != 0)
+        return start_with_hold(&job, &config);
     if (r == CLI_OK)
         r = call_procedure(&job, NULL);
     if (r != CLI_OK)

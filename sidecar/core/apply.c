@@ -171,6 +171,7 @@ static void apply_hold(struct lease *l, const struct lease_event *e)
 {
     bool hold = e->request.kind == LEASE_REQUEST_HOLD;
 
+    l->hold.for_start = e->request.reason == LEASE_REASON_START || in_start_hold(l);
     l->hold.until_fast_ns = hold ? from_now(l, min_u64(e->request.hold_ns, LEASE_HOLD_MAX_NS)) : 0;
     l->hold.request = hold ? e->request.id : 0;
     if (hold)

@@ -64,6 +64,12 @@ static inline uint64_t give_up_fast_ns(const struct lease *l)
     return add_ns(since_ns, l->config.timing.ttl_ns);
 }
 
+/* R12.3 */
+static inline bool in_start_hold(const struct lease *l)
+{
+    return l->hold.for_start && lease_hold_left_ns(l) != 0;
+}
+
 static inline bool is_our_name(const struct lease *l, const char *name)
 {
     return strncmp(name, l->config.member, sizeof l->config.member) == 0;

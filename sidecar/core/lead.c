@@ -178,7 +178,7 @@ static bool detect_controller_failure(struct lease *l, struct lease_commands *ou
         l->controller.check_failures = (uint32_t)min_u64(l->controller.check_failures, tolerated);
         l->controller.health_failures = (uint32_t)min_u64(l->controller.health_failures, tolerated);
     }
-    if (!failure_limit_reached(l) || in_start_grace(l) || stall_suspected(l))
+    if (!failure_limit_reached(l) || in_start_grace(l) || stall_suspected(l) || in_start_hold(l))
         return false;
     if (l->startup.active && !l->startup.ended) {
         lease_emit_note(l, out, LEASE_NOTE_START_TIMEOUT, LEASE_REASON_UNHEALTHY);
@@ -261,6 +261,8 @@ void lead_decide_promoting(struct lease *l, struct lease_commands *out)
         handle_requested_stop(l, out);
         return;
     }
+    if (in_start_hold(l))
+        l->hook.until_fast_ns = max_u64(l->hook.until_fast_ns, l->hold.until_fast_ns);
     bool hung = l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns && !stall_suspected(l);
 
     if (hung || (l->hook.ended && l->hook.result != LEASE_HOOK_DONE)) {

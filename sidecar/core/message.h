@@ -327,7 +327,7 @@ struct lease_event {
         struct {
             enum lease_request kind;
             uint64_t id;              /* its number in the database, to be written beside a hold */
-            enum lease_reason reason; /* of LEAVE: that of a planned stop */
+            enum lease_reason reason; /* of LEAVE: that of a planned stop. Of HOLD: START for R12.3 */
             uint64_t hold_ns;         /* of HOLD; capped at LEASE_HOLD_MAX_NS */
             char target[LEASE_NAME_MAX + 1];
             bool forced; /* of LEAVE: also if files are not stored (R18). Of RESTART: by the fence (R33) */

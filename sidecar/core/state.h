@@ -174,6 +174,7 @@ struct lease_hold {
     uint64_t until_fast_ns; /* until then renewals request more than the configured ttl; 0: none */
     uint64_t request;
     bool confirmed;
+    bool for_start; /* the controller may migrate its schema meanwhile (R12.3) */
 };
 
 /* The row of our name in the member table (R10). */

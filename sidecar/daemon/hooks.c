@@ -330,7 +330,7 @@ void hooks_continue(struct node *n)
 
     if (n->hooks.waiting_stop_id != 0)
         queue_result(n, n->hooks.waiting_stop_id, HOOK_STOPPED);
-    if (!n->hooks.start_waits || floating_ips_add(n) == FLOATING_IPS_PENDING)
+    if (!n->hooks.start_waits || requests_delay_start(n) || floating_ips_add(n) == FLOATING_IPS_PENDING)
         return;
     n->hooks.start_waits = false;
     n->hooks.id = 0;
@@ -362,7 +362,8 @@ void hooks_start(struct node *n, const struct lease_command *c)
         n->hooks.quick_check_running =
             quick_check_start(&n->hooks.quick_check, c->hook.id, expected, scan_rogue);
     }
-    n->hooks.start_waits = c->hook.hook == LEASE_HOOK_PROMOTE && floating_ips_add(n) != FLOATING_IPS_DONE;
+    n->hooks.start_waits = c->hook.hook == LEASE_HOOK_PROMOTE &&
+                           (floating_ips_add(n) != FLOATING_IPS_DONE || requests_delay_start(n));
     if (!is_deferred(n)) {
         run_hook_command(n, c);
         return;

@@ -39,7 +39,7 @@ int hooks_init(struct node *node); /* 0 or -errno */
 void hooks_reload(struct node *node);
 void hooks_start(struct node *node, const struct lease_command *command);
 void hooks_kill(struct node *node, uint32_t id);
-void hooks_continue(struct node *node); /* with what has waited for the floating IPs (R19) */
+void hooks_continue(struct node *node); /* with what has waited for floating IPs (R19) or a hold (R12) */
 
 /* What all hooks share, also precheck and notify. Any thread: a reload changes none of it. */
 struct hook_facts hooks_make_facts(const struct node *node);

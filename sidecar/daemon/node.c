@@ -76,6 +76,8 @@ static void run_steps(void *userdata)
     struct node *n = userdata;
     struct lease_event event;
 
+    if (n->hooks.start_waits && n->events.count == 0)
+        hooks_continue(n);
     requests_advance_force_stop(n);
     fitness_report_if_changed(n);
     while (event_queue_pop(&n->events, &event)) {

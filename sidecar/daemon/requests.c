@@ -32,10 +32,29 @@ static bool accepts_requests(const struct node *n)
     return (runs && !n->lease.handover.active) || lease_awaits_package(&n->lease);
 }
 
+bool requests_delay_start(const struct node *n)
+{
+    return n->lease.role == LEASE_PROMOTING && clocks_boot_ns() < n->requests.start_waits_until_ns;
+}
+
+/* R12.2: a request table that cannot be read must not prevent a failover. */
+static void delay_start_until_read(struct node *n)
+{
+    n->requests.start_waits_until_ns = clocks_boot_ns() + n->config->timing.ttl_ns / 4;
+}
+
+static bool has_start_hold(const struct client_answer *a)
+{
+    for (size_t i = 0; i < a->request_count; i++)
+        if (a->requests[i].origin == ORIGIN_START)
+            return true;
+    return false;
+}
+
 /*
  * A hanging promote hook would keep the lease for its whole budget, so handover requests are accepted during
  * a promote. A hold or a restart needs a running controller, so it waits until the controller runs. But
- * a restart also ends the wait for a package.
+ * a restart also ends the wait for a package, and the hold of a start comes before that start.
  */
 static const struct rows_request *next_request(const struct node *n, const struct client_answer *a)
 {
@@ -43,6 +62,7 @@ static const struct rows_request *next_request(const struct node *n, const struc
         bool hands_over = action_specs[a->requests[i].action].hands_over;
 
         if (hands_over || n->lease.role == LEASE_LEADER ||
+            (a->requests[i].origin == ORIGIN_START && n->lease.role == LEASE_PROMOTING) ||
             (a->requests[i].action == ACTION_RESTART && lease_awaits_package(&n->lease)))
             return &a->requests[i];
     }
@@ -60,6 +80,12 @@ static void finish_request(struct node *n, const char *outcome)
     }
     client_finish_request(n->client, n->requests.id, text[0] ? text : outcome);
     n->requests.id = 0;
+    if (!requests_delay_start(n))
+        return;
+    /* This read follows the outcome, which the migration would otherwise keep from its verb. */
+    client_read_requests(n->client, true);
+    if (n->requests.current.origin == ORIGIN_START)
+        delay_start_until_read(n);
 }
 
 /*
@@ -95,11 +121,13 @@ static void finish_overdue_unhold(struct node *n)
 static void query_requests(struct node *n)
 {
     if (n->requests.id == 0 && accepts_requests(n))
-        client_read_requests(n->client);
+        client_read_requests(n->client, requests_delay_start(n));
 }
 
 void requests_query_if_announced(struct node *n, const struct client_answer *a)
 {
+    if (a->outcome == LEASE_RESULT_OK)
+        n->requests.none_open = a->requests_known && !a->requests_open;
     if (!a->requests_known)
         return;
     n->requests.announced_ns = clocks_boot_ns();
@@ -131,7 +159,7 @@ static void poll_requests(void *userdata)
     if (n->requests.id != 0)
         finish_overdue_unhold(n);
     requests_continue_move(n);
-    if (!renewals_announce_requests(n))
+    if (!renewals_announce_requests(n) || requests_delay_start(n))
         query_requests(n);
     if (n->requests.id != 0 || accepts_requests(n)) /* else requests_apply_note() restarts the polling */
         schedule_poll(n, n->requests.id == 0 && renewals_announce_requests(n) ? SLOW_POLL_FACTOR : 1);
@@ -141,6 +169,8 @@ void requests_claim_next(struct node *n, const struct client_answer *a)
 {
     const struct rows_request *q = n->requests.id == 0 && accepts_requests(n) ? next_request(n, a) : NULL;
 
+    if (n->requests.id == 0 && requests_delay_start(n))
+        n->requests.start_waits_until_ns = has_start_hold(a) ? UINT64_MAX : 0;
     if (q && action_specs[q->action].hands_over)
         members_read(n); /* before the claim, so that the successor is judged by current rows */
     if (!q || client_claim_request(n->client, q->id) < 0)
@@ -437,6 +467,7 @@ static void execute_request(struct node *n)
     case ACTION_HOLD:
         e.request.kind = LEASE_REQUEST_HOLD;
         e.request.hold_ns = q->hold_ms * LEASE_NS_PER_MS;
+        e.request.reason = q->origin == ORIGIN_START ? LEASE_REASON_START : LEASE_REASON_NONE;
         n->requests.hold_id = q->id;
         snprintf(n->requests.hold_reason, sizeof n->requests.hold_reason, "%s: %s", q->who, q->reason);
         utf8_sanitise(n->requests.hold_reason); /* a character may have been cut */
@@ -491,6 +522,8 @@ void requests_execute_if_claimed(struct node *n, const struct client_answer *a)
     n->requests.claim_under_way = false;
     if (a->outcome == LEASE_RESULT_UNKNOWN || (claim_unknown && !conclusive))
         n->requests.state = REQUEST_CLAIM_UNKNOWN; /* claimed once more by poll_requests() */
+    else if (claim_unknown && n->requests.current.origin == ORIGIN_START)
+        execute_if_current(n); /* a refusal would start the controller without its hold */
     else if (a->outcome == LEASE_RESULT_MISMATCH && claim_unknown)
         finish_request(n, "refused: the database did not say in time that it was claimed: ask again");
     else if (a->outcome != LEASE_RESULT_OK)
@@ -529,6 +562,11 @@ void requests_apply_note(struct node *n, const struct lease_command *c)
     bool now_follower = c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER;
     char outcome[ROWS_TEXT_MAX + 1];
 
+    if (c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_PROMOTING) {
+        n->requests.start_waits_until_ns = 0;
+        if (!n->requests.none_open && !n->config->standalone) /* there, DDL stops no renewal */
+            delay_start_until_read(n);
+    }
     if ((c->note.note == LEASE_NOTE_ROLE || c->note.note == LEASE_NOTE_STOPPED) && accepts_requests(n))
         poll_requests(n);
     if (n->requests.id == 0 || n->requests.state != REQUEST_EXECUTED)

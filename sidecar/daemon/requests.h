@@ -24,6 +24,8 @@ struct requests {
     } state;
     uint64_t executed_ns;                /* when it was executed or began to wait, by clocks_boot_ns() */
     uint64_t announced_ns;               /* when a renewal last reported whether there is a request */
+    bool none_open;                      /* as the last confirmed write of the lease has reported */
+    uint64_t start_waits_until_ns;       /* R12.2; 0: it does not wait */
     bool none_unfinished;                /* every request that a previous sidecar claimed has an outcome */
     uint64_t hold_id;                    /* the request behind the current hold */
     char hold_reason[ROWS_TEXT_MAX + 1]; /* who asked for that hold, and why */
@@ -38,4 +40,5 @@ void requests_abandon_unfinished(struct node *node, const struct client_answer *
 void requests_apply_note(struct node *node, const struct lease_command *note);
 void requests_continue_move(struct node *node); /* after each report about the floating IPs */
 void requests_advance_force_stop(struct node *node);
+bool requests_delay_start(const struct node *node); /* R12.2: the promote hook must wait for a hold */
 const char *requests_hold_reason(const struct node *node, const struct lease_row *wanted);

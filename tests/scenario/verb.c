@@ -114,15 +114,20 @@ static int verb_members(struct play *p, char *words[], unsigned count, const cha
 
 static int verb_request(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
-    static const char *const kinds[] = {"step-down", "switchover", "hold", "unhold", "restart", NULL};
-    enum { STEP_DOWN, SWITCHOVER, HOLD, UNHOLD, RESTART };
+    static const char *const kinds[] = {"step-down", "switchover", "hold", "unhold",
+                                        "restart",   "start-hold", NULL};
+    enum { STEP_DOWN, SWITCHOVER, HOLD, UNHOLD, RESTART, START_HOLD };
     int kind = count > 0 ? verb_choose(words[0], kinds) : -1;
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.id = 1, .reason = LEASE_REASON_STEP_DOWN}};
 
+    if (kind == START_HOLD) {
+        kind = HOLD;
+        e.request.reason = LEASE_REASON_START;
+    }
     e.request.forced = count > 1 && strcmp(words[count - 1], "forced") == 0;
     if (kind < 0 || count - e.request.forced != (kind == SWITCHOVER || kind == HOLD ? 2 : 1))
-        return verb_error("step-down, switchover MEMBER, hold TIME, unhold or restart", ret_error);
+        return verb_error("step-down, switchover MEMBER, [start-]hold TIME, unhold or restart", ret_error);
     if (kind == SWITCHOVER) {
         e.request.reason = LEASE_REASON_SWITCHOVER;
         snprintf(e.request.target, sizeof e.request.target, "%s", words[1]);

@@ -58,6 +58,8 @@ CALLS = (
     "CALL add_lease('a', 10000)",
     "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, ready_at, priority) "
     "VALUES ('a', 'm1', 'x', 1, 0, NOW(), NOW(), 0), ('a', 'm2', 'x', 1, 0, NOW(), NOW(), 0)",
+    "CALL stop('a', 'x')",
+    "CALL start_with_hold('a', 60, 'x')",
     "CALL switchover('a', 'm1', '')",
     "CALL allow_writer('app', 'a', 'm1')",
     "CALL exempt_writer('root', 'a')",

@@ -175,7 +175,8 @@ def test_stop_and_start(site):
     site.run(second, "stop", "--reason", "upgrade to 2.4")
     wait_stopped(site.group, 1)
     site.restart(leader)
-    site.run(second, "start")
+    site.run(second, "start", "--hold", "1h", "--reason", "migration to 2.4")
+    site.run(second, "unhold")
     site.cut_leader_off()
 
 

@@ -347,6 +347,7 @@ CASES = [
     (unstored_files, "stop --reason test", 1, "files are not stored", FULL),
     (retired, "stop --no-wait --reason test", 1, "Stop it there", IN_SLICE),
     (stopped, "start", 0, "m1 leads", SLOW),
+    (stopped, "start --hold 1m --reason test", 0, "done", SLOW),
     (retired, "start --no-wait", 3, "no member leads", FULL),
     (alone, "hold --for 1m --reason test", 0, "done", SLOW),
     (new_hold, "unhold", 0, "done", SLOW),

@@ -105,6 +105,7 @@ MATRIX = [
     ("CALL galera_lease.forget_member('{lease}', 'm3', '')", "operator sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.stop('{lease}', 'upgrade')", "operator sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.start('{lease}')", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.end_stop('{lease}', 0, @changed)", "", PROCEDURE_DENIED),
     ("CALL galera_lease.retire('{lease}', 'm1')", "sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.revive('{lease}', 'm1')", "sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.record_bar('{lease}', 'x', NULL, NULL)", "", PROCEDURE_DENIED),
@@ -157,6 +158,8 @@ def test_roles_have_exactly_their_privileges(held_lease, lab):
             expected = (0,) if role in allowed.split() else errors if isinstance(errors, tuple) else (errors,)
             if refused not in expected:
                 wrong.append(f"{role}: {sql}: {refused}, not {expected}")
+        started = execute(connection, f"CALL galera_lease.start_with_hold('{held_lease.lease}', 1, 'x')")
+        assert (started != PROCEDURE_DENIED) == (role in ("operator", "sidecar"))  # it is not stopped
         if role != "sidecar":  # these commit
             for call in ("selftest_triggers()", "selftest_record('passed', '', '')"):
                 assert execute(connection, f"CALL galera_lease.{call}") == PROCEDURE_DENIED

@@ -1,4 +1,4 @@
-"""R15: a controller that migrates its schema at its start, beyond promote_budget and start_timeout."""
+"""R12, R15: a controller that migrates its schema at its start, beyond promote_budget and start_timeout."""
 
 import os
 import signal
@@ -91,6 +91,42 @@ def test_migration_completes_at_restart(group, migrating_member):
     migrating_member.upgrade.touch()
     os.kill(spans(group)[0][1], signal.SIGKILL)
     assert_migrates(group, migrating_member, starts=2)
+
+
+@pytest.mark.full
+def test_migration_completes_in_the_hold_of_a_start(group, migrating_member):
+    member, first_ttl = migrating_member, migrating_member.dir / "ttl"
+    member.options["stall_timeout"] = "0s"  # no pulses
+    read = f"SELECT ttl_ms FROM galera_lease.lease WHERE name = '{group.lease}'"
+    client = f"mariadb --no-defaults --skip-ssl -uroot --socket={member.node.socket}"
+    member.hook["promote"] = write_script(
+        member.dir / "read-ttl", f'{client} -Ne "{read}" >{first_ttl}\nexec {member.hook["promote"]}\n'
+    )
+    member.upgrade.touch()
+    group.init()
+    assert member.cli("stop", "--reason", "upgrade").returncode == 0
+    assert member.cli("start", "--hold", "10m").returncode == 2
+    member.start()
+    started = member.cli("start", "--hold", "10m", "--reason", "migration")
+    assert started.returncode == 0 and "m2: done" in started.stdout, started
+    assert "end" not in member.steps.read_text(), "the verb has waited for the migration"
+    assert_migrates(group, member, starts=1)
+    log = member.log_text()
+    assert int(first_ttl.read_text()) > 500_000 and log.index("event=hold") < log.index("hook=promote")
+    assert member.cli("unhold").returncode == 0
+
+
+@pytest.mark.full
+def test_start_does_not_need_the_request_table(group):
+    member = group.add(1)
+    group.init()
+    member.node.query("ALTER TABLE galera_lease.request RENAME COLUMN claimed_by TO unreadable")
+    try:
+        member.start()
+        wait_for("a leader", lambda: member.role() == "leader", 10)
+        assert "promote-failed" not in member.log_text()
+    finally:
+        member.node.query("ALTER TABLE galera_lease.request RENAME COLUMN unreadable TO claimed_by")
 
 
 def switchover(leader):

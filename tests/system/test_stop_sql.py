@@ -89,6 +89,35 @@ def test_stopped_lease_rejects_claims(sidecar_view, held_lease):
     ]
 
 
+def test_start_with_hold_files_one_hold_or_changes_nothing(sidecar_view):
+    def refusal(seconds=60, reason="x"):
+        return signal_text(sidecar_view.db, sidecar_view.call_sql("start_with_hold", seconds, reason))
+
+    def open_requests():
+        rows = sidecar_view.rows("outcome, action, hold_ms, epoch", "request")
+        return [row[1:] for row in rows if not row[0]]
+
+    def set_member(change):
+        sql = f"UPDATE galera_lease.member SET {change} WHERE lease = '{sidecar_view.name}' AND name = 'm2'"
+        assert execute(sidecar_view.root, sql) == ()
+
+    assert "is not stopped" in refusal()
+    sidecar_view.call("stop", "upgrade")
+    assert "has not confirmed the stop" in refusal()
+    assert sidecar_view.write("release")
+    assert "start_with_hold: for how long?" in refusal("10m") and "give a reason" in refusal(reason=None)
+    set_member("sidecar = '0.5.0'")
+    assert "m2 runs a sidecar before 0.6.0" in refusal()
+    assert open_requests() == [] and not sidecar_view.write("claim m1")
+
+    set_member("role = 'ended'")
+    for seconds in 60, 90:
+        assert sidecar_view.call("start_with_hold", seconds, "x")[0] == sidecar_view.rows("id", "request")[-1]
+        assert open_requests() == [("hold", seconds * 1000, 0)]
+        assert sidecar_view.call("stop", "again") == ((1, None),)
+    assert sidecar_view.call("start") == ((1,),) and open_requests() == []
+
+
 def test_renewal_of_stopped_lease_requests_step_down(sidecar_view):
     expected = ("step_down", 7, "stop: upgrade")
     sidecar_view.call("stop", "upgrade")

@@ -141,6 +141,7 @@ struct blocking_request_args {
     uint64_t hold_s;    /* of a hold */
     uint64_t epoch;     /* for a release: the epoch of the stopped controller */
     const char *reason; /* for all actions except unhold */
+    bool starts;        /* this hold ends a stop */
 };
 int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
                             uint64_t *ret_request, struct blocking_error *ret_error);

@@ -33,7 +33,7 @@ int blocking_submit_request(struct blocking *db, const struct blocking_request_a
     if (!rows_name_ok(args->lease) || (a->target && !rows_name_ok(args->target)))
         return -EINVAL;
     strbuf_init(&s, sql, sizeof(sql));
-    strbuf_add(&s, "CALL galera_lease.%s('%s'", a->procedure, args->lease);
+    strbuf_add(&s, "CALL galera_lease.%s('%s'", args->starts ? "start_with_hold" : a->procedure, args->lease);
     if (a->target)
         strbuf_add(&s, ", '%s'", args->target);
     if (a->duration)

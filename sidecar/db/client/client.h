@@ -230,7 +230,7 @@ int client_send_heartbeat(struct client *client, const struct statement_heartbea
 int client_send_detail(struct client *client, const struct member_detail *detail); /* or -ENOTSUP */
 int client_report_sync(struct client *client, const struct statement_sync_report *report);
 int client_read_members(struct client *client, bool causal);
-int client_read_requests(struct client *client);
+int client_read_requests(struct client *client, bool causal);
 int client_claim_request(struct client *client, uint64_t request); /* before acting on it */
 int client_finish_request(struct client *client, uint64_t request, const char *outcome);
 /* Requests that our name has claimed, still without an outcome. A causal read: the claim may have gone

@@ -73,11 +73,11 @@ int client_read_members(struct client *client, bool causal)
     return r < 0 ? r : enqueue(client, CLIENT_MEMBERS, 0, causal, sql);
 }
 
-int client_read_requests(struct client *client)
+int client_read_requests(struct client *client, bool causal)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_read_requests(sql, sizeof(sql), client->config.lease, "", CLIENT_REQUESTS_MAX);
-    return r < 0 ? r : enqueue(client, CLIENT_REQUESTS, 0, false, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_REQUESTS, 0, causal, sql);
 }
 
 int client_claim_request(struct client *client, uint64_t request)

@@ -59,9 +59,17 @@ static const struct action_spec action_specs[] = {
 #define ACTION_IGNORE_REHEARSAL_PREFIX "ignore-rehearsal: "
 
 /* Who has filed a request: the column request.origin. */
-enum action_origin { ORIGIN_OPERATOR, ORIGIN_STOP, ORIGIN_FAILBACK, ORIGIN_DRILL, ORIGIN_COUNT };
+enum action_origin {
+    ORIGIN_OPERATOR,
+    ORIGIN_STOP,
+    ORIGIN_FAILBACK,
+    ORIGIN_DRILL,
+    ORIGIN_START,
+    ORIGIN_COUNT
+};
 
-static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop", "failback", "drill"};
+static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop", "failback", "drill",
+                                                              "start"};
 
 /* The reason of a failback, around the member's name. Before revision 12, nothing else shows one (R20). */
 #define ACTION_FAILBACK_PREFIX "failback: "

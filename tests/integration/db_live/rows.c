@@ -96,7 +96,7 @@ static void test_write_applies_only_to_the_expected_version(void **state)
                                                                              .reason = "it's time"},
                                              &request, &error),
                      BLOCKING_OK);
-    assert_int_equal(client_read_requests(client), 0);
+    assert_int_equal(client_read_requests(client, false), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.request_count == 1 && answers.request.id == request &&
                 answers.request.epoch == 43);
