@@ -20,7 +20,7 @@ OWN_UNIT = "etc/systemd/system/cmon.service"
 HAPROXY = "etc/haproxy/haproxy.cfg"
 DOC_FILES = (
     "/usr/local/sbin/cmon-files /var/backups/cmon-files /etc/systemd/system/cmon-* "
-    "/etc/systemd/system/cmon.service.d /etc/needrestart/conf.d/galera-lease-cmon.conf "
+    "/etc/systemd/system/cmon.service.d /etc/needrestart/conf.d/galera-lease-cmon.conf /root/cmon.sql "
     "/etc/systemd/system/galera-lease@cmon.service.d /usr/lib/systemd/system/cmon*.d /root/example"
 )
 cluster_numbers = itertools.count(1)
@@ -35,15 +35,19 @@ def read_doc_blocks():
     blocks = code_blocks(DOC_TEXT)
     names = (
         "stop_new_host",
+        "dump",
+        "load",
         "root_keys",
         "ping",
         "first_host",
         "other_host",
         "list",
         "haproxy",
+        "grant",
         "stop",
         "upgrade",
         "start",
+        "unhold",
         "remove_copier",
         "sync_on_leader",
         "sync_on_other_host",
@@ -151,6 +155,21 @@ class Site(Hosts):
         self.on_all(lambda m: m.run("systemctl disable --now galera-lease@cmon; systemctl stop cmon"))
         self.on_all(lambda m: m.run(f"rm -rf /run/galera-lease/cmon; {REMOVE_CONFIG}"))
         self.machines[0].run(f'mariadb -e "{DROP_SCHEMA}; DROP DATABASE IF EXISTS cmon"')
+        self.drop_accounts("localhost", "127.0.0.1")
+
+    def drop_accounts(self, *more_hosts):
+        accounts = ", ".join(f"cmon@'{host}'" for host in (*more_hosts, *(m.address for m in self.machines)))
+        self.machines[0].run(f'mariadb -e "DROP USER IF EXISTS {accounts}"')
+
+    def move_from_mysql(self):
+        """The fleet has its cluster already, and no MySQL. So a function prints the dump."""
+        first = self.machines[0]
+        shutil.copy(stand_in.DUMP, first.root / "var/lib/cmon/dump")
+        run_lines(first, "mysqldump() { cat /var/lib/cmon/dump; }\n" + read_doc_blocks()["dump"])
+        first.run("mariadb -e 'DROP DATABASE cmon'")
+        run_block(first, "load", PASSWORD=stand_in.PASSWORD)
+        wait_for("an answer of cmon", lambda: get(first, "https://localhost/").returncode == 0, 30)
+        self.clear_activity()
 
     def install_cmon(self, package, **extra):
         first, *others = self.machines
@@ -167,6 +186,7 @@ class Site(Hosts):
     def set_up(self, package):
         first = self.machines[0]
         self.install_cmon(package)
+        self.move_from_mysql()
         assert run_block(first, "ping") == "200\n"
         self.on_all(lambda m: m is first or run_block(m, "root_keys", FIRST_HOST=first.address))
         pid = controller_pid(first)

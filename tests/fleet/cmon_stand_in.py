@@ -8,6 +8,9 @@ from steps import write
 
 PROGRAMS = pathlib.Path(__file__).resolve().parent / "clustercontrol"
 PACKAGE = "cmon-stand-in"
+# Invented tables, dumped from MySQL 8.4 with the guide's command.
+DUMP = PROGRAMS.with_name("cmon_mysql84.dump")
+PASSWORD = "cmon$ecret"
 COMPANIONS = ("cmon-events", "cmon-ssh", "cmon-cloud", "cmon-mcp")
 LEASED = " ".join(("cmon", *COMPANIONS))
 PATHS = (
@@ -18,7 +21,8 @@ TLS = "/var/lib/cmon/ca/cmon/rpc_tls"
 CLOUD = "var/lib/cmon/cloud_credentials.json"
 SECRETS = ("etc/s9s.conf", "etc/default/cmon-mcp", "var/lib/cmon/cmon.data", CLOUD, "root/.s9s/admin.key")
 SERVICES = {
-    "cmon": "EnvironmentFile=/etc/default/cmon\nRuntimeDirectory=cmon\nExecStart=/usr/sbin/cmon",
+    "cmon": "Type=forking\nPIDFile=/run/cmon.pid\n"
+    "EnvironmentFile=/etc/default/cmon\nRuntimeDirectory=cmon\nExecStart=/usr/sbin/cmon",
     "cmon-proxy": f"ExecStart=/usr/bin/socat OPENSSL-LISTEN:443,reuseaddr,fork,verify=0,cert={TLS}.crt,"
     f"key={TLS}.key OPENSSL:127.0.0.1:9501,verify=0",
     **{name: f"ExecStart=/usr/local/sbin/work {name}" for name in COMPANIONS},
@@ -56,7 +60,7 @@ def build(directory, version):
 def install(machine, package, certificate_name="cmon"):
     """Each host gets its own secrets. cmon and its companions run afterwards."""
     name, address = machine.name, machine.address
-    cnf = f"mysql_hostname=127.0.0.1\nhostname={address}\nrpc_key=of-{name}\n"
+    cnf = f"mysql_hostname=127.0.0.1\nmysql_password={PASSWORD}\nhostname={address}\nrpc_key=of-{name}\n"
     write(machine, "etc/cmon.cnf", cnf, 0o600)
     write(machine, "etc/default/cmon", f'RPC_BIND_ADDRESSES="127.0.0.1,{address}"\nINSTALLED_ON={name}\n')
     for path in SECRETS:

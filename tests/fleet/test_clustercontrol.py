@@ -3,6 +3,7 @@
 import contextlib
 import re
 import shutil
+import time
 
 import cmon_stand_in as stand_in
 import drills
@@ -18,6 +19,8 @@ from cmon_site import (
     get,
     read_doc_blocks,
     run_block,
+    run_lines,
+    status,
     text_of,
     wait_healthy,
     without_readme_lease,
@@ -27,6 +30,12 @@ from machines import ADDRESS
 from steps import switch_over, wait_for, write
 
 UNIT_COUNT = len(stand_in.LEASED.split())
+JOBS = "ALTER TABLE café COLLATE utf8mb4_0900_ai_ci\n"  # in the dump; the guide's sed must not change data
+
+
+def jobs(machine, server):
+    login = f"--skip-ssl --default-character-set=utf8mb4 -h {server} -u cmon -p'{stand_in.PASSWORD}'"
+    return machine.run(f"mariadb {login} -Ne 'CALL cmon.list_jobs()'", check=False).stdout
 
 
 def without_figures(listed):
@@ -84,7 +93,8 @@ def test_documented_setup_fails_over(site):
     shown = shown.replace("2.3.4", "1")
     # A member publishes its last start after its first heartbeat.
     wait_for("that list", lambda: without_figures(run_block(first, "list")) == without_figures(shown), 10)
-    first.run("galera-lease check")
+    assert "would keep leading through a write stall" in first.run("galera-lease check --long").stdout
+    assert jobs(others[1], "127.0.0.1") == JOBS
     site.wait_web_interface(others[1], first)
     redirect = others[0].run("curl -s -o /dev/null -w '%{redirect_url}' http://localhost:8008/redirect")
     assert redirect.stdout == f"https://{first.address}/"
@@ -113,6 +123,17 @@ def test_documented_setup_fails_over(site):
 def test_documented_setup_fails_over_in_time(drill_site, endpoints):
     drill_site.wait_ready()
     drills.cut_leader_off(drill_site, endpoints)
+
+
+@pytest.mark.full
+def test_each_host_may_log_in_to_a_new_cluster(site):
+    """The fleet's own cluster stands for the managed one."""
+    primary = site.machines[0]
+    site.drop_accounts()
+    assert JOBS not in [jobs(machine, primary.address) for machine in site.machines]
+    for _ in range(2):  # the leader's account exists already
+        run_lines(primary, read_doc_blocks()["grant"], PASSWORD=stand_in.PASSWORD, mysql="mariadb")
+    assert [jobs(machine, primary.address) for machine in site.machines] == [JOBS] * 3
 
 
 def test_three_hosts_need_eight_commands():
@@ -166,16 +187,20 @@ def test_documented_upgrade_works(drill_site, tmp_path, endpoints):
     def migrated():
         return f"since_{version}" in leader.run("mariadb -e 'DESCRIBE cmon.jobs'").stdout
 
+    epoch = status(leader)["epoch"]
     run_block(leader, "stop")
     for machine in site.machines:
         shutil.copy(package, machine.root / "root")
         run_block(machine, "upgrade", PACKAGES=f"./{package.name}")
         assert active_unit_count(machine) == 0
     assert not migrated()
+    began = time.monotonic()
     run_block(leader, "start")
     leader, successor, _ = site.wait_ready()
     site.wait_web_interface(leader, leader, version)
-    assert migrated()
+    assert migrated() and time.monotonic() - began > 25
+    assert status(leader)["epoch"] == epoch + 1, "the first start was ended"
+    run_block(leader, "unhold")
     switch_over(leader, successor)
     site.wait_web_interface(leader, successor, version)
     drills.cut_leader_off(site, endpoints)
