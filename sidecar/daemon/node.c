@@ -414,7 +414,8 @@ static void on_tracking(void *userdata)
     struct node *n = userdata;
 
     tracking_take_report(n);
-    condition_set_each(n, CONDITION_TRACKED_UNIT, &n->tracking.problem, 1);
+    condition_set_each(n, CONDITION_TRACKED_UNIT, &n->tracking.problem, !n->tracking.report.leased);
+    condition_set_each(n, CONDITION_OTHER_LEASE, &n->tracking.problem, n->tracking.report.leased);
 }
 
 int node_start(struct node *n, const struct lease_saved_state *saved)

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 
 #include "daemon/node.h"
+#include "util/format.h"
 #include "util/log.h"
 #include "util/thread.h"
 
@@ -64,9 +65,11 @@ void tracking_take_report(struct node *n)
         loop_set_timer(n->loop, NODE_TIMER_TRACKING, grace_ns, t->on_change, n);
     t->problem = (struct problem){0};
     if (t->down || r->state == TRACK_RESTARTING) /* a unit that reloads still serves */
-        problem_set(&t->problem,
-                    "the tracked unit %s %s\nsee systemctl status %s, and start it: galera-lease never does",
-                    r->unit, r->how, r->unit);
+        problem_set(&t->problem, "the tracked unit %s %s\n%s", r->unit, r->how,
+                    r->leased
+                        ? "to lead here, move the lease of that unit to this host"
+                        : FORMAT(PROBLEM_TEXT_SIZE,
+                                 "see systemctl status %s, and start it: galera-lease never does", r->unit));
     if (t->down != was_down)
         log_change(n);
 }

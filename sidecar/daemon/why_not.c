@@ -112,6 +112,8 @@ static void explain_condition(const struct node *n, const struct condition *c, s
         w->code = ROWS_REASON_CANNOT_START;
     else if (c->code == CONDITION_FILES)
         w->code = ROWS_REASON_SYNC_BLOCKED;
+    else if (c->code == CONDITION_OTHER_LEASE)
+        w->code = ROWS_REASON_OTHER_LEASE;
 }
 
 /* A status without a row has only the core's sentence. */

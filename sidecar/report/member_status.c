@@ -115,6 +115,8 @@ bool member_status_can_take_over(const struct member_context *s, const struct ro
         return false;
     if (m->has_takeover)
         return m->takeover_ms <= limit_ms;
+    if (rows_member_reason(m) == ROWS_REASON_OTHER_LEASE)
+        return true;
     return m->member.priority > 0 &&
            (rows_member_reason(m) == ROWS_REASON_HELD || rows_member_reason(m) == ROWS_REASON_WAITS);
 }

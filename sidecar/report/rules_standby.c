@@ -88,6 +88,7 @@ static void note_unproven_starts(const struct lease_facts *f, struct lease_repor
 
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.known && m->detail.start.result != START_GOOD &&
+            rows_member_reason(m) != ROWS_REASON_OTHER_LEASE && /* no drill of this lease moves it */
             member_status_can_take_over(&f->context, m, UINT64_MAX))
             strbuf_append_item(
                 names, sizeof names,
@@ -209,7 +210,8 @@ static bool is_reported(const struct lease_report *report, const struct rows_mem
 static bool is_hidden(const struct rows_member *m, const struct conditions *all, const struct condition *c)
 {
     return rows_member_has_role(m, "follower") && m->member.priority == 0 &&
-           rows_member_reason(m) != ROWS_REASON_NEVER_LEADS && condition_has_effect(c, EFFECT_UNFIT) &&
+           c->code != CONDITION_OTHER_LEASE && rows_member_reason(m) != ROWS_REASON_NEVER_LEADS &&
+           condition_has_effect(c, EFFECT_UNFIT) &&
            (condition_has_effect(c, EFFECT_START_PROBLEM) || c != conditions_first(all, EFFECT_UNFIT));
 }
 

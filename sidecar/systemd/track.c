@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 
 #include "proc/pidref.h"
+#include "systemd/drop_in.h"
 #include "systemd/job_watch.h"
 #include "systemd/stop_request.h"
 #include "util/cleanup.h"
@@ -105,21 +106,26 @@ static bool read_units(struct track *t)
 
 static void assess_units(struct track *t)
 {
+    bool leased = true;
+
     job_watch_open(&t->jobs, &t->set);
     t->tick_ms = t->jobs.bus ? IDLE_TICK_MS : TICK_MS;
     for (size_t i = 0; i < t->set.count; i++) {
         const struct unit_info *u = &t->set.units[i];
         enum track_state state = track_assess(u, t->states[i], t->has_process[i]);
+        bool has_gate = unit_info_loaded(u) && drop_in_state(u) != DROP_IN_NONE;
 
         t->states[i] = state;
         t->mains[i] = state == TRACK_UP ? pidref_from_pid((pid_t)u->main_pid) : 0;
-        if (i == 0 || state > t->report.state)
+        if (i == 0 || state > t->report.state || (state == t->report.state && leased && !has_gate))
             set_report(t, state, u->id, describe(u, state));
+        leased = leased && (state == TRACK_UP || has_gate);
         if (u->job != 0)
             t->tick_ms = BUSY_TICK_MS;
         else if (t->mains[i] == 0 && t->tick_ms > TICK_MS)
             t->tick_ms = TICK_MS;
     }
+    t->report.leased = leased;
 }
 
 /* While systemd does not answer, only the end of a main process changes the last state. */
@@ -173,7 +179,8 @@ void track_units(const char *names, int fd)
             assess_units(&t);
         else
             assess_without_systemd(&t);
-        if (t.report.how != before.how || strcmp(t.report.unit, before.unit) != 0)
+        if (t.report.how != before.how || t.report.leased != before.leased ||
+            strcmp(t.report.unit, before.unit) != 0)
             send(fd, &t.report, sizeof t.report, MSG_NOSIGNAL);
     } while (await_event(&t, fd));
     job_watch_close(&t.jobs);

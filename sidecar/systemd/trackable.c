@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "systemd/drop_in.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -34,7 +35,7 @@ static void check_boot(const struct unit_info *u, struct problem *ret)
     else if (!unit_info_loaded(u))
         problem_set(ret, "%s is masked or removed, so it does not start at boot\nunmask or install it",
                     u->id);
-    else if (!starts_at_boot(u))
+    else if (!starts_at_boot(u) && drop_in_state(u) == DROP_IN_NONE)
         problem_set(ret, "%s does not start at boot, and galera-lease never starts it\nsystemctl enable %s",
                     u->id, u->id);
 }

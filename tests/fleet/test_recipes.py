@@ -10,15 +10,16 @@ import time
 
 import drills
 import pytest
+from cmon_hosts import Hosts
 from cmon_site import code_blocks
 from failover import drill
 from machines import ADDRESS, PACKAGES, command
 from product import ROOT
-from shapes import Shape
+from shapes import Shape, daemon
 from steps import apt, wait_for
 from synced_lease import SyncedLease
 
-_, STEPS, *SECTIONS = (ROOT / "docs/guides/recipes.md").read_text().split("\n## ")
+_, STEPS, *SECTIONS, TWO_LEASES = (ROOT / "docs/guides/recipes.md").read_text().split("\n## ")
 INSTALL, PASSWORD, JOIN, DRILL = code_blocks(STEPS)
 UPSTREAM = f"{ADDRESS}3"
 LOSS_S = 6  # the most that docs/files.md allows for small changes
@@ -264,3 +265,40 @@ def test_write_is_lost_without_the_setting(installed):
         service.script = re.sub(rf".*{service.client.setting}.*\n", "", service.script)
         service.follow_recipe("all")
     assert lost_in_power_cut(services) == titles
+
+
+@pytest.mark.full
+def test_second_lease_follows_the_first(install):
+    front, back = (install(daemon(name, "KillMode=mixed")) for name in ("front", "back"))
+    one, two = front.machines
+    front.adopt()
+    one.run("systemctl disable front")  # its lease starts it after a boot
+    back.start_by_hand()
+    [enable] = code_blocks(TWO_LEASES)
+    one.run(enable.replace("SECOND", "back").replace("FIRST", "front"))
+    back.join()
+    back.wait_clean()
+    assert "does not run here" not in two.run("galera-lease enable --lease back 2>&1").stdout
+    front.move_to(two)
+    back.wait_work(two)
+    back.wait_clean()
+
+    front.run(one, "disable")  # now nothing would start the tracked unit there
+    back.wait_warning(two, "no-failover")
+    front.run(one, "enable")
+    back.wait_clean()
+    with drills.failing_over(Hosts(two.fleet), two, ["front"], lambda: two.set_link(False)):
+        back.wait_work(one)
+
+
+@pytest.mark.full
+def test_log_rotation_works_on_each_host(install):
+    lease = install(daemon("rotated", "KillMode=mixed\nExecReload=/usr/bin/touch /run/rotated.reloaded"))
+    lease.adopt()
+    pid = lease.main_pid(lease.first)
+    postrotate = code_blocks((ROOT / "docs/controllers.md").read_text().split("\n## Logs")[1])[0]
+    assert lease.second.run("systemctl reload rotated", check=False).returncode != 0
+    for machine in lease.machines:
+        machine.run(postrotate.replace("UNIT", "rotated"))
+    lease.first.run("rm /run/rotated.reloaded")
+    assert [lease.main_pid(machine) for machine in lease.machines] == [pid, 0]

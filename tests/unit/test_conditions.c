@@ -34,6 +34,7 @@ static const struct {
     {CONDITION_PRECHECK_UNCHECKED, false, true, true,
      "Its precheck does not let it lead: it has not answered"},
     {CONDITION_PRECHECK, false, true, true, "Its precheck does not let it lead: x"},
+    {CONDITION_OTHER_LEASE, true, true, true, "It follows another lease: x."},
 };
 
 static void test_fitness_of_each_pair(void **state)
@@ -60,7 +61,7 @@ static void test_no_warning_costs_an_election(void **state)
 {
     (void)state;
     all.count = 0;
-    for (enum condition_code code = CONDITION_PRECHECK + 1; code < CONDITION_CODES; code++)
+    for (enum condition_code code = CONDITION_OTHER_LEASE + 1; code < CONDITION_CODES; code++)
         conditions_add(&all, code, "x", NULL);
     assert_true(conditions_allow_election(&all, false));
     assert_false(conditions_prevent_start(&all, false));

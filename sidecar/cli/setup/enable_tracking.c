@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "systemd/drop_in.h"
 #include "systemd/inspect.h"
 #include "systemd/trackable.h"
 #include "util/cleanup.h"
@@ -17,7 +18,7 @@ static void warn_of_faults(const struct unit_set *set, const struct unit_info *u
 {
     struct trackable faults;
 
-    if (!unit_info_active(u))
+    if (!unit_info_active(u) && drop_in_state(u) == DROP_IN_NONE)
         output_error("warning: %s does not run here, so this member is not elected\n"
                      "      do: systemctl enable --now %s",
                      u->id, u->id);

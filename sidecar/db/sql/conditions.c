@@ -55,6 +55,7 @@ static const struct condition_kind kinds[CONDITION_CODES] = {
     [CONDITION_PRECHECK_UNCHECKED] = {"precheck-unchecked", EFFECT_UNFIT | EFFECT_UNPUBLISHED,
                                       BY_PRECHECK "it has not answered yet", NULL, &precheck},
     [CONDITION_PRECHECK] = {"precheck", EFFECT_UNFIT, BY_PRECHECK, NULL, &precheck},
+    [CONDITION_OTHER_LEASE] = {"other-lease", BLOCKS_START, "It follows another lease: ", "."},
 
     [CONDITION_ROGUE] = {"rogue", EFFECT_WARNS, "A copy of the controller runs on it outside the lease: "},
     [CONDITION_COPY_SEARCH] = {"copy-search", EFFECT_WARNS,

@@ -32,6 +32,7 @@ enum condition_code {
     CONDITION_START_UNCHECKED,
     CONDITION_PRECHECK_UNCHECKED,
     CONDITION_PRECHECK,
+    CONDITION_OTHER_LEASE, /* R26.7. It is no fault, so it must hide no other cause */
 
     CONDITION_ROGUE,       /* a copy of the daemon runs outside the lease (R13.5) */
     CONDITION_COPY_SEARCH, /* ... or the search for one has failed */

@@ -124,9 +124,10 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
 const char *rows_reason_code(enum rows_reason reason)
 {
     static const char *const codes[ROWS_REASONS] = {
-        "",        "other",     "leads",           "unproven",     "starting",     "unstopped",
-        "held",    "waits",     "backoff",         "never-leads",  "cannot-start", "no-files",
-        "no-sync", "upgrading", "upgrade-overdue", "tracked-down", "watches",      "cannot-claim"};
+        "",           "other",     "leads",           "unproven",     "starting",     "unstopped",
+        "held",       "waits",     "backoff",         "never-leads",  "cannot-start", "no-files",
+        "no-sync",    "upgrading", "upgrade-overdue", "tracked-down", "watches",      "cannot-claim",
+        "other-lease"};
 
     return codes[reason];
 }

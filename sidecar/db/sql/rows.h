@@ -71,6 +71,7 @@ enum rows_reason {
     ROWS_REASON_TRACKED_DOWN,    /* R26: it leads, although a tracked unit is down */
     ROWS_REASON_WATCHES,         /* R4.3; rows_member_reason() returns HELD for it */
     ROWS_REASON_CANNOT_CLAIM,    /* R36: its rehearsal has failed on all its nodes */
+    ROWS_REASON_OTHER_LEASE,     /* R26.7: it could lead if another lease came to its host */
     ROWS_REASONS
 };
 
