@@ -109,9 +109,19 @@ static void list_unix_sockets(const char *path, char *sockets)
 
 /* ---------------------------------------------------------------- the service of a socket */
 
+/* Even root may not look at each process. */
+static DIR *open_directory(const char *path)
+{
+    DIR *directory = opendir(path);
+
+    if (!directory && errno != EACCES && errno != EPERM && errno != ESRCH)
+        unreadable_note(path, errno);
+    return directory;
+}
+
 static bool holds_one(pid_t pid, const char *sockets)
 {
-    DIR *directory = opendir(FORMAT(32, "/proc/%d/fd", (int)pid));
+    DIR *directory = open_directory(FORMAT(32, "/proc/%d/fd", (int)pid));
     bool found = false;
 
     if (!directory)
@@ -128,7 +138,7 @@ static bool holds_one(pid_t pid, const char *sockets)
 
 static bool find_service(const char *sockets, char ret[UNIT_NAME_SIZE])
 {
-    DIR *directory = sockets[0] ? opendir("/proc") : NULL;
+    DIR *directory = sockets[0] ? open_directory("/proc") : NULL;
 
     ret[0] = '\0';
     if (!directory)

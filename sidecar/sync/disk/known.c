@@ -16,6 +16,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/hash.h"
+#include "util/unreadable.h"
 
 #define MAGIC         0x474c4b01
 #define PART_SIZE_MAX ((size_t)256 << 20)
@@ -139,6 +140,7 @@ enum sync_result known_load(const struct disk *disk, bool with_entries, struct k
         known_deinit(ret);
         ret->damaged = true;
     } else if (r < 0 && r != -ENOENT) {
+        unreadable_note(KNOWN_PATH(disk), -r);
         return disk_fail(problem, r, "read", KNOWN_PATH(disk));
     }
     return SYNC_OK;

@@ -129,7 +129,7 @@ static enum sync_result read_mount(const struct disk *disk, const char *path, bo
     _cleanup_(known_deinit) struct known known = {0};
     enum sync_result r = known_load(disk, with_entries, &known, problem);
 
-    *ret = (struct disk_mount){0};
+    *ret = (struct disk_mount){.path = path};
     if (r == SYNC_OK)
         r = disk_tree_open(disk, (struct disk_list){&path, 1}, &tree, problem);
     if (r == SYNC_OK)
