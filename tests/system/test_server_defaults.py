@@ -1,10 +1,12 @@
 """A server's global settings must not change what our statements mean, or let a useless member lead."""
 
 import contextlib
+import time
 
 import pytest
 
 from db_faults import applier_held, create_lock_target, global_variable
+from member_steps import start_follower, start_leader
 from scheduler_hook import run_scheduler_hook
 from sidecars import wait_for
 from sql_session import Session
@@ -44,6 +46,25 @@ def test_causal_reads_wait_despite_dirty_reads(group, lab):
     for call in calls:
         call.join()
     group.wait_leader(10)
+
+
+def test_sidecars_stay_out_of_the_slow_log(group):
+    leader, follower = group.add(1), group.add(1, name="follower")
+    group.init()
+    node = leader.node
+    log = node.dir / "slow.log"
+    with (
+        global_variable(node, "slow_query_log_file", str(log)),
+        global_variable(node, "slow_query_log", 1),
+        global_variable(node, "log_queries_not_using_indexes", 1),
+    ):
+        start_leader(leader)
+        start_follower(follower)
+        before = len(log.read_text())
+        time.sleep(3)
+        assert "galera_lease." not in log.read_text()[before:]
+        node.query("SELECT MAX(role) FROM galera_lease.member")
+        wait_for("the scan of another session", lambda: "MAX(role)" in log.read_text(), 5)
 
 
 def test_no_read_uses_the_query_cache(group):
