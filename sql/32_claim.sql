@@ -317,6 +317,8 @@ BEGIN
     START TRANSACTION;
     CALL galera_lease.move_epoch(lease_key, new_epoch);
     COMMIT;
+    -- R10.5: the restored rows are of sidecars that have ended since. A new one need not watch its row.
+    UPDATE galera_lease.member SET incarnation = x'00' WHERE lease = lease_key;
 END$$
 
 DELIMITER ;
