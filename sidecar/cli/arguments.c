@@ -41,6 +41,7 @@ enum store_kind {
     STORE_REASON,
     STORE_TIME,
     STORE_UNIT,
+    STORE_ENDPOINT,
     STORE_LIST,
     STORE_PATH,
     STORE_CONFIG,
@@ -132,8 +133,8 @@ static const struct flag {
      .option = "neighbours"},
     {FLAG_EXTRA_HOOKS, "extra-hooks", "PATH", STORE_TEXT, FIELD(extra_hooks),
      "your script, or a directory of them, to run before each start and after each stop"},
-    {FLAG_ENDPOINT, "endpoint", "NODE", STORE_TEXT, FIELD(endpoint),
-     "a node of the cluster, like db1:3306, if this host has no database server"},
+    {FLAG_ENDPOINT, "endpoint", "NODE", STORE_ENDPOINT, FIELD(endpoints),
+     "a node of the cluster, like db1:3306; repeat it to name each node yourself"},
     {FLAG_TLS_CA, "tls-ca", "FILE", STORE_TEXT, FIELD(tls_ca),
      "CA certificates for the database servers; the server's own if not given"},
     {FLAG_NO_TLS, "no-tls", NULL, STORE_TRUE, FIELD(no_tls),
@@ -294,6 +295,19 @@ static int store_entry(const struct cli_verb *v, const struct flag *f, const cha
     return CLI_OK;
 }
 
+static int store_endpoint(const struct cli_verb *v, const struct flag *f, const char *text,
+                          struct config_list *list)
+{
+    if (endpoint_parse(text, &(struct endpoint){0}) != ENDPOINT_OK)
+        return refuse_argument(v, f, text, endpoint_result_text(ENDPOINT_MALFORMED));
+    if (config_list_has(list, text))
+        return CLI_OK;
+    if (list->count == CONFIG_ENDPOINTS_MAX - 1) /* one is for the socket */
+        return refuse_argument(v, f, text, "is one too many");
+    snprintf(list->text[list->count++], CONFIG_TEXT_MAX, "%s", text);
+    return CLI_OK;
+}
+
 static int store_path(const struct cli_verb *v, const struct flag *f, const char *text,
                       struct cli_paths *paths)
 {
@@ -321,6 +335,7 @@ static int store_flag(const struct cli_verb *v, const struct flag *f, const char
     case STORE_FALSE: *(bool *)field = f->store == STORE_TRUE; return CLI_OK;
     case STORE_TIME: return store_time(v, f, text, field);
     case STORE_UNIT: return store_unit(v, text, field);
+    case STORE_ENDPOINT: return store_endpoint(v, f, text, field);
     case STORE_LIST: return store_entry(v, f, text, field);
     case STORE_PATH: return store_path(v, f, text, field);
     case STORE_CONFIG: return store_config_path(v, "%s", text, field);
@@ -342,6 +357,20 @@ static int store_flag(const struct cli_verb *v, const struct flag *f, const char
     return CLI_OK;
 }
 
+/* The last value counts: a script may override its own default. @last: the flag's value so far, or NULL. */
+static int store_or_replace(const struct cli_verb *v, const struct flag *f, const char *text,
+                            const char **last, struct cli_options *o)
+{
+    bool has_one_value = f->store == STORE_TEXT || f->store == STORE_MEMBER || f->store == STORE_REASON ||
+                         f->store == STORE_TIME;
+    int r = store_flag(v, f, text, o);
+
+    if (r == CLI_OK && has_one_value && *last && strcmp(*last, text) != 0)
+        output_error("warning: --%s takes one value, so \"%s\" replaces \"%s\"", f->name, text, *last);
+    *last = text;
+    return r;
+}
+
 /* getopt accepts each prefix of a flag, and users know --force from other verbs. */
 static bool is_dangerous_prefix(const struct flag *flag, const char *word)
 {
@@ -352,6 +381,7 @@ static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct 
 {
     enum { FIRST_FLAG = 256 }; /* above the characters that getopt returns */
     struct option opts[ARRAY_SIZE(flags) + 2] = {{"help", no_argument, NULL, 'h'}}, *next = opts + 1;
+    const char *values[ARRAY_SIZE(flags)] = {0};
     char name[64], *verb = argv[0];
     int r = CLI_OK;
 
@@ -368,7 +398,8 @@ static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct 
             r = output_verb_fail(CLI_USAGE, v->name,
                                  "--force-stop kills the controller, so write it in full");
         else if (option_id >= FIRST_FLAG)
-            r = store_flag(v, &flags[option_id - FIRST_FLAG], optarg, o);
+            r = store_or_replace(v, &flags[option_id - FIRST_FLAG], optarg, &values[option_id - FIRST_FLAG],
+                                 o);
         else
             r = option_id == 'h' ? ARGUMENTS_HELP_REQUESTED : CLI_USAGE; /* getopt has printed the error */
     argv[0] = verb;

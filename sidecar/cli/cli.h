@@ -34,11 +34,11 @@ struct cli_options {
     char other_flags[CLI_FLAGS_SIZE]; /* all but --sync and --sync-exclude, quoted for a shell */
     const char *trace;
     const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host, *lease_table;
-    char units[CONFIG_UNITS_SIZE], excluded_units[CONFIG_UNITS_SIZE];        /* of enable: util/wordlist.h */
-    char tracked_units[CONFIG_UNITS_SIZE];                                   /* the same */
-    const char *command, *endpoint, *tls_ca, *tls_fingerprint, *extra_hooks; /* of enable */
-    struct config_list sync, sync_exclude, floating_ip, neighbours;          /* of enable */
-    const char *scripts[SCRIPT_OPTIONS];                                     /* of enable */
+    char units[CONFIG_UNITS_SIZE], excluded_units[CONFIG_UNITS_SIZE]; /* of enable: util/wordlist.h */
+    char tracked_units[CONFIG_UNITS_SIZE];                            /* the same */
+    const char *command, *tls_ca, *tls_fingerprint, *extra_hooks;     /* of enable */
+    struct config_list sync, sync_exclude, floating_ip, neighbours, endpoints; /* of enable */
+    const char *scripts[SCRIPT_OPTIONS];                                       /* of enable */
     uint64_t timeout_ns; /* the verb's default, unless timeout_given */
     bool timeout_given;
     uint64_t hold_ns;               /* 0: not given */

@@ -191,7 +191,10 @@ static void check_same_cluster(const struct doctor_facts *facts, struct findings
             n->unusable_error ==
                 WORKER_ERROR_OTHER_CLUSTER) /* reported with the endpoint; it has no leader */
             continue;
-        for (size_t j = 0; j < i; j++)
+        /* A list for all hosts also has this host's node, perhaps by a name that we do not know as ours. */
+        bool shared = facts->config->own_node_first && starts_with(facts->nodes[0].endpoint, "unix:");
+
+        for (size_t j = shared ? 1 : 0; j < i; j++)
             if (facts->nodes[j].reached && facts->nodes[j].server.instance == n->server.instance)
                 findings_add(f, FINDING_NOTE, "cluster", n->endpoint, "list each node only once",
                              "this is the same server as %s: it adds no redundancy",

@@ -39,6 +39,22 @@ def run_unframed(*args):
     return code, out, re.sub(r"(?m)^DRY RUN: .*\n", "", err)
 
 
+@pytest.mark.parametrize(
+    "verb, flag",
+    [("enable", "--promote"), ("switchover", "--to"), ("stop", "--reason"), ("list", "--timeout")],
+)
+def test_second_value_of_a_flag_warns(verb, flag):
+    code, _, err = run(verb, flag, "1s", flag, "1s", flag, "2s", "--help")
+    assert (code, err) == (0, f'galera-lease: warning: {flag} takes one value, so "2s" replaces "1s"\n')
+
+
+def test_endpoint_can_be_repeated():
+    most = [f"--endpoint=db{i}.invalid" for i in range(15)]
+    assert run("enable", *most, most[0], "--help")[::2] == (0, "")
+    assert "is one too many" in run("enable", *most, "--endpoint=last.invalid", "--help")[2]
+    assert "is not an endpoint" in run("enable", most[0], "--endpoint=a,b", "--help")[2]
+
+
 def test_table_lists_every_verb():
     shown = re.findall(r"^  ([a-z]+(?: ack|-[a-z]+)?)\s", run("--help")[1], re.M)
     missing = set(shown) - set(VERBS)

@@ -47,7 +47,7 @@ class Authority:
             f"/CN=galera-lease test {name}",
         )
 
-    def issue(self, certificate, key, subject, address=None, days=365):
+    def issue(self, certificate, key, subject, address=None, days=365, name=None):
         """Writes both files. With days < 0, the certificate has expired."""
         request = self.dir / "request"
         openssl(
@@ -66,7 +66,8 @@ class Authority:
             f"/CN={subject}",
         )
         extensions = self.dir / "extensions"
-        extensions.write_text(f"subjectAltName=IP:{address}\n" if address else "basicConstraints=CA:FALSE\n")
+        alias = f"DNS:{name}" if name else address and f"IP:{address}"
+        extensions.write_text(f"subjectAltName={alias}\n" if alias else "basicConstraints=CA:FALSE\n")
         # Only this openssl command can make an expired certificate in every version.
         signing = self.dir / "signing"
         signing.write_text(SIGNING_CONFIG.format(self.dir))

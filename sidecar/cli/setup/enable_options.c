@@ -182,8 +182,10 @@ int enable_options_match_config(const struct cli_options *o, const struct config
             return refuse_other_setting(c, "track-unit", "add that unit to track_unit");
     if (o->accept_risk && !c->controller_accept_risk)
         return refuse_other_setting(c, "accept-risk", "set controller_accept_risk = true");
-    if (o->endpoint && !has_endpoint(c, o->endpoint))
-        return refuse_other_setting(c, "endpoint", "add that node to endpoints");
+    for (size_t i = 0; i < o->endpoints.count; i++)
+        if (!has_endpoint(c, o->endpoints.text[i]))
+            return refuse_other_setting(
+                c, "endpoint", FORMAT(CONFIG_TEXT_MAX + 32, "add %s to endpoints", o->endpoints.text[i]));
     if (o->experimental_pxc && !c->experimental_pxc)
         return refuse_other_setting(c, "experimental-pxc", "set experimental_pxc = true");
     if (o->tls_fingerprint && strcasecmp(o->tls_fingerprint, c->tls_fingerprint) != 0)

@@ -175,6 +175,7 @@ static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const
     for (size_t i = 0; i < s->endpoint_count; i++)
         if (starts_with(s->endpoints[i], "unix:") || probe_node(&config, s->endpoints[i], cluster))
             memmove(s->endpoints[count++], s->endpoints[i], sizeof s->endpoints[0]);
+    s->has_left_out = count < s->endpoint_count;
     s->endpoint_count = count;
     if (count == 0)
         return output_fail(CLI_UNREACHABLE, "no node of the cluster is left");
@@ -183,9 +184,14 @@ static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const
     return CLI_OK;
 }
 
-static void warn_about_single_node(const struct setup *s, const struct config *c)
+static void warn_about_missing_nodes(const struct setup *s, const struct config *c, const char *path)
 {
-    if (s->endpoint_count == 1)
+    if (s->has_left_out)
+        printf("To add a node that is left out, list it in endpoints in %s, by the name or address in its "
+               "certificate.%s%s Then repeat this command.\n",
+               path, s->endpoint_count == 1 ? " Set own_node_first = true." : "",
+               s->tls_ca || s->unencrypted ? "" : " Set tls_ca.");
+    else if (s->endpoint_count == 1)
         printf(
             "Each host uses its own database server only: when that server is stopped, %s moves to another "
             "host. A long schema change %s it. To avoid this, use TLS between the hosts (--tls-ca FILE).\n",
@@ -218,7 +224,10 @@ static int prepare_database(void *context)
         return CLI_USAGE;
     if (!init.timeout_given)
         init.timeout_ns = INIT_TIMEOUT_NS;
-    int r = write_config(&f->setup, init.config_path);
+    struct setup unproven = f->setup;
+
+    unproven.keeps_order = true; /* init uses the first endpoint, and only that one is known to work */
+    int r = write_config(&unproven, init.config_path);
 
     if (r == CLI_OK && !dba_has_prepared(&init))
         r = verb_init_previewed(&init);
@@ -226,6 +235,9 @@ static int prepare_database(void *context)
         r = handle_init_failure(f);
     if (r == CLI_OK)
         r = keep_usable_nodes(&f->setup, &init, f->cluster);
+    if (r == CLI_OK && f->warns_of_dumps)
+        puts("Note: if a backup job uses --system=users, let it also dump the database galera_lease, with "
+             "--routines. Otherwise its load stops at our grants (docs/dba.md).");
     unlink(init.config_path);
     return r;
 }
@@ -235,7 +247,7 @@ static int install_config(void *context)
     struct first_host *f = context;
     int r = write_config(&f->setup, f->options->config_path);
 
-    warn_about_single_node(&f->setup, f->config);
+    warn_about_missing_nodes(&f->setup, f->config, f->options->config_path);
     return r == CLI_OK ? service_load_config(f->options, true, f->config) : r;
 }
 
@@ -320,8 +332,9 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
             "add --tls-fingerprint HASH instead. In that directory, this shows it:\n"
             "          " ENDPOINT_FINGERPRINT_COMMAND,
             ca);
+    f->warns_of_dumps = blocking_facts(f->db)->server == SERVER_MARIADB && !fsio_exists(SETUP_PASSWORD_FILE);
     strcpy(f->cluster, blocking_facts(f->db)->cluster);
-    if (o->tls_ca || (s->endpoint_count > 1 && !s->unencrypted)) {
+    if (o->tls_ca || (ca[0] && s->endpoint_count > 1 && !s->unencrypted)) {
         r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, f->ca_path);
         s->tls_ca = f->ca_path;
     }

@@ -32,6 +32,8 @@ struct setup {
     const struct config_list *sync, *sync_exclude, *floating_ip, *neighbours; /* may be NULL */
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
+    bool has_left_out;                    /* a node has failed its probe */
+    bool keeps_order;                     /* leave own_node_first out */
     bool unencrypted;                     /* connect to other hosts without TLS */
     const char *tls_ca, *tls_fingerprint; /* NULL: none */
     char network[CONFIG_TEXT_MAX];        /* of the members' addresses; empty: not known */
@@ -49,6 +51,7 @@ struct first_host {
     struct setup setup;
     char name[LEASE_NAME_MAX + 1], ca_path[CONFIG_PATH_MAX], cluster[WORKER_CLUSTER_UUID_SIZE];
     bool made_password;
+    bool warns_of_dumps; /* only for the first lease */
 };
 
 /*

@@ -1,5 +1,6 @@
 /* What the first host learns from the database server. Changes nothing. */
 #include <ctype.h>
+#include <netdb.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,14 +30,56 @@ bool setup_socket_is_trusted(const char *path)
     return lstat(path, &st) == 0 && (st.st_uid == 0 || (server && st.st_uid == server->pw_uid));
 }
 
-/* Uses --endpoint or --socket, or else the first usual socket path that exists on this host. */
+/* One --endpoint is only the way into the cluster, which then names its nodes. */
+static bool lists_all_nodes(const struct cli_options *o)
+{
+    return o->endpoints.count > 1;
+}
+
+/* Loopback does not count: it may be a tunnel. */
+static bool is_on_this_host(const char *text)
+{
+    struct addrinfo *list = NULL;
+    struct address address;
+    struct endpoint e;
+
+    if (endpoint_parse(text, &e) != ENDPOINT_OK || !endpoint_is_remote(&e))
+        return false;
+    bool found = address_is_local(e.host);
+
+    if (found || getaddrinfo(e.host, NULL, NULL, &list) != 0)
+        return found;
+    for (const struct addrinfo *a = list; a && !found; a = a->ai_next)
+        if (address_from_sockaddr(a->ai_addr, &address)) {
+            address_format(&address, e.host);
+            found = endpoint_is_remote(&e) && address_is_local(e.host);
+        }
+    freeaddrinfo(list);
+    return found;
+}
+
+/* Root logs in by the socket. But a local server that is not in the list may be of another cluster. */
+static bool prefers_socket(const struct cli_options *o)
+{
+    if (!lists_all_nodes(o))
+        return o->endpoints.count == 0;
+    for (size_t i = 0; !o->user && i < o->endpoints.count; i++)
+        if (is_on_this_host(o->endpoints.text[i]))
+            return true;
+    return o->socket != NULL;
+}
+
+/* Uses the first --endpoint or --socket, or else the first usual socket path that exists on this host. */
 static bool find_server(const struct cli_options *o, char *buf, size_t size)
 {
     static const char *const sockets[] = {"/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock",
                                           "/tmp/mysql.sock"};
 
-    if (o->endpoint || o->socket) {
-        snprintf(buf, size, "%s%s", o->endpoint ? "" : "unix:", o->endpoint ? o->endpoint : o->socket);
+    snprintf(buf, size, "%s", o->endpoints.text[0]);
+    if (!prefers_socket(o))
+        return true;
+    if (o->socket) {
+        snprintf(buf, size, "unix:%s", o->socket);
         return true;
     }
     for (size_t i = 0; i < ARRAY_SIZE(sockets); i++) {
@@ -50,6 +93,8 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
                      sockets[i], sockets[i]);
         return false;
     }
+    if (o->endpoints.count > 0)
+        return true;
     output_error("no database server runs on this host: start it, or name a node of the Galera cluster: "
                  "--endpoint HOST:3306 --tls-ca FILE");
     return false;
@@ -157,7 +202,10 @@ static void add_endpoint(struct setup *s, const char *text)
         strcpy(s->endpoints[s->endpoint_count++], text);
 }
 
-/* If all nodes are in one network, each member finds its own address by that network. */
+/*
+ * If all nodes are in one network, each member finds its own address by that network. The first endpoint may
+ * be a socket or a name: the cluster lists that node again.
+ */
 static void find_network(struct setup *s)
 {
     struct endpoint e;
@@ -173,7 +221,7 @@ static void find_network(struct setup *s)
         return;
     for (size_t i = 0; i < s->endpoint_count; i++) {
         endpoint_parse(s->endpoints[i], &e);
-        if (!e.socket[0] && !(address_parse(e.host, &node) && address_in_network(&node, &network, bits)))
+        if (address_parse(e.host, &node) ? !address_in_network(&node, &network, bits) : i > 0)
             s->network[0] = '\0';
     }
 }
@@ -271,5 +319,9 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
         r = check_is_first_host(o, db);
     if (r == CLI_OK)
         r = find_endpoints(o, db, s, ca, size);
+    if (lists_all_nodes(o))
+        s->endpoint_count = 1;
+    for (size_t i = 0; i < o->endpoints.count; i++)
+        add_endpoint(s, o->endpoints.text[i]);
     return r == CLI_OK ? find_ttl(db, s) : r;
 }

@@ -55,7 +55,7 @@ bool setup_format_config(const struct setup *s, char *buf, size_t size)
     for (size_t i = 0; i < s->endpoint_count; i++)
         fprintf(f, "%s\"%s\"", i > 0 ? ", " : "", s->endpoints[i]);
     fprintf(f, ");\n");
-    if (s->endpoint_count > 1)
+    if (s->endpoint_count > 1 && !s->keeps_order)
         fprintf(f, "own_node_first = true;\n");
     fprintf(f, "user = \"" SETUP_USER "\";\n"
                "password_file = \"" SETUP_PASSWORD_FILE "\";\n");
