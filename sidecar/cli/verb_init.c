@@ -161,6 +161,23 @@ static bool is_called_by_enable(const struct cli_options *o)
     return cli_names_controller(o) || o->tracked_units[0];
 }
 
+/* It advises no GRANT: from the wrong account, that would change only the other nodes. */
+static int report_role_refusal(const struct cli_options *o, int r, const char *role)
+{
+    if (r == SCHEMA_ROLE_ORPHANED)
+        return output_fail(CLI_FAILED,
+                           "init must grant the role %s, but no account may do that: the one that created it "
+                           "is gone. Running sidecars are not affected\n"
+                           "      do: follow \"If the installer is gone\" in docs/dba.md, and repeat this",
+                           role);
+    return output_fail(
+        CLI_FAILED,
+        "init must grant the role %s, and account %s may not do that. Running sidecars are not affected\n"
+        "      do: repeat this as the account that first ran init (--user), or follow \"A second "
+        "administrator\" in docs/dba.md",
+        role, o->user ?: "root");
+}
+
 static int report_failure(const struct cli_options *o, int r, bool timed_out, bool password, const char *step,
                           const struct blocking_error *error)
 {
@@ -198,11 +215,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
         admin_advise_dba(o);
         return CLI_FAILED;
     case SCHEMA_ROLE_DENIED:
-        return output_fail(CLI_FAILED,
-                           "nothing was changed: only the account that first ran init can grant its roles, "
-                           "or allow you to. As that account, run\n"
-                           "  GRANT %s TO '%s'@'HOST' WITH ADMIN OPTION",
-                           step, o->user ? o->user : "root");
+    case SCHEMA_ROLE_ORPHANED: return report_role_refusal(o, r, step);
     case SCHEMA_NOT_REPLICATED:
         return output_fail(CLI_FAILED, "%s: %s. No lease and no account was changed", error->endpoint,
                            error->text);

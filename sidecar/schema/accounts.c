@@ -172,8 +172,7 @@ int schema_accounts_check_grantable(struct sink *sink, const char *role)
         !count_is_positive(
             blocking_query_or_null(sink->db, sink_dialect(sink)->accounts->count_ungrantable, role, role)))
         return 0;
-    snprintf(sink->step, SCHEMA_STEP_SIZE, "%s", role);
-    return SCHEMA_ROLE_DENIED;
+    return schema_roles_refuse(sink, role);
 }
 
 int schema_accounts_check_plan_roles(struct sink *sink, const struct schema_plan *plan)

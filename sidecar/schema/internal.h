@@ -65,6 +65,11 @@ int schema_proof_test_guard(struct sink *sink);
 
 /* roles.c: schema_roles_are_unsafe() as a statement for PXC. */
 void schema_roles_print_check(FILE *file);
+/* Returns SCHEMA_ROLE_DENIED or SCHEMA_ROLE_ORPHANED. */
+int schema_roles_refuse(struct sink *sink, const char *role);
+/* The same if @sql grants a role, and MariaDB would refuse that. Else 0. It needs no privilege. */
+int schema_roles_check_grant(struct sink *sink, const char *sql);
+void schema_roles_print_grant_check(FILE *file);
 
 /* summary.c */
 void schema_summary_print(const struct sink *sink, const struct schema_plan *plan);
@@ -85,7 +90,7 @@ void schema_password_others_report(const struct sink *sink, const struct schema_
 
 /* accounts.c */
 bool schema_plan_ok(const struct schema_plan *plan);
-int schema_accounts_check_grantable(struct sink *sink, const char *role); /* 0 or SCHEMA_ROLE_DENIED */
+int schema_accounts_check_grantable(struct sink *sink, const char *role); /* 0 or schema_roles_refuse() */
 int schema_accounts_check_plan_roles(struct sink *sink, const struct schema_plan *plan);
 int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *plan);
 bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan);

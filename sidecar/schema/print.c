@@ -73,6 +73,8 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
     schema_summary_print(&sink, plan);
+    if (server == SERVER_MARIADB)
+        schema_roles_print_grant_check(file);
     if (server == SERVER_PXC)
         schema_roles_print_check(file);
     if (hide_passwords && plan->sidecar.password)

@@ -1,4 +1,9 @@
 /*
+ * Keeps our roles the same on all nodes (R29.9).
+ *
+ * MariaDB replicates the GRANT of a role before it checks the sender's right. If it then refuses the
+ * statement, the other nodes still apply it.
+ *
  * An old PXC with validate_password can run CREATE ROLE without replicating it (PXC-4887). The next GRANT
  * would fail on all other nodes, and they would probably evict this one.
  */
@@ -11,6 +16,47 @@
 /* Finds both the component and the plugin. */
 #define VALIDATOR_SQL                                                                                        \
     "SELECT COUNT(*) FROM performance_schema.global_variables WHERE variable_name LIKE 'validate_password%'"
+
+#define GRANTABLE_SQL "SELECT role_name FROM information_schema.applicable_roles WHERE is_grantable = 'YES'"
+
+int schema_roles_refuse(struct sink *sink, const char *role)
+{
+    _cleanup_(table_freep) struct table *admins = NULL;
+
+    if (sink->server == SERVER_MARIADB)
+        admins = blocking_query_or_null(
+            sink->db, "SELECT COUNT(*) FROM mysql.roles_mapping WHERE Role = '%s' AND Admin_option = 'Y'",
+            role);
+    snprintf(sink->step, SCHEMA_STEP_SIZE, "%s", role);
+    return table_equals(admins, 0, 0, "0") ? SCHEMA_ROLE_ORPHANED : SCHEMA_ROLE_DENIED;
+}
+
+int schema_roles_check_grant(struct sink *sink, const char *sql)
+{
+    char role[64];
+
+    if (sink->server != SERVER_MARIADB || sscanf(sql, "GRANT %63s", role) != 1 ||
+        !starts_with(role, "galera_lease_"))
+        return 0;
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(sink->db, GRANTABLE_SQL " AND role_name = '%s'", role);
+
+    return t && t->rows > 0 ? 0 : schema_roles_refuse(sink, role);
+}
+
+void schema_roles_print_grant_check(FILE *file)
+{
+    fputs("-- This statement fails if our roles belong to another account. Do not run the rest then.\n"
+          "DELIMITER $$\n"
+          "IF EXISTS (SELECT 1 FROM mysql.global_priv WHERE LENGTH(Host) = 0\n"
+          "    AND User IN ('galera_lease_reader', 'galera_lease_operator', 'galera_lease_sidecar')\n"
+          "    AND User NOT IN (" GRANTABLE_SQL "))\n"
+          "THEN\n"
+          "    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'You may not grant our roles: see dba.md';\n"
+          "END IF$$\n"
+          "DELIMITER ;\n\n",
+          file);
+}
 
 static bool is_role(const struct schema_part *part)
 {

@@ -47,6 +47,7 @@ enum schema_result {
     SCHEMA_NO_SOCKET_LOGIN, /* the account in @ret_step needs a plugin that is not loaded */
     SCHEMA_NO_PRIVILEGE,    /* parts are missing, and the account lacks what @ret_step names */
     SCHEMA_ROLE_DENIED,     /* the account may not give the role that @ret_step names */
+    SCHEMA_ROLE_ORPHANED,   /* nor may any other account */
     SCHEMA_ROLES_UNSAFE,    /* see schema_roles_are_unsafe() */
     SCHEMA_WRONG_CLUSTER,   /* the leases belong to cluster @ret_step, or this one has no uuid */
     SCHEMA_NOT_REPLICATED,  /* the error names the option at fault. No lease or account was changed */

@@ -46,8 +46,12 @@ int sink_run(struct sink *sink, const char *step, const char *sql)
         fprintf(sink->file, "%s;\n", sql);
         return 0;
     }
+    int refusal = schema_roles_check_grant(sink, sql);
+
     if (sink_require_reads(sink) != 0)
         return SCHEMA_FAILED;
+    if (refusal != 0)
+        return refusal;
     utf8_copy(sink->step, SCHEMA_STEP_SIZE, step);
     for (unsigned attempt = 1;; attempt++) {
         int r = sink->lock ? schema_lock_renew(sink->lock, sink->error) : BLOCKING_OK;

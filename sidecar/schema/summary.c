@@ -52,6 +52,8 @@ void schema_summary_print(const struct sink *sink, const struct schema_plan *pla
     print_objects(sink, plan);
     fprintf(file, "-- It touches none of your tables. An existing account %s.\n",
             plan->change_logins ? "of the sidecars gets the new login" : "keeps its password");
+    if (sink->server == SERVER_MARIADB)
+        fputs("-- A dump with --system=users then needs the database galera_lease, with --routines.\n", file);
     fputs("-- It binds all leases to this cluster. On a restored copy, first stop the old cluster.\n"
           "-- A lease table from before 0.5.0 keeps its triggers. With those, stop the sidecars first: DDL\n"
           "-- beside their writes can hang the cluster.\n--\n",

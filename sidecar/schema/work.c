@@ -117,9 +117,11 @@ int schema_work_check_privileges(struct schema_work *w)
     }
     if (!w->survey.known && w->skip_schema)
         report_skip_once(w, "not checked: this account may not read ", "the database mysql");
-    if (w->role_to_grant[0] && !w->skip_schema &&
-        schema_accounts_check_grantable(w->sink, w->role_to_grant) != 0)
-        return SCHEMA_ROLE_DENIED;
+    bool grants_role = w->role_to_grant[0] && !w->skip_schema;
+    int r = grants_role ? schema_accounts_check_grantable(w->sink, w->role_to_grant) : 0;
+
+    if (r != 0)
+        return r;
     if (w->skip_schema ||
         (!w->parts_missing && !w->parts_differ && !w->older_revision && schema_form_ready(w)))
         return 0;

@@ -8,7 +8,7 @@ PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/dba.md"
 
 
 def section(heading):
-    return PAGE.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return PAGE.read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
 
 
 def sql(heading):

@@ -3,10 +3,12 @@ test_replicas.py does the same for replicas."""
 
 import contextlib
 import itertools
+import re
 import threading
 
 import pytest
 
+import dba_page
 import released
 from backups import (
     BACKUP_ACCOUNT,
@@ -15,9 +17,12 @@ from backups import (
     MariadbDump,
     Mydumper,
     bootstrap,
+    load_sql,
     new_server,
+    run,
 )
 from db_faults import long_receive_queue
+from dba_page import run_script
 from extra_servers import run_ok
 from member_steps import start_follower, start_leader
 from mixed_versions import drop_schema, install, run_init
@@ -218,3 +223,134 @@ def test_dump_of_a_release_loads_by_the_guide(group, lab, node, release, options
         assert user_data(server) == WHOLE
         bring_lease_back(server, leader, follower)
         assert save(NIGHTLY, server, group.dir / "new") == 0
+
+
+# ---------------------------------------------------------------- accounts and roles
+
+ACCOUNTS = """
+CREATE OR REPLACE USER installer@localhost, dba@localhost, app@localhost, web@localhost;
+GRANT ALL ON *.* TO installer@localhost, dba@localhost WITH GRANT OPTION;
+CREATE OR REPLACE USER clerk@localhost;
+GRANT CREATE USER ON *.* TO clerk@localhost;
+GRANT UPDATE ON mysql.* TO clerk@localhost;
+GRANT ALL ON galera_lease.* TO clerk@localhost;
+CREATE OR REPLACE ROLE shop_reader;
+GRANT SELECT ON shop.* TO shop_reader;
+GRANT shop_reader TO web@localhost;
+SET DEFAULT ROLE shop_reader FOR web@localhost;
+"""
+
+
+def init_as(member, user):
+    return member.cli("init", "--user", user, "--account-host", "192.0.2.%")
+
+
+@pytest.fixture
+def installed(group, node):
+    """A member. Our roles belong to the account installer, and clerk may not read the grant tables."""
+    run_script(node, ACCOUNTS)
+    member = group.add(3, user="of_roles")
+    member.write_config()
+    run_ok(member, "init", "--user", "installer")
+    yield member
+    group.end()
+    drop_schema(node)
+    node.query("DROP ROLE shop_reader")
+    users = "installer", "dba", "clerk", "app", "web", "alice", "of_roles"
+    for account in node.query("SELECT User, Host FROM mysql.global_priv WHERE User IN %s", (users,)):
+        node.query("DROP USER %s@%s", account)
+
+
+def granted_roles(lab):
+    first, *others = (set(node.causal("SELECT * FROM mysql.roles_mapping")) for node in lab.nodes)
+    assert others == [first, first], "the nodes differ"
+    return {(user, role) for _, user, role, _ in first}
+
+
+def role_grants_of_the_manual():
+    text = "".join(path.read_text() for path in sorted(dba_page.PAGE.parent.rglob("*.md")))
+    blocks = [sql for sql in re.findall(r"(?s)```sql\n(.*?)```", text) if "GRANT galera_lease_" in sql]
+    assert "".join(blocks).count("GRANT galera_lease_") == text.count("GRANT galera_lease_")
+    return [sql.replace("CREATE USER", "CREATE OR REPLACE USER") for sql in blocks]
+
+
+def test_second_administrator_changes_all_nodes_or_none(lab, node, installed):
+    printed = run_ok(installed, "init", "--print-sql").replace("<password>", "'secret'")
+    scripts, before = [*role_grants_of_the_manual(), printed], granted_roles(lab)
+    for user in "dba", "clerk":
+        done = init_as(installed, user)
+        assert granted_roles(lab) == before and "A second administrator" in done.stderr
+    for sql in scripts:
+        assert "ERROR 1644" in run_script(node, sql, user="dba", check=False).stderr
+        assert granted_roles(lab) == before
+    run_script(node, dba_page.sql("A second administrator"), user="installer")
+    for sql in scripts:
+        run_script(node, sql, user="dba")
+    assert init_as(installed, "dba").returncode == 0
+    assert granted_roles(lab) >= {("app", "galera_lease_controller"), ("alice", "galera_lease_operator")}
+
+
+def shell(server, directory, command):
+    command = re.sub(r"mariadb(-dump)?", rf"\g<0> --no-defaults --socket={server.socket}", command)
+    return run("sh", "-c", command, cwd=directory)
+
+
+def grants(server):
+    names = "web@localhost", "shop_reader", "dba@localhost", "backup@localhost"
+    return [set(server.query(f"SHOW GRANTS FOR {name}")) for name in names]
+
+
+@pytest.mark.full
+def test_dump_of_accounts_loads_by_the_page(group, lab, node, installed):
+    run_script(node, dba_page.sql("A second administrator"), user="installer")
+    dump, filtered_load = dba_page.commands("Dumps of accounts")[:2]
+    old_job = dump.replace(" --routines", "").replace(" galera_lease", "")
+    for job, load, works in (
+        (dump, "mariadb <all.sql", True),
+        (old_job, "mariadb <all.sql", False),
+        (old_job, filtered_load, True),
+    ):
+        assert shell(node, group.dir, job) == 0
+        with new_server(lab) as server:
+            bootstrap(server)
+            assert (shell(server, group.dir, load) == 0) == works
+            if works:
+                assert grants(server) == grants(node)
+                assert Session(server, "web")("SELECT COUNT(*) FROM shop.orders") == ((2,),)
+                run_ok(installed, "init", "--socket", str(server.socket), "--restored", "--accept-cluster")
+
+
+@pytest.mark.full
+def test_roles_get_a_new_administrator(group, lab, node, installed):
+    def dump_loads():
+        assert shell(node, group.dir, dba_page.commands("Dumps of accounts")[0]) == 0
+        with new_server(lab) as server:
+            bootstrap(server)
+            return load_sql(server, (group.dir / "all.sql").read_bytes()) == 0
+
+    node.query("DROP USER installer@localhost")
+    assert "If the installer is gone" in init_as(installed, "dba").stderr and not dump_loads()
+    start_leader(installed)
+    for one in lab.nodes:
+        run_script(one, dba_page.sql("If the installer is gone"), user="dba")
+    assert init_as(installed, "dba").returncode == 0 and ("dba", "galera_lease_reader") in granted_roles(lab)
+    assert installed.role() == "leader" and len(group.observer.spans()) == 1
+    assert dump_loads()
+
+
+@pytest.mark.full
+def test_restored_member_row_does_not_hide_its_sidecar(group, node):
+    """The row names a sidecar that has ended since the backup. A watch of it would take 40 s."""
+    member = group.add(3, ttl="60s", priority=0)
+    member.derived_times = True
+    group.init()
+    node.query(
+        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role) "
+        "VALUES (%s, %s, 'of the backup', 7, 0, '2020-01-01', 'follower')",
+        (group.lease, member.name),
+    )
+    run_ok(member, "init", "--restored")
+    member.start()
+    seen = "SELECT 1 FROM galera_lease.member WHERE seen_at > '2020-01-01'"
+    wait_for("its heartbeat", lambda: node.query(seen), 15, strict=True)
+    assert "start its sidecar" not in member.cli("check", inside=True).stdout

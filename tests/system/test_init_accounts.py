@@ -199,10 +199,7 @@ def test_second_administrator_needs_admin_option(group, lab):
     execute(root, "SET DEFAULT ROLE NONE FOR sidecar@'%'")
     execute(root, "REVOKE galera_lease_sidecar FROM sidecar@'%'")
     done = member.cli(*arguments)
-    assert (
-        done.returncode == 1
-        and "GRANT galera_lease_sidecar TO 'dba2'@'HOST' WITH ADMIN OPTION" in done.stderr
-    )
+    assert done.returncode == 1 and "galera_lease_sidecar, and account dba2 may not" in done.stderr
     execute(root, "GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION")
     done = member.cli(*arguments)
     assert done.returncode == 0, done.stderr

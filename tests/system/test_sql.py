@@ -491,8 +491,6 @@ def test_man_page_examples_run(group, lab):
         "CREATE DATABASE IF NOT EXISTS app",
         "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
         "INSERT INTO app.job VALUES (7, 0)",
-        "DROP USER IF EXISTS alice@'%', cmon@'%'",
-        "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'",
     ):
         assert not isinstance(execute(root, sql), int), sql
     request = 0
