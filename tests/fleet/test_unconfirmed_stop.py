@@ -26,7 +26,7 @@ def stuck(scripts, request):
 
 
 def wait_alarm(app):
-    wait_for("the alarm", lambda: "may still run on h1" in app.run(app.second, "history").stdout, 40, 1)
+    wait_for("the alarm", lambda: "may still run on h1" in app.run(app.second, "history").stdout, 90, 1)
 
 
 def assert_kept(app):
@@ -56,10 +56,11 @@ def test_stop_of_the_sidecar_raises_the_alarm(stuck):
 
 @pytest.mark.parametrize("stuck", ["shutdown"], indirect=True)
 def test_shutdown_raises_the_alarm(hosts, stuck):
-    stuck.first.shut_down()
+    stuck.first.run("systemctl reboot", check=False)
     try:
         wait_alarm(stuck)
     finally:
+        stuck.first.power_off()  # systemd would wait 90 s more for the guardian
         stuck.first.boot()
         stuck.first.wait_up()
         hosts.wait_database()
