@@ -3,8 +3,8 @@
  * Under systemd, sends log messages to the journal, with fields. Does nothing elsewhere.
  *
  * We implement the protocol ourselves, because sd_journal_send() blocks while the journal is stuck. That
- * would block the loop, and the lease would expire. If the socket is full, the message is dropped. The number
- * of dropped messages is reported when sending works again.
+ * would block the loop, and the lease would expire. If the socket is full, the message goes to stderr,
+ * without fields. If that is full, too, it is dropped, and counted in a later message.
  */
 #include "util/log.h"
 

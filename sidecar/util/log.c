@@ -85,10 +85,15 @@ static bool write_to_stderr(enum log_level level, const char *event, const char 
     return write_line(line, strlen(line));
 }
 
+/* In a container the journal's socket may queue only ten entries. Its stream takes the rest of a burst. */
+static bool write_entry(enum log_level level, const char *event, const char *message)
+{
+    return (backend && backend(level, event, message)) || write_to_stderr(level, event, message);
+}
+
 /* A log that cannot be written must not stop the lease. So lost lines are only counted. */
 static void deliver(enum log_level level, const char *event, const char *message)
 {
-    log_backend_fn write_entry = backend ? backend : write_to_stderr;
     unsigned missing = atomic_exchange(&lost_lines, 0);
     char notice[96];
 

@@ -15,7 +15,7 @@
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
-/* Gets the finished message, without time and level. False: it was dropped. */
+/* Gets the finished message, without time and level. False: it goes to stderr instead. */
 typedef bool (*log_backend_fn)(enum log_level level, const char *event, const char *message);
 
 void log_set_level(enum log_level level);     /* any time, any thread */

@@ -62,19 +62,19 @@ static void flood(void)
 }
 
 /* Reads all lines. Together with the "lines=N" counts of lost lines, they must add up to FLOOD. */
-static void assert_lines_read_or_counted_as_lost(void)
+static void assert_lines_read_or_counted_as_lost(int fd, unsigned elsewhere, unsigned lost)
 {
     char *text = calloc(FLOOD, 400);
     size_t length = 0;
     ssize_t n;
-    unsigned complete = 0, lost = 0;
+    unsigned complete = 0;
 
     assert_non_null(text);
-    assert_int_equal(fcntl(fds[0], F_SETFL, O_NONBLOCK), 0);
-    while ((n = read(fds[0], text + length, 4096)) > 0)
+    assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
+    while ((n = read(fd, text + length, 4096)) > 0)
         length += (size_t)n;
     log_info("after", "Text", NULL, "the reader is back");
-    while ((n = read(fds[0], text + length, 4096)) > 0)
+    while ((n = read(fd, text + length, 4096)) > 0)
         length += (size_t)n;
     text[length] = '\0';
     for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n")) {
@@ -85,7 +85,7 @@ static void assert_lines_read_or_counted_as_lost(void)
     }
     free(text);
     assert_true(complete > 0 && lost > 0);
-    assert_int_equal(complete + lost, FLOOD);
+    assert_int_equal(elsewhere + complete + lost, FLOOD);
 }
 
 static void test_full_pipe_does_not_block(void **state)
@@ -96,7 +96,7 @@ static void test_full_pipe_does_not_block(void **state)
     log_set_nonblocking();
     flood();
     assert_int_equal(fcntl(fds[1], F_GETFL) & O_NONBLOCK, 0); /* others may share it */
-    assert_lines_read_or_counted_as_lost();
+    assert_lines_read_or_counted_as_lost(fds[0], 0, 0);
 }
 
 static void test_full_socket_does_not_block(void **state)
@@ -107,7 +107,7 @@ static void test_full_socket_does_not_block(void **state)
     log_set_nonblocking();
     flood();
     assert_int_equal(fcntl(fds[1], F_GETFL) & O_NONBLOCK, 0);
-    assert_lines_read_or_counted_as_lost();
+    assert_lines_read_or_counted_as_lost(fds[0], 0, 0);
 }
 
 /* Another user's pipe cannot be reopened, so the log checks for space before it writes. */
@@ -121,7 +121,7 @@ static void test_full_pipe_of_another_user_does_not_block_as_root(void **state)
     log_set_nonblocking();
     flood();
     assert_int_equal(seteuid(0), 0);
-    assert_lines_read_or_counted_as_lost();
+    assert_lines_read_or_counted_as_lost(fds[0], 0, 0);
 }
 
 /* A file is written in order, whatever else writes to it. */
@@ -151,6 +151,7 @@ static void test_full_journal_does_not_block(void **state)
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     unsigned complete = 0, lost = 0;
     struct stat st;
+    int stream[2];
     ssize_t n;
 
     (void)state;
@@ -160,6 +161,11 @@ static void test_full_journal_does_not_block(void **state)
     fds[0] = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     assert_int_equal(bind(fds[0], (struct sockaddr *)&address, sizeof address), 0);
 
+    assert_int_equal(pipe2(stream, O_CLOEXEC | O_NONBLOCK), 0);
+    fds[1] = stream[0];
+    dup2(stream[1], STDERR_FILENO);
+    close(stream[1]);
+    log_set_nonblocking();
     setenv("JOURNAL_STREAM", "1:1", 1); /* the stderr of another process */
     journal_init("cmon", name);
     assert_int_equal(fstat(STDERR_FILENO, &st), 0);
@@ -189,7 +195,7 @@ static void test_full_journal_does_not_block(void **state)
             lost += (unsigned)atoi(entry + 23);
     }
     assert_true(lost > 0);
-    assert_int_equal(complete + lost, FLOOD);
+    assert_lines_read_or_counted_as_lost(fds[1], complete, lost);
     unsetenv("JOURNAL_STREAM");
     unlink(name);
     rmdir(path);
