@@ -37,7 +37,7 @@ foreach name : ['guardian', 'hook', 'log', 'sync_disk']
 endforeach
 
 # The Python and Node.js of Debian 11 are too old for these.
-need_new_tools = ['dashboard_texts', 'mutant_refresh', 'slices']
+need_new_tools = ['dashboard_texts', 'mutant_rows', 'slices']
 slowest = ['command_line', 'config_files', 'hook_conf', 'runner', 'start']
 
 foreach name : need_new_tools + slowest + [

@@ -160,8 +160,9 @@ def slices(tree):
         tree.use_real(name)
     table = re.sub(r"slices = \d+", "slices = 1", (TESTS / "runner/slices.ini").read_text())
     tree.path("tests/runner/slices.ini").write_text(table.replace("slices = 1", "slices = 2", 1))
+    tree.use_real("mutants/rows.py")
     for name in "a", "b":
-        tree.path(f"tests/mutants/test_{name}.patch").write_text("Driver: unit core\n")
+        tree.path(f"tests/mutants/{name}.txt").write_text(f"== test_{name}\nDriver: unit core\n")
     tree.path("pytest.py").write_text(r"print('test_x.py::test_a[a b]\ntest_x.py::test_b')")
     listed = subprocess.check_output([tree.root / "tests/runner/slices", "list"], text=True)
     return {name: number for number, name in re.findall(r"(\d+)  (.*) of", listed)}

@@ -62,8 +62,9 @@ def test_slices_have_all_tests_of_other_releases(release):
 
 
 def test_new_mutant_lands_in_a_slice(copy):
-    (copy / "tests/mutants/new.patch").write_text("Driver: unit core\n")
-    assert sorted(sliced("mutants", copy)) == sorted(path.stem for path in copy.glob("tests/mutants/*.patch"))
+    (copy / "tests/mutants/new.txt").write_text("== new\nDriver: unit core\n")
+    rows = "".join(path.read_text() for path in copy.glob("tests/mutants/*.txt"))
+    assert sorted(sliced("mutants", copy)) == sorted(re.findall(r"(?m)^== (.*)", rows))
 
 
 def test_new_file_lands_in_a_slice_unless_it_is_broken(copy):

@@ -1,11 +1,14 @@
-"""Sidecars with one rule removed, each built from the current sources and a patch of tests/mutants."""
+"""Sidecars with one rule removed, each built from the current sources and a row of tests/mutants."""
 
 import pathlib
+import runpy
 import shutil
 import subprocess
 import tempfile
 
 from sidecars import ROOT
+
+load_mutants = runpy.run_path(str(ROOT / "tests/mutants/rows.py"))["load"]
 
 
 def copy_sources(to):
@@ -19,8 +22,7 @@ def copy_sources(to):
 
 
 class Mutants:
-    """One source tree. Each patch is applied and then reverted, so each build recompiles only the patched
-    files."""
+    """One source tree. Each mutant is applied and then undone, so each build recompiles only its files."""
 
     def __init__(self):
         self.tree = pathlib.Path(tempfile.mkdtemp(prefix="gl-mutants-"))
@@ -37,19 +39,14 @@ class Mutants:
         return source
 
     def binary(self, name):
-        """The program with tests/mutants/NAME.patch applied."""
+        """The program with the mutant NAME applied."""
         if name not in self.built:
             source = self._sources()
-            patch = ["patch", "-s", "-p1", "-d", source, "-i", ROOT / f"tests/mutants/{name}.patch"]
-            subprocess.run(patch, check=True)
-            subprocess.run(
-                ["ninja", "-C", source / "build", "sidecar/cli/galera-lease"],
-                check=True,
-                stdout=subprocess.DEVNULL,
-            )
+            with load_mutants()[name].applied(source):
+                command = "ninja", "-C", source / "build", "sidecar/cli/galera-lease"
+                subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
             self.built[name] = self.tree / name
             shutil.copy(source / "build/sidecar/cli/galera-lease", self.built[name])
-            subprocess.run([*patch, "-R"], check=True)
         return self.built[name]
 
     def clean(self):

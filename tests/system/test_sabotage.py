@@ -356,7 +356,7 @@ def test_every_fault_has_a_sabotage():
         for name, test in vars(sys.modules[module]).items()
         if name.startswith("test_") and "expect_events" in marker_names(test)
     }
-    drivers = "".join(patch.read_text() for patch in (sidecars.ROOT / "tests/mutants").glob("*.patch"))
+    drivers = "".join(path.read_text() for path in (sidecars.ROOT / "tests/mutants").glob("*.txt"))
     sabotaged = {case.values[0].__name__ for case in ROWS}
     sabotaged.update(re.findall(r"^Driver: system .*::(test_\w+)", drivers, re.M))
     assert faults - sabotaged == WITHOUT_SABOTAGE
