@@ -18,7 +18,7 @@ static void promote(struct lease *l, struct lease_commands *out)
     lease_start_hook(l, out, LEASE_HOOK_PROMOTE, l->config.timing.promote_budget_ns);
 }
 
-/* We hold the lease and no controller of ours runs yet: what is missing before the promote hook? */
+/* We hold the lease. Takes the next step towards the promote hook. */
 static void prepare_start(struct lease *l, struct lease_commands *out)
 {
     if (l->start_phase == LEASE_START_CLAIM || l->start_phase == LEASE_START_RENEW) {
@@ -55,7 +55,7 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
         promote(l, out);
 }
 
-/* Handles an unconfirmed claim: settle it, write it again, or give up. */
+/* Handles an unconfirmed claim: read its outcome, write it again, or give up. */
 static void drive_claim(struct lease *l, struct lease_commands *out)
 {
     if (!l->claim.open ||
@@ -75,11 +75,11 @@ static void drive_claim(struct lease *l, struct lease_commands *out)
         send_read(l, out, READ_CAUSAL);
     else if (l->claim.resume)
         send_write(l, out, LEASE_WRITE_RESUME);
-    else if (watch_barred(l) && !l->controller.stopped) /* R16: the adoption has failed */
+    else if (watch_barred(l) && !l->controller.stopped) /* R16: blocked, so the adoption fails */
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
     else if (!watch_barred(l) && l->now.slow_ns >= watch_takeable_slow_ns(l))
         send_write(l, out, LEASE_WRITE_ACQUIRE);
-    else /* meanwhile the lease was barred (R16), or the database was restarted or lost its quorum (R4) */
+    else /* meanwhile the lease was blocked (R16), or the database was restarted or lost its quorum (R4) */
         leave_fence(l, out, LEASE_REASON_LOST);
 }
 
@@ -116,11 +116,12 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         return;
     }
     if (l->deadline_ns == 0 && l->now.slow_ns < watch_trusted_slow_ns(l)) {
-        leave_fence(l, out, LEASE_REASON_LOST); /* R4: our claim in the row may hide a lost takeover */
+        /* R4: another member may have taken over after our claim, in a commit that was lost. */
+        leave_fence(l, out, LEASE_REASON_LOST);
         return;
     }
-    if (watch_barred(l)) { /* R16: the bar came after our claim, so start nothing */
-        /* R18.13: a failed flush must not bring us back here */
+    if (watch_barred(l)) { /* R16: the lease was blocked after our claim, so start nothing */
+        /* R18.13: force the handover. Otherwise a failed push of the files would restart the controller. */
         l->handover.forced = l->config.settings.syncs;
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
         return;

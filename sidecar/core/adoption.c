@@ -15,7 +15,10 @@ uint64_t lease_adoption_timeout_ns(const struct lease_timing *t)
 
 void adoption_begin(struct lease *l, const struct lease_saved_state *saved)
 {
-    /* A controller of the previous sidecar has an old epoch, or is incomplete. R7 decides about it. */
+    /*
+     * A controller of the previous sidecar has an old epoch, or is incomplete. It is resumed or stopped (R7),
+     * never adopted.
+     */
     if (!saved->adopt || l->stop.required || saved->mid_promote)
         return;
     l->adoption.state = LEASE_ADOPTION_CHECKING;
@@ -81,7 +84,7 @@ static bool drive_check(struct lease *l, struct lease_commands *out)
     return true;
 }
 
-/* We do not wait for our turn (R11): another winner would start a second controller. */
+/* An adoption does not wait for its turn (R11): if another member won, it would start a second controller. */
 static bool may_claim(const struct lease *l)
 {
     return l->adoption.state == LEASE_ADOPTION_WAITING && l->watch.row_known && follow_electable(l) &&
@@ -89,8 +92,8 @@ static bool may_claim(const struct lease *l)
 }
 
 /*
- * If we held the lease until we retired it, our controller still has that epoch. A new one would make each of
- * its guarded transactions fail.
+ * If we held the lease until we retired it, our controller still has that epoch. A new epoch would make each
+ * of its guarded transactions fail.
  */
 static void keep_epoch(struct lease *l)
 {
@@ -101,7 +104,7 @@ static void keep_epoch(struct lease *l)
         l->claim.epoch = l->adoption.epoch;
 }
 
-/* The claim may land although no result arrives. So the guardian gets its deadline first (R1, R5). */
+/* The claim may be applied although no result arrives. So the guardian gets its deadline first (R1, R5). */
 static void send_claim(struct lease *l, struct lease_commands *out)
 {
     follow_open_claim(l, out);
@@ -140,7 +143,10 @@ bool adoption_decide(struct lease *l, struct lease_commands *out)
     return true;
 }
 
-/* R14.8: the start that follows is the first under the lease, so it decides about the files (R18). */
+/*
+ * R14.8: restarts the controller instead of adopting it. This start is the first under the lease, so no files
+ * are pushed before it (R18).
+ */
 static void begin_restart(struct lease *l, struct lease_commands *out)
 {
     l->adoption.state = LEASE_ADOPTION_RESTARTED;
@@ -153,7 +159,7 @@ static void begin_restart(struct lease *l, struct lease_commands *out)
 /* Takes the place of the promote hook. */
 void adoption_begin_leading(struct lease *l, struct lease_commands *out)
 {
-    if (l->guardian.epoch != l->own.epoch) /* raised since the claim (R8) */
+    if (l->guardian.epoch != l->own.epoch) /* the epoch was raised after the claim (R8) */
         deadline_arm(l, out, l->own.epoch, &l->own.nonce);
     if (l->adoption.restart) {
         begin_restart(l, out);
@@ -168,10 +174,13 @@ void adoption_begin_leading(struct lease *l, struct lease_commands *out)
     l->adoption.epoch = 0;
     l->adoption.state = LEASE_ADOPTION_DONE;
     lead_begin(l, out, LEASE_REASON_ADOPT);
-    l->controller.next_check_fast_ns = l->now.fast_ns; /* the last check was before the wait */
+    l->controller.next_check_fast_ns = l->now.fast_ns; /* the last check ran before the claim */
 }
 
-/* Every other way out of ACQUIRING stops the controller. A later claim must start it again. */
+/*
+ * An adoption has failed if ACQUIRING ended without adoption_begin_leading(). The controller is then stopped,
+ * and a later claim must start it again.
+ */
 void adoption_detect_failure(struct lease *l, struct lease_commands *out)
 {
     if (l->adoption.state == LEASE_ADOPTION_CLAIMING && l->role != LEASE_ACQUIRING)

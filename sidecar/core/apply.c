@@ -11,7 +11,7 @@ static void remember_epoch(struct lease *l, uint64_t epoch)
 /* R8: an open claim must end above every epoch that others remember. An equal epoch is not enough. */
 static void raise_claim_epoch(struct lease *l, uint64_t epoch)
 {
-    if (l->adoption.epoch != 0) /* R14: this claim starts nothing */
+    if (l->adoption.epoch != 0) /* R14: this claim keeps the adopted controller's epoch */
         return;
     if (l->claim.open && !l->claim.resume && epoch >= l->claim.epoch && epoch <= LEASE_EPOCH_MAX)
         l->claim.epoch = epoch + 1;
@@ -23,7 +23,7 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     l->started = true;
     l->name.previous = m->incarnation;
     remember_epoch(l, m->epoch_seen);
-    remember_epoch(l, m->epoch); /* the file has both epochs, and we may not have written it */
+    remember_epoch(l, m->epoch); /* in a file that we did not write, this may exceed epoch_seen */
     l->disk.epoch = l->epoch_seen;
     l->epoch_started = m->epoch_started;
     l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
@@ -69,7 +69,7 @@ static void remember_row_epochs(struct lease *l, const struct lease_row *row)
         raise_claim_epoch(l, max_u64(row->version.epoch, row->epoch_table));
     remember_epoch(l, row->version.epoch);
     remember_epoch(l, row->epoch_table);
-    if (epoch_used_twice(l, row)) /* a leader of any version restarts when a member remembers more */
+    if (epoch_used_twice(l, row)) /* a higher epoch makes a leader of any version restart */
         remember_epoch(l, row->version.epoch + 1);
 }
 
@@ -89,7 +89,7 @@ static void apply_read(struct lease *l, const struct lease_event *e, struct leas
             lease_emit_note(l, out, LEASE_NOTE_NO_ROW, LEASE_REASON_ROW_MISSING);
         l->watch.row_missing = true;
         l->watch.row_known = false;
-        /* A row that comes back was re-created: it is watched like a held one (R4). */
+        /* A row that comes back was re-created, so it must be watched like a held row (R4). */
         l->watch.quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_lost_commit_wait_ns(l));
     }
     if (e->read.result == LEASE_RESULT_OK)
@@ -107,7 +107,7 @@ static void apply_write(struct lease *l, const struct lease_event *e, struct lea
     if (e->write.denied)
         roster_drop_with_survey(l);
     if (e->write.denied && op.kind == LEASE_WRITE_BUMP && l->holding)
-        l->writes.unsettled = true; /* R16: only a read shows a bar */
+        l->writes.unsettled = true; /* R16: only a read shows whether the lease is blocked */
     settle_result(l, out, &op, e->write.result, NULL);
 }
 

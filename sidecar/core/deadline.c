@@ -83,7 +83,7 @@ void deadline_publish(struct lease *l, struct lease_commands *out, bool must_sav
 {
     if (l->guardian.armed && !l->guardian.fencing)
         emit_extend(l, out);
-    /* Erased stays erased: a release may be on its way. */
+    /* Do not save a deadline after it was erased: a release may be on its way. */
     if (!l->disk.deadline_erased && l->save.id == 0 && (must_save || disk_lags(l)))
         send_save(l, out, SAVE_LAZY);
 }

@@ -1,4 +1,7 @@
-/* When a better member may ask for the lease (R20). The shell sends that request, like an operator. */
+/*
+ * When a member with a higher priority may ask for the lease (R20). The shell sends that request, like an
+ * operator.
+ */
 #include "core/internal.h"
 
 #define DOUBLINGS_MAX 6

@@ -5,10 +5,13 @@
 #define RANK_STEP_NS    (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
 #define SPACED_RANKS    2
 #define LAST_RANK       5
-#define ALIGN_STEPS     10  /* in one poll */
-#define ALIGN_EVERY     128 /* renewals, because two hosts' timers drift apart */
+#define ALIGN_STEPS     10  /* steps in one poll interval */
+#define ALIGN_EVERY     128 /* align again after this many renewals: the hosts' timers drift apart */
 
-/* R11: the end of a bar is not announced. So the first candidate may see it a whole poll after us. */
+/*
+ * R11: the end of a stop or retirement is not announced. So the first candidate may see it a whole poll after
+ * us.
+ */
 static uint64_t rank_delay_after_bar_slow_ns(const struct lease *l, unsigned rank)
 {
     if (l->watch.unbarred_slow_ns == 0 || rank == 0 || watch_only_we_may_claim(l))
@@ -18,7 +21,7 @@ static uint64_t rank_delay_after_bar_slow_ns(const struct lease *l, unsigned ran
 
 /*
  * R11: each member counts from its own read of the last renewal, and these reads are up to a poll apart. So
- * the first three ranks are a poll apart, too. The wait is limited, because the failover is (R17).
+ * the first three ranks are a poll apart, too. The wait is capped, to keep the promised failover time (R17).
  */
 static uint64_t rank_delay_after_expiry_ns(const struct lease *l, unsigned rank)
 {
@@ -41,7 +44,7 @@ uint64_t follow_claim_due_slow_ns(const struct lease *l)
 }
 
 /*
- * The row differs from the version that our unsettled claim expects, and was unchanged for a whole watch. So
+ * The row differs from the version that our unresolved claim expects, and was unchanged for a whole watch. So
  * the row went back to before the claim. Such a claim must not keep us from competing for ever.
  */
 static bool claim_obsolete(const struct lease *l)
@@ -63,8 +66,8 @@ bool follow_electable(const struct lease *l)
 }
 
 /*
- * R17: a back-off lets the other members try first. It does not keep us from replacing one that is lost. That
- * takes a ttl each time, so failing starts do not follow each other quickly.
+ * R17: a back-off lets the other members try first. It does not keep us from replacing a lost leader. Such a
+ * takeover takes a ttl each time, so failing starts do not follow each other quickly.
  */
 static bool backoff_prevents_claim(const struct lease *l)
 {
@@ -105,7 +108,7 @@ void follow_open_claim(struct lease *l, struct lease_commands *out)
         l->regression = true;
         lease_emit_note(l, out, LEASE_NOTE_REGRESSION, LEASE_REASON_REGRESSION);
     }
-    if (!l->claim.open || claim_obsolete(l)) { /* R3: an unsettled nonce is tried again, not replaced */
+    if (!l->claim.open || claim_obsolete(l)) { /* R3: an open claim is retried with the same nonce */
         l->claim.open = true;
         l->claim.resume = false;
         l->writes.retry_limit_ns = 0;
@@ -156,7 +159,7 @@ static uint64_t quick_poll_ns(const struct lease *l)
  * renew are equal, that delay stays the same from read to read. So the first candidate reads a step earlier
  * each time, until a read misses the renewal. It repeats that read soon, and keeps the new rhythm.
  *
- * Call before @row replaces the last one.
+ * Call before @row replaces l->row.
  */
 void follow_align_polls(struct lease *l, const struct lease_row *row)
 {
@@ -215,7 +218,7 @@ static bool late_claim_landed(const struct lease *l)
 
 /*
  * R4: only a fresh read proves that the row is still unchanged. In a network partition, a write based on an
- * old read could land whenever that version returns (lost commits, manual edit).
+ * old read could be applied whenever that version returns (lost commits, manual edit).
  */
 static bool read_proves_expiry(const struct lease *l)
 {
@@ -249,7 +252,8 @@ static bool abandoned_lease_in_row(const struct lease *l)
 
 /*
  * R16: no member may claim a stopped lease, so only the holder's release confirms the stop. Its sidecar may
- * have died, and the next one may not know the nonce. That one releases the row once it could have taken it.
+ * have died, and the next sidecar may not know the nonce. So the next sidecar releases the row once it could
+ * have taken it.
  */
 static bool stop_awaits_our_release(const struct lease *l)
 {
@@ -296,7 +300,8 @@ void follow_decide(struct lease *l, struct lease_commands *out)
         stop_confirmed_recently(l)) {
         l->own = l->row.version;
         send_write(l, out, LEASE_WRITE_RELEASE);
-        l->abandoned.release_sent = true; /* its answer may be lost, and a hold lasts for hours */
+        /* Keep the nonce for a retry: the release's answer may be lost, and a hold lasts for hours. */
+        l->abandoned.release_sent = true;
         lease_clear_holding(l);
         return;
     }

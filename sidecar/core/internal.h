@@ -50,13 +50,13 @@ static inline uint64_t sub_ns(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
-/* On the fast clock. */
+/* The time @duration_ns from now, on the fast clock. */
 static inline uint64_t from_now(const struct lease *l, uint64_t duration_ns)
 {
     return add_ns(l->now.fast_ns, duration_ns);
 }
 
-/* A role that waits for the database or the disk gives up after one ttl. The files have their own budget. */
+/* A role that waits for the database or the disk gives up after one ttl. File sync has its own budget. */
 static inline uint64_t give_up_fast_ns(const struct lease *l)
 {
     uint64_t since_ns = l->sync.task == LEASE_SYNC_PREPARE ? l->sync.until_fast_ns : l->role_since_fast_ns;
@@ -91,7 +91,7 @@ static inline bool claim_under_way(const struct lease *l)
     return write_under_way(l) && l->claim.open;
 }
 
-/* The stop under way may take longer than D, until R5.6 cuts it short. */
+/* May the current stop take longer than demote_budget? It is cut short if the lease is at risk (R5.6). */
 static inline bool stop_is_long(const struct lease *l)
 {
     return l->stop.phase == LEASE_STOP_LONG_DEMOTE || l->stop.phase == LEASE_STOP_WAIT;
@@ -128,8 +128,8 @@ uint64_t peers_overload_delay_ns(const struct lease *l, unsigned rank);
 void peers_record_read_time(struct lease *l, const struct lease_op *op);
 
 /* send.c */
-enum read_kind { READ_PLAIN, READ_CAUSAL, READ_ON_CONTROLLER_NODE /* and causal */ };
-enum save_kind { SAVE_LAZY, SAVE_DURABLE, SAVE_ERASE /* the deadline, durably */ };
+enum read_kind { READ_PLAIN, READ_CAUSAL, READ_ON_CONTROLLER_NODE /* always causal */ };
+enum save_kind { SAVE_LAZY, SAVE_DURABLE, SAVE_ERASE /* erases the deadline, durably */ };
 bool send_allowed(const struct lease *l);
 void send_read(struct lease *l, struct lease_commands *out, enum read_kind kind);
 void send_write(struct lease *l, struct lease_commands *out, enum lease_write kind);

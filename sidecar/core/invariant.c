@@ -9,8 +9,8 @@ static void check_promoting_or_leader(const struct lease *l)
         return;
     lease_assert(l->holding && l->guardian.armed && !l->controller.stopped);
     lease_assert(l->own.epoch != 0 && l->guardian.epoch == l->own.epoch);
-    lease_assert(l->now.fast_ns < deadline_demote_fast_ns(l)); /* R5.1 */
-    lease_assert(l->disk.epoch >= l->own.epoch);               /* R8: remembered before promote */
+    lease_assert(l->now.fast_ns < deadline_demote_fast_ns(l)); /* R5.1: the stop begins in time */
+    lease_assert(l->disk.epoch >= l->own.epoch);               /* R8: the epoch is saved before the promote */
 }
 
 static void check_holding_and_stop(const struct lease *l)
@@ -28,9 +28,9 @@ static void check_holding_and_stop(const struct lease *l)
 static void check_write(const struct lease *l, const struct lease_command *c)
 {
     if (c->write.kind == LEASE_WRITE_RELEASE)
-        lease_assert(l->controller.stopped && l->disk.deadline_erased); /* R6.1, R7.5 */
+        lease_assert(l->controller.stopped && l->disk.deadline_erased); /* R6.1, R7.5: stop and erase first */
     if (c->write.kind == LEASE_WRITE_ACQUIRE)
-        lease_assert(!watch_barred(l)); /* R16 */
+        lease_assert(!watch_barred(l)); /* R16: no claim on a blocked lease */
     lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
                  c->write.wanted.version.epoch >= c->write.expected.epoch);
 }
@@ -56,7 +56,7 @@ void invariant_check(const struct lease *l, const struct lease_commands *out)
     check_promoting_or_leader(l);
     check_holding_and_stop(l);
     check_commands(l, out);
-    lease_assert(wake.fast_ns > l->now.fast_ns && wake.slow_ns > l->now.slow_ns); /* no spinning */
-    if (l->holding && l->deadline_ns != 0) /* R1: never later than the last send allows */
+    lease_assert(wake.fast_ns > l->now.fast_ns && wake.slow_ns > l->now.slow_ns); /* no busy loop */
+    if (l->holding && l->deadline_ns != 0) /* R1: the deadline is at most the last written ttl away */
         lease_assert(l->deadline_ns <= from_now(l, l->writes.ttl_ns));
 }

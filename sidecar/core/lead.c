@@ -56,7 +56,7 @@ static uint64_t restart_pause_ns(uint32_t used)
     return used == 0 ? 0 : used == 1 ? LEASE_NS_PER_S : 5 * LEASE_NS_PER_S;
 }
 
-/* R22.3: call after a check that is due has begun. */
+/* R22.3: records when the controller first counts as healthy. Call after lease_start_check_if_due(). */
 static void judge_running_controller(struct lease *l)
 {
     bool checked =
@@ -72,7 +72,8 @@ static void judge_failed_controller(struct lease *l)
     struct lease_verdict *v = &l->verdict;
 
     v->failed = v->started && (v->good_fast_ns == 0 || l->now.fast_ns - v->good_fast_ns < EARLY_CRASH_NS);
-    l->controller.promote_failures += v->failed && l->config.settings.address_only; /* R26.5 */
+    /* R26.5: in a lease without a controller, each failed start doubles the back-off. */
+    l->controller.promote_failures += v->failed && l->config.settings.address_only;
 }
 
 static void handle_controller_failure(struct lease *l, struct lease_commands *out)
@@ -97,13 +98,16 @@ static void handle_requested_stop(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, reason);
         return;
     }
-    /* R33: not the role FENCED, which would release the lease. */
+    /* R33: a forced restart fences in the role DEMOTING, because FENCED would release the lease. */
     lease_set_role(l, out, LEASE_DEMOTING, reason);
     l->restart.forced = true;
     stop_begin_fence(l, out);
 }
 
-/* R26.6: a release would leave the address on no host, and health_url may be wrong, or recover. */
+/*
+ * R26.6: a start gets more time while no other member can lead. A release would leave the address on no host,
+ * and health_url may be wrong, or recover.
+ */
 static uint64_t wait_for_successor_ns(const struct lease *l)
 {
     bool waits =
@@ -189,8 +193,9 @@ static bool detect_controller_failure(struct lease *l, struct lease_commands *ou
 }
 
 /*
- * R26: the address serves no client here, so the followers get no time to notice the handover. In a write
- * stall no other member could take it, and the unit may come back.
+ * R26: while a tracked unit is down, the address serves no client here. So we stop before the followers
+ * notice the handover. In a write stall we stay: no other member could take the lease, and the unit may come
+ * back.
  */
 static void hand_over_if_tracked_down(struct lease *l)
 {
@@ -206,7 +211,8 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
         return;
     if (l->shutting_down)
         lead_begin_handover(l, LEASE_REASON_SHUTDOWN);
-    if (l->address_lost && peers_other_can_lead(l) && lease_hold_left_ns(l) == 0) /* R19.7 */
+    /* R19.7: a leader that cannot restore its floating IP hands over. */
+    if (l->address_lost && peers_other_can_lead(l) && lease_hold_left_ns(l) == 0)
         lead_begin_handover(l, LEASE_REASON_ADDRESS);
     hand_over_if_tracked_down(l);
     if (advance_handover(l)) {
@@ -238,7 +244,8 @@ void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason r
     l->startup.active = l->role == LEASE_PROMOTING && l->config.settings.start_timeout_ns != 0;
     l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->controller.dead = false;
-    l->sync.check_good = l->config.settings.syncs && l->role != LEASE_PROMOTING; /* it was checked just now */
+    /* A resumed or adopted controller has already passed a check. */
+    l->sync.check_good = l->config.settings.syncs && l->role != LEASE_PROMOTING;
     l->sync.health_good = false;
     l->verdict = (struct lease_verdict){.started = l->role == LEASE_PROMOTING};
     l->election.yield_until_fast_ns = 0;

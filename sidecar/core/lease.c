@@ -264,7 +264,7 @@ static uint64_t fast_wakeup_ns(const struct lease *l)
         wake = earlier_wakeup(l, wake, l->controller.next_check_fast_ns);
     if (l->holding && l->op.id == 0)
         wake = earlier_wakeup(l, wake, add_ns(l->writes.renewal_sent_fast_ns, l->config.timing.renew_ns));
-    if (l->deadline_ns != 0) { /* also of a lease that is being resumed */
+    if (l->deadline_ns != 0) { /* a lease that is being resumed has a deadline, too */
         wake = earlier_wakeup(l, wake, deadline_demote_fast_ns(l));
         wake = earlier_wakeup(l, wake, l->deadline_ns);
     }
@@ -298,7 +298,7 @@ struct lease_now lease_next_wakeup(const struct lease *l)
     if (l->role == LEASE_FOLLOWER && l->op.id == 0 && follow_may_compete(l)) {
         uint64_t at = follow_claim_due_slow_ns(l);
 
-        /* If the attempt is already due, the next poll makes it. Do not spin until then. */
+        /* If the claim is already due, the next poll sends it. Do not spin until then. */
         if (at > l->now.slow_ns)
             wake.slow_ns = at;
     }

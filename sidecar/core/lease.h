@@ -37,7 +37,10 @@
 /* Prepares @lease for its first event, which must be LEASE_EVENT_START. */
 void lease_init(struct lease *lease, const struct lease_config *config);
 
-/* The one step: time, event, decide, invariant. Fills @ret_commands (at most LEASE_COMMANDS_MAX). */
+/*
+ * Takes the event's time, applies the event, decides, and checks the invariants. Fills @ret_commands (at most
+ * LEASE_COMMANDS_MAX).
+ */
 void lease_step(struct lease *lease, const struct lease_event *event, struct lease_commands *ret_commands);
 
 /* When the next event is due at the latest, one time per clock (LEASE_NEVER: none). Always after now. */
@@ -55,7 +58,7 @@ enum lease_status {
     LEASE_STATUS_PROMOTING,
     LEASE_STATUS_DEMOTING,
     LEASE_STATUS_FENCED,
-    /* of a follower: the first that applies */
+    /* A follower reports the first of these that applies. */
     LEASE_STATUS_DUPLICATE,
     LEASE_STATUS_SHUTTING_DOWN,
     LEASE_STATUS_PRIORITY_ZERO,
@@ -96,7 +99,7 @@ const char *lease_status_text(enum lease_status status);
  */
 bool lease_waits_for_holder(const struct lease *lease, uint64_t *ret_unchanged_ns, uint64_t *ret_left_ns);
 
-/* Has the heartbeat of that member changed recently, on our own clock? */
+/* Has the heartbeat of @peer changed recently, on our own clock? */
 bool lease_peer_alive(const struct lease *lease, const struct lease_peer *peer);
 
 /*
@@ -121,11 +124,14 @@ uint64_t lease_takeover_ns(const struct lease *lease);
 
 /*
  * R20: is this member a ready follower that ranks above a holder whose renewals commit? An unfit holder
- * publishes no priority. It then counts with @listed_priority; 0: that is unknown, too.
+ * publishes no priority. It then counts with @listed_priority; pass 0 if that priority is unknown, too.
  */
 bool lease_failback_possible(const struct lease *lease, uint32_t listed_priority);
 
-/* R20: how long that must have been true, after @failures failbacks that did not last. */
+/*
+ * R20: how long a failback must have been possible before it is requested. @failures counts the failbacks
+ * that did not last.
+ */
 uint64_t lease_failback_wait_ns(uint64_t failback_after_ns, uint64_t failures);
 
 /* What the next heartbeat may do to the row of our name in the member table (R10). */
@@ -136,16 +142,19 @@ enum lease_heartbeat_mode {
 };
 enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *lease);
 
-/* Does this member lead, with a controller that has not answered well since its start? */
+/* Does this member lead, with a controller that has not been healthy since its start? */
 bool lease_controller_starting(const struct lease *lease);
 
-/* R4.3: its database node may have lost commits, so this member could not take a released lease at once. */
+/* R4.3: our database node may have lost commits, so this member could not take a released lease at once. */
 bool lease_must_watch_free_row(const struct lease *lease);
 
-/* Is the stop under way one that should need no force: a planned one, or that of R14.7? */
+/*
+ * Should the current stop need no force? True for a planned stop, and after a refused graceful adoption
+ * (R14.7).
+ */
 bool lease_stop_is_graceful(const struct lease *lease);
 
-/* Does this member keep the lease, with a stopped controller, until a package starts that again (R25)? */
+/* Does this member keep the lease while it waits for a package to start the controller again (R25)? */
 bool lease_awaits_package(const struct lease *lease);
 
 /* What the worker that syncs files must know (R18). Pass it on after each step in which it changes. */
@@ -154,7 +163,9 @@ struct lease_sync_order lease_sync_order(const struct lease *lease);
 /* What is left of a hold (R12), on the fast clock; 0: none. */
 uint64_t lease_hold_left_ns(const struct lease *lease);
 
-/* Do pulses extend the lease now (R15)? A holder knows from its rounds, any other member from its reads. */
+/*
+ * Do pulses extend the lease now (R15)? A holder knows from its own pulses, any other member from its reads.
+ */
 bool lease_stalled(const struct lease *lease);
 
 /* For how long writes have been stalled; 0 unless lease_stalled(). */
@@ -166,7 +177,7 @@ enum lease_stall_cover {
     LEASE_COVER_OFF,           /* stall_timeout is 0, or the server is standalone */
     LEASE_COVER_NEEDS_UPGRADE, /* another member does not read pulses, or the schema has none */
     LEASE_COVER_NEEDS_NODES,   /* some node is not reached, or does not accept pulses */
-    LEASE_COVER_NOT_HOLDER,    /* only a holder keeps a roster */
+    LEASE_COVER_NOT_HOLDER,    /* only a holder keeps a node list */
 };
 enum lease_stall_cover lease_stall_cover(const struct lease *lease);
 

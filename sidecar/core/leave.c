@@ -11,7 +11,7 @@ static bool ensure_stopped(struct lease *l, struct lease_commands *out)
 
     if (stop_reason == LEASE_REASON_NONE)
         return true;
-    l->reason = stop_reason; /* for the hook */
+    l->reason = stop_reason; /* the hook is given this reason */
     if (l->role == LEASE_FENCED)
         stop_begin_fence(l, out);
     else
@@ -103,7 +103,10 @@ static void back_off(struct lease *l)
 {
     uint64_t ttl = l->config.timing.ttl_ns;
     uint64_t wait = 0;
-    /* R26.5: such a start fails within seconds, so the address would keep moving. */
+    /*
+     * R26.5: without a controller a start fails within seconds. With a fixed back-off, the address would keep
+     * moving.
+     */
     bool passes_address_on =
         l->reason == LEASE_REASON_UNHEALTHY && l->config.settings.address_only && peers_other_can_lead(l);
 
@@ -164,13 +167,13 @@ bool lease_awaits_package(const struct lease *l)
            l->stop.phase == LEASE_STOP_CONFIRMED && !l->handover.active && !l->shutting_down;
 }
 
-/* R9: a start that cannot work only delays the next leader. Without one, we still try. */
+/* R9: a start that cannot work only delays the next leader. If no other member can lead, we still try. */
 bool leave_start_to_others(const struct lease *l)
 {
     return l->restart.impossible && peers_other_can_lead(l);
 }
 
-/* R18.13: the files could not be stored, so the controller starts again where they are. */
+/* R18.13: the files could not be stored, so the controller starts again on this host. */
 static void cancel_handover(struct lease *l)
 {
     l->handover = (struct lease_handover){0};
@@ -179,7 +182,10 @@ static void cancel_handover(struct lease *l)
     l->restart.due_fast_ns = l->now.fast_ns;
 }
 
-/* R4: renewals go on until the stop is confirmed. One that follows the deadline may hide a lost takeover. */
+/*
+ * R4: renewals go on until the stop is confirmed. After the deadline another member may have led, in a commit
+ * that was lost. So a later renewal allows no restart.
+ */
 void leave_note_lapse(struct lease *l)
 {
     if ((l->role != LEASE_DEMOTING && l->role != LEASE_FENCED) || l->now.fast_ns < l->deadline_ns)

@@ -14,8 +14,8 @@
 #define LEASE_MEMBERS_MAX   128 /* members beyond this are not ranked */
 #define LEASE_ENDPOINTS_MAX 16
 
-#define LEASE_FIRST_CANDIDATES 3 /* the others make room for these (R11) */
-#define LEASE_INDEX_BITS       4 /* of an endpoint's index */
+#define LEASE_FIRST_CANDIDATES 3 /* in an overload, later ranks wait for this many candidates (R11) */
+#define LEASE_INDEX_BITS       4 /* bits in an endpoint's index */
 #define LEASE_COMMANDS_MAX     32
 #define LEASE_HOLD_MAX_NS      (LEASE_NS_PER_S * 3600 * 24) /* the longest ttl of a row, as in the schema */
 #define LEASE_PREFERRED_MAX    3 /* members that rank first because of their files (R18) */
@@ -65,9 +65,9 @@ struct lease_row {
     bool marked;                     /* its holder may extend it by pulses (R15) */
     uint32_t pulse_ttl_ms;           /* how long a pulse lasts, if less than ttl_ms; else 0 */
     uint64_t pulse;                  /* in a read: the answering node's counter; 0: it cannot be read */
-    bool stopped;                    /* in a read: no member may claim (R16) */
-    bool retired;                    /* ... the same, and the controller may run without the lease */
-    bool reviving;                   /* ... but retired_by may claim */
+    bool stopped;                    /* in a read: the lease is stopped, so no member may claim (R16) */
+    bool retired;  /* in a read: no member may claim; the controller may run without the lease */
+    bool reviving; /* in a read: the lease is retired, but retired_by may claim */
     char retired_by[LEASE_NAME_MAX + 1];
     bool syncs; /* in a read: only members that sync files may claim (R18); in a write: we sync */
 };
@@ -101,7 +101,7 @@ enum lease_hook_result {
 enum lease_guardian_event {
     LEASE_GUARDIAN_UP,
     LEASE_GUARDIAN_DOWN,
-    LEASE_GUARDIAN_FENCING, /* it has set the fencing bit, by itself or on our order */
+    LEASE_GUARDIAN_FENCING, /* the guardian has begun to fence, by itself or on our order */
     LEASE_GUARDIAN_STOPPED, /* the check confirmed the stop; carries the epoch */
 };
 
@@ -127,7 +127,7 @@ enum lease_reason {
     LEASE_REASON_SHUTDOWN,       /* the sidecar was told to end */
     LEASE_REASON_DEADLINE,       /* the lease could not be renewed in time */
     LEASE_REASON_LOST,           /* the row names another holder, or no holder */
-    LEASE_REASON_TWIN,           /* our nonce with a counter we never wrote */
+    LEASE_REASON_TWIN,           /* the row has our nonce with a counter that we never wrote */
     LEASE_REASON_ROW_MISSING,    /* the lease row is gone */
     LEASE_REASON_REGRESSION,     /* the row went back: the database lost commits */
     LEASE_REASON_HIGHER_EPOCH,   /* a member remembers an epoch above ours */
@@ -160,13 +160,13 @@ enum lease_note {
     LEASE_NOTE_HOLD,          /* the database has confirmed the longer lease that an operator asked for */
     LEASE_NOTE_UNHOLD,        /* the hold is over; leases are as long as configured again */
     LEASE_NOTE_DUPLICATE,     /* alarm: another live sidecar uses our name (R10) */
-    LEASE_NOTE_STARTING,      /* the controller does not answer well yet; it is given time */
-    LEASE_NOTE_STARTED,       /* ... and now it does */
-    LEASE_NOTE_START_TIMEOUT, /* ... or its time ran out: it is stopped */
+    LEASE_NOTE_STARTING,      /* the controller is not healthy yet; it is given time */
+    LEASE_NOTE_STARTED,       /* the starting controller has become healthy */
+    LEASE_NOTE_START_TIMEOUT, /* start_timeout is over: the controller is stopped */
     LEASE_NOTE_NOT_ADOPTED,   /* an adoption has failed: the controller is stopped (R14) */
     LEASE_NOTE_STALLED,       /* writes are stalled, and pulses extend the lease (R15) */
-    LEASE_NOTE_STALL_ENDED,   /* ... and now renewals are confirmed again */
-    LEASE_NOTE_STALL_TIMEOUT, /* ... or stall_timeout is over: the lease runs out */
+    LEASE_NOTE_STALL_ENDED,   /* renewals are confirmed again */
+    LEASE_NOTE_STALL_TIMEOUT, /* stall_timeout is over: the lease runs out */
 };
 #define LEASE_NOTE_LAST LEASE_NOTE_STALL_TIMEOUT
 
@@ -195,25 +195,25 @@ enum lease_event_type {
 /* What was loaded from the state file. */
 struct lease_saved_state {
     uint64_t epoch_seen;            /* highest epoch ever remembered here (R8) */
-    uint64_t epoch_started;         /* of this member's last start; 0: not known (R8) */
+    uint64_t epoch_started;         /* the epoch of this member's last start; 0: not known (R8) */
     struct lease_nonce nonce;       /* all zero: nothing to resume */
     struct lease_nonce next;        /* the nonce that an unanswered resume may have written; zero: none */
-    uint64_t epoch;                 /* of that nonce */
-    uint64_t remaining_ns;          /* until the stored deadline, in this boot; 0: passed or erased */
-    struct lease_nonce incarnation; /* of the sidecar before us on this host, in this boot; zero: not known */
-    bool mid_promote;               /* that sidecar ended during a promote: a part may be missing (R9) */
-    bool fencing;                   /* its guardian still fences, and ours starts after it (R7.7) */
+    uint64_t epoch;                 /* the epoch that was held with `nonce` */
+    uint64_t remaining_ns;          /* time until the stored deadline, in this boot; 0: passed or erased */
+    struct lease_nonce incarnation; /* id of the previous sidecar on this host, in this boot; zero: unknown */
+    bool mid_promote;    /* the previous sidecar ended during a promote: the start may be incomplete (R9) */
+    bool fencing;        /* the previous guardian still fences, and ours starts after it (R7.7) */
     bool rebooted;       /* the nonce is from an earlier boot of this host: its controller is dead */
     bool adopt;          /* an operator asks to keep the running controller (R14) */
-    bool adopt_graceful; /* ... or to give it stop_timeout, if that is refused in BOOT */
-    bool adopt_restart;  /* ... to restart it under the lease instead */
+    bool adopt_graceful; /* if the adoption is refused in BOOT, the stop gets stop_timeout */
+    bool adopt_restart;  /* restart the controller once the lease is claimed */
 };
 
 /* What an operator asks of a leader. */
 enum lease_request {
     LEASE_REQUEST_LEAVE,   /* give the lease away: reason STEP_DOWN, or SWITCHOVER to the target */
     LEASE_REQUEST_HOLD,    /* make the lease last for hold_ns from now (R12) */
-    LEASE_REQUEST_UNHOLD,  /* ... and as long as configured again */
+    LEASE_REQUEST_UNHOLD,  /* end the hold: the configured ttl applies again */
     LEASE_REQUEST_RESTART, /* stop the controller, and start it here with a new epoch (R9) */
 };
 
@@ -221,19 +221,19 @@ enum lease_request {
 enum lease_sync_task {
     LEASE_SYNC_NONE,
     LEASE_SYNC_PREPARE,  /* before the promote hook: make the files ready */
-    LEASE_SYNC_FLUSH,    /* after a planned stop: store all of them */
-    LEASE_SYNC_CATCH_UP, /* after any other stop, or in a restart: the same, if it has been healthy */
+    LEASE_SYNC_FLUSH,    /* after a planned stop: store all files */
+    LEASE_SYNC_CATCH_UP, /* after another stop, or in a restart: store them if the controller was healthy */
 };
 
 struct lease_sync_order {
-    enum lease_sync_task task; /* if there is one, the controller is confirmed stopped */
+    enum lease_sync_task task; /* a task implies that the controller is confirmed stopped */
     uint32_t id;               /* of the task */
     uint64_t epoch;            /* of the task, or of the controller that runs here; 0: neither */
-    bool healthy;              /* that controller answers well */
-    bool stalled;              /* writes would only wait (R15) */
-    bool stopped;              /* no controller runs here: that is confirmed */
-    bool crashed;              /* the last one has failed, or its promote hook */
-    bool crashed_early;        /* so soon that its start was not good (R22.3) */
+    bool healthy;              /* the running controller is healthy */
+    bool stalled;              /* the cluster is in a write stall (R15) */
+    bool stopped;              /* the controller on this host is confirmed stopped */
+    bool crashed;              /* the last controller or its promote hook has failed */
+    bool crashed_early;        /* the crash came so soon that the start counts as failed (R22.3) */
 };
 
 static inline bool lease_sync_order_equal(const struct lease_sync_order *a, const struct lease_sync_order *b)
@@ -252,15 +252,15 @@ struct lease_member {
     uint32_t priority;
     bool drifted;
     bool differs;      /* it lacks the last leader's settings (R22), or a service network (R27) */
-    bool cannot_claim; /* its rehearsal has failed on all its nodes (R36) */
-    bool reads_pulse;  /* its latest sidecar can take a marked row (R15) */
+    bool cannot_claim; /* its takeover rehearsal has failed on all its endpoints (R36) */
+    bool reads_pulse;  /* its latest sidecar reads pulses, so it can replace a holder that uses them (R15) */
 };
 
 /* What the shell knows about this host. */
 struct lease_fitness {
     bool fit;
     bool cannot_start; /* unfit, and even a restart on this host would fail (R9) */
-    bool cannot_claim; /* as in struct lease_member */
+    bool cannot_claim; /* the takeover rehearsal has failed on all endpoints (R36) */
     bool address_lost; /* a floating IP is gone, and cannot be restored (R19) */
     bool tracked_down; /* a tracked unit is down, and its grace is over (R26) */
     bool upgrading;    /* a package has stopped the controller, and has not started it yet (R25) */
@@ -268,17 +268,17 @@ struct lease_fitness {
 
 /* The part of struct lease_config that a reload replaces. */
 struct lease_settings {
-    uint32_t priority;     /* 0: is not elected; a leader keeps leading */
+    uint32_t priority;     /* 0: this member is not eligible; a leader keeps leading */
     uint32_t max_restarts; /* on this host, before the lease is released */
     uint32_t max_check_failures;
-    bool require_match;         /* does not lead while its files differ from the last leader's */
-    bool has_health_url;        /* both the check hook and the URL must answer well */
-    bool address_only;          /* the lease has no controller (R26) */
-    bool syncs;                 /* the controller's files move with the lease (R18) */
+    bool require_match;  /* this member is not eligible while its files differ from the last leader's */
+    bool has_health_url; /* both the check hook and the URL must report healthy */
+    bool address_only;   /* the lease has no controller (R26) */
+    bool syncs;          /* the controller's files move with the lease (R18) */
     uint64_t restart_window_ns; /* a controller that ran this long resets the restart count */
     uint64_t start_timeout_ns;  /* time allowed until the first good answer; 0: bad answers count at once */
-    uint64_t stop_timeout_ns;   /* the demote hook of a planned stop, while the lease is confirmed (R5) */
-    uint64_t stall_timeout_ns;  /* how long pulses may replace renewals (R15); 0: never */
+    uint64_t stop_timeout_ns;  /* budget of a planned stop's demote hook, while the lease is confirmed (R5) */
+    uint64_t stall_timeout_ns; /* how long pulses may replace renewals (R15); 0: never */
 };
 
 struct lease_event {
@@ -292,7 +292,7 @@ struct lease_event {
             enum lease_result result;
             bool non_primary;        /* refused because the node has no quorum (1047) */
             uint64_t instance;       /* identity of the answering server's start; 0: none answered */
-            uint64_t instance_up_ns; /* a lower bound of how long it had been up by then */
+            uint64_t instance_up_ns; /* a lower bound of the server's uptime */
             struct lease_row row;
         } read;
         struct {
@@ -303,7 +303,7 @@ struct lease_event {
         struct {
             uint32_t id;
             uint32_t endpoint; /* index */
-            bool ok; /* Primary; survey: it accepts pulses; round: it had our mark, and has pulsed */
+            bool ok; /* the node is Primary. Survey: it accepts pulses. Round: it has pulsed for our nonce */
             uint64_t instance;
             uint64_t view; /* wsrep_cluster_conf_id */
             uint32_t size; /* wsrep_cluster_size */
@@ -326,18 +326,18 @@ struct lease_event {
         } members;
         struct {
             enum lease_request kind;
-            uint64_t id;              /* its number in the database, to be written beside a hold */
-            enum lease_reason reason; /* of LEAVE: that of a planned stop. Of HOLD: START for R12.3 */
-            uint64_t hold_ns;         /* of HOLD; capped at LEASE_HOLD_MAX_NS */
+            uint64_t id;              /* the request's id in the database; a hold stores it in the row */
+            enum lease_reason reason; /* for LEAVE: why to stop. For HOLD: START if a start asked (R12.3) */
+            uint64_t hold_ns;         /* for HOLD: its length, capped at LEASE_HOLD_MAX_NS */
             char target[LEASE_NAME_MAX + 1];
-            bool forced; /* of LEAVE: also if files are not stored (R18). Of RESTART: by the fence (R33) */
+            bool forced; /* LEAVE: even if files are not stored (R18). RESTART: stop by the fence (R33) */
         } request;
         struct lease_fitness fitness;
         struct lease_settings settings;
         struct {
-            uint32_t count;   /* as in struct lease_config */
-            uint32_t kept;    /* one bit for each old index that is still in the list ... */
-            uint64_t indexes; /* ... and LEASE_INDEX_BITS for each old index: its new one */
+            uint32_t count;   /* the new endpoint_count of struct lease_config */
+            uint32_t kept;    /* one bit for each old index that is still in the list */
+            uint64_t indexes; /* the new index for each old index, LEASE_INDEX_BITS each */
         } endpoints;
         struct {
             uint64_t epoch; /* the leader's epoch when the URL was requested */
@@ -347,13 +347,13 @@ struct lease_event {
             bool parts_left; /* other parts of the controller still run */
             bool dead;       /* the driver knows that the controller has died; repeat this while it holds */
             bool requested;  /* the driver knows that an operator or the host has asked for this stop */
-            bool upgrading;  /* ... and it may be a package's. A later fitness event ends that wait (R25) */
+            bool upgrading;  /* a package may have asked for the stop; a fitness event ends the wait (R25) */
         } ended;
         struct {
-            uint32_t id; /* of the last order that it has answered; 0: none */
+            uint32_t id; /* the last order that the worker has answered; 0: none */
             bool ok;
             bool corrected; /* starts have failed, and the files on this host were edited just now */
-            char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1]; /* have files that the store lacks */
+            char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1]; /* members with unstored files */
         } sync;
     };
 };
@@ -372,7 +372,7 @@ enum lease_command_type {
     LEASE_COMMAND_DISARM, /* guardian: the controller is confirmed stopped */
     LEASE_COMMAND_SAVE,
     LEASE_COMMAND_NOTE,
-    LEASE_COMMAND_PROBE, /* R15; replaces the last probe. Each endpoint answers at most once. */
+    LEASE_COMMAND_PROBE, /* probe the nodes (R15); replaces the last probe. Each answers at most once. */
     LEASE_COMMAND_EXIT,  /* The stop is confirmed, or we started no controller and the check hook cannot tell.
                             We hold no lease, unless the next start can resume it from the disk. */
 };
@@ -397,8 +397,8 @@ struct lease_command {
         struct {
             uint32_t id;
             uint32_t endpoints;       /* one bit for each index */
-            bool pulse;               /* a round; false: a survey, which changes nothing */
-            struct lease_nonce nonce; /* pulse only where this is the row's mark */
+            bool pulse;               /* true: a round of pulses; false: a survey, which changes nothing */
+            struct lease_nonce nonce; /* pulse only on nodes where the row is marked with this nonce */
         } probe;
         struct {
             uint32_t id;
@@ -422,13 +422,13 @@ struct lease_command {
             bool durable;
             uint64_t epoch_seen;
             struct lease_nonce nonce;
-            struct lease_nonce next; /* of a resume under way: the nonce that it writes; zero: none */
+            struct lease_nonce next; /* the nonce that a resume under way writes; zero: none */
             uint64_t epoch;
             uint64_t deadline_ns; /* on the fast clock; 0: erased */
         } save;
         struct {
             enum lease_note note;
-            enum lease_role from; /* of NOTE_ROLE */
+            enum lease_role from; /* for NOTE_ROLE: the previous role */
             enum lease_role role;
             enum lease_reason reason;
             uint64_t epoch;

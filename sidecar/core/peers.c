@@ -1,7 +1,8 @@
 /* The member table: which members are alive, our rank among them (R11), and who owns our name (R10). */
 #include "core/internal.h"
 
-#define LATE_FAILURE_NS (180 * LEASE_NS_PER_S) /* an early crash (R22.3), its checks, stop and last push */
+/* The time for an early crash (R22.3), the checks that find it, the stop and the last push. */
+#define LATE_FAILURE_NS (180 * LEASE_NS_PER_S)
 
 /* ------------------------------------------------------------------ our name */
 
@@ -138,7 +139,7 @@ static void record_members(struct lease *l, const struct lease_event *e)
     }
 }
 
-/* R15: a member that cannot take a marked row could not replace us. */
+/* R15: a member that does not read pulses could not take a row that is marked for them. */
 static bool all_read_pulse(const struct lease *l, const struct lease_event *e)
 {
     for (size_t i = 0; i < e->members.count; i++) {
@@ -209,7 +210,10 @@ unsigned lease_rank(const struct lease *l)
         return 0;
     for (uint32_t i = 0; i < l->peer_count; i++) {
         const struct lease_peer *p = &l->peers[i];
-        /* The last holder has failed or wants to leave, unless a stop ended its term. But see R18.20. */
+        /*
+         * The last holder is not ranked: it has failed or wants to leave. It is ranked if a stop of the lease
+         * ended its term, or if it has the newest files (R18.20).
+         */
         bool last_holder = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0 &&
                            sync_rank(l, p->member.name) == LEASE_PREFERRED_MAX;
         bool other = !is_our_name(l, p->member.name) && !last_holder;
@@ -253,7 +257,9 @@ static bool yields(const struct lease *l)
     return l->now.fast_ns < l->election.yield_until_fast_ns;
 }
 
-/* For as long as one start may take to fail. The files have a promote_budget of their own. */
+/*
+ * Other candidates go first for as long as one start may take to fail. File sync has its own promote_budget.
+ */
 static void extend_yield(struct lease *l)
 {
     uint64_t start_ns = 2 * l->config.timing.promote_budget_ns + l->config.settings.start_timeout_ns;
@@ -268,7 +274,7 @@ void peers_begin_yield(struct lease *l)
     extend_yield(l);
 }
 
-/* Call before @row replaces the last one. Each start has a new epoch. */
+/* A new epoch means that the holder has had its turn to start. Call before @row replaces l->row. */
 void peers_record_turn(struct lease *l, const struct lease_row *row)
 {
     if (!yields(l) || row->version.epoch <= l->row.version.epoch)
@@ -302,7 +308,7 @@ bool peers_among_first_candidates(const struct lease *l)
     return lease_rank(l) < LEASE_FIRST_CANDIDATES;
 }
 
-/* R11: after a slow read the other members pause, so that the first candidates get through. */
+/* R11: after a slow read the later ranks pause, so that the first candidates get through. */
 uint64_t peers_poll_pause_ns(const struct lease *l)
 {
     return peers_reads_are_slow(l) && !peers_among_first_candidates(l) ? l->election.slow_read_pause_ns : 0;

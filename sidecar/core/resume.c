@@ -37,7 +37,7 @@ static void begin_resume(struct lease *l, struct lease_commands *out)
     memcpy(l->claim.previous, l->row.holder, sizeof l->claim.previous);
     l->start_phase = LEASE_START_CLAIM;
     lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_RESUME);
-    send_save(l, out, SAVE_LAZY); /* not waited for: a resume must not depend on a disk */
+    send_save(l, out, SAVE_LAZY); /* do not wait for the save: a resume must not depend on a disk */
     send_write(l, out, LEASE_WRITE_RESUME);
 }
 
@@ -67,10 +67,10 @@ static void keep_lease(struct lease *l, struct lease_commands *out)
 {
     l->holding = l->writes.lapsed = true;
     l->own = l->row.version;
-    l->writes.counter_max = l->own.counter + 1; /* its last renewal may still land */
+    l->writes.counter_max = l->own.counter + 1; /* the last renewal may still be applied */
     l->writes.epoch_max = l->own.epoch;
     l->writes.ttl_ns = (uint64_t)l->row.ttl_ms * LEASE_NS_PER_MS;
-    if (l->writes.ttl_ns > l->config.timing.ttl_ns) /* R12 */
+    if (l->writes.ttl_ns > l->config.timing.ttl_ns) /* R12: a hold outlives its sidecar */
         l->hold.until_fast_ns = from_now(l, l->writes.ttl_ns);
     resume_handover(l);
     lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_RESUME);
@@ -104,7 +104,7 @@ void resume_decide_boot(struct lease *l, struct lease_commands *out)
             begin_resume(l, out);
             return;
         }
-        l->abandoned.nonce = l->own.nonce; /* after the confirmed stop, release it if still in the row */
+        l->abandoned.nonce = l->own.nonce; /* release this lease after the stop, if the row still has it */
         l->deadline_ns = 0;
         stop_begin_fence(l, out); /* no resume: whatever runs must be gone now */
         return;
@@ -146,7 +146,7 @@ void resume_drive_check(struct lease *l, struct lease_commands *out)
         if (l->handover.active) { /* do not start a controller only to stop it */
             leave_demote(l, out, l->handover.reason);
             lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason); /* this stop was not reported yet */
-        } else if (l->restart.upgrading) { /* R25: the previous sidecar's wait goes on */
+        } else if (l->restart.upgrading) { /* R25: continue the previous sidecar's wait for a package */
             l->restart.wanted = true;
             leave_demote(l, out, LEASE_REASON_RESTART);
         }

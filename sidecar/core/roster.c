@@ -1,4 +1,7 @@
-/* Surveys find an endpoint for each node of the cluster: the roster that rounds of pulses go to (R15). */
+/*
+ * The node list ("roster") has one endpoint for each node of the cluster. A survey of the endpoints builds
+ * it, and each round of pulses goes to all of them (R15).
+ */
 #include "core/internal.h"
 
 static bool roster_equal(const struct lease_roster *a, const struct lease_roster *b)
@@ -12,7 +15,7 @@ static bool pulses_enabled(const struct lease *l)
     return l->config.settings.stall_timeout_ns != 0 && l->config.endpoint_count != 0 && l->all_read_pulse;
 }
 
-/* Does the next write mark the row? */
+/* Does the next write mark the row as one that pulses may extend? */
 bool roster_should_mark(const struct lease *l)
 {
     return pulses_enabled(l) && l->survey.result.endpoints != 0;
@@ -21,7 +24,7 @@ bool roster_should_mark(const struct lease *l)
 static void set_survey_result(struct lease *l, const struct lease_roster *roster)
 {
     if (!roster_equal(&l->survey.result, roster))
-        l->op.confirms_roster = false; /* that write was sent before this roster was taken */
+        l->op.confirms_roster = false; /* the write under way was sent before this survey ended */
     l->survey.result = *roster;
 }
 
@@ -33,8 +36,8 @@ static void use_roster(struct lease *l, const struct lease_roster *roster)
 }
 
 /*
- * A node that has left the cluster gets no pulses, but may still show the old row. So a roster is used only
- * after a write that followed its survey: a claim based on the old row then fails.
+ * A node that has left the cluster gets no pulses, but may still show the old row. So a node list is used
+ * only after a write that followed its survey: a claim based on the old row then fails.
  */
 void roster_apply_confirmed_write(struct lease *l, const struct lease_op *op)
 {
@@ -49,14 +52,17 @@ void roster_drop(struct lease *l)
     use_roster(l, &(struct lease_roster){0});
 }
 
-/* Pulses must not keep a lease that we may not write. If the mark was denied, the next write omits it. */
+/*
+ * Call after a denied write: pulses must not keep a lease that we may not write. The mark for pulses may be
+ * what was denied, so the next write omits it.
+ */
 void roster_drop_with_survey(struct lease *l)
 {
     roster_drop(l);
     set_survey_result(l, &(struct lease_roster){0});
 }
 
-/* A roster is void without one of its endpoints: a round must reach every node. */
+/* Returns an empty node list if one of its endpoints is gone: pulses must reach every node. */
 static struct lease_roster renumber(const struct lease_roster *old, const struct lease_event *e)
 {
     struct lease_roster roster = {.view = old->view};
@@ -74,7 +80,7 @@ static struct lease_roster renumber(const struct lease_roster *old, const struct
     return roster;
 }
 
-/* The rounds go on with the new indexes, because no write could confirm another roster in a stall. */
+/* Pulses go on with the new indexes, because no write could confirm a new node list in a stall. */
 void roster_apply_endpoints(struct lease *l, const struct lease_event *e)
 {
     l->config.endpoint_count = (uint32_t)min_u64(e->endpoints.count, LEASE_ENDPOINTS_MAX);
@@ -100,7 +106,7 @@ void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t end
 static void end_survey(struct lease *l, bool complete)
 {
     if (!complete && l->survey.result.endpoints != 0)
-        l->survey.sent_fast_ns = 0; /* it asked only the known nodes: ask all endpoints now */
+        l->survey.sent_fast_ns = 0; /* the survey asked only the known nodes: ask all endpoints now */
     set_survey_result(l, complete ? &l->survey.partial : &(struct lease_roster){0});
     l->survey.partial = (struct lease_roster){0};
     l->probe = (struct lease_probe){0};
@@ -130,7 +136,10 @@ static void apply_survey_result(struct lease *l, const struct lease_event *e)
 
     if (ok && e->probe.view > partial->view)
         *partial = (struct lease_roster){.view = e->probe.view};
-    /* The size includes arbitrators. None is subtracted: once it has left, that would hide a data node. */
+    /*
+     * The cluster size includes arbitrators. We subtract none: after an arbitrator has left, the lower count
+     * would hide a data node.
+     */
     bool complete = ok && e->probe.view == partial->view &&
                     add_node(partial, e->probe.endpoint, e->probe.instance) == e->probe.size;
 
@@ -165,7 +174,7 @@ void roster_expire_probe(struct lease *l)
     l->probe = (struct lease_probe){0};
 }
 
-/* A survey costs a login on each node. That must not delay the claim. */
+/* Is it time to survey the nodes for a claim? A survey logs in on each node, and must not delay the claim. */
 static bool claim_is_near(const struct lease *l)
 {
     if (peers_reads_are_slow(l))
@@ -179,7 +188,7 @@ static bool claim_is_near(const struct lease *l)
             add_ns(l->now.slow_ns, l->config.timing.ttl_ns / 5) >= follow_claim_due_slow_ns(l));
 }
 
-/* A controller may stall the cluster as soon as it starts, so the roster is taken before the claim. */
+/* A controller may stall the cluster as soon as it starts, so the nodes are surveyed before the claim. */
 void roster_drive_survey(struct lease *l, struct lease_commands *out)
 {
     uint64_t interval_ns = l->config.timing.ttl_ns / (l->holding ? 1 : 5);
@@ -199,7 +208,10 @@ uint64_t roster_wait_until_fast_ns(const struct lease *l)
     return l->probe.id != 0 ? add_ns(l->probe.sent_fast_ns, l->config.timing.ttl_ns / 20) : 0;
 }
 
-/* A lease that is released without notice is claimed at once. The start then waits for the roster. */
+/*
+ * True: the start must wait for a confirmed node list. The list can be missing after an unannounced release,
+ * because such a lease is claimed at once.
+ */
 bool roster_wait_before_start(struct lease *l, struct lease_commands *out)
 {
     roster_drive_survey(l, out);

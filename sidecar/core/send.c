@@ -93,9 +93,9 @@ static void shorten_deadline(struct lease *l, struct lease_commands *out, uint64
 }
 
 /*
- * R1 for the disk. If the next renewal would end before the stored deadline, save the shorter deadline first.
- * Until that save is done, renewals continue as before, and this returns true. The ttl is in ms, so smaller
- * differences are ignored.
+ * R1 also applies to the deadline on disk. If the next renewal would end before the stored deadline, save the
+ * shorter deadline first. Until that save is done, renewals continue as before, and this returns true. The
+ * ttl is in ms, so smaller differences are ignored.
  */
 static bool shorten_saved_deadline(struct lease *l, struct lease_commands *out)
 {
@@ -132,7 +132,8 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
                               .kind = kind,
                               .sent_fast_ns = l->now.fast_ns,
                               .wanted = wanted};
-    l->op.confirms_roster = wanted.marked && l->writes.retry_limit_ns == 0; /* a new version */
+    /* Only a new version of the row confirms the node list. A retry repeats an earlier version. */
+    l->op.confirms_roster = wanted.marked && l->writes.retry_limit_ns == 0;
     c->write.op = l->op.id;
     c->write.kind = kind;
     c->write.expected = expected;
@@ -141,7 +142,7 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
         l->writes.renewal_sent_fast_ns = l->now.fast_ns;
 }
 
-/* Keeps the lease alive: settles unclear writes, and renews when due. True if a statement was sent. */
+/* Keeps the lease alive: resolves unknown writes, and renews when due. True if a statement was sent. */
 bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
 {
     if (!l->holding || !send_allowed(l))
@@ -174,7 +175,8 @@ void send_save(struct lease *l, struct lease_commands *out, enum save_kind kind)
         if (l->claim.open && l->claim.resume)
             c->save.next = l->claim.nonce;
         c->save.epoch = l->own.epoch;
-        c->save.deadline_ns = l->writes.lapsed ? 0 : l->deadline_ns; /* R4: a resume could start in place */
+        /* R4: save no deadline once the lease has run out. A resume could otherwise restart in place. */
+        c->save.deadline_ns = l->writes.lapsed ? 0 : l->deadline_ns;
         l->disk.deadline_erased = false;
         l->disk.deadline_ns = max_u64(l->disk.deadline_ns, l->deadline_ns);
     }

@@ -73,7 +73,7 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
     uint64_t limit_ns = l->writes.retry_limit_ns;
 
     if (op->wanted.version.epoch > l->own.epoch)
-        l->regression = false; /* above all known epochs: report the next regression again */
+        l->regression = false; /* our epoch is now the highest: report the next regression again */
     if (claim) {
         close_won_claim(l);
         l->abandoned.nonce = NO_NONCE;
@@ -87,7 +87,8 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
     l->deadline_ns =
         add_ns(op->sent_fast_ns, lease_timing_valid_ns((uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS));
     apply_retry_limit(l, op, limit_ns);
-    l->deadline_ns = max_u64(l->deadline_ns, l->stall.deadline_ns); /* a slow renewal keeps it (R15) */
+    /* R15: a slow renewal does not lower the deadline that pulses have given. */
+    l->deadline_ns = max_u64(l->deadline_ns, l->stall.deadline_ns);
     l->writes.renewal_sent_fast_ns = op->sent_fast_ns;
     l->epoch_seen = max_u64(l->epoch_seen, l->own.epoch);
     l->row = op->wanted;
@@ -139,7 +140,7 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
 
     if (result == LEASE_RESULT_UNKNOWN)
         record_retry_limit(l, op);
-    /* We have given up this lease or claim. A later read settles what the write left in the row. */
+    /* We have given up this lease or claim. A later read shows what the write left in the row. */
     if (op->kind != LEASE_WRITE_RELEASE && (l->role == LEASE_FOLLOWER || (!claim && !l->holding)))
         return;
     /* The abandoned lease is already gone. This mismatch says nothing about an open claim. */
@@ -155,7 +156,7 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
     switch (result) {
     case LEASE_RESULT_OK:
         if (op->kind == LEASE_WRITE_RELEASE) {
-            bool stopped = l->row.stopped; /* R16: no write of ours ends that */
+            bool stopped = l->row.stopped; /* R16: a stopped lease stays stopped after our release */
 
             l->row = op->wanted;
             l->row.stopped = stopped;
@@ -210,14 +211,14 @@ static void settle_held_lease(struct lease *l, struct lease_commands *out, const
     leave_fence(l, out, reason);
 }
 
-/* Handles a causal read during an open claim. The claim has won, may still land, or has failed (R3). */
+/* Handles a causal read during an open claim. The claim has won, may still be applied, or has failed (R3). */
 static void settle_claim(struct lease *l, const struct lease_row *row)
 {
     l->writes.unsettled = false;
     if (row && l->claim.resume && resume_try_nonce(l, &row->version.nonce)) {
         /*
-         * A renewal or resume of the previous sidecar landed late. We may still resume. Writes that expect
-         * the older version can no longer land.
+         * A renewal or resume of the previous sidecar was applied late. We may still resume. Writes that
+         * expect the older version can no longer be applied.
          */
         l->claim.expected = row->version;
         resume_handover(l); /* the late write may have announced a handover */
@@ -232,7 +233,7 @@ static void settle_claim(struct lease *l, const struct lease_row *row)
         return;
     }
     if (row && version_equal(&row->version, &l->claim.expected))
-        return; /* may still land: the same nonce is tried again */
+        return; /* the claim may still be applied: retry with the same nonce */
     l->claim.open = false;
 }
 
@@ -266,7 +267,7 @@ static void settle_read(struct lease *l, struct lease_commands *out, const struc
     }
     if (row && l->claim.open && row->version.counter > l->claim.expected.counter &&
         !nonce_equal(&row->version.nonce, &l->claim.nonce))
-        l->claim.open = false; /* the row is past the expected version: the claim can never land */
+        l->claim.open = false; /* the row is past the expected version: the claim cannot be applied */
 }
 
 void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,

@@ -1,7 +1,7 @@
 /* While its renewal hangs, a holder extends its deadline by rounds of pulses (R15). */
 #include "core/internal.h"
 
-/* When the renewal becomes overdue: 0.2 ttl after the last confirmed one, with the default times. */
+/* When the renewal becomes overdue: 0.2 ttl after the last confirmed write, with the default times. */
 static uint64_t renewal_overdue_fast_ns(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;
@@ -51,7 +51,10 @@ static void pause_budgets(struct lease *l)
     sync_pause_flush(l, pause_ns);
 }
 
-/* The configured ttl counts, not the row's: the ttl of a hold may have been shortened meanwhile. */
+/*
+ * All nodes have pulsed. The deadline uses the configured ttl, not the row's: the ttl of a hold may have been
+ * shortened meanwhile.
+ */
 static void apply_good_round(struct lease *l, struct lease_commands *out)
 {
     uint64_t ttl_ns = l->config.timing.ttl_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS;
@@ -109,13 +112,16 @@ void stall_drive_probes(struct lease *l, struct lease_commands *out)
     }
 }
 
-/* While true, new failed checks do not count. Earlier ones stay, or short stalls could hide a hang. */
+/* While true, new failed checks do not count. Earlier failures stay, or short stalls could hide a hang. */
 bool stall_in_grace(const struct lease *l)
 {
     return l->now.fast_ns < l->stall.grace_until_fast_ns;
 }
 
-/* A renewal hangs, and the first round will soon show why. Until then, controller failures are put off. */
+/*
+ * A renewal hangs, and the first round of pulses will soon show why. Until then, controller failures are put
+ * off.
+ */
 bool stall_suspected(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;

@@ -3,7 +3,7 @@
 
 #define MIN_DEMOTE_NS       (1 * LEASE_NS_PER_S)  /* a shell script needs this long on a busy host */
 #define UNHEALTHY_DEMOTE_NS (3 * LEASE_NS_PER_S)  /* to stop a failed controller, which may hang */
-#define MIN_PAUSE_NS        (5 * LEASE_NS_PER_MS) /* between the checks of a wait */
+#define MIN_PAUSE_NS        (5 * LEASE_NS_PER_MS) /* between check hooks while we wait for a stop */
 #define MAX_PAUSE_NS        (500 * LEASE_NS_PER_MS)
 
 bool stop_is_planned(const struct lease *l)
@@ -21,7 +21,7 @@ bool lease_stop_is_graceful(const struct lease *l)
 /*
  * R5: how long the demote hook may take while the database confirms the lease. No other member starts its
  * controller in that time. A planned stop gets stop_timeout. A failed controller may hang, so it gets less. 0
- * means only D, because the lease may end, or another controller may run.
+ * means only demote_budget, because the lease may end, or another controller may run.
  */
 static uint64_t long_demote_budget_ns(const struct lease *l)
 {
@@ -44,7 +44,7 @@ void stop_begin_demote(struct lease *l, struct lease_commands *out)
     const struct lease_timing *t = &l->config.timing;
 
     lease_kill_hook(l, out);
-    /* D includes the confirming check. */
+    /* demote_budget includes the check that confirms the stop. */
     uint64_t budget = t->demote_budget_ns > 2 * t->check_budget_ns ? t->demote_budget_ns - t->check_budget_ns
                                                                    : t->demote_budget_ns / 2;
     uint64_t long_budget = long_demote_budget_ns(l);
@@ -98,7 +98,7 @@ static bool may_wait(const struct lease *l)
     return l->now.fast_ns < l->stop.wait_until_fast_ns && long_demote_budget_ns(l) != 0;
 }
 
-/* The pause grows with the wait, so the end is noticed at most an eighth later. */
+/* The pause between checks is an eighth of the wait so far, so the stop is noticed at most an eighth late. */
 static void start_check(struct lease *l, struct lease_commands *out)
 {
     uint64_t pause_ns = (l->now.fast_ns - l->stop.wait_since_fast_ns) / 8;
@@ -110,7 +110,7 @@ static void start_check(struct lease *l, struct lease_commands *out)
     lease_start_check(l, out);
 }
 
-/* The exit code does not count: many stop scripts fail after they have sent their signal. */
+/* The demote hook's exit code does not count: many stop scripts fail after they have sent their signal. */
 static void drive_demote(struct lease *l, struct lease_commands *out)
 {
     if (!lease_reap_hook(l, out))
@@ -121,7 +121,10 @@ static void drive_demote(struct lease *l, struct lease_commands *out)
     start_check(l, out);
 }
 
-/* A check that hangs may be asking a controller that is busy with its stop. So it does not end a wait. */
+/*
+ * A check that hangs may be asking a controller that is busy with its stop. So its time-out does not end the
+ * wait for the stop.
+ */
 static void drive_check(struct lease *l, struct lease_commands *out)
 {
     bool answered = l->hook.ended;
@@ -141,7 +144,7 @@ void stop_drive(struct lease *l, struct lease_commands *out)
     if (l->stop.phase == LEASE_STOP_WAIT || l->stop.phase == LEASE_STOP_CHECK)
         drive_check(l, out);
     if (stop_is_long(l) && !l->hook.ended && long_demote_budget_ns(l) == 0)
-        stop_begin_demote(l, out); /* run the demote hook again, within D */
+        stop_begin_demote(l, out); /* run the demote hook again, within demote_budget */
     else if (l->stop.phase == LEASE_STOP_LONG_DEMOTE || l->stop.phase == LEASE_STOP_DEMOTE)
         drive_demote(l, out);
     else if (l->stop.phase == LEASE_STOP_WAIT && l->hook.id == 0 &&
@@ -171,8 +174,9 @@ static bool apply_recheck_result(struct lease *l)
 }
 
 /*
- * R13: only the leader's sidecar starts the controller, so a stopped one is checked again and again. Returns
- * the reason for a new stop: it runs, or the check keeps failing. LEASE_REASON_NONE: it is still stopped.
+ * R13: only the leader's sidecar starts the controller, so a stopped controller is checked again and again.
+ * Returns the reason for a new stop: it runs, or the check keeps failing. LEASE_REASON_NONE: it is still
+ * stopped.
  */
 enum lease_reason stop_recheck(struct lease *l, struct lease_commands *out)
 {
@@ -189,7 +193,7 @@ enum lease_reason stop_recheck(struct lease *l, struct lease_commands *out)
     return LEASE_REASON_NONE;
 }
 
-/* R6: a release needs a recent confirmation. stop_recheck() checks again as soon as that expires. */
+/* R6: a release needs a recently confirmed stop. stop_recheck() renews the confirmation when it expires. */
 bool stop_confirmed_recently(const struct lease *l)
 {
     return l->hook.id == 0 && l->controller.check_failures == 0 &&

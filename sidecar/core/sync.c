@@ -5,7 +5,7 @@
 #include "core/internal.h"
 
 #define UNPLANNED_FLUSH_NS (1 * LEASE_NS_PER_S) /* a failed controller must be replaced soon */
-#define RESTART_FLUSH_NS   (5 * LEASE_NS_PER_S) /* this host keeps what is left (R24) */
+#define RESTART_FLUSH_NS   (5 * LEASE_NS_PER_S) /* unstored files stay on this host (R24) */
 
 static void begin_task(struct lease *l, enum lease_sync_task task, uint64_t budget_ns)
 {
@@ -60,8 +60,9 @@ bool sync_drive_flush(struct lease *l)
 }
 
 /*
- * The same before a restart on this host. If that start fails, the next host needs what the controller wrote
- * when it stopped. What it wrote in a crash may be the cause, so that restart stores nothing.
+ * Stores the files before a requested restart on this host. False: the restart must wait. If the start fails,
+ * the next host needs what the controller wrote when it stopped. A restart after a crash stores nothing,
+ * because the last writes may be its cause.
  */
 bool sync_drive_restart(struct lease *l)
 {
@@ -72,7 +73,7 @@ bool sync_drive_restart(struct lease *l)
     return !task_pending(l);
 }
 
-/* R24: call in the role FOLLOWER. The edit may have removed the cause of our failed start. */
+/* R24: call in the role FOLLOWER. An edit of the files may have removed the cause of our failed start. */
 void sync_end_backoff_if_corrected(struct lease *l)
 {
     if (l->sync.corrected && !watch_stepped_down(l))
@@ -86,7 +87,10 @@ bool sync_flush_pending(const struct lease *l)
     return l->sync.task == LEASE_SYNC_FLUSH && task_pending(l);
 }
 
-/* R15: a write stall uses none of its time. A shutdown cannot wait, and many stalls count as one. */
+/*
+ * R15: a write stall does not use up the time for the last push, except in a shutdown. All stalls share one
+ * stall_timeout.
+ */
 void sync_pause_flush(struct lease *l, uint64_t pause_ns)
 {
     if (sync_flush_pending(l) && !l->shutting_down &&
@@ -113,7 +117,10 @@ unsigned sync_rank(const struct lease *l, const char *member)
     return place;
 }
 
-/* A resume, and a start without start_timeout, have no startup phase. They need a good answer, too. */
+/*
+ * A resume, and a start without start_timeout, have no startup phase. Their controller must still pass its
+ * checks to count as healthy.
+ */
 static bool controller_healthy(const struct lease *l)
 {
     return l->role == LEASE_LEADER && l->sync.check_good &&
@@ -124,7 +131,7 @@ static bool controller_healthy(const struct lease *l)
 struct lease_sync_order lease_sync_order(const struct lease *l)
 {
     bool running = l->role == LEASE_PROMOTING || l->role == LEASE_LEADER;
-    /* No controller runs during a task. So it goes on while commits are only slow. */
+    /* No controller runs during a task. So the task goes on while commits are only slow. */
     bool nothing_commits =
         lease_stalled(l) && l->now.fast_ns - l->stall.confirmed_fast_ns >= l->config.timing.ttl_ns;
     struct lease_sync_order order = {.epoch = running ? l->own.epoch : 0,

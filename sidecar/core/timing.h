@@ -18,7 +18,7 @@
 
 struct lease_timing {
     uint64_t ttl_ns;            /* how long one renewal lasts */
-    uint64_t renew_ns;          /* R: a renewal is sent this long after the last one was */
+    uint64_t renew_ns;          /* R: the time from sending one renewal to sending the next */
     uint64_t demote_budget_ns;  /* D: demote hook and its confirming check */
     uint64_t kill_budget_ns;    /* K: fence hook and its confirming check */
     uint64_t margin_ns;         /* M: scheduling delay and rounding */
@@ -68,7 +68,7 @@ uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t);
 /*
  * The promised failover (R17): from the loss of the leader until the next promote hook begins. The first read
  * takes a poll, the watch 1.02 ttl with a slow clock, the wait for a turn two polls and half a second, and
- * the wait for a roster ttl/20. The rest is for the statements and the disk.
+ * the wait for the node list ttl/20. The rest is for the statements and the disk.
  */
 uint64_t lease_timing_failover_ns(const struct lease_timing *t);
 

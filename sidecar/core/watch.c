@@ -1,7 +1,7 @@
 /* What the reads of the row prove: from when on may it be taken (R4, R15, R16)? */
 #include "core/internal.h"
 
-/* ------------------------------------------------------------------ bars */
+/* ------------------------------------------------------------------ blocked leases */
 
 static bool we_are_reviving(const struct lease *l, const struct lease_row *row)
 {
@@ -9,9 +9,10 @@ static bool we_are_reviving(const struct lease *l, const struct lease_row *row)
 }
 
 /*
- * A stopped or retired lease is barred: the database rejects claims (R16). So no member sends one.
+ * A stopped or retired lease is blocked ("barred"): the database rejects claims (R16). So no member sends a
+ * claim.
  *
- * Only reads show the bar, because our own writes do not carry it. A leader does not read, and learns of a
+ * Only reads show the block, because our own writes do not carry it. A leader does not read, and learns of a
  * stop through a step-down request.
  */
 static bool row_bars_us(const struct lease *l, const struct lease_row *row)
@@ -21,7 +22,7 @@ static bool row_bars_us(const struct lease *l, const struct lease_row *row)
     return row->stopped || (row->retired && !we_are_reviving(l, row));
 }
 
-/* R18.17: the database would reject our claim. */
+/* R18.17: the lease syncs files and we do not, so the database would reject our claim. */
 bool watch_demands_sync(const struct lease *l)
 {
     return l->watch.row_known && l->row.syncs && !l->config.settings.syncs;
@@ -37,7 +38,7 @@ bool watch_only_we_may_claim(const struct lease *l)
     return l->watch.row_known && l->row.retired && !watch_barred(l);
 }
 
-/* Call before @row replaces the last one. */
+/* Records when a free lease is no longer blocked. Call before @row replaces l->row. */
 static void track_bar(struct lease *l, const struct lease_row *row)
 {
     if (row->state != LEASE_ROW_FREE)
@@ -148,7 +149,10 @@ static void update_election(struct lease *l, const struct lease_row *row)
     }
     if (watch_stepped_down(l) && other_member_led(l, row))
         l->election.backoff_until_fast_ns = 0; /* we compete again if the new leader fails or releases */
-    /* An operator has named us. Or we have, because no other member could lead. */
+    /*
+     * The row names us as the next holder: an operator chose us, or we did because no other member could
+     * lead.
+     */
     if (l->role == LEASE_FOLLOWER && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))
         l->election.backoff_until_fast_ns = 0;
 }
@@ -183,7 +187,7 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
         else if (row_advanced(l, row))
             watch_set_held_ttl(l, row->state == LEASE_ROW_FREE ? 0 : row_ttl_ns(row));
         l->watch.since_slow_ns = now;
-        l->watch.ttl_ns = l->config.timing.ttl_ns; /* at least: a ttl edited by hand may be too short */
+        l->watch.ttl_ns = l->config.timing.ttl_ns; /* a lower bound: a ttl edited by hand may be too short */
     }
     /* A member started above all known epochs. The next regression raises a new alarm (R8). */
     if (l->watch.row_known && row->version.epoch > l->row.version.epoch &&
@@ -251,7 +255,9 @@ static void track_pulse(struct lease *l, const struct lease_event *e, const stru
 
     if (!same_row)
         *watch = (struct lease_pulse_watch){0};
-    /* A mark that was removed by hand still counts: its holder may rely on a pulse. */
+    /*
+     * A row whose mark for pulses was removed by hand still counts as marked: its holder may rely on a pulse.
+     */
     if (!row->marked && watch->since_slow_ns == 0)
         return;
     if (comparable && row->pulse != l->row.pulse)
@@ -261,7 +267,7 @@ static void track_pulse(struct lease *l, const struct lease_event *e, const stru
     watch->sent_slow_ns = op->sent_slow_ns;
 }
 
-/* When the last possible pulse has run out, on the slow clock. 0: the row is not marked. */
+/* When the last possible pulse has run out, on the slow clock. 0: the row is not marked for pulses. */
 static uint64_t pulse_expiry_slow_ns(const struct lease *l)
 {
     uint64_t ttl_ns = l->row.pulse_ttl_ms != 0 ? l->row.pulse_ttl_ms * LEASE_NS_PER_MS : l->watch.ttl_ns;
@@ -301,7 +307,7 @@ bool watch_pulse_seen_recently(const struct lease *l)
 void watch_apply_read(struct lease *l, const struct lease_event *e, const struct lease_op *op)
 {
     follow_align_polls(l, &e->read.row);
-    track_pulse(l, e, op); /* first: it compares with the last row and its server */
+    track_pulse(l, e, op); /* before apply_row(), which replaces the last row and its server */
     apply_row(l, e, &e->read.row);
     /* R8: a causal read covers only the epochs that had begun when it was sent. */
     l->watch.may_lag = l->row.version.epoch < l->epoch_seen && l->row.version.epoch >= op->epoch_seen;
