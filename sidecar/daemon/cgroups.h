@@ -16,7 +16,7 @@ struct cgroups {
     char precheck[CGROUP_PATH_MAX];
 };
 
-/* Creates them, and kills the hooks that a previous sidecar left there. */
+/* Creates the cgroups, and kills the hooks that a previous sidecar left there. */
 void cgroups_init(struct cgroups *cgroups, const struct config *config);
 
 /* Call once the previous guardian has ended. It has removed the empty cgroups, or may have left a hook. */

@@ -31,7 +31,7 @@ static void log_if_cleared(const struct node *n, enum condition_code code)
                  n->config->member, kind->effects & EFFECT_UNFIT ? " may_lead=yes" : "");
 }
 
-/* The list has sanitised texts. */
+/* The list has sanitised texts, so @problem is sanitised for the comparison. */
 static bool is_listed(const struct node *n, enum condition_code code, const struct problem *problem)
 {
     struct problem clean;

@@ -11,7 +11,7 @@ struct node;
 void condition_set(struct node *node, enum condition_code code, const char *text, const char *remedy);
 void condition_clear(struct node *node, enum condition_code code);
 
-/* Sets it if @holds, and clears it otherwise. */
+/* Sets the condition if @holds, and clears it otherwise. */
 void condition_set_if(struct node *node, bool holds, enum condition_code code, const char *text);
 
 /* Gives @code one entry for each of @problems. Empty ones at the end do not count. */

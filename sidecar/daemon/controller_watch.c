@@ -157,7 +157,7 @@ static void watch_main(void *userdata)
         n->controller.main_fd = steal_fd(&fd);
     } else if (process_main_died(n->config->run_dir)) {
         loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, DEATH_REPEAT_NS, watch_main,
-                       n); /* only a leader reacts */
+                       n); /* repeat: the core reacts only once it leads */
         log_last_lines_of_main(n);
         queue_part_ended(n);
     } else if ((fd >= 0 || process_read_main(n->config->run_dir) != main_ref) &&

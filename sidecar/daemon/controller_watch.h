@@ -12,8 +12,8 @@ struct node;
 
 struct watched_tree {
     struct node *node;
-    struct child child; /* the standby; pidfd -1: none; pid 0: a child of the previous sidecar */
-    uint64_t standby;   /* pidref */
+    struct child child; /* the outer supervisor; pidfd -1: none; pid 0: a child of the previous sidecar */
+    uint64_t standby;   /* pidref of the outer supervisor */
     struct hook_output output;
     bool main_end_logged;
 };

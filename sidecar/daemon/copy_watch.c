@@ -16,22 +16,22 @@
 #define STACK_SIZE     ((size_t)256 * 1024)
 #define TICKS_PER_PASS 3
 #define HANG_TICKS     30
-#define REPORT_AGE_MS  3000 /* until then a copy may still write its pid file, and be stopped for that */
+#define REPORT_AGE_MS  3000 /* a younger copy may still write its pid file, and is then stopped */
 
 struct copy_watch {
-    /* The thread owns these two while it is busy. */
+    /* The thread owns `search` and `error` while `busy` is set. */
     struct copy_search search;
     int error;
     atomic_bool busy;
 
     unsigned ticks; /* since the last pass began */
-    bool adopts;    /* until that daemon has stopped */
+    bool adopts;    /* a daemon from before this sidecar may still run (R14) */
     bool has_result;
     pid_t alarmed_pid;
     struct copies reported;
 };
 
-/* The id of a new thread is the pid that the kernel has given out last. */
+/* The search needs the pid that the kernel gave out last. This new thread's id is that pid. */
 static void *search_thread(void *userdata)
 {
     struct copy_watch *w = userdata;

@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Searches this host for copies of a daemon with scripts (controller/copies.h), and reports them (R13.5). It
- * also makes the pid file's directory, so that a copy can write that file. The core hears nothing of it, so
- * it blocks no stop and no election.
+ * Searches this host for copies of a daemon that the user's scripts control (controller/copies.h), and
+ * reports them (R13.5). It also makes the pid file's directory, so that a copy can write that file. The core
+ * is not told, so the search blocks no stop and no election.
  *
  * Thread: the loop's. Each pass has a thread of its own.
  */
@@ -11,13 +11,16 @@
 struct node;
 struct copy_watch;
 
-/* Does nothing for another driver. @adopts: the daemon ran before this sidecar, on request (R14). */
+/*
+ * Does nothing unless the controller uses scripts. @adopts: the daemon ran before this sidecar, on request
+ * (R14).
+ */
 int copy_watch_init(struct node *node, bool adopts);
 
 /* Call it once a second. */
 void copy_watch_tick(struct node *node);
 
-/* Call it when the holder's identity has changed. */
+/* Call when the holder has published a new identity of its daemon (R32.10). */
 void copy_watch_search_now(struct node *node);
 
 /* Call it for each alarm `rogue`, with its @text. The process that it names gets no second alarm. */

@@ -48,7 +48,7 @@ static bool is_crash(const struct lease_command *c)
            (c->note.reason == LEASE_REASON_UNHEALTHY || c->note.reason == LEASE_REASON_PROMOTE_FAILED);
 }
 
-/* The exit status may be written as late as the stop is confirmed, so the report waits for that. */
+/* The report waits for the confirmed stop, because the exit status may be written only then. */
 void crashes_detect_and_report(struct node *n, const struct lease_command *c, uint64_t at_ms)
 {
     if (is_crash(c)) {

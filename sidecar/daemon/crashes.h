@@ -14,5 +14,8 @@ struct crashes {
 /* Call it for each note of the core. @at_ms is the note's wall time. */
 void crashes_detect_and_report(struct node *node, const struct lease_command *note, uint64_t at_ms);
 
-/* The drivers write "EPOCH TEXT". With custom hooks the file is missing or older, and @ret is empty. */
+/*
+ * Reads how the controller of @epoch ended. The drivers write "EPOCH TEXT" into a file. With custom hooks the
+ * file is missing or older, and @ret is empty.
+ */
 void crashes_read_exit_status(const char *run_dir, uint64_t epoch, char *ret, size_t size);

@@ -1,4 +1,4 @@
-/* Start and end of the sidecar: the lock, the state file, the page, the loop. */
+/* Start and end of the sidecar: the lock, the state file, the guardian's page, the loop. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -134,9 +134,9 @@ static int write_incarnation(const struct node *n, const char *path)
 }
 
 /*
- * run_dir stores the previous incarnation. We have the lock, so that sidecar is gone and we can take its name
- * at once (R10). This is true only within one boot: a disk image may include run_dir, and the writer may then
- * be the live original of this cloned host.
+ * run_dir stores the id ("incarnation") of the previous sidecar. We have the lock, so that sidecar is gone
+ * and we can take its name at once (R10). This is true only within one boot: a disk image may include
+ * run_dir, and the writer may then be the live original of this cloned host.
  */
 static void swap_incarnation(const struct node *n, struct lease_saved_state *saved)
 {
@@ -183,7 +183,7 @@ static int prepare_node(struct node *n, struct lease_saved_state *saved)
     saved->fencing = n->guardian.predecessor != 0;
     swap_incarnation(n, saved);
     take_adoption_request(c, saved);
-    freezer_end(c->run_dir); /* R23: the last sidecar may have died in a pause */
+    freezer_end(c->run_dir); /* R23: the last sidecar may have died while the controller was frozen */
     cgroups_init(&n->cgroups, c);
     if (!saved->fencing)
         cgroups_take_over(&n->cgroups);
@@ -239,7 +239,7 @@ static void await_answers(struct node *n)
 /* Cleans up. The lease does not depend on any of this. */
 static void clean_up_node(struct node *n)
 {
-    /* Nothing was started, and the check hook cannot confirm it: the guardian would try for ever. */
+    /* Nothing was started, and the check hook cannot confirm a stop: the guardian would fence for ever. */
     if (!n->lease.controller.stopped && !n->lease.stop.required)
         guardian_process_kill(&n->guardian.process);
     members_send_heartbeat(n);

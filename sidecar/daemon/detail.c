@@ -34,7 +34,10 @@ static void describe_command(const char *line, struct member_setting *ret)
     set_text(ret, length > 0 && strchr(" \t", line[length]) ? basename(program) : "a shell command");
 }
 
-/* Without either option, a shipped hook reads its own configuration. Then the controller is unknown here. */
+/*
+ * Without a unit or controller_command, a shipped hook reads its own configuration. Then the controller is
+ * unknown here.
+ */
 static void describe_controller(const struct config *c, struct member_setting *ret)
 {
     const char *units[CONFIG_UNITS_MAX];
@@ -61,7 +64,7 @@ static void describe_scripts(const struct node *n, struct member_setting *ret)
     member_setting_set_scripts(ret, has_own ? own : n->escapes.holder_identity);
 }
 
-/* Without their interfaces, whose names may differ by host. */
+/* Lists the floating IPs without their interfaces, whose names may differ by host. */
 static void describe_addresses(const struct node *n, struct member_setting *ret)
 {
     const struct floating_ip_list ips = config_floating_ips(&n->config->floating_ip);
@@ -111,7 +114,7 @@ static void describe_network(const struct uplink_report *r, struct member_networ
     utf8_copy(ret->conflict, sizeof ret->conflict, r->conflict);
 }
 
-/* R19 */
+/* R19: reports the new floating IPs that this member withholds. */
 static void update_withheld(struct node *n)
 {
     const struct ip_keeper_report *r = &n->floating_ips.report;
@@ -123,7 +126,7 @@ static void update_withheld(struct node *n)
     condition_set_if(n, list[0], CONDITION_WITHHELD, list);
 }
 
-/* R18.28 */
+/* R18.28: publishes what file sync would miss or damage, one condition for each kind. */
 static void update_gaps(struct node *n)
 {
     static const enum condition_code codes[] = {[SYNC_GAP_LINK] = CONDITION_LINK,
@@ -153,7 +156,10 @@ static void update_warnings(struct node *n)
                      CONDITION_CONTROLLER_RESTART, "extra_hooks");
 }
 
-/* In an overload the nodes of all members fall silent by turns. Those changes must not add writes. */
+/*
+ * In an overload each member's database node is silent now and then. So the stored conditions are kept: their
+ * changes must not add writes.
+ */
 static void describe_conditions(const struct node *n, const struct rows_member *stored,
                                 struct member_detail *d)
 {
@@ -236,7 +242,7 @@ void detail_publish(struct node *n)
                               .start = n->starts.last,
                               .down_ms = down_since_ns ? 1 + (now_ns - down_since_ns) / LEASE_NS_PER_MS : 0};
 
-    if (n->lease.name.state != LEASE_NAME_OURS) /* R10 */
+    if (n->lease.name.state != LEASE_NAME_OURS) /* R10: the row may belong to another sidecar with our name */
         return;
     if (config_driver(c)->wraps_scripts)
         describe_scripts(n, &d.settings[SETTING_CONTROLLER]);

@@ -9,7 +9,10 @@ struct detail {
     uint64_t sent_digest, sent_ns;
 };
 
-/* Writes the row if the last read of the members has shown another one. At rest it sends nothing. */
+/*
+ * Writes our row if it has changed, or if the last read of the members showed other values. At rest it sends
+ * nothing.
+ */
 void detail_publish(struct node *node);
 
 /* The names of the hooks in @path, which may be empty. It can block, so a poller calls it. */

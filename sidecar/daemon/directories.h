@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Creates state_dir and run_dir if needed, and reserves them for this sidecar. state_dir has the lock of R7;
- * the guardian has a copy of that lock. A file in run_dir names its owner.
+ * Creates state_dir and run_dir if needed, and reserves them for this sidecar. state_dir has the lock that
+ * admits only one sidecar (R7); the guardian has a copy of that lock. A file in run_dir names its owner.
  */
 #include "config/config.h"
 

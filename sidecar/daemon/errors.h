@@ -24,4 +24,5 @@ void errors_set_last(struct node *node, const char *format, ...) __attribute__((
 bool errors_throttle(struct node *node, const char *text); /* true: a repeat; false: log it now */
 void errors_report_if_failed(struct node *node, const struct client_answer *answer);
 void errors_report_timeout(struct node *node,
-                           const char *endpoint); /* it did not answer in time; NULL: none */
+                           /* Reports that @endpoint did not answer in time. Does nothing for NULL. */
+                           const char *endpoint);

@@ -122,7 +122,7 @@ void escapes_init(struct node *n, const struct lease_saved_state *saved)
     facts.promote_cgroup = n->cgroups.controller;
     facts.role = lease_role_name(LEASE_BOOT);
     facts.reason = lease_reason_name(LEASE_REASON_START);
-    if (saved->fencing && config_driver(c)->wraps_scripts) /* its notice says why the stop is not confirmed */
+    if (saved->fencing && config_driver(c)->wraps_scripts) /* the hook prints why the stop is unconfirmed */
         hook_run_blocking(&spec, &facts, on_line, n);
     if (expects_controller(saved) || n->escapes.needs_no_process || !may_find_rogue(c))
         return;

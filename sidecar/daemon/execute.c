@@ -7,7 +7,7 @@ static void queue_refusal(struct node *n, uint32_t op, bool is_write)
 {
     struct lease_event e = {.type = is_write ? LEASE_EVENT_WRITE : LEASE_EVENT_READ};
 
-    /* Not accepted by the router: certainly not sent. */
+    /* The statement was never queued for the database, so it is certainly not applied. */
     if (is_write) {
         counters_write_answered(&n->counters, LEASE_RESULT_REFUSED, clocks_boot_ns());
         e.write.op = op;

@@ -12,7 +12,7 @@ static bool is_possible(const struct node *n)
     const struct config *c = n->config;
     const char *holder = n->lease.row.holder;
     const struct rows_member *row = client_member_info(n->client, holder);
-    /* An unlisted holder ranks below a listed member, whatever its priority. */
+    /* A holder that is not in the option `prefer` ranks below a member that is, whatever its priority. */
     uint32_t listed =
         (uint32_t)max_u64(config_listed_priority(&c->prefer, holder), config_list_has(&c->prefer, c->member));
 
@@ -28,7 +28,7 @@ static uint64_t wait_left_ns(const struct node *n)
                    n->lease.now.slow_ns);
 }
 
-/* If a still better member is ready, the controller would move twice. */
+/* Only the first candidate asks. Otherwise the controller would move twice. */
 static bool is_due(const struct node *n)
 {
     return !n->failback.facts.chosen && wait_left_ns(n) == 0 && lease_rank(&n->lease) == 0;

@@ -8,7 +8,7 @@ struct node;
 
 struct failback {
     char holder[LEASE_NAME_MAX + 1];
-    uint64_t since_slow_ns;      /* a failback from that holder has been possible since then; 0: it is not */
+    uint64_t since_slow_ns;      /* since when a failback from `holder` is possible; 0: it is not */
     struct failback_facts facts; /* as last read */
 };
 

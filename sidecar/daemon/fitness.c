@@ -12,7 +12,7 @@
 
 #define START_CHECK_WAIT_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
 
-/* These follow from the state of other parts, which may change with each step of the core. */
+/* These conditions follow from the state of other parts, which may change with each step of the core. */
 static void update_waits(struct node *n)
 {
     static const struct problem package = {"a package manager has stopped it here, and still runs",

@@ -13,14 +13,14 @@ struct node;
 
 struct fitness {
     bool started;
-    struct lease_fitness reported; /* to the core */
+    struct lease_fitness reported; /* as last reported to the core */
     struct poller *precheck;       /* NULL: none is configured */
 
     struct poller *start_poller;
-    struct start_check start_check; /* belongs to that poller */
-    uint64_t start_wait_end_ns;     /* its first result is awaited until then; 0: no longer */
+    struct start_check start_check; /* owned by start_poller's thread */
+    uint64_t start_wait_end_ns;     /* wait until then for the first start check; 0: the wait is over */
 
-    /* That poller also lists the extra hooks. It passes them on under config_lock. */
+    /* start_poller also lists the extra hooks. It passes them on under config_lock. */
     struct member_setting extra_hooks, listed_extra_hooks;
     struct own_address address;
 };

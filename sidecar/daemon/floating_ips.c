@@ -13,7 +13,7 @@
 #include "util/wordlist.h"
 
 #define LOSS_TOLERANCE_NS (3 * NS_PER_S)    /* a link may flap, and a network manager may restart */
-#define SAME_END_NS       (100 * NS_PER_MS) /* the renewals of a hold name the same end, but for their delays */
+#define SAME_END_NS       (100 * NS_PER_MS) /* a hold's renewals give the same end, within this much */
 
 static void give_order(struct node *n, enum ip_keeper_task task)
 {
@@ -115,7 +115,7 @@ bool floating_ips_seek_kept(struct node *n, const char *target)
     if (!f->order.sought[0])
         return false;
     if (!f->keeper)
-        start_keeper(n); /* if that fails, no answer comes */
+        start_keeper(n); /* if this fails, the request times out */
     give_order(n, f->order.task);
     return true;
 }
@@ -155,7 +155,7 @@ void floating_ips_reload(struct node *n)
     give_order(n, f->order.task);
 }
 
-/* A resume and an adoption lead without a start. */
+/* A resume and an adoption run no promote hook, so the keeper learns here that this member leads. */
 void floating_ips_update(struct node *n)
 {
     if (n->lease.role == LEASE_LEADER && n->floating_ips.order.task != IP_KEEPER_LEAD)
@@ -306,7 +306,10 @@ void floating_ips_follow_earlier_deadline(struct floating_ips *f)
         ip_keeper_wake(f->keeper);
 }
 
-/* Only time with renewals counts. If the lost link is also the database's, the deadline decides. */
+/*
+ * An address counts as lost only while renewals commit. If the database is behind the same lost link, the
+ * deadline stops the controller.
+ */
 void floating_ips_count_renewal(struct floating_ips *f)
 {
     if (!f->report.lost)

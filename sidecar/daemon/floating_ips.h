@@ -12,7 +12,7 @@ struct floating_ips {
     int fd;                   /* readable when the keeper has a new report */
     struct ip_keeper_order order;
     struct ip_keeper_report report;
-    uint64_t lease_end_ns;  /* by the last write that was sent; CLOCK_BOOTTIME */
+    uint64_t lease_end_ns;  /* the lease's end according to the last write sent; CLOCK_BOOTTIME */
     uint64_t lost_since_ns; /* the first renewal that was confirmed while an address was lost; 0: none */
     bool lost_for_good;
     struct uplink_move move;
@@ -31,22 +31,26 @@ void floating_ips_observe_use(struct node *node);
 bool floating_ips_is_decided(const struct floating_ips *floating_ips, const struct address *address);
 
 /*
- * Would this host keep an address that @target adds? "": any member. The first function returns false if
- * there is no such address. Else the second one has the answer after a report; NULL: not yet.
+ * Would this host keep an address that @target adds? "": any member. floating_ips_seek_kept() returns false
+ * if it surely would not. Otherwise floating_ips_kept() has the answer after the keeper's report; NULL: not
+ * yet.
  */
 bool floating_ips_seek_kept(struct node *node, const char *target);
 const struct problem *floating_ips_kept(const struct floating_ips *floating_ips);
 
 /* R27: hands over if the neighbours answer only another member. Call it after each read of the members. */
 void floating_ips_compare_networks(struct node *node);
-bool floating_ips_needs_members(const struct node *node); /* is such a read due, after a report? */
+bool floating_ips_needs_members(const struct node *node); /* after a report: read the members now? */
 
-/* Both give their order if that is new. Call them again after each report. */
+/*
+ * floating_ips_add() and floating_ips_remove() give the keeper their order only once. Call them again after
+ * each report, for the result.
+ */
 enum floating_ips_result { FLOATING_IPS_DONE, FLOATING_IPS_PENDING, FLOATING_IPS_FAILED };
 enum floating_ips_result floating_ips_add(struct node *node);
-bool floating_ips_remove(struct node *node); /* true: none is on this host, and none can come */
+bool floating_ips_remove(struct node *node); /* true: no address is on this host, or can still be added */
 
-/* Is it still unknown whether this host could add them? */
+/* Is it still unknown whether this host could add its floating IPs? */
 bool floating_ips_unchecked(const struct floating_ips *floating_ips);
 
 /* False: with @ttl_ms the lease could end before the kernel removes an address. */

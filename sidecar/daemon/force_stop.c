@@ -11,8 +11,8 @@
 
 #define TEXT_SIZE (ROWS_TEXT_MAX + 1)
 
-#define EXIT_SYNTAX  2   /* of a shell */
-#define EXIT_TIMEOUT 124 /* of timeout(1). Higher codes: it could not be run, or was killed */
+#define EXIT_SYNTAX  2   /* a shell's exit code for a syntax error */
+#define EXIT_TIMEOUT 124 /* from timeout(1). Higher codes: the command could not be run, or was killed */
 
 static bool syncs(const struct node *n)
 {
@@ -72,7 +72,10 @@ static bool stop_once_stored(struct node *n, char outcome[TEXT_SIZE])
 
 /* ---- the verdict ---- */
 
-/* Our own kill comes first. So a sound hook may find nothing to kill, and fail, as pkill does. */
+/*
+ * The guardian kills the controller before the fence hook runs. So a correct hook may find nothing to kill,
+ * and fail, as pkill does.
+ */
 static bool is_broken(const struct page_hook *fence)
 {
     return fence->outcome == HOOK_NOT_RUN || fence->script_error || fence->code == EXIT_SYNTAX ||

@@ -95,7 +95,7 @@ static void on_guardian_end(void *userdata)
         loop_set_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS / 2, guardian_start, n);
 }
 
-/* R7.7. False: the previous guardian still fences. */
+/* R7.7: takes the lock once it is free. False: the previous guardian still fences. */
 static bool take_lock(struct node *n)
 {
     if (n->guardian.predecessor != 0 && flock(n->lock_fd, LOCK_EX | LOCK_NB) == 0) {
@@ -122,7 +122,8 @@ void guardian_start(void *userdata)
     if (r == 0)
         r = loop_watch(n->loop, n->guardian.process.pidfd, on_guardian_end, n);
     if (r < 0) {
-        guardian_process_kill(&n->guardian.process); /* unwatched, and not yet reported to the core */
+        /* The loop does not watch this guardian, and the core has not been told of it. */
+        guardian_process_kill(&n->guardian.process);
         errors_set_last(n, "guardian: %s", strerror(-r));
         if (!errors_throttle(n, n->errors.last))
             log_error("guardian", "Cannot start the guardian, retrying. This member does not lead without it",
@@ -244,7 +245,7 @@ void guardian_extend(struct node *n, const struct lease_command *c)
     if (page_extend(n->guardian.page, c->guardian.deadline_ns, &n->clocks) == PAGE_FENCING)
         guardian_queue_fencing(n);
     if (earlier) {
-        guardian_process_wake(&n->guardian.process); /* it sleeps until the old deadline */
+        guardian_process_wake(&n->guardian.process); /* the guardian sleeps until the old deadline */
         floating_ips_follow_earlier_deadline(&n->floating_ips);
     }
 }
@@ -283,7 +284,7 @@ const char *guardian_watchdog_fault(const struct node *n)
 void guardian_watchdog_status(const struct node *n, struct view_watchdog *ret)
 {
     const struct page *page = n->guardian.page;
-    enum device_state state = watchdog_state(n); /* first: the guardian writes it last */
+    enum device_state state = watchdog_state(n); /* read the state first: the guardian writes it last */
     const char *fault = guardian_watchdog_fault(n);
 
     ret->configured = config_enables_watchdog(n->config);

@@ -16,7 +16,7 @@ struct guardian_link {
     struct guardian_process process;
     uint64_t predecessor; /* pidref of the previous guardian, while that has the lock (R7.7); else 0 */
     uint64_t started_ns, deadline_ns;
-    uint64_t attempts, idle_ticks;  /* during a fence: its last sign of life, and the ticks since */
+    uint64_t attempts, idle_ticks;  /* the guardian's fence attempts, and the ticks since the last one */
     unsigned logged_watchdog_state; /* enum device_state */
 };
 
@@ -32,7 +32,7 @@ void guardian_start(void *node); /* retried while it fails, or while the predece
 /* Call when the guardian's descriptor is readable. False: there was no report. */
 bool guardian_read_report(struct node *node);
 void guardian_queue_fencing(struct node *node);
-void guardian_queue_if_stopped(struct node *node); /* only if the page says so */
+void guardian_queue_if_stopped(struct node *node); /* only if the guardian has confirmed the stop */
 
 /*
  * Call every second. Kills a guardian that ignores an order to fence, so that a new guardian fences. A leader

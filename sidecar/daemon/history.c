@@ -112,6 +112,6 @@ void history_prune_if_due(struct node *n)
 
 void history_continue_pruning(struct node *n, const struct client_answer *a)
 {
-    if (a->outcome == LEASE_RESULT_OK) /* there may be more: the next part follows at the next tick */
+    if (a->outcome == LEASE_RESULT_OK) /* more old events may be left: continue at the next tick */
         n->history.prune_ticks = 0;
 }

@@ -16,14 +16,14 @@ struct last_leader {
 };
 
 struct history {
-    uint64_t last_number; /* numbered so far */
+    uint64_t last_number; /* the number of the last event */
     unsigned prune_ticks; /* counts while this member leads */
     struct dashboard_events recent;
     struct last_leader last_leader;
     uint64_t lost_epoch; /* of the last leader that this sidecar has recorded as lost */
 };
 
-void history_add(struct node *node, struct statement_event *event); /* sets its number */
+void history_add(struct node *node, struct statement_event *event); /* sets event->number */
 
 /* A lost leader cannot record its end. So the member that takes over records when it was last seen. */
 void history_observe_leader(struct node *node); /* after each read of the members */
@@ -35,7 +35,7 @@ void history_continue_pruning(struct node *node, const struct client_answer *ans
 
 /*
  * Call for each note. A handover causes about ten events and heartbeats. Galera commits in one order, so the
- * release, the claim and the causal reads would wait for them. So they wait instead, for a short time.
- * The beginning of the stop is sent at once: readers need it before they see the next leader.
+ * release, the claim and the causal reads would wait for them. So the events and heartbeats are delayed for a
+ * short time. The beginning of the stop is sent at once: readers need it before they see the next leader.
  */
 void history_defer_in_handover(struct node *n, const struct lease_command *c);

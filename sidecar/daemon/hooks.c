@@ -116,7 +116,7 @@ static void record_outcome(struct node *n, enum hook_outcome outcome)
                            n->escapes.notice[0] ? n->escapes.notice : n->hooks.last_line);
 }
 
-/* Detached units keep what these hooks have set up. */
+/* NULL: run no extra hooks. Units that `disable` leaves running keep what these hooks have set up. */
 static const char *extra_hooks(const struct node *n)
 {
     return !hook_is_empty(n->config->extra_hooks) && !unit_is_detached(n->config->run_dir)
@@ -130,7 +130,7 @@ static bool confirms_stop(const struct node *n, enum hook_outcome outcome)
     return outcome == HOOK_STOPPED && n->lease.role != LEASE_LEADER && !n->lease.controller.stopped;
 }
 
-/* A shell has the launcher's exit code for a program that it cannot find. */
+/* A shell that cannot find a program exits with the same code as the launcher: CHILD_EXIT_EXEC. */
 static bool ran_nothing(const struct hook_run *run, enum hook_outcome outcome)
 {
     return run->part_count <= 1 && run->extra_part == 0 &&
@@ -141,7 +141,8 @@ static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
 {
     struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = id, .result = LEASE_HOOK_FAILED}};
 
-    if (confirms_stop(n, outcome) && extra_hooks(n) && !n->hooks.extra_hooks_done) { /* R9.10 */
+    /* R9.10: a stop is confirmed only once the extra hooks have succeeded. */
+    if (confirms_stop(n, outcome) && extra_hooks(n) && !n->hooks.extra_hooks_done) {
         log_warning("extra-hooks",
                     "The controller has stopped, but that counts only once the extra hooks have succeeded",
                     NULL, "lease=%s extra_hooks=%s", n->config->name, n->config->extra_hooks);
@@ -352,7 +353,8 @@ void hooks_start(struct node *n, const struct lease_command *c)
     n->hooks.extra_hooks_done = n->hooks.extra_hooks_done && c->hook.hook == LEASE_HOOK_CHECK;
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
     counters_hook_started(&n->counters, hook_kinds[c->hook.hook].counter, clocks_boot_ns());
-    if (c->hook.hook == LEASE_HOOK_DEMOTE && c->hook.reason == n->lease.reason) /* else a rogue's (R13) */
+    /* A demote with another reason stops a rogue controller (R13). */
+    if (c->hook.hook == LEASE_HOOK_DEMOTE && c->hook.reason == n->lease.reason)
         stops_begin_demote(n);
     if (choose_quick_check(n, c)) {
         bool scan_rogue =

@@ -20,18 +20,18 @@ struct hooks {
     int end_fd, out_fd;
     bool killing_leftovers; /* the check said "stopped", and the remaining processes are being killed */
     int bad_check_code;     /* the last check's exit code if that was neither 0 nor 3; else 0 */
-    char last_line[256];    /* of the shipped promote hook for units */
+    char last_line[256];    /* the last line that the shipped promote hook for units printed */
 
-    bool extra_hooks_done;   /* they have succeeded in the last demote, and no start has followed */
-    bool extra_hooks_missed; /* a reload has added them since the controller's start */
+    bool extra_hooks_done;   /* the extra hooks succeeded in the last demote, and no start has followed */
+    bool extra_hooks_missed; /* a reload has added extra hooks since the controller's start */
 
-    bool start_waits;         /* for the floating IPs, with deferred_command */
-    uint32_t waiting_stop_id; /* this check's "stopped" waits until they are removed; 0: none */
+    bool start_waits;         /* the promote hook in deferred_command waits for the floating IPs */
+    uint32_t waiting_stop_id; /* the check whose "stopped" waits until the floating IPs are gone; 0: none */
 
     struct quick_check quick_check;
     bool check_works;         /* the check hook has run, and its last answer was running or stopped */
     bool quick_check_running; /* the hook runs only if the quick check cannot tell */
-    struct lease_command deferred_command; /* the command for that hook */
+    struct lease_command deferred_command; /* the hook that waits for a quick check or the floating IPs */
     unsigned follower_checks;
 };
 
@@ -39,7 +39,7 @@ int hooks_init(struct node *node); /* 0 or -errno */
 void hooks_reload(struct node *node);
 void hooks_start(struct node *node, const struct lease_command *command);
 void hooks_kill(struct node *node, uint32_t id);
-void hooks_continue(struct node *node); /* with what has waited for floating IPs (R19) or a hold (R12) */
+void hooks_continue(struct node *node); /* continues a hook that waits for floating IPs or a hold */
 
 /* What all hooks share, also precheck and notify. Any thread: a reload changes none of it. */
 struct hook_facts hooks_make_facts(const struct node *node);

@@ -19,7 +19,7 @@
 
 #define PASS_NS          NS_PER_S
 #define QUICK_PASS_NS    (200 * NS_PER_MS)
-#define SHORT_LIFETIME_S 3               /* needs quick passes */
+#define SHORT_LIFETIME_S 3               /* an address lifetime this short needs QUICK_PASS_NS */
 #define REPEAT_NS        (10 * NS_PER_S) /* the longest pause between announcements and renewals */
 #define CLOCK_NOISE_NS   (20 * NS_PER_MS)
 #define UNKNOWN          UINT64_MAX
@@ -27,8 +27,8 @@
 /* An address that belongs to the lease (net/owned.h). The times are on CLOCK_BOOTTIME. */
 struct owned_ip {
     struct address address;
-    uint64_t renewed_ns, expires_ns; /* 0: not by this sidecar */
-    uint64_t gone_by_ns;             /* 0: it is gone */
+    uint64_t renewed_ns, expires_ns; /* 0: this sidecar has not renewed the address */
+    uint64_t gone_by_ns;             /* when the kernel will have removed the address; 0: it is gone */
     uint64_t announce_at_ns, announce_pause_ns;
 };
 
@@ -74,7 +74,7 @@ static struct owned_ip *find_or_add_owned(struct ip_keeper *k, const struct addr
     return find_owned(k, address);
 }
 
-/* An earlier sidecar or enable may have made a record. */
+/* An earlier sidecar or `enable` may have recorded addresses in run_dir. */
 static int read_records(struct ip_keeper *k)
 {
     struct address list[OWNED_MAX];
@@ -145,7 +145,10 @@ static bool outlasts_lease(struct ip_keeper *k, const struct owned_ip *o)
     return clocks_until_ns(o->gone_by_ns) > left_ns + CLOCK_NOISE_NS;
 }
 
-/* Each renewal wakes all programs that watch addresses. So it waits until it gains a quarter. */
+/*
+ * Each renewal wakes all programs that watch addresses. So a renewal waits until it adds a quarter of the
+ * lifetime.
+ */
 static bool renewal_is_due(struct ip_keeper *k, const struct owned_ip *o)
 {
     uint64_t lifetime_ns = floating_ip_lifetime_s(lease_left_ns(k)) * NS_PER_S;
@@ -154,7 +157,7 @@ static bool renewal_is_due(struct ip_keeper *k, const struct owned_ip *o)
            clocks_until_ns(o->renewed_ns + REPEAT_NS) == 0;
 }
 
-/* The loop must know of a lifetime before the kernel does: it may just be shortening the lease. */
+/* Tells the loop of a new lifetime before the kernel gets it: the loop may be about to shorten the lease. */
 static uint32_t reserve_lifetime_s(struct ip_keeper *k)
 {
     thread_lock(&k->thread);
@@ -179,7 +182,10 @@ static int set_lifetime(struct ip_keeper *k, struct owned_ip *o, const struct in
     return 1;
 }
 
-/* This thread may be frozen between its read of the page and the kernel's change. So it reads again. */
+/*
+ * This thread may be frozen between reading the deadline and setting the lifetime. So it reads the deadline
+ * again afterwards.
+ */
 static bool renew(struct ip_keeper *k, struct owned_ip *o, const struct interface_address *place)
 {
     int r = owned_add(k->run_dir, &o->address);
@@ -196,7 +202,10 @@ static bool renew(struct ip_keeper *k, struct owned_ip *o, const struct interfac
 
 /* ---------------------------------------------------------------- one pass */
 
-/* A packet may be lost, and a switch port may not forward yet. So it repeats, with growing pauses. */
+/*
+ * A packet may be lost, and a switch port may not forward yet. So the announcement repeats, with growing
+ * pauses.
+ */
 static void announce_if_due(struct ip_keeper *k, struct owned_ip *o, const struct interface *interface)
 {
     if (clocks_until_ns(o->announce_at_ns) == 0 && lease_left_ns(k) > 0) {
@@ -212,7 +221,7 @@ static void announce_if_due(struct ip_keeper *k, struct owned_ip *o, const struc
     k->pause_ns = min_u64(k->pause_ns, clocks_until_ns(o->announce_at_ns));
 }
 
-/* Without that setting, the kernel removes the host's own address together with the primary one. */
+/* Without promote_secondaries, the kernel removes the host's own address together with the primary one. */
 static bool promotes_secondaries(const char *interface)
 {
     char value[8];
@@ -353,7 +362,10 @@ static bool settle_address(struct ip_keeper *k, size_t i, const struct interface
     return a->present || a->withheld;
 }
 
-/* @host NULL: its addresses cannot be read. */
+/*
+ * Finds an address of the successor that would stay on this host. @host is NULL if this host's addresses
+ * cannot be read.
+ */
 static void find_kept(struct ip_keeper *k, const struct interfaces *host)
 {
     struct address a;

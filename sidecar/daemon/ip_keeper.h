@@ -10,8 +10,8 @@
 enum ip_keeper_task {
     IP_KEEPER_KEEP,   /* only renew what an earlier sidecar has left: a resume or an adoption may follow */
     IP_KEEPER_START,  /* add the addresses at once, for a start; a new one only if it is free */
-    IP_KEEPER_LEAD,   /* the same, but each one that this host lacks counts as new */
-    IP_KEEPER_REMOVE, /* this host must have none */
+    IP_KEEPER_LEAD,   /* like START, but each address that this host lacks counts as new */
+    IP_KEEPER_REMOVE, /* remove all floating IPs from this host */
 };
 
 struct ip_keeper_order {
@@ -19,22 +19,23 @@ struct ip_keeper_order {
     enum ip_keeper_task task;
     struct floating_ip_list ips;
     struct neighbour_list neighbours;
-    uint32_t unused, reserved; /* one bit for each of @ips: see daemon/used_ips.h and config/refusal.h */
-    bool refused;              /* a reload has refused the unused ones, so their problems prevent no start */
+    /* One bit for each of @ips: it is new (daemon/used_ips.h); another lease has it (config/refusal.h). */
+    uint32_t unused, reserved;
+    bool refused; /* a reload has refused the new addresses, so their problems prevent no start */
     char sought[FLOATING_IPS_TEXT_SIZE]; /* addresses that a successor would add, as words */
 };
 
 struct ip_keeper_report {
     uint32_t order_id;
     bool done; /* all addresses but the withheld ones are added and announced, or all are removed */
-    bool lost; /* it cannot restore an address that it had */
+    bool lost; /* the keeper cannot restore an address that it had */
     struct problem problem, why_withheld;
-    struct problem kept; /* a sought address would stay on this host, or that is unknown */
+    struct problem kept; /* an address in `sought` would or may stay on this host */
     struct ip_keeper_address {
         struct address address;
         char interface[IF_NAMESIZE]; /* empty: none fits */
         bool present;
-        bool undecided, withheld; /* of a new one */
+        bool undecided, withheld; /* for a new address: its probe has no result yet; it is not added */
     } addresses[FLOATING_IPS_MAX];
     size_t count;
     struct uplink_report network;
@@ -42,15 +43,20 @@ struct ip_keeper_report {
 
 struct ip_keeper;
 
-/* It writes to the eventfd @report_fd when its report has changed. The pointers must last. 0 or -errno. */
+/*
+ * The keeper writes to the eventfd @report_fd when its report has changed. The pointers must stay valid. 0 or
+ * -errno.
+ */
 int ip_keeper_new(const char *lease, const char *run_dir, const struct page *page, int report_fd,
                   struct ip_keeper **ret);
 
 void ip_keeper_set_order(struct ip_keeper *keeper, const struct ip_keeper_order *order);
 void ip_keeper_get_report(struct ip_keeper *keeper, struct ip_keeper_report *ret);
 
-/* Call it when the page has an earlier deadline. */
+/* Call it when the guardian's page has an earlier deadline. */
 void ip_keeper_wake(struct ip_keeper *keeper);
 
-/* By then the kernel has removed all addresses, unless the page gets a later deadline. CLOCK_BOOTTIME. */
+/*
+ * When the kernel will have removed all addresses, unless the guardian gets a later deadline. CLOCK_BOOTTIME.
+ */
 uint64_t ip_keeper_gone_by_ns(struct ip_keeper *keeper);

@@ -40,7 +40,10 @@ static void report_late_stop(struct node *n, uint64_t epoch, uint64_t at_ms, uin
                        tenths / 10, tenths % 10));
 }
 
-/* A stop may never be confirmed. One that is only slow gets a ttl, so that it raises one alarm. */
+/*
+ * A stop may never be confirmed, so the alarm cannot wait for it. It waits one ttl, so that a stop that is
+ * only slow does not raise two alarms.
+ */
 static void report_if_overdue(struct node *n, bool overdue)
 {
     struct late_fence *f = &n->late_fence;
@@ -82,7 +85,10 @@ static void log_if_exit_waits(struct node *n)
                 "If this lasts, stop the controller by hand", "lease=%s", n->config->name);
 }
 
-/* Only a confirmed lease counts. The deadline in a state file is early, and its controller mostly stopped. */
+/*
+ * Only a confirmed lease counts. The deadline in a state file is earlier than the lease's real end, and its
+ * controller has usually stopped.
+ */
 void late_fence_update(struct node *n)
 {
     const struct lease *l = &n->lease;
@@ -135,7 +141,7 @@ void late_fence_note_takeover(struct node *n)
     n->lost_holder.epoch = n->lease.claim.expected.epoch;
 }
 
-/* R5.15. A holder that lives confirms its stop, or raises the alarm itself. */
+/* R5.15: raises the alarm for a silent holder with an unconfirmed stop. A live holder does so itself. */
 void late_fence_observe_members(struct node *n)
 {
     const struct lease *l = &n->lease;

@@ -14,7 +14,10 @@ static struct crash_loop_window configured_window(const struct node *n)
     return crash_loop_window(&n->config->timing, n->config->restart_window_ns);
 }
 
-/* Every restart raises the epoch, so a new crash shows there first. A loop is also read for its end. */
+/*
+ * Every restart raises the epoch, so a new crash shows there first. A known crash loop is read again, to
+ * notice its end.
+ */
 static void query_crashes_if_due(struct node *n)
 {
     struct known_facts *k = &n->facts;
@@ -56,7 +59,7 @@ void lease_facts_record_answer(struct node *n, const struct client_answer *a)
         k->alarms_read_ns = clocks_boot_ns();
     } else if (table && a->kind == CLIENT_CRASH_LOOP) {
         crash_loop_decode(table, configured_window(n), &k->summary.crash_loop);
-        /* The event of the last crash may come later than the epoch, so a series is read twice. */
+        /* The event of the last crash may come later than the epoch, so a series of crashes is read twice. */
         if (k->summary.crash_loop.crashes == 0 || k->answered_epoch == k->queried_epoch)
             k->known_epoch = k->queried_epoch;
         k->answered_epoch = k->queried_epoch;
@@ -102,7 +105,7 @@ void lease_facts_make_report(struct node *n)
 
     memcpy(members, read, facts.member_count * sizeof *read);
     facts.context = view_update_members(v, &now, members, &facts.member_count);
-    if (facts.context.freshness.stale_ms == 0 && /* this sidecar has only begun */
+    if (facts.context.freshness.stale_ms == 0 && /* this sidecar has only just started */
         member_status_leader_unknown(&facts.context, members, facts.member_count))
         facts.members_unknown = true;
     k->summary.unrenewed_ms = sightings_lease_age_ms(client_sightings(n->client), 0);

@@ -9,9 +9,10 @@ struct node;
 
 struct known_facts {
     struct lease_summary summary;
-    uint64_t members_read_ns, alarms_read_ns;            /* CLOCK_BOOTTIME; 0: never */
-    uint64_t alarms_asked_ns;                            /* 0: ask at the next tick */
-    uint64_t queried_epoch, answered_epoch, known_epoch; /* the highest epoch, at the queries for crashes */
+    uint64_t members_read_ns, alarms_read_ns; /* CLOCK_BOOTTIME; 0: never */
+    uint64_t alarms_asked_ns;                 /* 0: ask at the next tick */
+    /* epoch_seen at the last query for crashes, at its last answer, and when all crashes were last known. */
+    uint64_t queried_epoch, answered_epoch, known_epoch;
     unsigned ticks;
 };
 

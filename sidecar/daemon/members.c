@@ -41,14 +41,14 @@ void members_send_heartbeat(struct node *n)
     n->members.ready = can_take_over_in_time(&n->lease);
     if (mode == LEASE_HEARTBEAT_WAIT)
         return;
-    detail_publish(n); /* first: it explains the new role */
+    detail_publish(n); /* before the heartbeat: the details explain the new role */
     client_send_heartbeat(n->client, &beat);
 }
 
 /*
  * R10: a lagging endpoint shows old versions of our member row, one after another. That looks like a live
  * sidecar with our name, so only a causal read may prove a duplicate. All reads are causal until the name is
- * settled. Later, a read is causal only after another incarnation was seen.
+ * known to be ours. Later, a read is causal only after another incarnation was seen.
  */
 void members_read(struct node *n)
 {
@@ -57,8 +57,9 @@ void members_read(struct node *n)
 }
 
 /*
- * These two are most of the load of a large group: each heartbeat is replicated, and each member reads all
- * rows. So a follower skips them while the nodes are overloaded, and a claim gets through.
+ * Heartbeats and reads of the members are most of the load of a large group: each heartbeat is replicated,
+ * and each member reads all rows. So a follower skips them while the nodes are overloaded, and a claim gets
+ * through.
  */
 void members_exchange(struct node *n)
 {

@@ -10,12 +10,12 @@ struct node;
 struct members {
     uint64_t heartbeat;
     uint32_t priority;     /* in the last heartbeat */
-    bool ready;            /* the last heartbeat said that it could take over in time */
-    bool awaits_package;   /* the same (R25) */
+    bool ready;            /* the last heartbeat said that this member could take over in time */
+    bool awaits_package;   /* the last heartbeat said that this member waits for a package (R25) */
     bool watches;          /* the last heartbeat had ROWS_REASON_WATCHES */
     uint64_t exchanged_ns; /* the last routine heartbeat and read */
     char duplicate_address[ROWS_ADDRESS_MAX + 1]; /* the address of another sidecar with our name (R10) */
-    bool read_causally; /* there may be such a sidecar: only a causal read can tell */
+    bool read_causally; /* another sidecar may have our name: only a causal read can tell */
 };
 
 void members_exchange(struct node *node); /* each heartbeat interval */
@@ -25,5 +25,8 @@ void members_read(struct node *node);
 /* Takes a member list. False: the core must not get it, and a causal read follows. */
 bool members_accept_list(struct node *node, const struct client_answer *answer);
 
-/* Call it after the core has handled @answer. Passes the sightings to the verbs and the dashboard. */
+/*
+ * Call it after the core has handled @answer. Tells the verbs and the dashboard when we saw the heartbeats
+ * and the lease change.
+ */
 void members_record_sightings(struct node *node, const struct client_answer *answer);

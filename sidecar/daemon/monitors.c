@@ -176,7 +176,7 @@ static void compute_drift_digest(void *userdata, struct poller_result *ret)
         strcpy(ret->text, DRIFT_UNREAD);
 }
 
-/* They came in the same revision as the details of a member. */
+/* Partial hashes came in the same schema revision as the details of a member. */
 static bool schema_knows_partial_hashes(const struct node *n)
 {
     const struct rows_member *own = client_member_info(n->client, n->config->member);
@@ -184,7 +184,9 @@ static bool schema_knows_partial_hashes(const struct node *n)
     return own && own->detail.known;
 }
 
-/* Sidecars before 0.5.0 call file_drift(). In an older schema it would take them for a difference. */
+/*
+ * Sidecars before 0.5.0 call file_drift(). In an older schema it would take partial hashes for a difference.
+ */
 static void drop_partial_hashes(char *digest)
 {
     char *to = digest, *rest = NULL;
@@ -263,5 +265,5 @@ void monitors_end(struct monitors *m)
     if (m->health)
         poller_stop_and_free(m->health, MONITORS_END_TIMEOUT_NS);
     if (!m->drift_poller || poller_stop_and_free(m->drift_poller, MONITORS_END_TIMEOUT_NS))
-        m->drift = drift_free(m->drift); /* else its thread still uses it */
+        m->drift = drift_free(m->drift); /* only once the poller's thread has ended */
 }

@@ -13,16 +13,16 @@ struct node;
 struct monitors {
     struct poller *health;            /* NULL: there has been no health URL */
     struct poller_result last_health; /* tag: the epoch of that answer; 0: none */
-    uint64_t grace_until_ns; /* a reload has changed the URL: until then it may fail, unless it has passed */
+    uint64_t grace_until_ns; /* after a reload of the URL, ignore failures until then, or until it passes */
     struct poller *drift_poller; /* NULL: no files have been compared */
-    struct drift *drift;         /* belongs to that poller, like the next field */
+    struct drift *drift;         /* drift_poller's thread owns this and drift_version */
     uint64_t drift_version;
     char digest[POLLER_TEXT_MAX + 1]; /* of the files, as published; "": none are compared */
     char drift_list[256];             /* files that differ from the leader's (our member row); "": none */
 
     _Atomic uint64_t leading_epoch; /* for the pollers: the epoch while this member leads, else 0 */
-    _Atomic uint64_t health_version, drift_options_version; /* count the changes of their options */
-    atomic_bool ending;                                     /* also for the pollers */
+    _Atomic uint64_t health_version, drift_options_version; /* count the reloads of each poller's options */
+    atomic_bool ending;                                     /* tells the pollers that the sidecar ends */
 };
 
 void monitors_start(struct node *node);

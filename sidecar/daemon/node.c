@@ -371,7 +371,10 @@ static int start_client(struct node *n)
     return client_new(&config, on_answer, n, &n->client);
 }
 
-/* The step for a fence may begin a new generation of the page, so the stop is read only after that step. */
+/*
+ * The core's step for a fence may begin a new generation of the guardian's page. So the confirmed stop is
+ * read only after that step.
+ */
 static void read_page(struct node *n)
 {
     run_steps(n);
@@ -393,7 +396,7 @@ static void on_guardian_report(void *userdata)
     read_page(n);
 }
 
-/* A start, a check or a fence may have waited for this (R19). */
+/* A start, a check or a fence may have waited for this report about the floating IPs (R19). */
 static void on_floating_ips(void *userdata)
 {
     struct node *n = userdata;

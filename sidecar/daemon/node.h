@@ -77,16 +77,16 @@ struct node {
     struct clocks clocks;
     struct clocks_instant state_read_at; /* just before the state file was read */
     struct lease_nonce incarnation;
-    struct machine_mark machine; /* of this host, for nonces */
+    struct machine_mark machine; /* identifies this machine in our nonces */
 
     struct event_queue events;
     bool heartbeat_due, status_due; /* any part may set these; they are acted on after the queued events */
     bool exiting;
-    bool wants_restart;            /* in a new sandbox, once it follows */
-    bool restarts;                 /* ... and now it ends for that */
-    struct config_refusal refusal; /* as of the last reload, or of the start */
+    bool wants_restart;            /* restart the sidecar in a new sandbox once it is a follower */
+    bool restarts;                 /* the sidecar is ending, so that systemd restarts it */
+    struct config_refusal refusal; /* the options that a reload has refused (R28) */
     bool schema_known;             /* a lease statement was answered, so this program knows the schema */
-    bool schema_foreign;           /* it does not know the schema, and ends */
+    bool schema_foreign;           /* the schema version is unknown, so the sidecar ends */
 
     int lock_fd;
     char guardian_path[CONFIG_PATH_MAX + 32], launcher_path[CONFIG_PATH_MAX + 32];

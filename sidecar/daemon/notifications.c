@@ -19,7 +19,7 @@
 #define REMOVED_TIMEOUT_NS (10 * LEASE_NS_PER_S) /* for the last notices of a webhook that was removed */
 #define NAME_SIZE          32
 
-/* After a webhook's first failure; doubled up to RETRY_PAUSE_MAX_NS. */
+/* The pause after a webhook's first failure; doubled up to RETRY_PAUSE_MAX_NS. */
 #define RETRY_PAUSE_NS     LEASE_NS_PER_S
 #define RETRY_PAUSE_MAX_NS (60 * LEASE_NS_PER_S)
 
@@ -307,7 +307,7 @@ void notifications_reload(struct node *n)
     for (size_t i = 0; i < old.count; i++)
         if (old.receivers[i] &&
             thread_start_detached(end_removed_receiver, old.receivers[i], THREAD_DEFAULT_STACK) < 0)
-            delivery_queue_begin_drain(old.receivers[i]->delivery_queue); /* only its memory stays */
+            delivery_queue_begin_drain(old.receivers[i]->delivery_queue); /* the receiver is never freed */
 }
 
 /* Stops all queues together, so that a hanging receiver does not use up the time of the others. */

@@ -85,7 +85,7 @@ void packages_begin_wait(struct node *n)
     }
 }
 
-/* A holder that loses the lease waits on as a follower, and is not elected meanwhile. */
+/* A holder that loses the lease keeps waiting as a follower, and is not eligible meanwhile. */
 void packages_update(struct node *n)
 {
     bool runs = n->lease.role == LEASE_PROMOTING || n->lease.role == LEASE_LEADER;
@@ -151,7 +151,9 @@ static void read_version_if_changed(struct packages *p, const char *units)
     p->polled_fingerprint = fingerprint;
 }
 
-/* Many packages restart their service only at the end. So an old program counts once the manager has ended.
+/*
+ * Many packages restart their service only at the end. So an old program counts once the package manager has
+ * ended.
  */
 static void poll_package(void *userdata, struct poller_result *ret)
 {
@@ -166,7 +168,7 @@ static void poll_package(void *userdata, struct poller_result *ret)
              ret->ok ? "" : program);
 }
 
-/* ---------------------------------------------------------------- its results */
+/* ---------------------------------------------------------------- the poller's results */
 
 static void on_poll(void *userdata)
 {
@@ -201,7 +203,7 @@ const char *packages_old_program(const struct node *n)
 
 void packages_start(struct node *n)
 {
-    if (package_stop_has(n->config->run_dir, PACKAGE_AWAITED)) /* by the sidecar before this one */
+    if (package_stop_has(n->config->run_dir, PACKAGE_AWAITED)) /* the previous sidecar was waiting */
         packages_begin_wait(n);
     monitors_start_poller(n, "package", poll_package, on_poll, &n->packages.poller);
 }

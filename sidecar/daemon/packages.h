@@ -11,10 +11,10 @@
 struct node;
 
 struct packages {
-    uint64_t waits_since_ns; /* 0: it does not wait */
-    int wait_fd;   /* then: a socket to the thread that waits. Either side ends the wait by closing it */
-    bool restarts; /* from the beginning of the wait to the next promote hook */
-    bool controller_runs; /* at the last update */
+    uint64_t waits_since_ns; /* when the wait for a package began; 0: no wait */
+    int wait_fd;             /* a socket to the waiting thread. Either side ends the wait by closing it */
+    bool restarts;           /* true from the beginning of the wait until the next promote hook */
+    bool controller_runs;    /* at the last update */
 
     struct poller *poller;
     char version[ROWS_WORD_MAX + 1];
@@ -29,13 +29,13 @@ struct packages {
 void packages_start(struct node *node);
 void packages_end(struct packages *packages);
 
-/* The core hears of these from fitness_report_if_changed(), which also follows each step. */
+/* The core hears of the wait from fitness_report_if_changed(), which also follows each step. */
 void packages_begin_wait(struct node *node);
 void packages_end_wait(struct node *node);
 
 void packages_update(struct node *node); /* after each step */
 bool packages_wait_is_overdue(const struct node *node);
 
-/* Empty: the version is unknown; no replaced program was found. */
+/* Each returns "" if the version is unknown, or if no replaced program was found. */
 const char *packages_version(const struct node *node);
 const char *packages_old_program(const struct node *node);

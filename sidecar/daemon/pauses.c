@@ -10,7 +10,7 @@
 #include "util/log.h"
 #include "util/macro.h"
 
-/* Both leave time to get a CPU. */
+/* The sidecar and the guardian both thaw before the limit, because they may have to wait for a CPU. */
 #define OWN_LIMIT_NS      (SYNC_PAUSE_MAX_NS - 50 * NS_PER_MS)
 #define GUARDIAN_LIMIT_NS (SYNC_PAUSE_MAX_NS - 30 * NS_PER_MS)
 #define THAW_RETRY_NS     (10 * NS_PER_MS)
@@ -51,7 +51,7 @@ static void end_pause(void *userdata)
     count_pause(n);
 }
 
-/* A start or a stop is never paused. Nor is a controller that only we could thaw. */
+/* A start or a stop is never paused. A pause also needs a guardian, which thaws if the sidecar hangs. */
 static bool may_pause(const struct node *n)
 {
     return n->lease.role == LEASE_LEADER && !n->lease.handover.active && n->guardian.process.pid != 0 &&

@@ -11,7 +11,7 @@ struct pauses {
     struct sync_pause last; /* the answer to the worker */
 };
 
-/* Returns the end of a new socket for a new worker, or a negative errno. */
+/* Returns the worker's end of a new socket, or a negative errno. */
 int pauses_connect(struct node *node);
 void pauses_disconnect(struct node *node);
 

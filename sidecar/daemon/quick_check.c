@@ -61,7 +61,8 @@ bool quick_check_start(struct quick_check *q, uint32_t id, enum hook_outcome exp
         return false;
     q->id = id;
     q->outcome = expected;
-    q->command.scan_rogue = scan_rogue && q->driver != DRIVER_SCRIPTS; /* see daemon/copy_watch.h */
+    /* With scripts, daemon/copy_watch.h searches for rogue controllers instead. */
+    q->command.scan_rogue = scan_rogue && q->driver != DRIVER_SCRIPTS;
     q->busy = thread_start_detached(check_thread, q, STACK_SIZE) == 0;
     return q->busy;
 }

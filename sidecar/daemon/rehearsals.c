@@ -42,6 +42,6 @@ void rehearsals_update(struct node *n)
 
 void rehearsals_tick(struct node *n)
 {
-    take_results(n); /* also while one node is silent */
+    take_results(n); /* do not wait for a silent node */
     plan_next(n);
 }

@@ -50,14 +50,14 @@ struct reload {
     struct node *node;
     struct config *config; /* the active configuration */
     int fd;
-    char real_path[PATH_MAX]; /* of its file; the thread changes it */
+    char real_path[PATH_MAX]; /* of the configuration file; the reading thread changes it */
     bool has_curl;
     bool reading, pending; /* pending: SIGHUP arrived during the read */
 
     /* owned by the thread while it reads */
     struct config loaded;
     struct config_errors errors;
-    struct problem address_problem; /* of its floating IPs */
+    struct problem address_problem; /* of the floating IPs in `loaded` */
     struct config_refusal refusal;
 
     struct view_reload status;
@@ -202,7 +202,7 @@ static struct why_fixed why_fixed(const struct reload *r, const struct option_ro
     return (struct why_fixed){OBSTACLE_NONE, NULL};
 }
 
-/* R28: adds the option to the step that it needs. */
+/* R28: publishes the step that is left before this option takes effect, such as a restart. */
 static void record_pending(const struct reload *r, const struct option_row *o, struct why_fixed why)
 {
     struct node *n = r->node;
@@ -230,7 +230,10 @@ static void clear_steps(struct node *n)
     condition_set_if(n, n->wants_restart, CONDITION_HANDOVER, "");
 }
 
-/* R28: a start has no old value to keep. A refused address is withheld, and has its own finding (R19). */
+/*
+ * R28: reports refused options that are in effect anyway, because a starting sidecar has no old values to
+ * keep. A refused address is withheld, and has its own finding (R19).
+ */
 static void record_refusal(const struct reload *r)
 {
     struct node *n = r->node;
@@ -276,7 +279,7 @@ static void tell_parts(struct node *n, const char *applied)
 
     log_set_level_by_name(n->config->log_level);
     queue_settings(n);
-    floating_ips_reload(n); /* also for a refusal that has ended */
+    floating_ips_reload(n); /* always: an unchanged address may no longer be refused */
     for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
         if (has_any(applied, parts[i].options))
             parts[i].reload(n);

@@ -98,7 +98,7 @@ static const char *describe_rogue(const struct node *n)
     return n->escapes.alarm_due ? n->escapes.alarm_text : n->escapes.rogue;
 }
 
-/* Why, and who asked for it. */
+/* Formats the note's reason. For a request, it adds who asked. */
 static void format_reason(const struct node *n, const struct lease_command *c, char *buf, size_t size)
 {
     enum lease_reason reason = c->note.reason;

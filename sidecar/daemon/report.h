@@ -9,6 +9,6 @@ struct node;
 
 void report_note(struct node *node, const struct lease_command *command);
 
-/* For a rogue that the core has not seen (daemon/escapes.h). */
+/* Raises the alarm for a rogue controller that the core has not seen (daemon/escapes.h). */
 void report_rogue_if_due(struct node *node);
 void report_exit(const struct node *node);

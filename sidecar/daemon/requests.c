@@ -2,7 +2,7 @@
  * Handles the request table. While the controller starts or runs, the sidecar reads requests as soon as a
  * renewal's answer announces them. It claims a request first, so that no request runs twice. It writes the
  * outcome when the core is done. A claim whose answer is lost may still be applied at any time. A second
- * claim settles this, because only one claim can succeed.
+ * claim resolves this, because only one claim can succeed.
  *
  * A previous run of this sidecar may have claimed requests and left them without an outcome. No other member
  * answers those, so the next run does at its start.
@@ -203,7 +203,7 @@ static bool is_surely_silent(const struct lease *l, const struct lease_peer *p)
            (p->heartbeat_slow_ns != 0 || l->now.fast_ns - l->role_since_fast_ns > l->config.timing.ttl_ns);
 }
 
-/* Nor has any leader seen two heartbeats of a new member. */
+/* A member that has just joined is not silent, although no leader has seen its heartbeat change yet. */
 static bool has_just_joined(const struct node *n, const struct lease_peer *p, const struct rows_member *m)
 {
     uint64_t ttl_ms = n->config->timing.ttl_ns / LEASE_NS_PER_MS;
@@ -243,14 +243,17 @@ static bool refuse_if_silent(struct node *n, const char *target)
     return true;
 }
 
-/* It has not read the lease yet, so it cannot say whether it must watch. */
+/* The member has not read the lease yet, so it cannot say whether it must wait before it takes a free row. */
 static bool is_booting(const struct rows_member *m)
 {
     return m->reason == ROWS_REASON_OTHER && m->member.priority != 0 && !m->has_takeover &&
            (rows_member_has_role(m, "boot") || rows_member_has_role(m, "follower"));
 }
 
-/* R11.9: another member would take the lease while the target watches it. True: do not hand over now. */
+/*
+ * R11.9: another member would take the lease while the target must still wait for it. True: do not hand over
+ * now.
+ */
 static bool await_target(struct node *n, const char *target)
 {
     const struct rows_member *m = client_member_info(n->client, target);
@@ -307,7 +310,7 @@ static bool has_successor(const struct node *n)
     return false;
 }
 
-/* The outcome is short, so the cause replaces the list of nodes. */
+/* The outcome has little room, so it gives the cause without the list of nodes. */
 static void refuse_for_rehearsal(struct node *n, const char *member, const char *failure)
 {
     const char *cause = strstr(strstr(failure, " on ") ?: failure, ": ");
@@ -368,7 +371,7 @@ static bool refuse_if_unfit(struct node *n)
     return true;
 }
 
-/* R20, R25: that may have begun after the other member, or the drill, had looked for it. */
+/* R20, R25: a hold or a package upgrade may have begun after the failback or the drill had checked for it. */
 static bool refuse_in_maintenance(struct node *n)
 {
     enum action_origin origin = n->requests.current.origin;
@@ -398,7 +401,10 @@ static void finish_with_unstored_files(struct node *n, const char *text)
     finish_request(n, outcome);
 }
 
-/* The controller would stop, only to start here again. A slow database or a limit on the rate may pass. */
+/*
+ * Refuses a handover if pushes fail: the controller would stop, only to start here again. A slow database or
+ * a rate limit is no reason to refuse, because it may end.
+ */
 static bool refuse_if_unstored(struct node *n)
 {
     if (!n->sync.report.status.push_fails || is_forced(&n->requests.current))
@@ -539,7 +545,9 @@ void requests_continue_move(struct node *n)
         execute_if_current(n);
 }
 
-/* A restart is done before the promote hook ends: an open request would keep a step-down waiting. */
+/*
+ * A restart request is finished before the promote hook ends: an open request would keep a step-down waiting.
+ */
 static void finish_restart(struct node *n, const struct lease_command *c)
 {
     char outcome[ROWS_TEXT_MAX + 1];

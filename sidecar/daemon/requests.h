@@ -9,16 +9,16 @@
 struct node;
 
 struct requests {
-    uint64_t id;                 /* claimed and not finished; 0: none */
-    struct rows_request current; /* that request, as read */
-    bool claim_under_way;        /* a claim of it is under way */
-    bool lease_released;         /* the lease was released since */
+    uint64_t id;                 /* the request that is claimed and not finished; 0: none */
+    struct rows_request current; /* the row of this request */
+    bool claim_under_way;        /* the statement that claims the request is not answered yet */
+    bool lease_released;         /* the lease was released after the request was executed */
     bool stopped;                /* the controller has stopped for this request */
     enum {
         REQUEST_CLAIMING,
         REQUEST_CLAIM_UNKNOWN, /* a claim may have been applied, or may still be */
-        REQUEST_AWAITS_TARGET, /* R11.9 */
-        REQUEST_FORCE_STOP,    /* daemon/force_stop.h has it */
+        REQUEST_AWAITS_TARGET, /* the target of the switchover may not take the lease yet (R11.9) */
+        REQUEST_FORCE_STOP,    /* daemon/force_stop.h handles the request */
         REQUEST_SEEKS_ADDRESS, /* waits for floating_ips_kept() */
         REQUEST_EXECUTED
     } state;
@@ -32,7 +32,7 @@ struct requests {
 };
 
 void requests_query_if_announced(struct node *node,
-                                 const struct client_answer *answer); /* of a write of the lease */
+                                 const struct client_answer *answer); /* to a write of the lease */
 void requests_claim_next(struct node *node, const struct client_answer *answer);
 void requests_execute_if_claimed(struct node *node, const struct client_answer *answer);
 void requests_query_unfinished(struct node *node); /* after each read of the member table */

@@ -10,8 +10,8 @@ struct node;
 struct stall_status {
     uint64_t written_fast_ns;          /* when a write last ended without waiting for the cluster */
     uint64_t holder_heartbeat_slow_ns; /* the holder's last heartbeat as leader; 0: none */
-    uint64_t began_fast_ns;            /* of the last stall that we led through */
-    uint64_t logged_fast_ns;           /* 0: the log has no open stall */
+    uint64_t began_fast_ns;            /* when the last stall began in which we held the lease */
+    uint64_t logged_fast_ns;           /* when the current stall was last logged; 0: not yet */
     bool holder_pulsing;               /* as the status file has it */
 };
 

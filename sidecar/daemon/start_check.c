@@ -91,7 +91,10 @@ static bool log_unwritable(const char *path, struct problem *ret)
                                 path, strerror(-r));
 }
 
-/* As in hooks/process: process.conf replaces the command, and only a shell understands other characters. */
+/*
+ * As in hooks/process: process.conf replaces the command, and a name with special characters needs a shell.
+ * Neither case is checked.
+ */
 static bool command_would_fail(const struct config *c, struct problem *ret)
 {
     const char *line = c->controller_command + strspn(c->controller_command, " \t");

@@ -10,9 +10,9 @@
 #include "config/config.h"
 #include "systemd/start_watch.h"
 
-/* Begins as zero. */
+/* Initialise it with zeros. */
 struct start_check {
-    char extra_hooks[CONFIG_PATH_MAX]; /* the caller's copy of that option, which a reload can change */
+    char extra_hooks[CONFIG_PATH_MAX]; /* the caller's copy of the option, which a reload can change */
     atomic_bool save_failed;           /* any thread sets it when the state file could not be written */
     struct start_watch units;
 };

@@ -44,9 +44,11 @@ void starts_observe_members(struct node *n)
 
         if (m->held_last && !n->lease.holding && holder_is_up(n, m))
             mark_up(s, m->member.epoch_seen);
-        if (start->result == START_GOOD && start->epoch > s->up_epoch) /* it ran between two reads */
+        /* A controller may have run well between two of our reads. */
+        if (start->result == START_GOOD && start->epoch > s->up_epoch)
             mark_up(s, start->epoch);
-        if (start->result == START_FAILED && start->epoch == epoch && epoch != 0) { /* we may be newer */
+        /* The outage may have begun before this sidecar started. */
+        if (start->result == START_FAILED && start->epoch == epoch && epoch != 0) {
             s->up_epoch = min_u64(s->up_epoch, epoch - 1);
             s->up_ns = min_u64(s->up_ns, 1 + sub_u64(clocks_boot_ns(), m->detail.down_ms * LEASE_NS_PER_MS));
         }
@@ -147,7 +149,7 @@ static void name_controller_log(const struct node *n, char log[DETAIL_TEXT_SIZE]
     }
 }
 
-/* A driver's own record says more than its hook. */
+/* The exit status that a driver has recorded says more than the failure of its hook. */
 static void refine_cause(struct node *n)
 {
     struct member_start *last = &n->starts.last;
@@ -177,7 +179,7 @@ static void record_failure(struct node *n, uint64_t epoch, enum lease_reason rea
 {
     struct starts *s = &n->starts;
 
-    starts_record_timeout(n); /* the kill comes only after the heartbeat that reports this failure */
+    starts_record_timeout(n); /* the hook is killed only after the heartbeat that reports this failure */
     set_result(s, START_FAILED, epoch);
     s->last.repeated = epoch > s->up_epoch + 1;
     s->failed_after_ns = clocks_boot_ns() - s->opened_ns;
@@ -219,7 +221,7 @@ static bool drill_cuts_retry_short(const struct node *n, const struct lease_comm
            s->failure.epoch + 1 == c->note.epoch && clocks_boot_ns() - s->opened_ns < s->failed_after_ns;
 }
 
-/* The time must be set before a heartbeat tells of the failure. */
+/* down_since_ns must be set before a heartbeat tells of the failure. */
 static void track_failed_stop(struct node *n)
 {
     const struct lease *l = &n->lease;
@@ -246,7 +248,7 @@ void starts_apply_note(struct node *n, const struct lease_command *c)
 
     if (c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_DEMOTING &&
         c->note.reason == LEASE_REASON_RESTART)
-        mark_up(s, c->note.epoch); /* R14.8: it has worked until now */
+        mark_up(s, c->note.epoch); /* R14.8: the controller has worked until this restart */
     if (c->note.role == LEASE_PROMOTING || resumes) {
         s->open_epoch = c->note.epoch;
         s->opened_ns = clocks_boot_ns();

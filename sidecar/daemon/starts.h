@@ -13,12 +13,12 @@ struct starts {
     struct member_start last; /* START_NEVER: none since this sidecar began */
     uint64_t down_since_ns;   /* up_ns at the last failure; 0: there was none */
     uint64_t open_epoch;      /* of the start that has no result yet; 0: none */
-    bool resumed;             /* ... an earlier sidecar has made that start */
-    bool promote_ran;         /* else the last start has failed before a controller could read its files */
-    bool awaits_exit_status;  /* of the last start; it is known once the stop is confirmed */
+    bool resumed;             /* an earlier sidecar began the start of open_epoch */
+    bool promote_ran;         /* false: the last start failed before a controller could read its files */
+    bool awaits_exit_status;  /* the failed start's exit status is known once the stop is confirmed */
 
-    struct member_start failure;         /* the last one, also after a good start */
-    uint64_t opened_ns, failed_after_ns; /* when the last start began; how long that failed one lasted */
+    struct member_start failure;         /* the last failed start; a good start does not clear it */
+    uint64_t opened_ns, failed_after_ns; /* when the last start began; how long the last failed start took */
 
     /* How the promote and the demote hook have failed, until the stop is confirmed. Empty: they have not. */
     char start_failure[DETAIL_TEXT_SIZE], stop_failure[DETAIL_TEXT_SIZE];
@@ -28,12 +28,12 @@ struct starts {
 
 void starts_apply_note(struct node *node, const struct lease_command *note);
 void starts_update(struct node *node);          /* after the steps of the core */
-void starts_observe_members(struct node *node); /* after each read of them */
+void starts_observe_members(struct node *node); /* after each read of the members */
 
 /* For a promote or demote hook that has ended, or could not begin (@run is NULL). @detail may be empty. */
 void starts_record_hook(struct node *node, const struct hook_run *run, enum hook_outcome outcome,
                         const char *detail);
-void starts_record_timeout(struct node *node); /* the same, if the running one has used up its budget */
+void starts_record_timeout(struct node *node); /* records the running hook if it is out of time */
 
 /* This member leads, and its start has no result yet. */
 bool starts_is_unproven(const struct node *node);

@@ -54,7 +54,7 @@ static void collect_stall(const struct node *n, struct view *v)
     v->pulse_unreadable = !l->holding && l->watch.row_known && l->row.marked && l->row.pulse == 0;
     v->stall_timeout_ns = l->config.settings.stall_timeout_ns;
     v->stall_cover = lease_stall_cover(l);
-    if (l->stall.deadline_ns > v->db_answered_fast_ns + valid_ns) /* a good round is an answer, too */
+    if (l->stall.deadline_ns > v->db_answered_fast_ns + valid_ns) /* confirmed pulses count as an answer */
         v->db_answered_fast_ns = l->stall.deadline_ns - valid_ns;
 }
 
@@ -157,7 +157,10 @@ static void collect_and_post(struct node *n, bool with_details)
 
 /* ---------------------------------------------------------------- for status --is-leader */
 
-/* R34. The page is read after the file is made: a guardian that fences later replaces this very file. */
+/*
+ * R34: writes the end of our leadership for `status --is-leader`. The guardian's page is read after the file
+ * is made, so a guardian that fences later replaces this very file.
+ */
 static void update_leader_file(struct node *n)
 {
     struct status *s = &n->status;

@@ -10,10 +10,10 @@
 struct node;
 
 struct status {
-    int leader_fd;                         /* of state/leader_file.h; open while the next is not 0 */
-    uint64_t leader_until_ns;              /* as in that file */
+    int leader_fd;                         /* see state/leader_file.h; open while leader_until_ns is not 0 */
+    uint64_t leader_until_ns;              /* the end of our leadership, as written to leader_fd */
     struct view view;                      /* as collected last */
-    uint64_t db_answered_fast_ns;          /* of the last answer about the lease; 0: none */
+    uint64_t db_answered_fast_ns;          /* when a lease statement was last answered; 0: never */
     uint64_t written_report;               /* a digest of the findings in status.json */
     char service_text[ROWS_TEXT_MAX + 64]; /* as last sent to the service manager */
 };
@@ -21,10 +21,13 @@ struct status {
 /* Collects the whole view, and passes it to all readers. */
 void status_write(struct node *node);
 
-/* After new facts. status.json follows only if the findings have changed. */
+/* Call after new facts. status.json is rewritten only if the findings have changed. */
 void status_update_report(struct node *node);
 
-/* The following ones serve only the HTTP process. Without it they do nothing. */
+/*
+ * These two post the view to the HTTP process, if there is one. status_post() also updates the file for
+ * `status --is-leader` (R34).
+ */
 void status_post(struct node *node);              /* all but the details */
 void status_post_with_details(struct node *node); /* the whole view; call it once a second */
 

@@ -27,7 +27,10 @@ void stops_begin_demote(struct node *n)
                                              .began_ns = clocks_boot_ns()};
 }
 
-/* R5.12: many checks report a stopping daemon as unhealthy. Only the tracking can tell that it has ended. */
+/*
+ * R5.12: many checks report a stopping daemon as unhealthy. Only the tracked processes show that it has
+ * ended.
+ */
 static bool still_runs(struct node *n, enum hook_outcome outcome)
 {
     struct current_stop *s = &n->stops.current;
@@ -59,7 +62,7 @@ bool stops_keeps_waiting(struct node *n, enum hook_outcome outcome)
     return true;
 }
 
-/* The first cause explains the later ones. */
+/* Keeps only the first cause, because it explains the later ones. */
 static void record_force(struct node *n, const char *why)
 {
     struct current_stop *s = &n->stops.current;

@@ -9,14 +9,14 @@ struct node;
 struct stops {
     struct current_stop {
         bool graceful;
-        bool untracked; /* no tracked process ran when it began */
+        bool untracked; /* no tracked process ran when the stop began */
         bool waits;     /* a check after the demote hook has found the controller */
         bool wait_logged;
         uint64_t epoch, began_ns;
-        uint64_t leftovers_since_ns; /* the check has said "stopped" beside tracked processes; 0: never */
+        uint64_t leftovers_since_ns; /* when the check first said "stopped" during the wait; 0: never */
         char force[DETAIL_TEXT_SIZE];
     } current;
-    bool any_confirmed;                /* since the start of this sidecar */
+    bool any_confirmed;                /* a stop was confirmed since this sidecar started */
     char last_force[DETAIL_TEXT_SIZE]; /* why the last stop needed force; empty: none, or not graceful */
 };
 

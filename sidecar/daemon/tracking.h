@@ -14,10 +14,10 @@ struct tracking {
     int fds[2]; /* ours, and the thread's */
     loop_fn on_change;
     struct track_report report;
-    uint64_t since_ns;      /* when they were last up; 0: they are */
+    uint64_t since_ns;      /* since when a unit is not up; 0: all are up */
     bool unchecked;         /* no report has come yet */
     bool down;              /* a leader must hand over */
-    struct problem problem; /* why this member is not elected */
+    struct problem problem; /* why this member is not eligible */
 };
 
 /* @on_change must call tracking_take_report(). 0 or -errno. */

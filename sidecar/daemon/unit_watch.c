@@ -18,7 +18,7 @@
 
 #define STACK_SIZE       ((size_t)512 * 1024)
 #define REPORT_REPEAT_MS 1000
-#define KEEP_LOADED_MS   5000 /* until the wait for the package has its own references */
+#define KEEP_LOADED_MS   5000 /* keep the units loaded until the wait for the package references them */
 
 /* Owned by the thread. */
 struct watch_task {
@@ -29,7 +29,7 @@ struct watch_task {
 };
 
 struct watch_report {
-    enum watch_result result; /* WATCH_CANCELLED: they still run */
+    enum watch_result result; /* WATCH_CANCELLED: the units still run */
     bool stopping, stopped_cleanly;
     char text[HEALTH_TEXT_SIZE];
 };
@@ -87,7 +87,8 @@ static void apply_requested_stop(struct node *n, enum watch_result result, const
     log_info("controller", describe_stop(result), stays ? advise(HEALTH_RESTART_HINT) : NULL,
              "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, n->lease.own.epoch, LOG_QUOTE(text));
     if (result == WATCH_UPGRADING) {
-        package_stop_mark(n->config->run_dir, PACKAGE_STOPPED); /* the unit may not have done so */
+        /* The unit's own ExecStopPost= may not have recorded the stop. */
+        package_stop_mark(n->config->run_dir, PACKAGE_STOPPED);
         packages_begin_wait(n);
     }
     if (!stays)
@@ -105,7 +106,7 @@ void unit_watch_explain_failed_start(struct node *n)
     if (n->lease.role != LEASE_PROMOTING || !n->config->controller_unit[0] ||
         !unit_start_was_cancelled(n->config->run_dir, n->lease.own.epoch))
         return;
-    packages_begin_wait(n); /* without a package manager, that ends at once */
+    packages_begin_wait(n); /* without a package manager, the wait ends at once */
     apply_requested_stop(n, WATCH_STOPPED, "it was stopped during its start");
 }
 

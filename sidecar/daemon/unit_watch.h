@@ -14,7 +14,7 @@ struct unit_watch {
     uint64_t epoch; /* 0: no thread runs */
     int fd;         /* a socket to the thread, which ends when we close it */
     bool death_logged;
-    bool stopping; /* systemd is stopping a member on request */
+    bool stopping; /* systemd is stopping one of the units on request */
 };
 
 /* Call after each step: starts or ends the thread as the role demands. */

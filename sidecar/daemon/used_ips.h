@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The floating IPs that the lease already uses. Any other one is new, and needs a probe (R19). The list is
- * kept in state_dir. A lost write only costs a probe, so it is not synced.
+ * The floating IPs that the lease already uses. Any other address is new, and needs a probe (R19). The list
+ * is kept in state_dir. A lost write only costs a probe, so there is no fsync.
  */
 #include <pthread.h>
 
@@ -14,7 +14,10 @@ struct used_ips {
     bool saving, changed;
 };
 
-/* Reads the disk. Without a record, as after enable or an upgrade, all count as used, unless @refused. */
+/*
+ * Reads the disk. Without a record, as after enable or an upgrade, all configured addresses count as used,
+ * unless @refused.
+ */
 void used_ips_load(struct used_ips *used, const struct config *config, bool refused);
 
 bool used_ips_has(const struct used_ips *used, const struct address *address);

@@ -14,4 +14,4 @@ struct warnings {
 };
 
 void warnings_check_config(const struct config *config);
-void warnings_check_servers(struct node *node); /* those in the last status */
+void warnings_check_servers(struct node *node); /* checks the servers in the last status */

@@ -13,7 +13,7 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-#define TTL_MAX_MS 3600000 /* of a configuration, and so of a free row */
+#define TTL_MAX_MS 3600000 /* the longest ttl of a configuration, and so of a free row */
 
 #define SET_REASON(w, ...) format_text((w)->reason, sizeof(w)->reason, __VA_ARGS__)
 #define ADD_REASON(w, ...) strbuf_append_or_cut((w)->reason, sizeof(w)->reason, __VA_ARGS__)
@@ -67,7 +67,7 @@ static void explain_held(const struct node *n, struct why_not *w)
     }
 }
 
-/* After a hold, the watch takes as long as the hold. */
+/* After a hold, the wait for lost commits takes as long as the hold, so the reason gives the time left. */
 static void explain_watch(const struct node *n, struct why_not *w)
 {
     uint64_t unchanged_ns, left_ns;
@@ -116,13 +116,13 @@ static void explain_condition(const struct node *n, const struct condition *c, s
         w->code = ROWS_REASON_OTHER_LEASE;
 }
 
-/* A status without a row has only the core's sentence. */
+/* A status without an entry in this table has only the core's sentence. */
 static const struct {
     enum rows_reason code;
     void (*explain)(const struct node *node, struct why_not *why);
     const char *remedy;
     unsigned effect;      /* the first condition with this effect is the reason */
-    bool beats_endpoints; /* the reason stays if no endpoint is usable */
+    bool beats_endpoints; /* keep this reason even if no endpoint is usable */
 } statuses[LEASE_STATUSES] = {
     [LEASE_STATUS_LEADER] = {ROWS_REASON_LEADS, explain_leader, .beats_endpoints = true},
     [LEASE_STATUS_HELD] = {ROWS_REASON_HELD, explain_held, .beats_endpoints = true},
@@ -171,7 +171,7 @@ static void explain_failed_stop(const struct node *n, struct why_not *w)
                     (int)pidref_pid(n->guardian.predecessor));
 }
 
-/* The row is unchanged for a ttl, and names a much longer one: after a hold, or a manual edit. */
+/* The row is unchanged for a ttl, and names a much longer ttl: after a hold, or a manual edit. */
 static bool is_waiting_for_long_ttl(const struct lease *l)
 {
     uint64_t ttl_ns = l->config.timing.ttl_ns, unchanged_ns, left_ns;
@@ -181,7 +181,7 @@ static bool is_waiting_for_long_ttl(const struct lease *l)
     return waits && unchanged_ns > ttl_ns && left_ns > 2 * ttl_ns;
 }
 
-/* A later step replaces what an earlier one has said. */
+/* Each later case below replaces the reason or remedy of an earlier case. */
 struct why_not why_not_explain(const struct node *n)
 {
     const struct lease *l = &n->lease;

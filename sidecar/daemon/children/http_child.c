@@ -16,8 +16,8 @@
 #include "util/log.h"
 #include "util/parse.h"
 
-#define REPORTS_PER_TICK_MAX  1000 /* in a tick; more than the socket collects while the loop hangs */
-#define OUTCOMES_PER_TICK_MAX 4    /* in a tick */
+#define REPORTS_PER_TICK_MAX  1000 /* more than the socket collects while the loop hangs */
+#define OUTCOMES_PER_TICK_MAX 4
 
 /* After this uptime, a restart has no pause. */
 #define STABLE_UPTIME_NS (HTTP_START_RETRY_S * LEASE_NS_PER_S)
@@ -117,7 +117,7 @@ static void on_reports(void *userdata)
     while (size == sizeof r && handle_report(n, &r));
     if (size < 0 && errno == EAGAIN)
         return;
-    child_process_kill(&h->process); /* it is ending, or it misbehaves */
+    child_process_kill(&h->process); /* the process is ending, or it misbehaves */
     child_process_close_socket(&h->process);
 }
 
@@ -163,7 +163,7 @@ static void on_end(void *userdata)
     int status = child_process_reap(&h->process);
 
     snprintf(number, sizeof number, "%d", WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
-    /* Else a reload has ended it, or it has reported why. */
+    /* Log nothing if a reload has ended the process, or if the process has reported its own error. */
     if (h->started_ns != 0 && (h->serves || h->outcome == 0 || !WIFEXITED(status)))
         log_end(n, WIFEXITED(status) ? "exit" : "signal", number);
     schedule_restart(n);
@@ -221,7 +221,7 @@ void http_child_reload(struct node *n)
     if (h->keypair)
         keypair_reader_set_paths(h->keypair, c->http_tls_cert, c->http_tls_key);
     h->double_buffer = r >= 0 && c->http_listen[0] ? h->mapped : NULL;
-    h->started_ns = h->restart_ns = 0; /* no pause, and no error */
+    h->started_ns = h->restart_ns = 0; /* restart at once, and do not log the kill as an error */
     h->outcome = 0;
     h->serves = false;
     child_process_kill(&h->process);
@@ -246,7 +246,7 @@ void http_child_end(struct node *n)
     struct http_child *h = &n->http_child;
 
     h->keypair = keypair_reader_free(h->keypair);
-    h->double_buffer = NULL; /* it stays mapped: the reader's thread may still post */
+    h->double_buffer = NULL; /* it stays mapped: the certificate reader may still write to it */
     if (h->process.pid == 0)
         return;
     child_process_kill(&h->process);
@@ -262,5 +262,5 @@ uint16_t http_child_port(const struct node *n)
 
     if (!n->http_child.serves || parse_socket_address(n->config->http_listen, &address, &size) < 0)
         return 0;
-    return ntohs(((struct sockaddr_in *)&address)->sin_port); /* in the same place for both families */
+    return ntohs(((struct sockaddr_in *)&address)->sin_port); /* same offset in IPv4 and IPv6 */
 }

@@ -15,7 +15,7 @@ struct node;
 
 struct http_child {
     struct double_buffer *double_buffer; /* NULL: HTTP is off */
-    struct double_buffer *mapped;        /* the same, but it stays while HTTP is off */
+    struct double_buffer *mapped;        /* the same buffer; it stays mapped while HTTP is off */
     int buffer_fd, page_fd;              /* read-only */
     struct keypair_reader *keypair;
 
@@ -24,9 +24,9 @@ struct http_child {
     uint64_t started_ns, restart_ns;
     unsigned pause_s;                     /* before the next start */
     unsigned report_count, outcome_count; /* since the last tick */
-    int outcome;                          /* the last that was reported */
+    int outcome;                          /* the last HTTP_REPORT_OUTCOME */
     bool gaps_logged;
-    uint64_t history_read_ns; /* the last read for a viewer */
+    uint64_t history_read_ns; /* when the history was last read for the dashboard */
 };
 
 /* Without http_listen all of these do nothing. */
@@ -35,5 +35,5 @@ void http_child_supervise(struct node *node); /* once a second, after a view is 
 void http_child_reload(struct node *node);    /* ends the process; the next one has the new options */
 void http_child_end(struct node *node);
 
-/* For the member table; 0: none. */
+/* The HTTP port to publish in the member table; 0: HTTP is not served. */
 uint16_t http_child_port(const struct node *node);

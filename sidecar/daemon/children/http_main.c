@@ -19,7 +19,7 @@
 
 #define NICE          5 /* under load the lease comes first */
 #define POLL_MS       1000
-#define FIRST_POLL_MS 50 /* while it has no certificate */
+#define FIRST_POLL_MS 50 /* until the server has started */
 
 _Static_assert(sizeof(struct view) <= BUFFER_PART_MAX && sizeof(struct keypair) <= BUFFER_PART_MAX &&
                    sizeof(struct dashboard_events) <= BUFFER_PART_MAX,
@@ -33,8 +33,8 @@ struct http_process {
     struct keypair keypair;
     struct dashboard_reader dashboard;
     uint64_t view_version, keypair_version;
-    uint64_t tried_ns; /* the last try */
-    int outcome;       /* of the last try; above zero: there was none */
+    uint64_t tried_ns; /* when we last tried to start the server */
+    int outcome;       /* result of the last try; above zero: no try yet */
     bool serves;
 };
 
@@ -94,7 +94,7 @@ static void detach_from_sidecar(void)
     sigset_t none;
 
     prctl(PR_SET_NAME, HTTP_PROGRAM);
-    setsid(); /* it loses the terminal, and gets no signals for the sidecar's group */
+    setsid(); /* detach from the terminal, and from signals to the sidecar's group */
     setpriority(PRIO_PROCESS, 0, NICE);
     priority_oom_unprotect();
     signal(SIGHUP, SIG_IGN); /* pidof galera-lease may list this process, too */

@@ -7,7 +7,7 @@
 
 #define HTTP_PROGRAM "galera-lease-http"
 
-/* Its descriptors. The first three are /dev/null. */
+/* The descriptors of the HTTP process. The first three are /dev/null. */
 enum {
     HTTP_BUFFER_FD = 3, /* read-only */
     HTTP_PAGE_FD,       /* the guardian's page, read-only */
@@ -20,7 +20,7 @@ enum http_report_kind {
     HTTP_REPORT_VIEWER,       /* the dashboard is open, and needs the history */
 };
 
-/* The only thing that the sidecar reads from it. */
+/* The only thing that the sidecar reads from the HTTP process. */
 struct http_report {
     uint32_t kind;
     int32_t value;

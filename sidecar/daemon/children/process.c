@@ -40,7 +40,10 @@ static _Noreturn void exec_self(const char *name, const int *given, char *const 
 static pid_t spawn_self(const char *name, const int *fds)
 {
     static const char library_path[] = "LD_LIBRARY_PATH=";
-    /* Not empty: a search for the controller would take that for a process in the middle of its exec. */
+    /*
+     * The environment must not be empty: a search for the controller would take the child for a process in
+     * the middle of its exec.
+     */
     char *envp[] = {(char *)"LANG=C.UTF-8", NULL, NULL};
     sigset_t all, saved_mask;
 

@@ -7,7 +7,7 @@
 
 #include "util/loop.h"
 
-#define CHILD_PROCESS_FDS 2 /* that the caller passes on */
+#define CHILD_PROCESS_FDS 2 /* descriptors that the caller passes to the child */
 
 struct child_process {
     struct loop *loop;
@@ -20,7 +20,7 @@ struct child_process {
 struct child_program {
     const char *name;
     int fds[CHILD_PROCESS_FDS];
-    loop_fn on_readable; /* of the socket */
+    loop_fn on_readable; /* called when the socket is readable */
     loop_fn on_end;      /* must call child_process_reap() */
     void *userdata;
 };
@@ -35,7 +35,7 @@ int child_process_start(struct child_process *child, struct loop *loop, const st
 void child_process_kill(const struct child_process *child);
 void child_process_close_socket(struct child_process *child);
 
-/* Waits a short time for its end. Call it only after the loop has ended. */
+/* Waits a short time for the child to end. Call it only after the loop has ended. */
 void child_process_await_end(const struct child_process *child);
 
 /* Forgets the child, and does not wait. Returns its wait status, or 0 if it has not ended. */

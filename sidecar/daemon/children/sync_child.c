@@ -18,7 +18,7 @@
 #define SILENCE_NS       (6 * SYNC_REPORT_EVERY_NS)
 #define RESTART_PAUSE_NS NS_PER_S
 #define STEADY_NS        (10 * NS_PER_S) /* a worker that runs this long ends a crash loop */
-#define PUBLISH_NS       (4 * NS_PER_S)  /* the worker does it after 3 s */
+#define PUBLISH_NS       (4 * NS_PER_S)  /* the worker itself publishes unstored changes after 3 s */
 #define DEATHS_MAX       3
 #define REPORTS_MAX      8 /* in one callback */
 
@@ -66,13 +66,16 @@ static void report_sync_note(struct node *n, enum sync_note note, bool alarm, co
     report_note_with_age(n, note, alarm, text, 0);
 }
 
-/* The worker cannot tell the other hosts what it has not stored. It corrects this report once it can. */
+/* Publishes that files are unstored when the worker cannot do so. The worker corrects this report later. */
 static void publish_for_worker(struct node *n, const struct problem *problem)
 {
     struct sync_child *c = &n->sync;
     struct sync_status status = c->report.status;
 
-    if (!status.owner && (status.snapshot != 0 || !n->lease.row.syncs)) /* else no worker has read the head */
+    /*
+     * Report only as the owner of the files, or if the lease syncs files and no worker has read the head yet.
+     */
+    if (!status.owner && (status.snapshot != 0 || !n->lease.row.syncs))
         return;
     status.problem = *problem;
     status.preference = SYNC_PREFER_UNSTORED;
@@ -145,8 +148,8 @@ static void accept_report(struct node *n, const struct sync_report *r)
     c->report.usage = r->usage;
     c->report.published = r->published && c->deaths < DEATHS_MAX;
     /*
-     * A new worker knows nothing yet. The last verdict holds, so that a restart costs no election. In a crash
-     * loop a worker may report "stored", and then die in its first scan.
+     * A new worker knows nothing yet. The last status stays, so that this member remains eligible while its
+     * worker restarts. In a crash loop a worker may report "stored", and then die in its first scan.
      */
     if (c->deaths < DEATHS_MAX &&
         (r->status.state != SYNC_STATE_UNKNOWN || c->report.status.state == SYNC_STATE_UNKNOWN))
@@ -200,7 +203,7 @@ static void log_end(struct node *n, const char *how)
             n->config->name, how);
 }
 
-/* The worker cannot report this itself. */
+/* Reports a worker that is silent or keeps crashing: it cannot report that itself. */
 static void report_outage(struct node *n, const struct problem *problem)
 {
     struct sync_status status = n->sync.report.status;
@@ -309,7 +312,9 @@ static void report_missed_task(struct node *n)
     }
 }
 
-/* R18.13: call before @next replaces the order. */
+/*
+ * R18.13: keeps the result of the last push, which the release records. Call before @next replaces the order.
+ */
 static void track_last_push(struct sync_child *c, const struct lease_sync_order *next)
 {
     if (c->order.task == LEASE_SYNC_FLUSH)
@@ -358,15 +363,15 @@ void sync_child_reload(struct node *n)
     struct sync_child *c = &n->sync;
 
     if (n->config->sync.count == 0) {
-        child_process_close_socket(&c->process); /* its last reports no longer count */
+        child_process_close_socket(&c->process); /* the worker's last reports no longer count */
         accept_report(n, &(struct sync_report){0});
     }
-    c->started_ns = 0; /* no pause, and no error */
+    c->started_ns = 0; /* restart at once, and do not log the kill as an error */
     child_process_kill(&c->process);
     start_if_due(n);
 }
 
-/* An idle worker says goodbye to its server, which logs a warning otherwise. */
+/* Gives an idle worker time to close its database connection. Otherwise the server logs a warning. */
 void sync_child_end(struct node *n)
 {
     struct sync_child *c = &n->sync;

@@ -12,13 +12,13 @@ struct sync_child {
     struct child_process process;
     uint64_t started_ns, heard_ns;
     uint64_t published_ns;         /* when the sidecar last reported unstored files for its worker */
-    struct lease_sync_order order; /* the last one of the core */
-    bool order_due;                /* the worker does not have it yet */
-    struct sync_report report;     /* the last one */
+    struct lease_sync_order order; /* the core's last order */
+    bool order_due;                /* the order is not sent to the worker yet */
+    struct sync_report report;     /* the worker's last report */
     const char *last_push;         /* the result of the last planned stop; NULL: none since the last start */
     bool missed_flush;             /* a planned stop could not store all files, and they are still unstored */
     bool silent;
-    unsigned deaths; /* of workers in a row that did not run for long */
+    unsigned deaths; /* workers in a row that died soon after their start */
 };
 
 void sync_child_init(struct node *node);

@@ -40,8 +40,8 @@
 #define SETUP_RETRY_NS    (2 * NS_PER_S)
 #define PROGRESS_EVERY_NS (250 * NS_PER_MS)
 #define PUBLISH_EVERY_NS  (500 * NS_PER_MS)
-#define USAGE_EVERY_NS    (30 * NS_PER_S) /* and after each write of the files */
-#define GAP_REST_FACTOR   1000            /* the search for a gap takes a thousandth of the time */
+#define USAGE_EVERY_NS    (30 * NS_PER_S) /* the usage is also read after each write of the files */
+#define GAP_REST_FACTOR   1000            /* find_gap() may take a thousandth of the time */
 #define GAP_REST_MAX_NS   (60 * NS_PER_S)
 
 struct sync_worker {
@@ -51,15 +51,15 @@ struct sync_worker {
     struct sync_protocol protocol;
     struct steps steps;
     struct sync_loss loss;
-    struct problem setup_problem; /* with one, only reads work: they show whether syncing is off */
+    struct problem setup_problem; /* if set, only reads run: they show whether syncing is off */
     int fifo_fd;
     size_t first_endpoint;
     struct sync_report sent;
     uint64_t sent_ns, setup_ns, published_ns;
-    uint64_t usage_ns, usage_token; /* of the last read of the usage */
+    uint64_t usage_ns, usage_token; /* the time and the head's token at the last read of the usage */
     struct {
         struct sync_gap found;
-        struct sync_id root; /* of the head at the last search */
+        struct sync_id root; /* the head's root at the last search */
         bool as_owner;
         uint64_t due_ns;
     } gap;
@@ -158,7 +158,7 @@ static void send_note(struct sync_worker *w, enum sync_note note, bool alarm, co
     send_report(w, &report);
 }
 
-/* The defaults of a host that has never led are kept, too. Only an edit of them needs an operator. */
+/* A host that has never led also backs up its default files. They raise an alarm only if they were edited. */
 static void report_backup(struct sync_worker *w)
 {
     const struct disk_kept *kept = &w->steps.kept;
@@ -218,7 +218,7 @@ static void report_notes(struct sync_worker *w, const struct sync_restore *resto
 
 /* ------------------------------------------------------------------ the database */
 
-/* Each failure moves on by one endpoint, so a dead first one does not delay every connection. */
+/* Each failure moves on by one endpoint, so a dead first endpoint does not delay every connection. */
 static enum sync_result connect_store(struct sync_worker *w, struct problem *problem)
 {
     const struct config *c = &w->config;
@@ -262,7 +262,10 @@ static bool has_task(const struct sync_protocol *p)
     return p->order.task != LEASE_SYNC_NONE && p->order.id != p->answered_id;
 }
 
-/* Only at rest, and after a good read: a report must neither delay a task nor pile up in a stall. */
+/*
+ * Publishes this host's status, but only while idle and after a good read. A report must neither delay a task
+ * nor pile up in a stall.
+ */
 static void publish(struct sync_worker *w)
 {
     const struct sync_protocol *p = &w->protocol;
@@ -301,7 +304,10 @@ static enum sync_result load_setup(struct sync_worker *w, struct seal_key *key, 
     return r == SYNC_OK ? disk_new(&w->options.disk, disk, problem) : r;
 }
 
-/* All that was read depends on the key. So the worker ends, and the sidecar starts a new one. */
+/*
+ * All that was read depends on the key. So the worker ends if the key has changed or the setup works again,
+ * and the sidecar starts a new worker.
+ */
 static void exit_if_setup_changed(struct sync_worker *w)
 {
     struct seal_key key = {0};
@@ -336,7 +342,8 @@ static void enter_process(struct sync_worker *w)
     int lock_fd = open(FSIO_PATH(w->config.run_dir, LOCK_FILE), O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     struct pollfd sidecar = {.fd = SYNC_SOCKET_FD};
 
-    if (lock_fd < 0 || flock(lock_fd, LOCK_EX) < 0 || poll(&sidecar, 1, 0) != 0) /* a hang-up: it has died */
+    /* poll() reports a hang-up if the sidecar has died. */
+    if (lock_fd < 0 || flock(lock_fd, LOCK_EX) < 0 || poll(&sidecar, 1, 0) != 0)
         _exit(EXIT_FAILURE);
     const char *fifo = FSIO_PATH(w->config.run_dir, SYNC_FIFO);
 
@@ -422,7 +429,7 @@ static void release_package_if_done(const struct sync_worker *w)
         package_stop_mark(w->config.run_dir, PACKAGE_RELEASED);
 }
 
-/* Passes on all that has happened, after waiting for it until @until_ns. */
+/* Waits for input until @until_ns. Passes orders, commands and file changes to the protocol. */
 static void take_input(struct sync_worker *w, uint64_t until_ns)
 {
     const struct sync_scan *scan = &w->protocol.scan;
@@ -447,8 +454,8 @@ static void take_input(struct sync_worker *w, uint64_t until_ns)
 }
 
 /*
- * After `enable --sync`, a leader keeps a sandbox that may forbid writing the files. That must not end a
- * restore. The controller is stopped now, so the sidecar can restart.
+ * After `enable --sync`, a leader keeps a sandbox that may forbid writing the files. Such a failed write must
+ * not end a restore. The controller is stopped now, so the sidecar can restart.
  */
 static void retry_in_new_sandbox(struct sync_worker *w, const struct sync_step *step, struct sync_outcome *o)
 {
@@ -482,7 +489,10 @@ static void perform(struct sync_worker *w, struct sync_step *step)
     w->resting = w->resting && step->kind == SYNC_READ;
 }
 
-/* New settings start a new worker. So only a new snapshot or a new owner can bring another gap. */
+/*
+ * Looks for a gap: something that file sync would miss or damage (R18.28). New settings start a new worker,
+ * so only a new snapshot or a new owner needs another search.
+ */
 static void find_gap(struct sync_worker *w)
 {
     const struct sync_protocol *p = &w->protocol;

@@ -10,7 +10,7 @@
 
 #define SYNC_PROGRAM "galera-lease-sync"
 
-/* Its descriptors. */
+/* The worker's descriptors. */
 enum {
     SYNC_CONFIG_FD = 3, /* a struct config */
     SYNC_PAUSE_FD,
@@ -20,7 +20,8 @@ enum {
 /* The worker sends one of these bytes to SYNC_PAUSE_FD. The sidecar answers with a struct sync_pause. */
 enum { SYNC_PAUSE_BEGIN, SYNC_PAUSE_END };
 
-#define SYNC_REPORT_EVERY_NS (5 * LEASE_NS_PER_S) /* at least, between two steps */
+/* The worker reports at least this often, but only between two steps. */
+#define SYNC_REPORT_EVERY_NS (5 * LEASE_NS_PER_S)
 
 struct sync_report {
     struct sync_status status;
@@ -28,7 +29,7 @@ struct sync_report {
     bool answered_ok;
     bool corrected; /* see struct sync_edits */
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
-    struct sync_member unstored; /* as the holder or the owner has published it */
+    struct sync_member unstored; /* unstored files, as the holder or the owner has published them */
     struct sync_usage usage;
     bool published; /* the database has this host's report of unstored changes */
 

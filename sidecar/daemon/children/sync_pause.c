@@ -12,7 +12,8 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-#define REST_WAIT_NS (50 * NS_PER_MS) /* a longer system call, such as fsync(), seldom changes a file */
+/* The wait for the freeze to take effect. A longer system call, such as fsync(), seldom changes a file. */
+#define REST_WAIT_NS (50 * NS_PER_MS)
 #define REST_POLL_NS (NS_PER_MS / 5)
 #define SYSTEMD_NS   NS_PER_S
 
@@ -47,7 +48,10 @@ void sync_pause_begin(const char *run_dir, struct sync_pause *pause)
     }
 }
 
-/* The kernel has one flag for all who freeze. So only systemd knows of a `systemctl freeze` in our pause. */
+/*
+ * A cgroup has only one freeze flag, so our thaw also undoes a `systemctl freeze` that came during the pause.
+ * Only systemd still knows of that freeze.
+ */
 static void restore_operators_freeze(const char *run_dir)
 {
     _cleanup_(manager_close) struct manager manager = {.deadline_ns = clocks_boot_ns() + SYSTEMD_NS};
@@ -61,7 +65,7 @@ static void restore_operators_freeze(const char *run_dir)
             manager_has_frozen(&manager, unit.name) <= 0)
             continue;
         cgroup_set_frozen(unit.cgroup, true);
-        if (manager_has_frozen(&manager, unit.name) <= 0) /* it may have been thawed just before */
+        if (manager_has_frozen(&manager, unit.name) <= 0) /* the unit may just have been thawed */
             cgroup_set_frozen(unit.cgroup, false);
     }
 }
