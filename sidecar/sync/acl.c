@@ -7,7 +7,7 @@
 
 #define DEFAULT_WORD "default:"
 
-/* By the bit of the tag. */
+/* Indexed by the bit number of enum acl_tag. */
 static const char *const tag_words[] = {"user:", "user:", "group:", "group:", "mask:", "other:"};
 static const char *const rights_words[] = {":---", ":--x", ":-w-", ":-wx", ":r--", ":r-x", ":rw-", ":rwx"};
 

@@ -13,7 +13,7 @@
 #define ACL_TEXT_SIZE ((size_t)16 << 10)
 #define ACL_NAME_SIZE 256
 
-/* The kernel's numbers, in its order. */
+/* The values and their order are the kernel's. */
 enum acl_tag {
     ACL_TAG_OWNER = 1,
     ACL_TAG_USER = 2,
@@ -44,7 +44,7 @@ bool acl_next(const char **text, struct acl_item *ret);
 /* Sorts @items, and writes their text. False: it is too long. */
 bool acl_format(struct acl_item *items, size_t count, char ret[ACL_TEXT_SIZE]);
 
-/* Would the kernel accept it? */
+/* Would the kernel accept the ACL @text? */
 bool acl_is_valid(const char *text, bool of_directory);
 
 /* The widest mode with which no user gains a right when the ACL is lost. */

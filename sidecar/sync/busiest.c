@@ -6,8 +6,8 @@
 #include "util/utf8.h"
 
 #define DECAY_HOURS     24
-#define DECAY_HOURS_MAX 1000 /* nothing is left by then */
-#define NAME_STEP       64   /* the stored size does not show the length of the name */
+#define DECAY_HOURS_MAX 1000 /* all counts are 0 after this time */
+#define NAME_STEP       64   /* the name is padded to a multiple of this, to hide its length */
 
 static void decay_file(struct busiest_file *file, uint64_t hours)
 {
@@ -85,7 +85,7 @@ size_t busiest_seal(const struct busiest *b, const struct seal_key *key, uint8_t
 
 void busiest_open(const struct seal_key *key, const void *sealed, size_t size, struct busiest *ret)
 {
-    uint8_t plain[BUSIEST_SEALED_MAX] = {0}; /* so the name has an end */
+    uint8_t plain[BUSIEST_SEALED_MAX] = {0}; /* the zeros terminate the name */
     struct wire w = {.data = plain, .size = sizeof plain};
 
     *ret = (struct busiest){0};

@@ -8,9 +8,9 @@
 
 /* Begins as zero. */
 struct busiest {
-    uint64_t hour; /* of the wall clock: the counts have decayed until then */
+    uint64_t hour; /* wall-clock hour of the last decay of the counts */
     struct busiest_file {
-        char path[SYNC_TEXT_SIZE]; /* printable; of a longer path, its end */
+        char path[SYNC_TEXT_SIZE]; /* printable; a long path loses its beginning */
         uint64_t bytes;
         uint64_t weight; /* decides which file leaves a full list */
     } first, files[BUSIEST_FILES];
@@ -24,5 +24,5 @@ void busiest_count(struct busiest *busiest, const struct manifest *manifest, con
 size_t busiest_seal(const struct busiest *busiest, const struct seal_key *key,
                     uint8_t ret[BUSIEST_SEALED_MAX]);
 
-/* What is not authentic gives no file. */
+/* Leaves *@ret empty if @sealed is not authentic. */
 void busiest_open(const struct seal_key *key, const void *sealed, size_t size, struct busiest *ret);

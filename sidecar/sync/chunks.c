@@ -9,7 +9,7 @@
 
 #define BLOCK_SIZE_MAX ((size_t)1 << 20)
 
-/* Single chunks would lie between small allocations that live longer, and those would pin their pages. */
+/* Chunks share large blocks. Otherwise small, long-lived allocations between them would pin their pages. */
 struct chunk_block {
     struct chunk_block *previous;
     size_t size, used;

@@ -37,8 +37,8 @@ const struct chunk *chunks_next(const struct chunks *chunks, const struct chunk 
 /* Where chunks come from. */
 struct chunk_source {
     /*
-     * Adds each of @ids to @into, with authentic data, unless it has that already. It skips chunks that are
-     * missing or damaged: the caller knows whose they are. SYNC_OK, SYNC_RETRY or SYNC_FAILED.
+     * Adds each of @ids to @into, with authentic data, unless @into has that data. Skips missing or damaged
+     * chunks: the caller knows their files. Returns SYNC_OK, SYNC_RETRY or SYNC_FAILED.
      */
     enum sync_result (*fetch)(void *userdata, const struct sync_id *ids, size_t count, struct chunks *into,
                               struct problem *ret_problem);

@@ -21,7 +21,7 @@ static void on_hazard(void *userdata, const struct disk_hazard *hazard)
 void gaps_find_on_disk(const struct disk_settings *settings, struct sync_gap *gap)
 {
     struct sync_gap found = {0};
-    struct problem ignored; /* the scan reports it */
+    struct problem ignored; /* the scan reports the same failure */
 
     if (disk_find_hazards(settings, on_hazard, &found, &ignored) == SYNC_OK || found.text[SYNC_GAP_LINK][0] ||
         found.text[SYNC_GAP_DATABASE][0])

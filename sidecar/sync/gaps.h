@@ -3,7 +3,7 @@
 
 #include "sync/disk/disk.h"
 
-/* For the owner. It walks the synced paths. *@gap stays if the walk fails before it has found one. */
+/* For the owner: walks the synced paths. Leaves *@gap unchanged if the walk fails before it finds a gap. */
 void gaps_find_on_disk(const struct disk_settings *settings, struct sync_gap *gap);
 
 /* For any other host: compares its settings with those of @head. */

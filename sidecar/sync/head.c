@@ -4,10 +4,10 @@
 
 #define FORMAT_VERSION 1
 
-/* One byte of the record. A release reads a value that it does not know as 1: "ran". */
+/* The flags byte of the record. Older releases read an unknown value as 1: "ran". */
 #define RAN_MASK      3u
 #define RAN_AND_KEEPS 2u /* since 0.4.0 */
-#define WITHHELD      4u /* the rest since 0.5.0 */
+#define WITHHELD      4u /* this flag and those below: since 0.5.0 */
 #define CAPTURED      8u
 #define END_SHIFT     4
 

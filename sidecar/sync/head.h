@@ -1,6 +1,6 @@
 #pragma once
 /*
- * What the database and each host remember of the synced files (R18), and the stored forms of it. Pure.
+ * What the database and each host remember of the synced files (R18), and how both are encoded. Pure.
  *
  * The *head* names the newest snapshot and its *owner*, the host of the last start. Each start and each push
  * gives it a higher *position*. A host's *record* has the position that this host wrote last.
@@ -30,7 +30,7 @@ struct sync_head {
     struct sync_id owner, root;
     struct sync_lineage lineage;
     uint64_t proven;        /* the last whole snapshot with a healthy minute after it; 0: none */
-    uint64_t restore_epoch; /* requests from earlier epochs are void: a replay must not repeat one */
+    uint64_t restore_epoch; /* restore requests from earlier epochs are ignored, against replays */
     uint64_t stored_s;      /* wall time of the snapshot; for retention and display */
     bool torn;              /* the files kept changing while they were read */
 };
@@ -43,29 +43,28 @@ struct sync_selection {
 
 /* An operator asks the next start to apply an older snapshot. */
 struct sync_restore {
-    uint64_t epoch, number; /* the lease's epoch at that time; number 0: no request */
+    uint64_t epoch, number; /* the lease's epoch at the request, and the snapshot; number 0: no request */
     struct sync_id root;
     struct sync_selection only;
 };
 
 /* How the last controller on this host has ended (R24). The record stores these numbers. */
 enum sync_end {
-    SYNC_END_OTHER = 0,   /* it runs, the lease or the host was lost, or its last push has failed */
+    SYNC_END_OTHER = 0,   /* it still runs, the lease or host was lost, or the last push failed */
     SYNC_END_FAILED = 1,  /* its start or its run has failed */
     SYNC_END_FLUSHED = 2, /* a planned stop has stored all that it left */
 };
 
 struct sync_record {
-    struct sync_id host;        /* random */
-    uint64_t machine;           /* on another machine the record is a copy, and gets a new id */
+    struct sync_id host; /* this host's random id */
+    uint64_t machine;    /* identifies the machine; a record copied to another one gets a new host id */
     struct sync_lineage stored; /* of the last head that we know we wrote */
-    struct sync_position sent;  /* the highest that we may have written: saved before each write */
-    uint64_t push_epoch;        /* the start of this epoch was healthy, or had a planned stop */
+    struct sync_position sent;  /* the highest position that we may have written; saved before each write */
+    uint64_t push_epoch;        /* the epoch that may push: its start was healthy, or had a planned stop */
     bool applying;              /* the synced paths may be half-applied */
-    bool ran;                   /* a controller may have changed them since they were last set aside */
-    bool forked;                /* they were set aside, because the head does not descend from them */
-    bool keeps; /* a controller ran well on them, or an operator chose them: failed starts do not replace them
-                 */
+    bool ran;                   /* a controller may have changed the files since their last backup */
+    bool forked;                /* the files were backed up, because the head does not descend from them */
+    bool keeps;    /* failed starts do not replace our files: they ran well, or an operator chose them */
     bool withheld; /* a package has stopped the controller, and no start has been good since (R25) */
     bool captured; /* ... and the head has all that this controller left */
     enum sync_end end;
@@ -74,16 +73,16 @@ struct sync_record {
 /* An operator has named this host as the source of the files. */
 struct sync_seed {
     bool present;
-    bool replace;   /* of all paths; else only of those that the head lacks */
-    uint64_t epoch; /* of the lease at that time: the seed is void once another member has led */
-    uint64_t id;    /* tells it from the seed before it */
+    bool replace;   /* seeds all paths; false: only those that the head lacks */
+    uint64_t epoch; /* the lease's epoch at the request; the seed expires once another member has led */
+    uint64_t id;    /* distinguishes this seed from the previous one */
 };
 
 enum sync_head_state { SYNC_HEAD_NONE, SYNC_HEAD_VALID, SYNC_HEAD_WRONG_KEY, SYNC_HEAD_DAMAGED };
 
 struct sync_good_start {
     uint64_t epoch;
-    uint64_t number; /* of the snapshot with which it began. If that is not known, an earlier one; 0: none */
+    uint64_t number; /* the snapshot with which the start began, or an earlier one if unknown; 0: none */
 };
 
 /* The table file_start (R24). It is not authenticated: it can make no host apply anything. */
@@ -94,12 +93,12 @@ struct sync_starts {
 
 /* One read of the database. */
 struct sync_stored {
-    uint64_t epoch;    /* that the guard accepts */
+    uint64_t epoch;    /* the epoch that the guard accepts */
     bool other_holder; /* that epoch is another member's */
     bool closed;       /* syncing was turned off, or the lease was retired */
     enum sync_head_state state;
     struct sync_head head;       /* zero unless it is valid */
-    struct sync_restore restore; /* authentic, but may be void */
+    struct sync_restore restore; /* authentic, but may be outdated: see sync_restore_pending() */
     struct sync_starts starts;
 };
 

@@ -100,8 +100,7 @@ enum sync_result local_save_record(const char *state_dir, const struct sync_reco
     return write_file(state_dir, RECORD_FILE, data, w.at, problem);
 }
 
-/* The first line is "all EPOCH" or "new EPOCH". A second one only makes the text unique. Empty: it is spent.
- */
+/* Line 1 is "all EPOCH" or "new EPOCH". Line 2 only makes the text unique. An empty file is a used seed. */
 enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, struct problem *problem)
 {
     const char *path = FSIO_PATH(state_dir, SEED_FILE);
@@ -164,7 +163,7 @@ enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct prob
         r = local_load_seed(state_dir, &seed, problem);
     if (r != SYNC_OK || (seed.present && seed.id != id))
         return r;
-    /* A spent seed must not come back after a power cut. */
+    /* A used seed must not come back after a power cut. */
     return write_file(state_dir, SEED_FILE, "", 0, problem);
 }
 

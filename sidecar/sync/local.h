@@ -28,10 +28,10 @@ enum sync_result local_load_record(const char *state_dir, struct sync_record *re
 enum sync_result local_save_record(const char *state_dir, const struct sync_record *record,
                                    struct problem *ret_problem);
 
-/* A damaged or unreadable seed is a failure, and is not present. */
+/* Fails for a damaged or unreadable seed, and leaves ret->present false. */
 enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, struct problem *ret_problem);
 
-/* Durably, with a new id. */
+/* Saves @seed durably, with a new id. */
 enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *seed,
                                  struct problem *ret_problem);
 

@@ -9,7 +9,7 @@
 
 #define BOOT_NS 1 /* the earliest time: 0 means none */
 
-/* An ordinary push waits for a moment, and has no problem. The report warns by the same rule. */
+/* Is the head outdated? A short wait without a problem is normal. The lease report uses the same rule. */
 static bool is_old(const struct store_loss *loss)
 {
     return loss->owner.unstored && (loss->owner.problem[0] || loss->span_ms >= SYNC_SUMMARY_LATE_MS);

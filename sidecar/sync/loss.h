@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Carries what an owner has not stored beyond the end of its worker: to its next worker, and to the next
- * start on another host (R18). Both learn it from the owner's report in the database. It performs no I/O.
+ * Tracks the changes that an owner had not stored when its worker ended (R18). Its next worker, and the next
+ * start on another host, learn of them from the owner's report in the database. Performs no I/O.
  */
 
 #include "sync/protocol.h"
@@ -10,17 +10,17 @@
 /* Begins as zero. */
 struct sync_loss {
     bool has_read;
-    uint64_t before_boot_ns; /* the part of an inherited age that the boot clock cannot count */
+    uint64_t before_boot_ns; /* how long the unstored changes had waited before this boot */
 
-    /* The files of the start with this epoch are old; 0: no such start. */
+    /* The start that applies an outdated snapshot, and that snapshot. Epoch 0: no such start. */
     uint64_t epoch, snapshot;
     struct sync_member owner;
 };
 
-/* After each good read. */
+/* Call after each successful store_read(). */
 void loss_note_read(struct sync_loss *loss, struct sync_protocol *protocol, const struct store *store);
 void loss_amend_status(const struct sync_loss *loss, struct sync_status *status);
 
-/* Returns the age of the files, once, when a start has got old ones. Otherwise 0. */
+/* After a start on outdated files, returns their age in ms, once. Otherwise returns 0. */
 uint64_t loss_take_alarm(struct sync_loss *loss, const struct sync_protocol *protocol,
                          struct problem *ret_text);

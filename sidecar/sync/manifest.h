@@ -2,8 +2,8 @@
 /*
  * A manifest lists one snapshot: the synced paths, the excluded patterns, and each entry below those paths.
  *
- * It is stored as chunks. *Pages* hold its encoded text, and end at entries that their path picks. So a small
- * change gives one new page. The *root* chunk lists the pages. Equal trees give equal roots.
+ * It is stored as chunks. *Pages* hold its encoded text, and the hash of an entry's path decides where a page
+ * ends. So a small change gives one new page. The *root* chunk lists the pages. Equal trees give equal roots.
  */
 
 #include "sync/chunks.h"
@@ -16,12 +16,12 @@ struct manifest_entry {
     enum manifest_kind kind;
     uint32_t mode;
     char *user, *group; /* the name, or the number if it has none */
-    char *acl;          /* see acl.h; empty: none; NULL: not recorded, as by 0.3.0 */
-    int64_t mtime_s;    /* of a file */
+    char *acl;          /* see acl.h; empty: none; NULL: not recorded (the format of 0.3.0) */
+    int64_t mtime_s;    /* files only */
     uint32_t mtime_ns;
-    uint64_t size;          /* of a file */
-    char *target;           /* of a link */
-    struct sync_id *chunks; /* of a file: each but the last has the same size */
+    uint64_t size;          /* files only */
+    char *target;           /* links only */
+    struct sync_id *chunks; /* files only; all chunks but the last have the same size */
     size_t chunk_count;
 };
 
@@ -31,12 +31,12 @@ struct manifest {
     size_t path_count, exclude_count;
     struct manifest_entry *entries; /* sorted: a directory comes directly before its contents */
     size_t entry_count;
-    bool has_access;                /* it records all ACLs, and the directories above its paths */
+    bool has_access;                /* all ACLs, and the directories above the synced paths, are recorded */
     struct manifest_entry *parents; /* sorted: those directories, except root's with mode 0755 */
     size_t parent_count;
     uint64_t files, bytes; /* files and links; the sum of their sizes */
     struct sync_id root;
-    struct chunks pages; /* with the root chunk, and with their data */
+    struct chunks pages; /* the pages and the root chunk, with their data */
 };
 
 void manifest_deinit(struct manifest *manifest); /* leaves it empty */
@@ -54,14 +54,14 @@ enum sync_result manifest_load(const struct sync_id *root, const struct chunk_so
 /* Adds the ids and sizes of all that the snapshot needs: root, pages and contents. False: no memory. */
 bool manifest_list_chunks(const struct manifest *manifest, struct chunks *into);
 
-/* Does it hold something that 0.3.0 cannot read? */
+/* Does @manifest have ACLs or parents, which 0.3.0 cannot read? */
 bool manifest_needs_new_form(const struct manifest *manifest);
 
-/* Drops that, and gives it a new root. Narrows each mode so that no user gains by the loss of an ACL. */
+/* Drops ACLs and parents, and computes a new root. Narrows each mode so that no user gains by a lost ACL. */
 enum sync_result manifest_use_old_form(struct manifest *manifest, const struct seal_key *key,
                                        struct problem *ret_problem);
 
-/* The same paths, excludes and entries? The roots may still differ, by their form or by the parents. */
+/* The same paths, excludes and entries? The roots may still differ, by their format or by the parents. */
 bool manifest_same_files(const struct manifest *a, const struct manifest *b);
 
 /* The first file with the chunk @id; NULL: none. */

@@ -10,7 +10,8 @@
  *   common   path, mode:2, user, group
  *   text     length:2, bytes without a NUL
  *
- * A first exclude of "/" matches no path. It says that the manifest has all access: no 'A' then means no ACL.
+ * A first exclude of "/" matches no path. It says that the manifest records all ACLs: no 'A' then means no
+ * ACL.
  *
  * 'U' and 'A' make the *new form*, which 0.3.0 cannot read. It has the same version on purpose. After a
  * downgrade, 0.3.0 takes it for damaged: it prunes such a snapshot, and an owner stores its files again. A
@@ -324,7 +325,7 @@ static bool get_record(struct wire *w, const struct manifest *m, struct manifest
                         acl_is_valid(ret->acl, ret->entry.kind == MANIFEST_DIRECTORY));
 }
 
-/* It may have any path: an apply looks up only those that are above its own synced paths. */
+/* A parent may have any path: an apply looks up only the parents above its own synced paths. */
 static enum sync_result parse_parent(struct wire *w, struct manifest *m, struct problem *problem)
 {
     struct manifest_record record;
@@ -422,7 +423,7 @@ static enum sync_result fetch_pages(const struct loader *l, const struct sync_id
     return r;
 }
 
-/* @root is at its first item. */
+/* The read position of @root is at the start of its list of pages. */
 static enum sync_result load_pages(const struct loader *l, struct wire root, size_t count)
 {
     _cleanup_(freep) struct sync_id *ids = sync_array(count, sizeof *ids);

@@ -1,5 +1,5 @@
 #pragma once
-/* Builds and encodes manifests. For the disk's side and its tests. */
+/* Builds and encodes manifests. For sync/disk and its tests. */
 
 #include <limits.h>
 
@@ -7,8 +7,8 @@
 #include "sync/manifest.h"
 #include "sync/wire.h"
 
-#define MANIFEST_CHUNK_SIZE      ((size_t)32 << 10) /* of a file's chunks */
-#define MANIFEST_SIZE_MAX        ((size_t)8 << 20)  /* of all pages */
+#define MANIFEST_CHUNK_SIZE      ((size_t)32 << 10) /* files are split into chunks of this size */
+#define MANIFEST_SIZE_MAX        ((size_t)8 << 20)  /* bytes of all pages together */
 #define MANIFEST_DEPTH_MAX       100                /* components below a synced path */
 #define MANIFEST_OWNER_SIZE      256
 #define MANIFEST_FILE_MODES      01777U /* no setuid, no setgid */
@@ -62,13 +62,13 @@ static inline size_t manifest_chunk_size(const struct manifest_entry *file, size
                                          : (size_t)file->size - index * MANIFEST_CHUNK_SIZE;
 }
 
-/* The kind, and the bytes or the target. */
+/* Compares the kind, and a file's bytes or a link's target. */
 bool manifest_same_content(const struct manifest_entry *a, const struct manifest_entry *b);
 
-/* The mode, the user, the group, and the ACL if both record it. */
+/* Compares the mode, the user, the group, and the ACL if both entries record it. */
 bool manifest_same_access(const struct manifest_entry *a, const struct manifest_entry *b);
 
-/* All but the path. */
+/* Compares all fields but the path. */
 bool manifest_same_entry(const struct manifest_entry *a, const struct manifest_entry *b);
 
 /* ------------------------------------------------------------------ the format */
@@ -77,7 +77,7 @@ bool manifest_same_entry(const struct manifest_entry *a, const struct manifest_e
 enum sync_result manifest_encode(struct manifest *manifest, const struct seal_key *key,
                                  struct problem *ret_problem);
 
-/* An entry with room for its texts. Its chunks point into the wire. */
+/* An entry with room for its texts. Its chunks point into the buffer that was decoded. */
 struct manifest_record {
     struct manifest_entry entry;
     char path[PATH_MAX], target[PATH_MAX], user[MANIFEST_OWNER_SIZE], group[MANIFEST_OWNER_SIZE];

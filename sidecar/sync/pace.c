@@ -3,15 +3,15 @@
 #include "core/message.h"
 #include "util/macro.h"
 
-/* A full burst and ten minutes at this rate are less than ten minutes at 256 KB/s. */
+/* In ten minutes, a full burst plus this rate average less than 256 KB/s. */
 #define RATE_BYTES_PER_S (128 * UINT64_C(1024))
 #define BURST_NS         (580 * LEASE_NS_PER_S)
-#define COMMIT_BYTES     2048 /* besides the chunks */
+#define COMMIT_BYTES     2048 /* the cost of a commit without its chunks */
 
 /*
  * Each snapshot of a growing log sends its last chunk and a page of the manifest again, and other nodes log
- * both once more when they are deleted. So a larger snapshot gets a longer gap, which keeps that below 2 GB a
- * day. The longest gap keeps the loss below 3 s.
+ * both once more when they are deleted. So a larger snapshot gets a longer gap, which keeps this volume below
+ * 2 GB a day. The longest gap keeps the loss below 3 s.
  */
 #define GAP_BYTES_PER_S (8 * UINT64_C(1024))
 #define GAP_MIN_NS      (1100 * LEASE_NS_PER_MS)

@@ -4,11 +4,11 @@
 #include <stdint.h>
 
 struct sync_pace {
-    uint64_t paid_until_ns; /* the rate is used up until then */
-    uint64_t busy_until_ns; /* the gaps after the recent snapshots add up to then */
+    uint64_t paid_until_ns; /* when the bytes sent so far are paid for, at the allowed rate */
+    uint64_t busy_until_ns; /* when the delays after the recent snapshots end, added up */
 };
 
-/* From when a snapshot that sends @bytes may be stored. */
+/* The earliest time at which a snapshot that sends @bytes may be stored. */
 uint64_t pace_allowed_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t now_ns);
 void pace_note_commit(struct sync_pace *pace, uint64_t bytes, uint64_t now_ns);
 

@@ -6,9 +6,9 @@
 #define SYNC_PAUSE_MAX_NS (250 * LEASE_NS_PER_MS)
 
 enum sync_pause_result {
-    SYNC_PAUSE_NONE,       /* none was asked for, it must wait, or it has proved nothing */
+    SYNC_PAUSE_NONE,       /* no pause was requested, it must wait, or it has proved nothing */
     SYNC_PAUSE_IMPOSSIBLE, /* pauses are turned off, or there is nothing that we can pause */
-    SYNC_PAUSE_MISSED,     /* the controller did not rest during the whole read */
+    SYNC_PAUSE_MISSED,     /* the controller was not paused for the whole read */
     SYNC_PAUSE_HELD,
 };
 

@@ -10,7 +10,7 @@
 __attribute__((format(printf, 3, 4))) void sync_describe(struct problem *problem, const char *remedy,
                                                          const char *format, ...);
 
-/* The same for a step that has failed. Returns SYNC_FAILED. */
+/* Like sync_describe(), and returns SYNC_FAILED. */
 __attribute__((format(printf, 3, 4))) enum sync_result sync_fail(struct problem *problem, const char *remedy,
                                                                  const char *format, ...);
 

@@ -14,7 +14,7 @@ enum sync_plan protocol_plan(const struct sync_record *r, const struct sync_seed
     bool valid = s->state == SYNC_HEAD_VALID;
     bool went_back = sync_position_before(sync_lineage_end(&s->head.lineage), ours);
 
-    if (r->applying) /* these files are worth nothing */
+    if (r->applying) /* half-applied files must not be used or stored */
         return valid && !went_back ? SYNC_PLAN_APPLY : SYNC_PLAN_REFUSE;
     if (seed->present && (seed->replace || s->closed || s->state == SYNC_HEAD_NONE))
         return SYNC_PLAN_SEED;
@@ -59,7 +59,7 @@ struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_p
                              .seeds = plan == SYNC_PLAN_SEED,
                              .ends_restore = plan == SYNC_PLAN_SEED || plan == SYNC_PLAN_RESEED};
 
-    /* A seed has ancestors, too. A host that is none of them backs up its files. */
+    /* A seed keeps a lineage, too. A host whose record is not in that lineage backs up its files. */
     if (sync_position_before(head_position(p), sync_lineage_end(&r->stored)))
         step.head.lineage = r->stored;
     if (snapshot) {
@@ -73,7 +73,7 @@ struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_p
     return step;
 }
 
-/* The answer may be lost. So the record must first say that this position can be ours. */
+/* The commit's answer may be lost. So the record must first say that this position can be ours. */
 struct sync_step protocol_send_commit(struct sync_protocol *p, struct sync_step step)
 {
     struct sync_record *r = &p->record;
@@ -162,13 +162,13 @@ static struct sync_step plan_start(struct sync_protocol *p)
     return NOTHING;
 }
 
-/* The files on the disk are those to start with. */
+/* Moves the head, once the disk has the files that the controller will start with. */
 static struct sync_step finish_start(struct sync_protocol *p)
 {
     struct sync_start *t = &p->start;
     bool own_files = t->plan == SYNC_PLAN_SEED || t->plan == SYNC_PLAN_RESEED;
 
-    if (t->plan == SYNC_PLAN_APPLY && p->stored.closed) { /* it only completed an interrupted apply */
+    if (t->plan == SYNC_PLAN_APPLY && p->stored.closed) { /* syncing is off: we only finished an apply */
         t->phase = SYNC_START_PLAN;
         p->record.applying = false;
         return save_record(p);
@@ -257,7 +257,7 @@ static struct sync_step check_if_due(const struct sync_protocol *p, enum sync_pl
     return (struct sync_step){.kind = plan == SYNC_PLAN_KEEP ? SYNC_CHECK_OWN : SYNC_CHECK_HEAD};
 }
 
-/* Our own claim may have followed already. Then only the head shows it. */
+/* Has another member led since the seed? If we have claimed the lease after it, only the head shows that. */
 static bool other_led_since_seed(const struct sync_protocol *p)
 {
     const struct sync_stored *s = &p->stored;
@@ -311,10 +311,10 @@ static uint64_t next_wakeup_ns(const struct sync_protocol *p)
     return p->scan.due_ns > p->now_ns ? min_u64(wake_ns, p->scan.due_ns) : wake_ns;
 }
 
-/* A fast writer delays each of its pushes. That is one alarm. */
+/* Raises an alarm for changes that stay unstored. Repeated delays by the rate limit raise only one. */
 static void alarm_if_blocked(struct sync_protocol *p)
 {
-    if (p->order.stalled && p->blocked_since_ns != 0) /* a schema change is routine */
+    if (p->order.stalled && p->blocked_since_ns != 0) /* a stall, as in a schema change, is routine */
         p->blocked_since_ns = p->now_ns;
     p->rate_noted = p->rate_noted && (p->rate_limited || p->now_ns < p->pace.paid_until_ns);
     if (p->blocked_since_ns == 0 || p->now_ns - p->blocked_since_ns < UNSTORED_ALARM_NS ||

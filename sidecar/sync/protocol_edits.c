@@ -11,13 +11,13 @@
 #define EDITING_NS       (300 * SYNC_MS) /* an editor needs several writes */
 #define SEARCH_SOON_NS   (2 * SYNC_S)
 #define SEARCH_EVERY_NS  (40 * SYNC_S)
-#define SEARCH_RARELY_NS (600 * SYNC_S) /* a watch reports each change */
+#define SEARCH_RARELY_NS (600 * SYNC_S) /* when inotify reports each change */
 #define BETWEEN_TRIES_NS                                                                                     \
     (3 * SYNC_S) /* a program that keeps writing here must not end each back-off at once */
 #define OTHERS_GO_FIRST_NS (2 * SYNC_S)
 #define EXTRA_TRIES_MAX    3
 
-/* A start has taken the head since the last good one. It may still be under way. */
+/* Has a start moved the head since the last good start? The newer start may still be under way. */
 static bool starts_fail(const struct sync_protocol *p)
 {
     return p->stored.starts.recorded && p->stored.starts.last.epoch < head_position(p).epoch;
@@ -54,13 +54,13 @@ bool protocol_may_keep(const struct sync_record *record, const struct sync_seed 
            may_correct(&p);
 }
 
-/* This host keeps its files only as its controller has left them. */
+/* Would an edit make this host give up its own files (R24.3)? */
 static bool keeps_if_unedited(const struct sync_protocol *p)
 {
     return p->record.end != SYNC_END_FAILED && current_plan(p) == SYNC_PLAN_APPLY && p->record.keeps;
 }
 
-/* The owner stores its changes, unless its start has failed. */
+/* Does this host search for edits? The owner does so only while starts fail: else it stores its changes. */
 static bool searches(const struct sync_protocol *p, enum sync_plan plan)
 {
     return p->order.stopped && !p->record.applying &&
@@ -77,7 +77,7 @@ struct sync_step protocol_find_edits(const struct sync_protocol *p)
         .suspects_since = starts_fail(p) && p->stored.starts.by_all ? p->stored.starts.last.number : 0};
 }
 
-/* The edit may be newer than the last search. */
+/* Must a start search for edits first? An edit may be newer than the last search. */
 bool protocol_start_needs_search(const struct sync_protocol *p)
 {
     return !p->start.searched && head_position(p).epoch != p->order.epoch && searches(p, current_plan(p)) &&
@@ -93,21 +93,21 @@ struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_p
         e->corrected = e->failing = false;
         e->correct_ns = 0;
     }
-    if (!starts_fail(p) || !only_failed_starts_followed(p)) /* these outlast each try */
+    if (!starts_fail(p) || !only_failed_starts_followed(p)) /* the counts span all failed starts */
         e->touched = e->extra_tries = 0;
     if (!starts_fail(p) || (plan != SYNC_PLAN_APPLY && plan != SYNC_PLAN_KEEP))
         e->suspects = (struct sync_suspects){0};
     e->corrected = e->corrected || (e->correct_ns != 0 && p->now_ns >= e->correct_ns);
-    /* A seed is an operator's correction, too. The next try of another member would make it void. */
+    /* A seed counts as a correction, too. Otherwise another member's next start would invalidate it. */
     e->corrected = e->corrected || (plan == SYNC_PLAN_SEED && p->order.stopped);
-    /* The leader may have got the same change. */
+    /* Search again after a new head: the leader may have got the same edit. */
     bool new_head = e->names.count + e->suspects.since > 0 && !sync_id_equal(&e->root, &p->stored.head.root);
 
     if (new_head || (may_correct(p) && !e->failing))
         e->due_ns = min_u64(e->due_ns, e->rested_ns);
-    if (e->changed && needs_set_aside(p, plan) && may_correct(p)) /* a correction needs no alarm */
+    if (e->changed && needs_set_aside(p, plan) && may_correct(p)) /* a correction needs no backup alarm */
         e->due_ns = 0;
-    /* Once a start has its answer, its controller may run before the next order arrives. */
+    /* No search during a task: once a start is answered, its controller may run before the next order. */
     return searches(p, plan) && p->order.task == LEASE_SYNC_NONE && !p->order.stalled &&
                    p->now_ns >= e->due_ns
                ? protocol_find_edits(p)
@@ -133,15 +133,17 @@ static void accept_correction(struct sync_protocol *p, const struct sync_found_e
     if (found->digest != 0 && (found->digest != e->digest || !e->failing)) {
         e->correct_ns = max_u64(p->now_ns, e->tried_ns + BETWEEN_TRIES_NS);
     } else if (p->record.keeps && (found->touched & ~e->touched) != 0 && e->extra_tries < EXTRA_TRIES_MAX) {
-        /* A correction during our start may have come too late for it. A controller writes the same files
-         * each time. */
+        /*
+         * A file changed during our failed start: maybe a correction that came too late, so try again. Each
+         * file counts once, because a controller writes the same files at each start.
+         */
         e->correct_ns = p->now_ns + OTHERS_GO_FIRST_NS;
         e->extra_tries++;
     }
     e->touched |= found->touched;
 }
 
-/* If the search fails, as above the limits, only the watch tells of an edit. */
+/* If the search fails, for example because the files exceed the limits, only inotify shows an edit. */
 void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o, uint64_t began_ns)
 {
     struct sync_edits *e = &p->edits;
@@ -175,7 +177,7 @@ void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o,
     p->start.searched = preparing(p);
 }
 
-/* A start has taken the head: it has replaced the edits, or it tries them. */
+/* A start has moved the head. It has either replaced the edited files, or runs on them. */
 void protocol_forget_edits(struct sync_protocol *p)
 {
     struct sync_edits *e = &p->edits;
@@ -202,7 +204,7 @@ void protocol_describe_edits(const struct sync_protocol *p, struct sync_status *
     if (current_plan(p) != SYNC_PLAN_APPLY || protocol_keeps_own(p))
         return;
     status->edited = e->names;
-    status->edited_digest = e->named_digest + p->record.sent.epoch; /* an edit may be made again */
+    status->edited_digest = e->named_digest + p->record.sent.epoch; /* a repeated edit counts as new */
     if (e->problem.reason[0] && status->fit) {
         status->edited = (struct sync_names){.count = 1};
         status->edited_digest++;

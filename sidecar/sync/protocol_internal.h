@@ -80,7 +80,7 @@ static inline bool needs_set_aside(const struct sync_protocol *p, enum sync_plan
            !protocol_keeps_own(p);
 }
 
-/* Another member may have the same number: after lost commits, or if our record is a copy of its own. */
+/* Another member may have the same epoch: after lost commits, or if our record is a copy of its own. */
 static inline bool is_our_epoch(const struct sync_protocol *p, uint64_t epoch)
 {
     return epoch != 0 && epoch == p->stored.epoch && !p->stored.other_holder;

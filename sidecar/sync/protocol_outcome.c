@@ -8,10 +8,10 @@
 #define RETRY_NS          (500 * SYNC_MS)
 #define FAILED_PAUSE_NS   (2 * SYNC_S)
 #define BACKUP_RETRY_NS   (10 * SYNC_S)
-#define UNFIT_NS          (60 * SYNC_S) /* after a failed start */
-#define PUBLISH_AFTER_NS  (3 * SYNC_S)  /* a usual push ends sooner */
+#define UNFIT_NS          (60 * SYNC_S) /* how long a failed start makes this member unfit */
+#define PUBLISH_AFTER_NS  (3 * SYNC_S)  /* changes are reported as unstored after this time */
 #define SCAN_EVERY_MAX_NS (10 * SYNC_S)
-#define RESCAN_NS         (2 * SYNC_S) /* after a snapshot: no event tells that writes through mmap() go on */
+#define RESCAN_NS         (2 * SYNC_S) /* after a snapshot: inotify misses further writes through mmap() */
 
 static const struct problem no_problem;
 
@@ -20,7 +20,7 @@ void protocol_init(struct sync_protocol *p, const struct sync_record *record, ui
     *p = (struct sync_protocol){.record = *record, .proof_ns = proof_ns, .needs_causal_read = true};
 }
 
-/* ------------------------------------------------------------------ what is passed on */
+/* ------------------------------------------------------------------ input from the caller */
 
 /* Forgets all that was decided from an earlier read or scan. */
 static void start_over(struct sync_protocol *p)
@@ -33,7 +33,7 @@ static void start_over(struct sync_protocol *p)
     p->pause_until_ns = 0;
 }
 
-/* The first end of a start counts: a follower's failing check looks like a crash, too. */
+/* Records only the controller's first end after a start: a follower's failing check looks like a crash. */
 static void record_end(struct sync_protocol *p, enum sync_end end)
 {
     if (p->record.end != SYNC_END_OTHER || !p->record.ran)
@@ -53,7 +53,7 @@ void protocol_set_order(struct sync_protocol *p, const struct lease_sync_order *
         p->flush_ns =
             new_task && order->task != LEASE_SYNC_PREPARE ? now_ns : max_u64(p->request_ns, p->capture_ns);
     }
-    if (p->order.stalled && !order->stalled) /* changes may have waited for that */
+    if (p->order.stalled && !order->stalled) /* the write stall is over: scan for changes made during it */
         p->scan.due_ns = min_u64(p->scan.due_ns, p->scan.rested_ns);
     if (!order->healthy)
         p->candidate = 0;
@@ -87,7 +87,7 @@ void protocol_note_unstored(struct sync_protocol *p, uint64_t since_ns)
         p->unstored_since_ns = since_ns;
 }
 
-/* A change that is passed on after a step may be as old as that step. */
+/* A change that is reported after a step may have happened when that step began. */
 void protocol_note_change(struct sync_protocol *p, uint64_t now_ns)
 {
     protocol_note_edit(p, now_ns);
@@ -173,7 +173,7 @@ static bool same_stored(const struct sync_stored *a, const struct sync_stored *b
            sync_id_equal(&a->head.root, &b->head.root);
 }
 
-/* A node that lags shows an older head. So a plain read counts only if nothing follows from it. */
+/* A node that lags shows an older head. So a non-causal read counts only if it changes no decision. */
 static bool plain_read_counts(const struct sync_protocol *p, const struct sync_stored *s)
 {
     return same_stored(&p->stored, s) ||
@@ -226,7 +226,7 @@ static void apply_read(struct sync_protocol *p, const struct sync_step *step, co
     if (sync_record_owns(&p->record, s))
         record_own_head(p);
     else
-        p->candidate = 0; /* it may be lost */
+        p->candidate = 0; /* the snapshot that was to be proven may be lost */
     note_regression(p);
 }
 
@@ -250,7 +250,7 @@ static void note_fork(struct sync_protocol *p)
     p->record.forked = p->record_dirty = true;
 }
 
-/* At rest the scans use a quarter of a percent of a core. Without a watch they must find each change. */
+/* At rest the scans use a quarter of a percent of a core. Without inotify they must find each change. */
 static void apply_scan(struct sync_protocol *p, const struct sync_step *step, const struct sync_outcome *o,
                        uint64_t began_ns)
 {
@@ -272,7 +272,7 @@ static void apply_scan(struct sync_protocol *p, const struct sync_step *step, co
         p->start.phase = SYNC_START_SCANNED;
 }
 
-/* The scan waits, and not the commit: so nothing is read or paused between two snapshots. */
+/* Delays the next scan, not its commit, so that nothing is read or paused between two snapshots. */
 static void rest_after_snapshot(struct sync_protocol *p)
 {
     struct sync_scan *c = &p->scan;
@@ -288,7 +288,7 @@ static void apply_commit(struct sync_protocol *p, const struct sync_step *step, 
     protocol_open_verdict(p, step);
     if (step->epoch != head_position(p).epoch || current_plan(p) != SYNC_PLAN_KEEP)
         protocol_forget_edits(p);
-    if (preparing(p)) /* what the watch saw before is not an unstored change of this start */
+    if (preparing(p)) /* earlier inotify events are no unstored changes of this start */
         p->scan.change_ns = 0;
     p->record.keeps = p->record.keeps || step->snapshot;
     if (step->seeds)
@@ -367,7 +367,7 @@ static void apply_success(struct sync_protocol *p, const struct sync_step *step,
     }
 }
 
-/* A request that cannot be met must not keep the lease without a leader. */
+/* A restore request that fails must not leave the lease without a leader. */
 static void apply_start_failure(struct sync_protocol *p, const struct sync_step *step,
                                 const struct sync_outcome *o)
 {
@@ -381,7 +381,7 @@ static void apply_start_failure(struct sync_protocol *p, const struct sync_step 
                sync_restore_pending(&p->stored)) {
         t->head_damaged = true;
     } else if (step->kind == SYNC_CHECK_OWN && current_plan(p) == SYNC_PLAN_APPLY) {
-        p->record.keeps = false; /* the head brings a vanished directory back */
+        p->record.keeps = false; /* applying the head restores a vanished directory */
         t->searched = true;
     } else {
         protocol_fail_start(p, &o->problem);
@@ -425,13 +425,13 @@ void protocol_done(struct sync_protocol *p, const struct sync_step *step, const 
 
     p->step_began_ns = began_ns;
     p->now_ns = now_ns;
-    if (o->result != SYNC_OK) /* the time of an outage is no time in which the files kept changing */
+    if (o->result != SYNC_OK) /* an outage must not count towards TORN_AFTER_NS */
         p->scan.first_ns = 0;
     if (o->result == SYNC_OK) {
         apply_success(p, step, o, began_ns);
     } else if (o->result == SYNC_RETRY || step->kind == SYNC_READ) {
         p->store_problem = o->problem;
-        if (p->rate_limited) /* the limit is no longer the cause */
+        if (p->rate_limited) /* the rate limit no longer causes the delay */
             p->problem = no_problem;
         p->rate_limited = false;
         p->failures += step->kind == SYNC_COMMIT;
@@ -466,7 +466,7 @@ const struct problem *protocol_refusal(const struct sync_protocol *p)
     return p->record.applying ? &half_applied : ADVISED_PROBLEM(damaged);
 }
 
-/* Why this member must not be elected; NULL: it may. */
+/* Why this member is not eligible; NULL: it is eligible. */
 static const struct problem *find_obstacle(const struct sync_protocol *p, enum sync_plan plan)
 {
     static const struct problem unchecked = {"The stored files have not been checked yet", ""};
@@ -527,7 +527,7 @@ void protocol_status(const struct sync_protocol *p, struct sync_status *ret)
     enum sync_plan plan = current_plan(p);
     const struct problem *obstacle = find_obstacle(p, plan);
 
-    memset(ret, 0, sizeof *ret); /* the worker compares the bytes */
+    memset(ret, 0, sizeof *ret); /* also the padding: the worker compares the bytes */
     ret->fit = !obstacle;
     ret->state = find_state(p, plan, ret->fit);
     ret->owner = p->stored_known && plan == SYNC_PLAN_KEEP;

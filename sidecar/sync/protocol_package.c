@@ -54,7 +54,7 @@ bool protocol_withholds_without_loss(const struct sync_protocol *p)
            !p->order.healthy && (p->package != SYNC_PACKAGE_NONE || p->record.end == SYNC_END_FAILED);
 }
 
-/* No scan is needed, and one would fail on a directory that the package has removed. */
+/* Ends a push without a scan, which would fail on a directory that the package has removed. */
 void protocol_skip_push(struct sync_protocol *p)
 {
     p->scan.fresh = false;
@@ -69,7 +69,7 @@ void protocol_report_withheld(struct sync_protocol *p)
 {
     if (!p->record.captured || p->flush_ns != 0 || p->order.healthy)
         protocol_mark_blocked(p, ADVISED_PROBLEM(withheld));
-    if (!p->order.healthy) /* a long upgrade is routine */
+    if (!p->order.healthy) /* a long upgrade raises no alarm */
         p->blocked_since_ns = 0;
     protocol_end_flush(p, false);
 }

@@ -6,9 +6,9 @@
 #define TORN_AFTER_NS       SYNC_S
 #define TRIES_TO_SETTLE     2
 #define TRIES_WITHOUT_PAUSE 3
-#define HELD_PAUSES_MAX     2               /* then the writer is not the controller */
-#define MISSED_PAUSES_MAX   3               /* then the operator is told */
-#define TRY_EVERY_NS        (500 * SYNC_MS) /* while a pause must wait */
+#define HELD_PAUSES_MAX     2 /* if files change in this many pauses, another program writes them */
+#define MISSED_PAUSES_MAX   3 /* this many missed pauses are reported as a problem */
+#define TRY_EVERY_NS        (500 * SYNC_MS) /* the interval of scans until a pause is allowed */
 
 static const struct problem foreign_files = {
     "The controller runs here on files that differ from the stored ones, so nothing is stored",
@@ -21,7 +21,7 @@ static const struct problem too_slow = {
     "delayed",
     "Check this host's load. Exclude logs and caches with sync_exclude, never a database's journal or WAL"};
 
-/* The controller has stopped before a task. So the sidecar says at once that nothing can be paused. */
+/* A task need not wait for a pause: its controller has stopped, so the sidecar refuses the pause at once. */
 static uint64_t pause_allowed_ns(const struct sync_protocol *p)
 {
     return task_open(p) ? 0 : p->scan.pause_allowed_ns;
@@ -88,7 +88,7 @@ static struct sync_step try_again(struct sync_protocol *p)
 
     if (c->tries.last_pause == SYNC_PAUSE_MISSED && c->tries.missed_pauses >= MISSED_PAUSES_MAX) {
         protocol_mark_blocked(p, &too_slow);
-        p->rate_limited = true; /* a planned stop would store them */
+        p->rate_limited = true; /* only a delay: a planned stop would store the files */
         if (!task_open(p))
             protocol_end_flush(p, false);
     }
@@ -101,7 +101,7 @@ static struct sync_step try_again(struct sync_protocol *p)
     return scan_again(p, at_once ? p->now_ns : p->now_ns + SETTLE_NS);
 }
 
-/* Equal files make our own torn snapshot whole. They prove nothing if we have written them from it. */
+/* Our own torn head is whole if a later scan equals it, unless we wrote the files from that snapshot. */
 static bool head_may_become_whole(const struct sync_protocol *p)
 {
     uint64_t number = head_position(p).number;
@@ -110,7 +110,7 @@ static bool head_may_become_whole(const struct sync_protocol *p)
            number != p->restored;
 }
 
-/* The first scan finds a change, and its cost. Once the pace allows that, later scans look for an instant. */
+/* The first scan finds a change and its size. Once the rate limit allows, more scans seek one instant. */
 struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, bool allowed)
 {
     struct sync_scan *c = &p->scan;
@@ -134,7 +134,7 @@ struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, boo
         protocol_report_withheld(p);
     if (!allowed) {
         c->first_ns = 0;
-        if (!p->order.stalled) /* a busy start must not keep us busy, too */
+        if (!p->order.stalled) /* a starting controller that writes a lot must not cause constant scans */
             c->rested_ns = p->now_ns + SYNC_S;
         return scan_again(p, LEASE_NEVER);
     }

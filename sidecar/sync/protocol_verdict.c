@@ -5,9 +5,9 @@
 #include "sync/protocol_internal.h"
 
 #define RETRY_NS          (3 * SYNC_S)
-#define FIRST_SNAPSHOT_NS (15 * SYNC_S) /* one that comes later says nothing about the start */
+#define FIRST_SNAPSHOT_NS (15 * SYNC_S) /* a later first snapshot says nothing about the start */
 
-/* No snapshot shows these paths as the running controller found them. So their first one stands in. */
+/* Does @commit seed new paths? No snapshot shows them as the controller found them, so this one is used. */
 static bool stores_new_paths(const struct sync_protocol *p, const struct sync_step *commit)
 {
     return commit->snapshot && !commit->head.torn && p->seed.present && p->scan.has_all_paths &&
@@ -31,7 +31,7 @@ void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *comm
         .has_correction = !stored && (p->edits.names.count > 0 || p->verdict.has_correction)};
 }
 
-/* The core judges the start (R22.3). Its verdict must outlast the order that brings it. */
+/* The core judges the start (R22.3). Save its result, because the next order may lack it. */
 void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns)
 {
     struct sync_verdict *v = &p->verdict;
@@ -76,6 +76,6 @@ struct sync_step protocol_record_start_if_due(struct sync_protocol *p)
     if (!old->recorded || p->order.stalled || p->now_ns < v->retry_ns || old->last.epoch > step.epoch ||
         (last->epoch == old->last.epoch && last->number == old->last.number))
         return NOTHING;
-    v->retry_ns = p->now_ns + RETRY_NS; /* if it fails, the pushes go on */
+    v->retry_ns = p->now_ns + RETRY_NS; /* a failing write must not block the pushes */
     return step;
 }

@@ -7,7 +7,7 @@
 
 struct sync_snapshot {
     uint64_t number;
-    bool valid; /* else its key is another one, or it is damaged: only the number is known */
+    bool valid; /* false: wrong key or damaged, so only the number is known */
     struct sync_head head;
 };
 
@@ -19,8 +19,9 @@ uint64_t retention_last_whole(const struct sync_snapshot *snapshots, size_t coun
 /*
  * Always keeps the last whole snapshot, and the last one before the owner changed (R23).
  *
- * Also keeps the head, the proven snapshot, a requested one and @candidate. Wants the newest ten, and the
- * newest of each of the last 24 hours and 7 days in which there was one. @snapshots: the newest first.
+ * Also keeps the head, the proven snapshot, the last good start's, a requested one and @candidate. If there
+ * is room, keeps the previous good start's, the newest ten, and the newest whole one of each of the last 24
+ * hours and 7 days that have one. @snapshots: the newest first.
  */
 void retention_choose(const struct sync_snapshot *snapshots, size_t count, const struct sync_stored *stored,
                       uint64_t candidate, enum retention *ret);

@@ -23,7 +23,7 @@ struct reviewer {
     struct problem ignored;
 };
 
-/* Where a case of @topic goes. */
+/* Where to describe a problem of @topic. Only the first one is kept. */
 static struct problem *slot(struct reviewer *r, enum review_topic topic)
 {
     return r->review->topics[topic].reason[0] ? &r->ignored : &r->review->topics[topic];
@@ -93,7 +93,7 @@ static void review_entries(struct reviewer *r, const struct disk *disk, const st
     }
 }
 
-/* The system's own directories are on each host. */
+/* Warns of parent directories that the old format omits. System directories exist on each host anyway. */
 static void review_own_parents(struct reviewer *r, const struct manifest *manifest)
 {
     _cleanup_(manifest_deinit) struct manifest own = {0};

@@ -1,5 +1,5 @@
 #pragma once
-/* What a change of host would not keep of the access to the synced files (R18). For `enable` and `check`. */
+/* Finds the access rights of synced files that a failover would lose (R18). For `enable` and `check`. */
 
 #include "sync/disk/disk.h"
 
@@ -7,12 +7,12 @@ enum review_topic {
     REVIEW_UNKNOWN,     /* something cannot be read */
     REVIEW_NO_START,    /* this host lacks a user or a group, or its file system lacks ACLs */
     REVIEW_PARENTS,     /* a directory above a path differs, and a start leaves it so */
-    REVIEW_OLD_ACL,     /* a member's version keeps no ACL */
-    REVIEW_OLD_PARENTS, /* nor the directories above */
+    REVIEW_OLD_ACL,     /* a member's version cannot read ACLs */
+    REVIEW_OLD_PARENTS, /* ... or the directories above the synced paths */
     REVIEW_SETUID,
     REVIEW_CAPABILITIES,
     REVIEW_ATTRIBUTES,
-    REVIEW_USER_ATTRIBUTES, /* they give no rights */
+    REVIEW_USER_ATTRIBUTES, /* user.* attributes, which give no rights */
     REVIEW_TOPICS
 };
 

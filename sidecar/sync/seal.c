@@ -56,7 +56,7 @@ static void cipher_freep(EVP_CIPHER_CTX **cipher)
     EVP_CIPHER_CTX_free(*cipher);
 }
 
-/* The kind and the id are authenticated, so a row does not open in the place of another. */
+/* The kind and the id are authenticated, so a row cannot be decrypted in the place of another. */
 static bool begin(EVP_CIPHER_CTX *cipher, const struct seal_key *key, enum seal_kind kind,
                   const struct sync_id *id, const uint8_t *nonce, bool encrypt)
 {
@@ -72,7 +72,7 @@ static bool begin(EVP_CIPHER_CTX *cipher, const struct seal_key *key, enum seal_
 
 static bool transform(EVP_CIPHER_CTX *cipher, const uint8_t *from, size_t size, uint8_t *to)
 {
-    uint8_t rest[EVP_MAX_BLOCK_LENGTH]; /* GCM leaves none */
+    uint8_t rest[EVP_MAX_BLOCK_LENGTH]; /* GCM writes no final block */
     int length;
 
     return size <= INT_MAX && (size == 0 || EVP_CipherUpdate(cipher, to, &length, from, (int)size) == 1) &&

@@ -22,10 +22,10 @@ enum seal_kind { SEAL_CHUNK, SEAL_HEAD, SEAL_RESTORE, SEAL_BUSIEST };
 bool seal_derive_key(const char *secret, const char *lease, struct seal_key *ret);
 bool seal_name_chunk(const struct seal_key *key, const uint8_t *data, size_t size, struct sync_id *ret);
 
-/* Writes @size + SEAL_OVERHEAD bytes. @id: of a chunk; else NULL. */
+/* Encrypts @data into @size + SEAL_OVERHEAD bytes. @id: the chunk's id; NULL for other kinds. */
 bool seal_close(const struct seal_key *key, enum seal_kind kind, const struct sync_id *id,
                 const uint8_t *data, size_t size, uint8_t *ret);
 
-/* Writes @size - SEAL_OVERHEAD bytes. False also if @sealed is too short or not authentic. */
+/* Decrypts into @size - SEAL_OVERHEAD bytes. Also returns false if @sealed is too short or not authentic. */
 bool seal_open(const struct seal_key *key, enum seal_kind kind, const struct sync_id *id,
                const uint8_t *sealed, size_t size, uint8_t *ret);

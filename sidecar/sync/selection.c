@@ -82,8 +82,8 @@ static bool copy_scope(struct manifest *into, const struct manifest *from)
 }
 
 /*
- * The head lacks the parents of a path that it does not have. So the result does not claim all access, and
- * its parents serve only to make a missing directory.
+ * The head lacks the parents of a path that it does not have. So the merged manifest does not set has_access,
+ * and its parents serve only to make a missing directory.
  */
 static bool copy_parents(struct manifest *into, const struct manifest *from)
 {

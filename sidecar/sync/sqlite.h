@@ -3,7 +3,7 @@
 
 #include "sync/types.h"
 
-#define SQLITE_MAGIC    "SQLite format 3" /* the file begins with it, and with its NUL */
+#define SQLITE_MAGIC    "SQLite format 3" /* a database begins with this text and its NUL */
 #define SQLITE_PAGE_MIN 512
 #define SQLITE_JOURNALS 2
 #define SQLITE_SUFFIXES 3 /* the last one is the index of the WAL, which SQLite can rebuild */

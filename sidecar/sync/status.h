@@ -10,8 +10,8 @@ enum sync_state {
     SYNC_STATE_OFF,      /* syncing was turned off */
     SYNC_STATE_READY,    /* another host owns the files, and a start here could apply them */
     SYNC_STATE_BLOCKED,  /* a start here would fail */
-    SYNC_STATE_APPLYING, /* a start writes them, or was interrupted */
-    SYNC_STATE_STORED,   /* this host owns them, and the last scan found all of them stored */
+    SYNC_STATE_APPLYING, /* a start is applying the files */
+    SYNC_STATE_STORED,   /* this host is the owner, and the last scan found all files stored */
     SYNC_STATE_UNSTORED, /* this host has files that the database lacks */
 };
 
@@ -23,13 +23,13 @@ enum sync_preference {
     SYNC_PREFER_SEED = 3,
 };
 
-/* For operators. */
+/* Events for the log and the history. */
 enum sync_note {
     SYNC_NOTE_APPLIED,
     SYNC_NOTE_SEEDED,
     SYNC_NOTE_RESTORED,
     SYNC_NOTE_CORRECTED,
-    SYNC_NOTE_KEPT, /* only the worker knows it; this one and those below are alarms */
+    SYNC_NOTE_KEPT, /* raised by the worker, not the protocol; this note and those below are alarms */
     SYNC_NOTE_UNSTORED,
     SYNC_NOTE_REGRESSION,
     SYNC_NOTE_FAILED,
@@ -42,18 +42,18 @@ struct sync_status {
     enum sync_state state;
     bool fit; /* this member may be elected */
     bool owner, half_applied;
-    bool push_fails;        /* and a planned stop would not change that */
+    bool push_fails;        /* pushes fail, and the push of a planned stop would, too */
     bool withheld;          /* a push would store a package's changes (R18.14) */
     bool needs_new_sandbox; /* a start waits for a restart of the sidecar */
     enum sync_preference preference;
     struct problem problem; /* empty: none */
 
-    struct sync_names edited;      /* on this host, and its next start would replace them */
-    uint64_t edited_digest;        /* of their contents */
-    struct sync_suspects suspects; /* while starts fail */
+    struct sync_names edited;      /* files edited here that the next start would replace */
+    uint64_t edited_digest;        /* a hash of the edited files' contents */
+    struct sync_suspects suspects; /* set while starts fail */
 
-    char access_warning[SYNC_TEXT_SIZE]; /* of a follower */
-    char unseeded_path[SYNC_TEXT_SIZE];  /* of the owner: it is configured, but the stored files lack it */
+    char access_warning[SYNC_TEXT_SIZE]; /* on a follower: see disk_access_warning() */
+    char unseeded_path[SYNC_TEXT_SIZE];  /* on the owner: a configured path that the head lacks */
     struct sync_gap gap;
 
     /* the head */
@@ -63,8 +63,8 @@ struct sync_status {
     bool torn;
 
     uint64_t unstored_since_ns;       /* the oldest change that is not stored; 0: none is known */
-    uint64_t unstored_before_ns;      /* it is this much older, because the host has booted since */
-    uint64_t done_bytes, total_bytes; /* of a long push or apply; else 0 */
+    uint64_t unstored_before_ns;      /* the additional age of that change, from before this boot */
+    uint64_t done_bytes, total_bytes; /* progress of a long push or apply; else 0 */
     uint64_t request_ns;              /* when the last finished `files push` was received */
     bool request_ok;
 

@@ -80,7 +80,7 @@ static enum sync_result require_configured(const struct steps *s, const struct m
 
 /* ------------------------------------------------------------------ reading */
 
-/* Makes store.ids the chunks that need not be sent. */
+/* Fills store.ids with the chunks that need not be sent: stored, and not known to be damaged. */
 static enum sync_result list_sound_chunks(struct steps *s, struct problem *problem)
 {
     struct chunks sound = {0};
@@ -128,7 +128,7 @@ static enum sync_result scan_once(struct steps *s, const struct sync_step *step,
     return r == SYNC_OK ? store_choose_form(&s->store, &s->scan.manifest, problem) : r;
 }
 
-/* For an adoption: equal files have another root if the head has the old form, or other parents. */
+/* For an adoption: equal files have another root if the head has the old format, or other parents. */
 static enum sync_result take_head_if_equal(struct steps *s, const struct sync_step *step,
                                            const struct sync_record *record, struct problem *problem)
 {
@@ -167,7 +167,8 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, cons
     o->root = m->root;
     o->unsteady = s->scan.unsteady;
     o->pause = step->pause ? s->pause : (struct sync_pause){0};
-    if (s->scan.guessed_wrong && o->pause.result == SYNC_PAUSE_HELD) /* it is no sign of another writer */
+    /* A quiet entry may have changed outside the pause, so it does not show another writer. */
+    if (s->scan.guessed_wrong && o->pause.result == SYNC_PAUSE_HELD)
         o->pause.result = SYNC_PAUSE_NONE;
     o->watched = disk_watches_all(s->disk);
     o->new_bytes = s->scan.contents.bytes + s->scan.contents.count * STORE_ROW_BYTES;
@@ -250,7 +251,7 @@ static enum sync_result check_head(struct steps *s, struct problem *problem)
     return r == SYNC_OK ? disk_recheck_apply(s->disk, &s->head, clocks_boot_ns(), problem) : r;
 }
 
-/* Gives @ret the text of the alarm, if the staged snapshot is torn: the head, or the one of a restore. */
+/* Gives @ret the text of the alarm, if the staged snapshot is torn: the head, or a restored snapshot. */
 static enum sync_result describe_if_torn(struct steps *s, bool is_head, struct problem *ret)
 {
     static struct sync_snapshot list[SYNC_SNAPSHOTS_MAX];
@@ -292,7 +293,7 @@ static enum sync_result stage(struct steps *s, const struct sync_step *step, str
 
     if (r == SYNC_OK && !is_head && step->only.count > 0 && (r = load_head(s, &o->problem)) == SYNC_OK)
         r = selection_merge(&step->only, &s->head, manifest, &o->problem);
-    if (r == SYNC_OK && (is_head || step->paths == SYNC_PATHS_OF_STAGED)) /* it replaces a damaged head */
+    if (r == SYNC_OK && (is_head || step->paths == SYNC_PATHS_OF_STAGED)) /* a new head needs all paths */
         r = require_configured(s, manifest, &o->problem);
     if (r == SYNC_OK)
         r = choose_paths(s, is_head ? SYNC_PATHS_OF_HEAD : step->paths, &paths, &o->problem);

@@ -9,16 +9,16 @@
 struct steps {
     struct store store;
     struct disk *disk;
-    struct disk_list paths; /* the configured ones */
+    struct disk_list paths; /* the configured paths */
     const char *state_dir;
-    uint64_t seed_id; /* of the seed that the protocol has */
+    uint64_t seed_id; /* the id of the protocol's current seed */
 
-    struct disk_kept kept;   /* of the last step */
-    struct sync_pause pause; /* the disk's function `pause` sets it */
+    struct disk_kept kept;   /* what the last step has backed up */
+    struct sync_pause pause; /* set by the callback disk_settings.pause */
 
     struct manifest head, staged;
     struct disk_scan scan;
-    struct chunks damaged; /* stored, but to be sent again */
+    struct chunks damaged; /* chunks that are damaged in the database, and must be sent again */
     struct sync_id remembered;
     struct disk_start start;
 };
@@ -32,5 +32,5 @@ void steps_perform(struct steps *steps, struct sync_step *step, const struct syn
 /* The first configured path that the head lacks; "": none, or that is not known. */
 const char *steps_unseeded_path(const struct steps *steps);
 
-/* This host has nothing to push: frees the last scan. The watch stays for edits, unless syncing is off. */
+/* This host has nothing to push: frees the last scan. inotify stays on for edits, unless syncing is off. */
 void steps_rest(struct steps *steps);

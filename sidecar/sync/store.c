@@ -13,7 +13,7 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
-#define FETCH_IDS   48 /* their largest chunks fit in one answer */
+#define FETCH_IDS   48 /* this many chunks of the largest size fit in one answer */
 #define VERIFY_IDS  128
 #define MEMBER_ROWS 200
 #define SQL_SIZE    WORKER_SQL_MAX
@@ -27,7 +27,7 @@ enum sync_result store_new_token(uint64_t *ret, struct problem *problem)
 {
     if (getrandom(ret, sizeof *ret, 0) != (ssize_t)sizeof *ret)
         return sync_fail(problem, "", "The kernel gives no random numbers");
-    *ret |= 1; /* 0: no head */
+    *ret |= 1; /* never 0, which means that there is no head */
     return SYNC_OK;
 }
 
@@ -422,6 +422,6 @@ enum sync_result store_report(struct store *s, const struct statement_sync_repor
 
     if (statement_report_sync(sql, sizeof sql, s->lease, s->member, report) < 0)
         return sync_fail(problem, "", "The report on the files does not fit into a statement");
-    s->members.own_digest = report_digest(report); /* the next read corrects it */
+    s->members.own_digest = report_digest(report); /* if the write fails, the next read corrects this */
     return store_run(s, false, sql, NULL, problem);
 }

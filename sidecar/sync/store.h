@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The synced files in the database (sql/70_sync.sql). Seals what it writes, and trusts only what it can
- * open. All calls block, each statement for at most limit_ns.
+ * The synced files in the database (sql/70_sync.sql). Encrypts what it writes, and trusts only what it can
+ * authenticate. All calls block, each statement for at most limit_ns.
  *
  * Each write compares and sets the token of the last store_read(). SYNC_RETRY: read again. Then `broken`
  * says whether the connection must be replaced.
@@ -21,10 +21,10 @@ struct store_members {
     uint64_t own_digest;         /* see store_has_report() */
     struct sync_member unstored; /* see sync_summary_unstored(); for display */
 
-    /* The head lacks changes of its owner, as far as that has reported. */
+    /* The changes that the head's owner has reported as unstored. */
     struct store_loss {
         struct sync_member owner;
-        uint64_t span_ms; /* from the oldest of them to the owner's last heartbeat */
+        uint64_t span_ms; /* from the oldest change to the owner's last heartbeat */
     } loss;
 };
 
@@ -40,17 +40,17 @@ struct store {
     bool broken;
     uint64_t sent_bytes;
     struct sync_stored stored; /* as last read or written */
-    uint64_t files, bytes;     /* of the head; not authenticated */
+    uint64_t files, bytes;     /* the head's totals; not authenticated */
     struct store_members members;
     struct sync_usage usage; /* see store_read_usage() */
 
     uint64_t token, snapshot_count, table_bytes;
-    struct chunks ids; /* of all stored chunks, if ids_token is the token */
+    struct chunks ids; /* all stored chunks; valid while ids_token equals token */
     uint64_t ids_token;
     struct busiest busiest;
-    uint64_t busiest_epoch; /* in which it was loaded */
+    uint64_t busiest_epoch; /* the epoch in which `busiest` was loaded */
     struct sync_starts starts;
-    uint64_t starts_epoch, starts_age; /* when they were read; the reads since */
+    uint64_t starts_epoch, starts_age; /* the epoch in which `starts` was read; the reads skipped since */
     bool lease_is_free;
 };
 
@@ -66,7 +66,7 @@ enum sync_result store_read_starts(struct store *store, bool causal, struct prob
 enum sync_result store_record_starts(struct store *store, uint64_t epoch, const struct sync_starts *starts,
                                      struct problem *ret_problem);
 
-/* The newest first. */
+/* Lists the newest snapshot first. */
 enum sync_result store_list_snapshots(struct store *store, struct sync_snapshot ret[SYNC_SNAPSHOTS_MAX],
                                       size_t *ret_count, struct problem *ret_problem);
 
@@ -86,7 +86,7 @@ enum sync_result store_ask_restore(struct store *store, const struct sync_snapsh
 /* An older schema is no failure. Then store->usage is not `known`. */
 enum sync_result store_read_usage(struct store *store, struct problem *ret_problem);
 
-/* What a member with @status has to report. It points into @status. */
+/* What a member with @status has to report. The result points into @status. */
 struct statement_sync_report store_make_report(const struct sync_status *status, struct sync_position record,
                                                uint64_t now_ns);
 
@@ -97,11 +97,11 @@ enum sync_result store_report(struct store *store, const struct statement_sync_r
 
 /* ------------------------------------------------------------------ mixed versions (store_form.c) */
 
-/* Another member that cannot read the new form of a manifest; empty: none. One that is down counts, too. */
+/* Finds another member, even one that is down, that cannot read the new manifest format; empty: none. */
 enum sync_result store_find_old_reader(struct store *store, char ret[LEASE_NAME_MAX + 1],
                                        struct problem *ret_problem);
 
-/* Gives @manifest the old form if there is such a member. */
+/* Converts @manifest to the old format if store_find_old_reader() finds a member. */
 enum sync_result store_choose_form(struct store *store, struct manifest *manifest,
                                    struct problem *ret_problem);
 
@@ -110,10 +110,10 @@ enum sync_result store_choose_form(struct store *store, struct manifest *manifes
 struct store_commit {
     uint64_t epoch;
     const struct sync_head *head;
-    const struct manifest *manifest; /* of a new snapshot; else NULL */
-    const struct chunks *contents;   /* with the data of its chunks that store->ids lacks */
+    const struct manifest *manifest; /* NULL unless a new snapshot is stored */
+    const struct chunks *contents;   /* the data of the manifest's chunks that store->ids lacks */
     bool seeds, ends_restore;
-    uint64_t keep; /* if it must prune first */
+    uint64_t keep; /* a snapshot to keep if the commit must prune first */
 };
 
 /* Sends the chunks in small transactions. The last one moves the head. */
@@ -122,5 +122,5 @@ enum sync_result store_commit(struct store *store, const struct store_commit *co
 
 bool store_wants_prune(const struct store *store);
 
-/* See retention.h. */
+/* Deletes old snapshots and their unshared chunks: see retention.h. */
 enum sync_result store_prune(struct store *store, uint64_t epoch, uint64_t keep, struct problem *ret_problem);

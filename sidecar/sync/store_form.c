@@ -1,4 +1,4 @@
-/* Which form of a manifest can all members read? */
+/* Chooses a manifest format that all members can read. */
 #include <stdio.h>
 
 #include "db/sql/sync_sql.h"

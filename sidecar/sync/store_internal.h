@@ -1,11 +1,11 @@
 #pragma once
-/* What store.c and store_write.c share. */
+/* What the files behind store.h share. */
 
 #include "sync/store.h"
 
 #define STORE_ROW_BYTES 128 /* the quota counts this much more for each chunk */
 
-/* Runs a statement. @ret_table NULL: it writes. */
+/* Runs a statement. Pass NULL as @ret_table for a write. */
 enum sync_result store_run(struct store *store, bool causal, const char *sql, struct table **ret_table,
                            struct problem *ret_problem);
 

@@ -4,7 +4,7 @@
 #include "util/cleanup.h"
 #include "util/format.h"
 
-#define UPGRADE_EVERY_READS 15 /* the schema or the last member may have been upgraded */
+#define UPGRADE_EVERY_READS 15 /* read again this often: the schema or a member may have been upgraded */
 
 /* An early crash takes a good start back. Its host then moves the head again, or releases the lease. */
 static bool may_have_changed(struct store *s)

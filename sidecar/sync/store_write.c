@@ -27,7 +27,7 @@
 struct batch {
     struct store *store;
     uint64_t epoch;
-    bool seeds, follows; /* follows: it is not the first of this work */
+    bool seeds, follows; /* follows: an earlier batch of this commit or prune was sent */
     size_t count, bytes;
     size_t new_size, old_size;
     uint8_t new_chunks[BATCH_BYTES], old_chunks[BATCH_CHUNKS * SYNC_ID_SIZE];
@@ -141,7 +141,7 @@ static enum sync_result batch_make_room(struct batch *b, size_t size, struct pro
 
 /* ------------------------------------------------------------------ pruning */
 
-/* Adds the chunks of a snapshot to @live, if there is room or it must stay. Sets @retention to what holds. */
+/* Adds a snapshot's chunks to @live if it fits or must stay. Otherwise sets *@retention to RETENTION_DROP. */
 static enum sync_result keep_snapshot(struct store *s, const struct sync_id *root, enum retention *retention,
                                       struct manifest *previous, struct chunks *live, struct problem *problem)
 {
@@ -168,7 +168,10 @@ static enum sync_result keep_snapshot(struct store *s, const struct sync_id *roo
     return SYNC_OK;
 }
 
-/* R33. Only the last forced stop can have failed, so the snapshots of the others may yield to the quota. */
+/*
+ * R33: keeps the snapshot from before each forced stop of a drill. Only the last stop can have failed, so the
+ * other snapshots stay only if there is room.
+ */
 static enum sync_result keep_for_drills(struct store *s, const struct sync_snapshot *list, size_t count,
                                         enum retention *retention, struct problem *problem)
 {
@@ -178,7 +181,7 @@ static enum sync_result keep_for_drills(struct store *s, const struct sync_snaps
 
     for (size_t row = 0; t && count > 0 && row < t->rows; row++) {
         const char *outcome = table_text(t, row, 0);
-        /* Before the answer, the head may already have what the kill has left. */
+        /* No answer names the snapshot yet. Skip the head: it may already have what the kill has left. */
         uint64_t number = outcome[0] ? drill_answer_decode(outcome).snapshot
                                      : retention_last_whole(list, count, list[0].number - 1);
 
@@ -200,7 +203,7 @@ static enum sync_result choose_snapshots(struct batch *b, uint64_t keep, struct 
     size_t count;
     enum sync_result r = store_list_snapshots(s, list, &count, problem);
 
-    if (r == SYNC_OK && s->stored.state == SYNC_HEAD_VALID) /* its row may be gone */
+    if (r == SYNC_OK && s->stored.state == SYNC_HEAD_VALID) /* the head may be missing from the list */
         r = keep_snapshot(s, &s->stored.head.root, &of_head, &previous, live, problem);
     retention_choose(list, count, &s->stored, keep, retention);
     if (r == SYNC_OK)
@@ -243,7 +246,7 @@ static enum sync_result prune(struct batch *b, uint64_t keep, struct chunks *liv
     chunks_deinit(&s->ids);
     s->ids = left;
     left = (struct chunks){0};
-    s->snapshot_count = 0; /* until the next read */
+    s->snapshot_count = 0; /* unknown until the next read */
     s->table_bytes = s->ids.bytes + s->ids.count * STORE_ROW_BYTES;
     return SYNC_OK;
 }
@@ -326,7 +329,7 @@ static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct pro
     return SYNC_OK;
 }
 
-/* For the report. A seed says nothing about which file changes. */
+/* Sends the directory count and the busiest file, for the report. A seed does not count as a change. */
 static enum sync_result describe_snapshot(struct store *s, const struct store_commit *commit,
                                           struct problem *problem)
 {
@@ -378,7 +381,7 @@ enum sync_result store_commit(struct store *s, const struct store_commit *commit
         r = batch_send(b, commit, problem);
     free(b);
     if (r != SYNC_OK) {
-        s->ids_token = 0; /* it lists chunks that were not sent */
+        s->ids_token = 0; /* s->ids lists chunks that were not sent */
         return r;
     }
     s->stored.head = *commit->head;

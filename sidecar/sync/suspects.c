@@ -78,5 +78,5 @@ void suspects_find(const struct manifest *good, const struct manifest *head, str
     manifest_compare(good, head, add_suspect, &s);
     sync_names_finish(&ret->names);
     if (!s.all_listed)
-        strcpy(ret->settings, "PATH"); /* a whole restore would also take back the state */
+        strcpy(ret->settings, "PATH"); /* a placeholder: a full restore would also revert state files */
 }

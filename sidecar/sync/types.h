@@ -13,7 +13,7 @@
 #define SYNC_ENTRIES_MAX  10000 /* files and links; the same number of directories */
 #define SYNC_BYTES_MAX    (UINT64_C(64) << 20)
 #define SYNC_TABLES_MAX   (UINT64_C(320) << 20) /* as in sql/70_sync.sql */
-#define SYNC_CHUNK_MAX    ((size_t)64 << 10)    /* bytes before sealing */
+#define SYNC_CHUNK_MAX    ((size_t)64 << 10)    /* bytes before encryption */
 #define SYNC_ID_SIZE      16
 #define SYNC_TEXT_SIZE    256
 
@@ -36,7 +36,7 @@ enum sync_result {
     SYNC_FAILED,  /* an operator must act */
 };
 
-/* Some files, for operators. Begins as zero. */
+/* A short list of files, for messages. Begins as zero. */
 struct sync_names {
     uint32_t count, named;
     char text[SYNC_TEXT_SIZE]; /* the first few, printable: "/a, /b and 3 more" */
@@ -44,16 +44,16 @@ struct sync_names {
 
 /* What has changed between the snapshot of the last good start and the head. Begins as zero. */
 struct sync_suspects {
-    uint64_t since;                /* that snapshot */
-    struct sync_names names;       /* those that look like settings come first */
-    char settings[SYNC_TEXT_SIZE]; /* all of those, with spaces between; "PATH" if no command can take them */
+    uint64_t since;                /* the snapshot of the last good start */
+    struct sync_names names;       /* the changed files; those that look like settings come first */
+    char settings[SYNC_TEXT_SIZE]; /* the settings files, space-separated; "PATH" if they fit no command */
 };
 
 /* What was changed on this host while no controller ran here. Begins as zero. */
 struct sync_found_edits {
-    uint64_t digest;         /* of all these changes; 0: none */
-    struct sync_names names; /* those that applying the head would undo */
-    uint64_t named_digest;   /* of only those */
+    uint64_t digest;         /* a hash of all edits; 0: none */
+    struct sync_names names; /* the edits that applying the head would undo */
+    uint64_t named_digest;   /* a hash of only the edits in `names` */
     uint64_t touched; /* in the first search after a start: a bit for each file that changed during it */
 };
 

@@ -58,7 +58,7 @@ static inline uint64_t wire_get(struct wire *w, size_t size)
     return value;
 }
 
-/* Was all of it read, and no more? */
+/* Was the whole buffer read, without an overrun? */
 static inline bool wire_done(const struct wire *w)
 {
     return !w->overrun && w->at == w->size;

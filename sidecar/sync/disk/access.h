@@ -21,14 +21,14 @@ struct raw_acl {
 void raw_acl_deinit(struct raw_acl *acl);
 int raw_acl_read(int fd, bool of_directory, struct raw_acl *ret); /* looks up no name */
 int raw_acl_to_text(const struct raw_acl *acl, struct owners *owners, char ret[ACL_TEXT_SIZE]);
-int raw_acl_from_text(const char *text, struct owners *owners, struct raw_acl *ret); /* -ESRCH */
+int raw_acl_from_text(const char *text, struct owners *owners, struct raw_acl *ret); /* or -ESRCH */
 
 bool xattr_supports_acls(int fd);
 
 /* Leaves exactly the ACLs of @text. Until a chmod() to @mode follows, the group may have the old mask. */
 int xattr_write_acl(int fd, const char *text, uint32_t mode, struct owners *owners);
 
-/* Gives @fd the SELinux label of the entry @name, if that has one. */
+/* Copies the SELinux label of the entry @name, if any, to @fd. */
 int xattr_copy_label(const struct folder *folder, const char *name, int fd);
 
 /* The ACL of the entry that a scan looks at. */
@@ -50,10 +50,10 @@ int disk_read_access(const struct place *place, int fd, const struct statx *st, 
 
 /* ------------------------------------------------------------------ disk/dynamic.c */
 
-/* Is @path one of the directories in which systemd hides those of its dynamic users? */
+/* Is @path a directory such as /var/lib/private, where systemd hides the directories of dynamic users? */
 bool dynamic_is_private(const char *path);
 
-/* The walk to @place has reached @st, at place->real. */
+/* Updates place->dynamic_id while the path is resolved. @st describes place->real, as resolved so far. */
 void dynamic_note_step(struct place *place, const struct statx *st);
 
 /* owners_name() and owners_id() for an entry of @place. */
@@ -67,16 +67,16 @@ int dynamic_make_link(const struct manifest *manifest, const char *path);
 
 /* ------------------------------------------------------------------ disk/parents.c */
 
-/* Adds the directories above the paths of @tree to @manifest, which then has all access. */
+/* Adds the directories above the paths of @tree to @manifest, and sets has_access. */
 enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owners, struct manifest *manifest,
                               struct problem *problem);
 
 struct parents_verdict {
     size_t changes;         /* directories that an apply makes or changes */
-    struct problem warning; /* the first difference that it leaves; empty: none */
+    struct problem warning; /* the first difference that an apply would leave; empty: none */
 };
 
-/* Fails if a missing directory could not get its access. */
+/* Fails if a missing directory could not be given its owner, mode or ACL. */
 enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
                                struct parents_verdict *ret, struct problem *problem);
 

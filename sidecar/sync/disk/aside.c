@@ -10,7 +10,7 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-#define UNREAD_SIZE    (LINES_FILE_SIZE_MAX + 1) /* so it gives no lines */
+#define UNREAD_SIZE    (LINES_FILE_SIZE_MAX + 1) /* too large to be searched for ignore_lines */
 #define DRY_VISITS_MAX ((size_t)10 * SYNC_ENTRIES_MAX)
 #define PROGRESS_EVERY 256
 
@@ -45,7 +45,7 @@ bool aside_is_unread(const struct manifest_entry *entry)
     return entry->size == UNREAD_SIZE && sync_id_equal(&entry->chunks[0], &unread_chunks[0]);
 }
 
-/* Reads only a file that may equal @want, or may have this host's lines. A dry run goes by the time. */
+/* Reads only a file that may equal @want, or may have lines of ignore_lines. A dry run compares mtimes. */
 static int add_file(struct aside *a, const struct manifest_entry *want, const struct statx *st, bool dry,
                     struct manifest_entry file)
 {
@@ -127,7 +127,7 @@ enum sync_result aside_survey(struct aside *a, bool dry, struct problem *problem
 
     survey_deinit(a->local);
     a->partial = true;
-    for (size_t i = 0; i < a->tree->count; i++) /* each may have a temporary file beside it */
+    for (size_t i = 0; i < a->tree->count; i++) /* each synced path may have a temporary file beside it */
         if (!manifest_add_path(&a->local->manifest, a->tree->places[i].path) ||
             add_path(&a->local->leftover, a->tree->places[i].path) < 0)
             return sync_no_memory(problem);
@@ -140,7 +140,7 @@ enum sync_result aside_survey(struct aside *a, bool dry, struct problem *problem
 
 struct mover {
     struct aside *aside;
-    struct disk_kept *kept; /* of a plan; NULL: it moves the files */
+    struct disk_kept *kept; /* set while planning; NULL: really move the files */
     uint64_t epoch;
     size_t visits, visits_max;
     struct problem *problem;
@@ -173,7 +173,9 @@ static int open_site(const struct mover *m, enum aside_site site, struct statx *
     return fd < 0 ? fd : disk_stat(fd, "", ret_st) ?: steal_fd(&fd);
 }
 
-/* The sandbox has bind mounts of one device. The kernel compares the mounts before it refuses to rename ".".
+/*
+ * Equal devices are not enough, because the sandbox has bind mounts. A rename of "." always fails, but with
+ * EXDEV only across mounts.
  */
 static bool can_move_to(const struct folder *from, const struct folder *to)
 {
@@ -187,7 +189,7 @@ static struct aside_home *home_of(const struct mover *m)
     return &m->aside->homes[m->place - m->aside->tree->places];
 }
 
-/* A name with a letter is not among the backups that expire. */
+/* The name contains letters, so it is never removed with the old backups. */
 static void choose_name(const struct mover *m, int fd, struct aside_home *home)
 {
     char path[PATH_MAX], shown[SYNC_TEXT_SIZE];
@@ -219,7 +221,7 @@ static int choose_home(const struct mover *m, const struct folder *from)
     return home->site == ASIDE_UNUSED ? -EACCES : 0;
 }
 
-/* Replaces @folder by a private directory in it, which another place may have made already. */
+/* Replaces @folder by a private directory in it, which may exist already for another synced path. */
 static int enter_private(struct folder *folder, const char *name)
 {
     struct folder child = {.fd = -1};
@@ -240,7 +242,7 @@ static int close_target(struct mover *m)
     return r;
 }
 
-/* Opens the directory for m->path. The home has whole paths, as a backup does. */
+/* Opens the directory that m->path moves to. Files keep their full paths below m->home, as in a backup. */
 static int open_target(struct mover *m)
 {
     const struct aside_home *home = home_of(m);
@@ -281,7 +283,10 @@ static bool count_visit(struct mover *m)
     return m->visits++ < m->visits_max;
 }
 
-/* A file that the plan replaces gets a second name. So its label and its lines outlast an interruption. */
+/*
+ * A file that the plan replaces is hard-linked, not moved. So its SELinux label and this host's own lines
+ * survive an interrupted apply.
+ */
 static int move(struct mover *m, const struct folder *folder, const char *name, bool planned)
 {
     const char *new_name = strrchr(m->path, '/') + 1;
@@ -324,7 +329,7 @@ static enum sync_result move_surplus(struct mover *m, const struct folder *folde
 struct pass {
     unsigned depth;
     bool only_looks;
-    bool has_skipped; /* an excluded or special file is at or below it, and must stay there */
+    bool has_skipped; /* an excluded or special file is in or below the directory, and must stay */
 };
 
 static enum sync_result sweep_entry(struct mover *m, const struct folder *folder, const char *name,
@@ -349,7 +354,7 @@ static enum sync_result sweep_child(struct mover *m, const struct folder *folder
     return SYNC_OK;
 }
 
-/* It keeps no list of the names: there may be millions. */
+/* Reads the names one by one, without a list: there may be millions. */
 /* NOLINTNEXTLINE(misc-no-recursion): MANIFEST_DEPTH_MAX bounds it */
 static enum sync_result sweep_directory(struct mover *m, const struct folder *parent, const char *name,
                                         struct pass *pass)
@@ -414,7 +419,7 @@ static enum sync_result move_planned(struct mover *m, const struct step *step)
 
     strcpy(m->path, step->want.path);
     count_visit(m);
-    if (!m->kept) /* so the new ctime is no change by another program */
+    if (!m->kept) /* count our hard link, so that the new ctime is not blamed on another program */
         local->stamps[step->stamp - local->stamps].links++;
     return check(m, disk_tree_enter(m->aside->tree, m->path, &folder, &name) ?: move(m, folder, name, true));
 }
@@ -435,7 +440,7 @@ static enum sync_result move_place(struct mover *m, const struct place *place)
 
     m->place = place;
     m->home.fd = m->target.fd = -1;
-    /* The names begin with the surplus. But it is moved last: a journal must not go before its database. */
+    /* Surplus files are named first, but moved last: a journal must not be moved before its database. */
     enum sync_result r = m->kept ? move_all_surplus(m) : SYNC_OK;
 
     for (size_t i = 0; r == SYNC_OK && i < plan->count; i++)
@@ -457,7 +462,7 @@ static enum sync_result move_places(struct mover *m)
 
     for (size_t i = 0; r == SYNC_OK && i < tree->count; i++)
         r = move_place(m, &tree->places[i]);
-    tree->current_path[0] = '\0'; /* that directory may be gone */
+    tree->current_path[0] = '\0'; /* the cached directory may have been moved */
     m->aside->visits = m->visits;
     return r;
 }

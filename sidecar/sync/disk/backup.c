@@ -78,7 +78,7 @@ static enum sync_result open_export(const char *directory, struct folder *ret, s
     return error < 0 ? disk_fail(problem, error, "read", directory) : SYNC_OK;
 }
 
-/* An ACL that the copy cannot have is no reason to refuse it. */
+/* Drops each ACL that the copy cannot have, and narrows the mode, so that the export does not fail. */
 static void drop_impossible_acls(struct plan *plan, int fd, struct owners *owners)
 {
     bool supported = xattr_supports_acls(fd);

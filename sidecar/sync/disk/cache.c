@@ -7,7 +7,7 @@
 
 /* The kernel takes file times from a clock that ticks at least every 10 ms. */
 #define TICK_NS        (20 * (int64_t)NS_PER_MS)
-#define COARSE_TICK_NS (2 * (int64_t)NS_PER_S + TICK_NS) /* of a file system without nanoseconds */
+#define COARSE_TICK_NS (2 * (int64_t)NS_PER_S + TICK_NS) /* for a file system without nanoseconds */
 
 void cache_deinit(struct stat_cache *cache)
 {

@@ -1,4 +1,4 @@
-/* What would make an apply fail. A start and a follower both ask. This reads no file and no directory. */
+/* Finds what would make an apply fail, for a start and for a dry run. Reads no file and no directory. */
 #include <errno.h>
 #include <inttypes.h>
 #include <linux/capability.h>
@@ -61,7 +61,7 @@ static uint32_t effective_capabilities(void)
     return syscall(SYS_capget, &header, data) == 0 ? data[0].effective : 0;
 }
 
-/* @error is that of its lookup. */
+/* @error is the result of looking up @name. */
 static enum sync_result check_found(int error, const char *path, const char *relation, enum owner_kind kind,
                                     const char *name, struct problem *problem)
 {
@@ -164,7 +164,7 @@ static int stat_entry(const struct checker *c, const struct manifest_entry *entr
     return r < 0 ? r : disk_stat(folder->fd, name, ret);
 }
 
-/* systemd's RestrictSUIDSGID= refuses such a mode before the kernel looks at the descriptor. */
+/* systemd's RestrictSUIDSGID= refuses a setgid mode before the kernel looks at the descriptor. */
 static enum sync_result check_setgid(const struct checker *c)
 {
     struct statx st;
@@ -263,13 +263,13 @@ static bool seems_here(const struct checker *c, const struct manifest_entry *ent
 
     if (stat_entry(c, entry, &st) < 0)
         return false;
-    /* The host's own lines may change the size, but not the time. */
+    /* Lines that match ignore_lines may change the size, but not the mtime. */
     return entry->kind != MANIFEST_FILE ||
            (st.stx_mtime.tv_sec == entry->mtime_s && st.stx_mtime.tv_nsec == entry->mtime_ns &&
             (st.stx_size == entry->size || c->disk->ignore_lines.count > 0));
 }
 
-/* What the entries on @device take, without those that seem to be here. */
+/* The space that the entries on @device need, without those that seem to exist already. */
 static struct need need_on(const struct checker *c, uint64_t device, uint64_t block_size)
 {
     struct need need = {0};
@@ -352,7 +352,7 @@ static enum sync_result check_step(struct disk_tree *tree, const struct plan *pl
     if (folder->st.stx_attributes & (wants_directory && !step->have ? STATX_ATTR_IMMUTABLE : DISK_LOCKED))
         return disk_fail_locked(problem, &folder->st,
                                 FORMAT(PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path));
-    /* The apply opens a directory of our own, and may take over one whose owner changes. */
+    /* The apply makes our own directories writable, and may take over one whose owner changes. */
     if (step->parent == STEP_NO_PARENT || folder->st.stx_uid == geteuid() ||
         faccessat(folder->fd, ".", W_OK | X_OK, AT_EACCESS) == 0 || errno != EACCES ||
         (plan->steps[step->parent].changes && (effective_capabilities() & CAP_TO_MASK(CAP_CHOWN))))
@@ -384,7 +384,7 @@ int disk_open_nearest(const char *path)
     return fd < 0 ? -errno : fd;
 }
 
-/* What the apply takes on @device at its peak, at least: a new file is written before the old one goes. */
+/* A lower bound of the apply's peak use of @device: a new file is written before the old one is removed. */
 static uint64_t peak_bytes(const struct disk_tree *tree, const struct plan *plan, uint64_t device,
                            uint64_t block_size)
 {

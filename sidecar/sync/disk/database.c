@@ -14,10 +14,10 @@
 
 /* ------------------------------------------------------------------ servers */
 
-/* What only the data directory of a server has. */
+/* Files that only the data directory of a database server has. */
 static const struct marker {
     const char *name, *server;
-    bool never_synced; /* the worker refuses it, too: it may hold the lease itself */
+    bool never_synced; /* the worker refuses such a directory, too: it may hold the lease itself */
 } markers[] = {
     {"grastate.dat", "Galera", true},
     {"galera.cache", "Galera", true},
@@ -39,7 +39,7 @@ static const struct marker {
     {"influxd.bolt", "InfluxDB"},
 };
 
-/* NULL: the directory @fd has none. */
+/* NULL: the directory @fd has no marker file. */
 static const struct marker *find_marker(int fd, mode_t mode, bool for_worker)
 {
     struct statx st;
@@ -141,7 +141,7 @@ static bool report_server_above(const struct search *s)
 
 /* ------------------------------------------------------------------ SQLite */
 
-/* 1: yes; 0: no; or a negative errno. Before the first commit, only its name can tell. */
+/* Returns 1, 0 or a negative errno. A database is empty before its first commit, so then its name decides. */
 static int is_sqlite(const struct folder *folder, const char *name)
 {
     const char *extension = strrchr(name, '.') ?: "";
@@ -191,7 +191,7 @@ static int search_single_file(const struct search *s, const struct place *place)
 
         if (strcmp(s->settings->paths.items[i], database) == 0 ||
             (realpath(s->settings->paths.items[i], other) && strcmp(other, real) == 0))
-            return 0; /* the search of that path covers it */
+            return 0; /* the database is a synced path, and its own search covers this journal */
     }
     int r = is_sqlite(place->parent_missing ? NULL : &place->parent, strrchr(database, '/') + 1);
 
@@ -233,7 +233,7 @@ static int search_file(const struct search *s, const struct folder *folder, cons
 
 /* ------------------------------------------------------------------ links */
 
-/* Does an exclude match @path, or a directory above it? Packages, devices and logs stay without one. */
+/* Is @path, or a directory above it, excluded? Packages, devices and logs need no exclude. */
 static bool is_meant_to_stay(const struct search *s, const char *path)
 {
     static const char *const own[] = {"/bin",           "/dev",         "/etc/alternatives",
@@ -262,13 +262,13 @@ static bool is_below_real_synced(const struct search *s, const char *path)
     return false;
 }
 
-/* Only its text counts. The controller's user may have made it, and the sandbox may hide its target. */
+/* Never follows the link: the controller's user may have made it, and the sandbox may hide its target. */
 static int search_link(const struct search *s, const struct folder *folder, const char *name)
 {
     char text[PATH_MAX] = "", target[PATH_MAX];
 
     if (readlinkat(folder->fd, name, text, sizeof text - 1) < 0)
-        return errno == EINVAL ? 0 : -errno; /* it was replaced */
+        return errno == EINVAL ? 0 : -errno; /* EINVAL: it is no longer a link */
 
     const char *directory = FORMAT(PATH_MAX, "%s%s/..", s->place->real, s->path + strlen(s->place->path));
 

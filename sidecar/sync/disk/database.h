@@ -1,8 +1,8 @@
 #pragma once
 /*
  * Finds the databases that file sync would damage: the data directory of a server, and a SQLite file that is
- * parted from a journal. The worker reports them, and goes on syncing them. The same walk finds the links
- * whose data would stay behind.
+ * not synced together with its journals. The worker reports them, and goes on syncing them. The same walk
+ * finds the links whose data would stay behind.
  */
 
 #include "sync/disk/disk.h"
@@ -12,10 +12,10 @@ enum disk_remedy { DISK_ADD_PATH, DISK_REMOVE_PATH, DISK_ADD_EXCLUDE, DISK_REMOV
 /* The texts last only during the call. They may have unprintable bytes. */
 struct disk_hazard {
     const char *reason;
-    const char *path, *exclude; /* the configured entries that cause it; @exclude may be NULL */
+    const char *path, *exclude; /* the configured entries that cause the hazard; @exclude may be NULL */
     enum disk_remedy remedy;
-    const char *value; /* to add or remove */
-    bool is_link;      /* it leads out of the synced paths. That may be meant, so only @reason is set */
+    const char *value; /* the path or pattern to add or remove */
+    bool is_link;      /* a link leads out of the synced paths, maybe on purpose; only @reason is set */
 };
 
 typedef void (*disk_hazard_fn)(void *userdata, const struct disk_hazard *hazard);

@@ -199,7 +199,7 @@ void owners_deinit(struct owners *owners)
     *owners = (struct owners){0};
 }
 
-/* Asks for @name, or without one for owner->id. Returns an errno. *@ret_name NULL: there is none. */
+/* Looks up @name, or owner->id if @name is NULL. Returns an errno. *@ret_name NULL: not found. */
 static int ask(struct owner *owner, const char *name, char *buffer, size_t size, const char **ret_name)
 {
     struct passwd user, *found_user = NULL;

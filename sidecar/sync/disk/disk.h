@@ -4,7 +4,7 @@
  *
  * The controller's user may own these directories, and change them at any moment. So each component is opened
  * by descriptor, and only links that root alone can change are followed. Nothing outside the configured paths
- * is read or written, but for our own directory.
+ * is read or written, but for our own directory and the exceptions of R18.22, such as missing parents.
  *
  * That directory has the *known* manifest: what was here, and is safe in a snapshot or a backup. Anything
  * else is copied to a backup before it is replaced. If no copy can be made, it is moved aside.
@@ -23,7 +23,7 @@ struct disk_list {
     size_t count;
 };
 
-/* All texts must outlive the disk. */
+/* All strings must outlive the struct disk. */
 struct disk_settings {
     struct disk_list paths;
     struct disk_list excludes;     /* fnmatch(): with a slash against the path, else against the name */
@@ -32,7 +32,7 @@ struct disk_settings {
     const char *directory;         /* for the known manifest and the backups; it is made when needed */
     bool without_enable;           /* `enable` does not manage this sidecar, so no remedy names it */
     const struct seal_key *key;
-    void (*progress)(void *userdata, uint64_t done_bytes, uint64_t total_bytes); /* of writing; may be NULL */
+    void (*progress)(void *userdata, uint64_t done_bytes, uint64_t total_bytes); /* on writes; may be NULL */
     void (*pause)(void *userdata, bool begin);                                   /* for DISK_PAUSE */
     void *userdata;
 };
@@ -58,9 +58,9 @@ enum disk_scan_flags {
 /* Begins as zero. */
 struct disk_scan {
     struct manifest manifest;
-    struct chunks contents; /* with data: the chunks of its files that @stored lacks */
-    bool unsteady;          /* something changed while it was read */
-    bool guessed_wrong;     /* only an entry that the pause left out; it may have changed outside the pause */
+    struct chunks contents; /* the files' chunks that @stored lacks, with data */
+    bool unsteady;          /* something changed during the scan */
+    bool guessed_wrong;     /* only an entry that the pause left out has changed, maybe outside the pause */
 };
 
 void disk_scan_deinit(struct disk_scan *scan);
@@ -78,7 +78,7 @@ enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const stru
 /* Readable if something may have changed; -1: nothing is watched. */
 int disk_watch_fd(const struct disk *disk);
 
-/* Empties that descriptor. True: a synced path may have changed. */
+/* Drains disk_watch_fd(). True: a synced path may have changed. */
 bool disk_take_changes(struct disk *disk);
 
 /* False: the last scan could not watch everything, so only scans find changes. */
@@ -101,8 +101,8 @@ struct disk_start {
 };
 
 /*
- * What was changed at the paths of @head since the first call for this @start? That is remembered through a
- * reboot. Call only while no controller runs here. It watches the paths, as DISK_WATCH does.
+ * What was changed at the paths of @head since the first call for this @start? The baseline survives a
+ * reboot. Call only while no controller runs here. Watches the paths, as DISK_WATCH does.
  */
 enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
                                  const struct chunk_source *source, struct disk_start start,
@@ -138,13 +138,13 @@ enum sync_result disk_check_apply(struct disk *disk, const struct manifest *mani
                                   struct problem *ret_problem);
 
 /*
- * The same, for a caller that asks all day. The more files there are, the more rarely it looks at each of
- * them. In between it watches the manifest, the configured paths themselves, the owners and the free space.
+ * Like disk_check_apply(), for periodic calls. The more files there are, the more rarely it checks each one.
+ * In between it checks only the manifest, the configured paths themselves, the owners and the free space.
  */
 enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
                                     struct problem *ret_problem);
 
-/* Of the last dry run: a directory above a path differs, and an apply would leave it so. Empty: none. */
+/* The last dry run's warning about a parent directory that an apply would leave different. Empty: none. */
 const char *disk_access_warning(const struct disk *disk);
 
 /* What went into a backup. */
@@ -152,18 +152,19 @@ struct disk_kept {
     size_t count;   /* files, links and moved directories; 0: no backup was made */
     size_t removed; /* known files that were removed here, and that the manifest still has */
     size_t named;
-    char names[SYNC_TEXT_SIZE]; /* the first few of both, printable: "/a, /b and 3 more" */
+    char names[SYNC_TEXT_SIZE]; /* the first few kept or removed files: "/a, /b and 3 more" */
     char directory[SYNC_TEXT_SIZE];
 };
 
 struct disk_backup {
-    uint64_t epoch; /* begins the name of its directory */
-    bool all;       /* the known manifest is in no stored snapshot any more */
+    uint64_t epoch; /* the name of the backup's directory begins with this number */
+    bool all;       /* back up known files, too: the database may have lost their snapshot */
 };
 
 /*
- * Copies each file and link that is neither in @manifest nor known to a backup. Then all that is here counts
- * as known. Changes no synced path: what it cannot copy stays in place, and the next apply moves it aside.
+ * Backs up each file and link that is neither in @manifest nor in the known manifest. Then all that is here
+ * counts as known. Changes no synced path: what it cannot copy stays in place, and the next apply moves it
+ * aside.
  */
 enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manifest, struct disk_backup backup,
                                 struct disk_kept *ret_kept, struct problem *ret_problem);
@@ -179,8 +180,9 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
                             struct disk_kept *ret_kept, struct problem *ret_problem);
 
 /*
- * Writes what was staged, and makes it known. After SYNC_OK all of it is on the disk. After an interruption,
- * staging and applying again gives the same tree, and backs up nothing that the first try wrote.
+ * Writes what was staged, and records it in the known manifest. After SYNC_OK all of it is on the disk. After
+ * an interruption, staging and applying again gives the same tree, and backs up nothing that the first try
+ * wrote.
  */
 enum sync_result disk_apply(struct disk *disk, struct problem *ret_problem);
 

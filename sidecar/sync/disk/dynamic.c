@@ -3,7 +3,7 @@
  * can enter, and leaves a link. The user has another id on each host, and a name only while the unit runs.
  * With an id-mapped mount, the files belong to the id 65534 instead.
  *
- * A snapshot has that number for all of them. An apply uses the owner that the directory has on this host:
+ * A snapshot stores 65534 for each dynamic user. An apply uses the owner that the directory has on this host:
  * systemd corrects the owners of the files only if that of the directory is wrong.
  */
 #include <errno.h>
@@ -27,7 +27,7 @@ static bool is_dynamic(uint32_t id)
     return id == MAPPED_ID || (id >= DYNAMIC_ID_MIN && id <= DYNAMIC_ID_MAX);
 }
 
-/* The rest of @path after its base; empty: it has none. */
+/* The rest of @path after one of `bases`; empty: it is below none. */
 static const char *after_base(const char *path)
 {
     for (size_t i = 0; i < ARRAY_SIZE(bases); i++)
@@ -69,7 +69,7 @@ int place_owner_id(const struct place *place, struct owners *owners, enum owner_
                    uint32_t *ret)
 {
     int r = owners_id(owners, kind, name, ret);
-    /* 0.3.0 has stored the name, or the id of its own host. */
+    /* A snapshot of 0.3.0 has the dynamic user's name, or its id on the host that stored it. */
     bool dynamic = r == 0 ? is_dynamic(*ret) : r == -ESRCH && place->dynamic_id != 0;
 
     if (!dynamic || !is_hidden(place->real))

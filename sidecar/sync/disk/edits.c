@@ -18,7 +18,7 @@
 #define HASH_SIZE         ((size_t)8)
 #define BASELINE_SIZE_MAX ((off_t)64 << 20)
 
-/* Of an entry's content and access. Zero: it does not exist. */
+/* Hashes of an entry's content and access rights. Zero: the entry does not exist. */
 struct hashes {
     uint64_t whole;
     uint64_t shared; /* without the host's own lines, which an apply keeps */
@@ -31,7 +31,7 @@ struct search {
     struct manifest paths;
     struct disk_tree tree;
     struct survey local;
-    struct wire old, next; /* the baseline. Without data: there is none */
+    struct wire old, next; /* the old and the new baseline; data NULL: none */
     struct sync_found_edits *found;
     struct problem *problem;
 };
@@ -117,7 +117,7 @@ static enum sync_result equals_head(struct search *s, const char *path, struct h
 
 /* ------------------------------------------------------------------ the baseline */
 
-/* With another key or other options, the same files give other entries. */
+/* The tag ties a baseline to its epoch, key and options: with others, the same files give other entries. */
 static uint64_t make_tag(const struct search *s, uint64_t epoch)
 {
     const struct disk_settings *settings = &s->disk->settings;
@@ -265,7 +265,7 @@ static enum sync_result compare_with_baseline(struct search *s)
     return r;
 }
 
-/* An unmounted disk is no edit. */
+/* Lists the local files. Fails if a mount has changed, because an unmounted disk is no edit. */
 static enum sync_result survey(struct search *s)
 {
     const struct manifest *head = s->head;

@@ -13,7 +13,7 @@
 struct sighting {
     struct stamp stamp;
     uint32_t mode, uid, gid;
-    const uint8_t *copy; /* NULL: it is no file, or its times show that its chunks are known */
+    const uint8_t *copy; /* NULL: not a file, or unchanged by its times, so its chunks are known */
 };
 
 struct instant {
@@ -24,15 +24,15 @@ struct instant {
     const uint8_t *last_copy;
 };
 
-/* Gets the memory for @expected_bytes now: that takes longer than the copy does. False: no memory. */
+/* Touches the memory for @expected_bytes in advance: page faults cost more than a copy. False: no memory. */
 bool instant_init(struct instant *instant, uint64_t expected_bytes);
 void instant_deinit(struct instant *instant);
 
-/* The first walk. A file's copy comes before its note. It lowers the size in @st if the file ends earlier. */
+/* The first walk: call instant_copy() before instant_note(). It lowers the size in @st if the file shrank. */
 int instant_copy(struct instant *instant, int fd, struct statx *st);
 bool instant_note(struct instant *instant, const struct statx *st); /* false: no memory */
 
-/* The second walk. Returns the note of its next @entry; NULL: that is not as before. */
+/* The second walk: returns what the first walk noted for the next @entry; NULL: the entry has changed. */
 const struct sighting *instant_match(struct instant *instant, const struct manifest *manifest,
                                      const struct manifest_entry *entry, const struct statx *st);
 bool instant_same_bytes(const struct sighting *seen, const struct folder *folder, const char *name,

@@ -22,7 +22,7 @@
 /* A mount, as releases before 0.6.0 compare it. It shows no bind mount. See disk/mounts.c. */
 struct mount_mark {
     uint32_t depth; /* components of the mount point */
-    uint32_t type;  /* the magic number of the file system; 0: no mark */
+    uint32_t type;  /* the magic number of the file system; 0: the mount is unknown */
 };
 
 /* Tells whether an inode has changed. It has no padding. */
@@ -54,9 +54,9 @@ struct need {
 struct dry_run {
     uint64_t at_ns;
     uint64_t inputs;   /* a hash of the manifest's root, and of the stamps of its paths */
-    size_t entries;    /* that it has looked at */
-    struct need local; /* this host's own files */
-    bool settled;      /* they have not grown since the run before, as they do during a copy */
+    size_t entries;    /* how many entries the run has looked at */
+    struct need local; /* the size of this host's own files */
+    bool settled;      /* `local` has not grown since the previous run, as it does during a copy */
     struct problem problem;
     struct problem access_warning;
 };
@@ -72,12 +72,12 @@ struct disk {
     struct line_matcher ignore_lines;
     struct mount_mark scanned[SYNC_PATHS_MAX]; /* where the last scan found each configured path */
     struct stat_cache cache;
-    struct owners owners;   /* of the last scan: a paused controller may be the one that knows the names */
-    uint64_t copy_bytes;    /* what the next instant will probably copy */
-    unsigned wrong_guesses; /* in a row: see disk/quiet.h */
+    struct owners owners;   /* cached from the last scan: the paused controller may be the name service */
+    uint64_t copy_bytes;    /* what the next scan with DISK_INSTANT will probably copy */
+    unsigned wrong_guesses; /* scans in a row in which only a quiet entry changed: see disk/quiet.h */
     struct watches watches;
     struct dry_run dry_run;
-    uint64_t *without_acl; /* see disk/xattr.c */
+    uint64_t *without_acl; /* a cache of inodes that have no ACL: see disk/xattr.c */
     struct stage *stage;   /* waits for disk_apply() */
     bool staged_nothing;   /* the last stage found no change */
 };
@@ -92,7 +92,7 @@ const char *disk_short_path(const char *path, char ret[SHORT_PATH_SIZE]);
 /* "cannot @verb @path", with a remedy for the negative errno @error. */
 enum sync_result disk_fail(struct problem *problem, int error, const char *verb, const char *path);
 
-/* The same for an entry that is DISK_LOCKED. */
+/* Like disk_fail(), for an immutable or append-only entry. */
 enum sync_result disk_fail_locked(struct problem *problem, const struct statx *st, const char *path);
 
 /* Adds @path to the names, unless there are enough. */
@@ -106,17 +106,17 @@ static inline struct disk_list disk_list_of(char *const *items, size_t count)
     return (struct disk_list){(const char *const *)items, count};
 }
 
-/* Is it a temporary file of ours, or a directory with files that we have moved aside? */
+/* Is @name a temporary file of ours, or a directory with files that we have moved aside? */
 bool disk_is_own_name(const char *name);
 
-/* Does one of @patterns match @path, or has it such a name? */
+/* Does one of @patterns match @path, or does disk_is_own_name() accept its name? */
 bool disk_excludes(struct disk_list patterns, const char *path);
 
 enum owner_kind { OWNER_USER, OWNER_GROUP };
 
 void owners_deinit(struct owners *owners);
-int owners_name(struct owners *owners, enum owner_kind kind, uint32_t id, char **ret); /* @owners keeps it */
-int owners_id(struct owners *owners, enum owner_kind kind, const char *name, uint32_t *ret); /* -ESRCH */
+int owners_name(struct owners *owners, enum owner_kind kind, uint32_t id, char **ret); /* *@ret is borrowed */
+int owners_id(struct owners *owners, enum owner_kind kind, const char *name, uint32_t *ret); /* or -ESRCH */
 
 /* ------------------------------------------------------------------ disk/path.c */
 
@@ -130,9 +130,9 @@ struct folder {
 /* Where a configured path leads. */
 struct place {
     const char *path;
-    char real[PATH_MAX];     /* without links */
-    struct folder parent;    /* the nearest that exists; O_PATH */
-    char name[NAME_MAX + 1]; /* the next component in it */
+    char real[PATH_MAX];     /* the path with its links resolved */
+    struct folder parent;    /* the nearest parent that exists; O_PATH */
+    char name[NAME_MAX + 1]; /* the path's next component below @parent */
     size_t rest;             /* where that component begins in @real */
     bool parent_missing, exists;
     struct statx st;
@@ -162,10 +162,10 @@ bool place_has_other_mount(const struct place *place, const struct statx *now);
 /* fsync(), also of an O_PATH directory. */
 int disk_sync(int fd);
 
-/* Does it belong to root, or to our own user? */
+/* Does the inode belong to root, or to our own user? */
 bool disk_is_ours(const struct statx *st);
 
-/* Can only root, or our own user, change its entries? */
+/* Can only root, or our own user, change the entries of @folder? */
 bool folder_trusted(const struct folder *folder);
 
 /* Opens the directory @name for reading. Never follows a link. */
@@ -177,18 +177,18 @@ int folder_make(const struct folder *parent, const char *name, struct folder *re
 /* Opens the directory @path, and makes it with @mode if it is missing. Follows only trusted links. */
 enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *ret, struct problem *problem);
 
-/* Such as /etc or /var/lib. */
+/* Is @path a directory such as /etc or /var/lib? */
 bool disk_is_system_directory(const char *path);
 
 /* Resolves @paths, and refuses those that must not be synced. They must be sorted, and outlive the tree. */
 enum sync_result disk_tree_open(const struct disk *disk, struct disk_list paths, struct disk_tree *ret,
                                 struct problem *problem);
 
-/* The same paths below the directory @fd, for a copy. */
+/* Opens @paths below the directory @fd, for a backup or an export. */
 int disk_tree_open_below(int fd, struct disk_list paths, struct disk_tree *ret);
 void disk_tree_close(struct disk_tree *tree);
 
-/* The place at or above @path; NULL: none. */
+/* The configured path that equals or contains @path; NULL: none. */
 struct place *disk_tree_place(const struct disk_tree *tree, const char *path);
 int place_make_parents(struct place *place, mode_t mode);
 
@@ -208,7 +208,7 @@ enum sync_result disk_refuse_database_in(const struct folder *folder, const char
 /* ------------------------------------------------------------------ disk/read.c */
 
 #define DISK_HARD_LINK   (-EMLINK)    /* a hard link that we must not read */
-#define DISK_LONG_ACL    (-EMSGSIZE)  /* it does not fit into a snapshot */
+#define DISK_LONG_ACL    (-EMSGSIZE)  /* an ACL does not fit into a snapshot */
 #define DISK_MOUNT_BELOW (-EREMOTE)   /* a mount below a synced path */
 #define DISK_NO_PROC     (-ENOMEDIUM) /* /proc is not mounted */
 
@@ -240,7 +240,7 @@ int disk_tree_read(struct disk_tree *tree, const char *path, size_t size_max, st
 bool disk_split(const struct seal_key *key, const struct blob *blob, struct chunks *into,
                 struct manifest_entry *file);
 
-/* The reverse. False: no memory, or a chunk is missing. */
+/* Joins the chunks of @file. False: no memory, or a chunk is missing. */
 bool disk_assemble(const struct chunks *chunks, const struct manifest_entry *file, struct blob *ret);
 
 /* The names in a directory, sorted. Begins as zero. */
@@ -250,14 +250,14 @@ struct names {
 };
 
 void names_deinit(struct names *names);
-int names_read(int fd, struct names *ret); /* -E2BIG: far too many */
+int names_read(int fd, struct names *ret); /* -E2BIG: far too many entries */
 
 /* ------------------------------------------------------------------ disk/cache.c */
 
 struct cached {
     struct stamp stamp;
     size_t first_id;
-    bool durable; /* it was synced before it was read */
+    bool durable; /* the file was synced to disk before it was read */
 };
 
 void cache_deinit(struct stat_cache *cache);
@@ -285,7 +285,7 @@ void watches_end(struct watches *watches, bool whole);
 
 /* ------------------------------------------------------------------ disk/scan.c */
 
-/* All that is at some paths, for an apply. Begins as zero. */
+/* What this host has at the synced paths before an apply. Begins as zero. */
 struct survey {
     struct manifest manifest; /* without pages */
     struct stamp *stamps;     /* for each entry */
@@ -296,8 +296,8 @@ struct survey {
 void survey_deinit(struct survey *survey);
 
 /*
- * Leaves out @excludes, too. After an @unfinished apply the limits are higher: old and new files are here. A
- * @dry one reads only the files whose times have changed.
+ * Lists the entries of @tree. Skips @excludes besides the configured ones. After an @unfinished apply the
+ * limits are higher: old and new files are here. A @dry survey reads only the files whose times have changed.
  */
 enum sync_result disk_survey(struct disk *disk, struct disk_tree *tree, struct disk_list excludes,
                              bool unfinished, bool dry, struct survey *ret, struct problem *problem);
@@ -309,13 +309,13 @@ struct known_path {
     struct mount_mark mount;
 };
 
-/* Begins as zero. Of the manifests, only the entries count. */
+/* What is safe in a snapshot or backup (disk.h). Only the manifests' entries are used. Begins as zero. */
 struct known {
     struct known_path paths[SYNC_PATHS_MAX]; /* for each configured path */
     struct manifest here;
     struct manifest staged; /* what an unfinished apply may have written */
     bool unfinished;
-    bool backed_up; /* a backup with `all` has covered it */
+    bool backed_up; /* a backup with disk_backup.all has covered the known files */
     bool damaged;   /* the file is not valid, and nothing is known */
 };
 
@@ -361,7 +361,7 @@ enum sync_result disk_check_plan(struct disk_tree *tree, const struct plan *plan
 /* Opens the directory @path, or else the one in which it would be made. */
 int disk_open_nearest(const char *path);
 
-/* The least that the backup of @plan takes, with what the apply then adds to the same file system. */
+/* The least space that the backup of @plan needs, plus what the apply adds to the same file system. */
 struct need disk_backup_need(const struct disk *disk, const struct disk_tree *tree, const struct plan *plan);
 
 /* Can our own directory be written, and take a backup of that size? */
@@ -386,14 +386,14 @@ void lines_deinit(struct lines *lines);
 bool lines_is_text(const struct blob *blob);
 bool lines_has_own(const struct disk *disk, const struct blob *blob);
 
-/* Puts this host's lines into @incoming. @own is the file that is here, or empty. */
+/* Puts this host's own lines (ignore_lines) into @incoming. @own is the local file, or empty. */
 int lines_merge(struct lines *lines, const struct blob *incoming, const struct blob *own, const char *path,
                 bool for_root, struct blob *ret);
 
 /* Continues @hash with all but the host's own lines. */
 uint64_t lines_hash_shared(const struct disk *disk, const struct blob *blob, uint64_t hash);
 
-/* Are they equal but for the host's own lines? */
+/* Are @a and @b equal but for the host's own lines? */
 bool lines_same_otherwise(const struct disk *disk, const struct blob *a, const struct blob *b);
 
 /* ------------------------------------------------------------------ disk/write.c */
@@ -405,7 +405,7 @@ bool lines_same_otherwise(const struct disk *disk, const struct blob *a, const s
 struct step {
     struct manifest_entry want;        /* only the path is set unless @wanted */
     const struct manifest_entry *have; /* NULL: nothing is there */
-    const struct stamp *stamp;         /* of @have */
+    const struct stamp *stamp;         /* the stamp of @have */
     size_t parent;                     /* the position of its directory's step */
     uint64_t inode;                    /* of the directory that the stage saw, or that we made */
     uint32_t uid, gid;
@@ -432,7 +432,7 @@ void write_plan_deinit(struct plan *plan);
 /* Appends a step for @path, which must outlive the plan. NULL: no memory. */
 struct step *plan_add(struct plan *plan, char *path);
 
-/* Is it removed before anything is written? */
+/* Must the existing entry of @step be removed before anything is written? */
 bool plan_is_in_the_way(const struct plan *plan, const struct step *step);
 
 /* Fetches the chunks that the plan lacks for the files that change. */

@@ -148,7 +148,7 @@ enum sync_result known_load(const struct disk *disk, bool with_entries, struct k
 
 /* ------------------------------------------------------------------ writing */
 
-/* The part began with room for its size at @start. */
+/* Writes the part's size into the 4 bytes at @start, and appends its hash. */
 static void end_part(struct wire *w, size_t start)
 {
     size_t size = w->at - start - 4;
@@ -313,7 +313,7 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
         if (index < 0)
             continue;
 
-        /* The scan's mount counts: an unmount since then must not pass as a removal of all files. */
+        /* Record the mount that the scan saw: a later unmount must not look like a removal of all files. */
         struct mount_mark mount = disk->scanned[index];
 
         if (mount.type == 0) {
@@ -328,7 +328,7 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
     r = known_replace(disk, &known, manifest) ? known_save(disk, &known, ret_problem)
                                               : sync_no_memory(ret_problem);
     known_deinit(&known);
-    malloc_trim(0); /* a rest follows, and the entries have taken up to some MB */
+    malloc_trim(0); /* the worker idles next, and the entries may have taken some MB */
     return r;
 }
 

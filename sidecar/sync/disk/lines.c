@@ -5,7 +5,7 @@
 #include "util/cleanup.h"
 #include "util/hash.h"
 
-/* The lines of one pattern that other files can give. Two files are enough to have one that is another. */
+/* Lines from other local files that match one pattern. Of two files, one is not the file being merged. */
 struct spare_line {
     struct spare {
         char *text;
@@ -60,7 +60,7 @@ bool lines_same_otherwise(const struct disk *disk, const struct blob *a, const s
 
         if (!more_a || !more_b)
             return more_a == more_b;
-        /* A last line gets an end if one of the host's lines follows. */
+        /* Ignore a missing newline: a last line gets one when a host's own line is appended. */
         if (x.length != y.length || memcmp(x.text, y.text, x.length) != 0 ||
             (x.end_length != y.end_length && x.end_length > 0 && y.end_length > 0))
             return false;
@@ -139,7 +139,7 @@ static int collect_spares(struct lines *lines)
     return r;
 }
 
-/* *@ret NULL: no other file has such a line. */
+/* Finds a line that matches @pattern in a file other than @path. *@ret NULL: there is none. */
 static int find_spare(struct lines *lines, size_t pattern, const char *path, bool for_root, const char **ret)
 {
     int r = lines->spares ? 0 : collect_spares(lines);
@@ -159,13 +159,13 @@ struct merge {
     struct own_line {
         struct text_line line;
         bool used;
-    } * own; /* those that match a pattern */
+    } * own; /* the local file's lines that match a pattern */
     size_t own_count;
     size_t *next; /* for each pattern: where its search in @own goes on */
     FILE *out;
     char *text;
     size_t size;
-    bool open_line; /* the last line that was written has no end */
+    bool open_line; /* the last line that was written has no newline */
 };
 
 static void merge_deinit(struct merge *m)
@@ -207,7 +207,7 @@ static int merge_line(struct lines *lines, struct merge *m, const struct text_li
         put_line(m, own->text, own->length, line);
     else if (spare)
         put_line(m, spare, strlen(spare), line);
-    /* Many incoming lines must not multiply a long spare one without bounds. */
+    /* Limit the size: each of many incoming lines may be replaced by one long spare line. */
     return r == 0 && ftell(m->out) > (long)(4 * LINES_FILE_SIZE_MAX) ? -EFBIG : r;
 }
 

@@ -1,8 +1,9 @@
 /*
- * The directories above the synced paths. They decide who reaches the files, so a snapshot has their access.
+ * The directories above the synced paths. They decide who reaches the files, so a snapshot records their
+ * owners, modes and ACLs.
  *
- * An apply gives it to a directory that is missing, or that holds only synced paths. Other programs may
- * depend on any other directory. So that stays as it is, and a difference is a warning.
+ * An apply sets these on a directory that is missing, or that holds only synced paths. Other programs may
+ * depend on any other directory, so it stays unchanged, and a difference is a warning.
  */
 #include <errno.h>
 
@@ -12,20 +13,20 @@
 
 #define PLAIN_MODE 0755
 
-/* A walk from "/" down to a place. */
+/* A walk from "/" down to a synced path. */
 struct way {
     const struct disk_tree *tree;
     const struct place *place;
     struct owners *owners;
     struct problem *problem;
-    struct manifest *scanned;        /* of a scan */
-    const struct manifest *manifest; /* of a check or an apply */
+    struct manifest *scanned;        /* the output of a scan */
+    const struct manifest *manifest; /* the input of a check or an apply */
     struct parents_verdict verdict;
     bool writes;
 
     char real[PATH_MAX];
-    struct folder above, folder; /* fd -1: it is missing */
-    struct manifest_record here; /* of a missing one, only the path */
+    struct folder above, folder; /* fd -1: the directory is missing */
+    struct manifest_record here; /* describes `folder`; only the path if it is missing */
 };
 
 typedef enum sync_result (*visit_fn)(struct way *w);
@@ -44,7 +45,7 @@ static struct manifest_entry plain_directory(char *path)
 
 /* ------------------------------------------------------------------ the walk */
 
-/* Links may differ between hosts. So a directory has its name in the configured path, if there is one. */
+/* Links may differ between hosts. So name the directory by a prefix of the configured path, if one fits. */
 static void choose_name(struct way *w)
 {
     const char *path = w->place->path, *tail = w->place->real + strlen(w->real);
@@ -145,7 +146,7 @@ static bool has_other_entries(const struct disk_tree *tree, const char *path)
     return errno != 0;
 }
 
-/* Also through its descriptor: the user of the directory above can swap what its path leads to. */
+/* Also lists the directory by descriptor: the user of its parent can swap what its path leads to. */
 static bool holds_only_synced_paths(const struct way *w)
 {
     _cleanup_(names_deinit) struct names names = {0};
@@ -168,7 +169,7 @@ static bool holds_only_synced_paths(const struct way *w)
     return true;
 }
 
-/* A closed directory that a link put above the leader's files, and that is not above ours; NULL: none. */
+/* Finds a parent that keeps other users out, and that only the leader passes, through a link; NULL: none. */
 static const char *find_bypassed(const struct disk_tree *tree, const struct manifest *manifest)
 {
     for (size_t i = 0; i < manifest->parent_count; i++) {
@@ -183,7 +184,7 @@ static const char *find_bypassed(const struct disk_tree *tree, const struct mani
     return NULL;
 }
 
-/* In these trees the sandbox opens only the nearest directory. `check` runs outside it, and must agree. */
+/* In these trees the sandbox lets us write only the nearest parent. `check` runs outside, and must agree. */
 static bool is_protected(const struct way *w)
 {
     return strchr(w->place->real + strlen(w->real) + 1, '/') &&
@@ -200,7 +201,7 @@ static bool may_change(const struct way *w)
 
 /* ------------------------------------------------------------------ a check, and an apply */
 
-/* A directory that is closed meanwhile gives no user the old rights with the new owners. */
+/* Sets mode 0700 first, so that the old rights never apply to the new owners. */
 static int set_access(struct way *w, const struct manifest_entry *want, uint32_t uid, uint32_t gid)
 {
     const char *path = FD_PATH(w->folder.fd);
@@ -211,7 +212,7 @@ static int set_access(struct way *w, const struct manifest_entry *want, uint32_t
     if (chown(path, geteuid() == 0 ? uid : STEP_ANY_OWNER, gid) < 0) {
         if (errno != EPERM)
             return -errno;
-        mode &= ~(uint32_t)S_IRWXG | (mode & S_IRWXO) << 3; /* it is another group */
+        mode &= ~(uint32_t)S_IRWXG | (mode & S_IRWXO) << 3; /* another group: no more rights than others */
     }
 
     int r = xattr_write_acl(w->folder.fd, want->acl, mode, w->owners);
@@ -221,7 +222,7 @@ static int set_access(struct way *w, const struct manifest_entry *want, uint32_t
     return r == 0 ? disk_sync(w->folder.fd) : r;
 }
 
-/* It gets its name last: after an interruption it would count as this host's own. */
+/* Renames the directory into place last. Otherwise a half-made one would count as this host's own. */
 static int make_directory(struct way *w, const struct manifest_entry *want, uint32_t uid, uint32_t gid)
 {
     static const char temporary[] = DISK_TEMPORARY_PREFIX "parent";
@@ -279,7 +280,7 @@ static enum sync_result match_parent(struct way *w)
     if (!missing && (!w->manifest->has_access || dynamic_is_private(w->real)))
         return SYNC_OK;
     if (dynamic_is_private(w->real))
-        want.mode = S_IRWXU; /* systemd refuses any other */
+        want.mode = S_IRWXU; /* systemd refuses any other mode */
 
     bool possible = !listed || disk_check_access(w->place, &want, w->owners, &uid, &gid,
                                                  missing ? w->problem : &ignored) == SYNC_OK;

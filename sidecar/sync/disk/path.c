@@ -172,7 +172,7 @@ bool disk_is_system_directory(const char *path)
     return disk_list_find((struct disk_list){system_directories, ARRAY_SIZE(system_directories)}, path) >= 0;
 }
 
-/* @path is that of @place, with or without its links. */
+/* @path is place->path or place->real. */
 static enum sync_result refuse_system(const struct place *place, const char *path, struct problem *problem)
 {
     bool refused = disk_is_system_directory(path);
@@ -256,10 +256,10 @@ static enum sync_result refuse_overlaps(const struct disk *disk, const struct di
 struct walk {
     struct place *place;
     char path[PATH_MAX];
-    size_t at;      /* what comes before it is done, and is in place->real */
-    uint32_t depth; /* of the parent */
+    size_t at;      /* `path` is resolved up to this offset; place->real has the result */
+    uint32_t depth; /* the components of place->parent */
     bool again, done;
-    bool synced; /* it is a synced path */
+    bool synced; /* the path is a synced path, so database directories are refused */
     struct problem *problem;
 };
 

@@ -6,8 +6,8 @@
 #define NO_PARENT SIZE_MAX
 
 struct quiet_mark {
-    size_t parent, end; /* the position of its directory, and the first one that is not below it */
-    bool busy;          /* it is, or something below it */
+    size_t parent, end; /* positions of the entry's directory, and of the first entry after its subtree */
+    bool busy;          /* the entry, or one below it, is not quiet */
     bool left_out;
 };
 
@@ -51,7 +51,7 @@ bool quiet_mark(struct quiet *quiet, const struct stat_cache *cache)
     return marks != NULL;
 }
 
-/* Another directory can have the same name for just the time of the pause. */
+/* Compares the inodes: another directory may have taken the name just during the pause. */
 static bool is_in(const struct quiet *quiet, const struct quiet_mark *mark, const struct folder *folder)
 {
     return mark->parent == NO_PARENT ||

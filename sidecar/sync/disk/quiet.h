@@ -3,7 +3,7 @@
  * Keeps the *quiet* entries out of a pause (R23). They are noted before it, and compared after it. The other
  * entries are noted and compared within it. If nothing differs, all was as noted at one moment of the pause.
  *
- * That an entry is quiet is only a guess. A wrong one costs another try. No event of the watch counts.
+ * That an entry is quiet is only a guess. A wrong guess costs another try. Nothing relies on inotify.
  */
 
 #include <time.h>
@@ -12,21 +12,21 @@
 
 /* Begins as zero. */
 struct quiet {
-    struct timespec began; /* of the walk before the pause */
+    struct timespec began; /* when the walk before the pause began */
     struct manifest manifest;
-    struct instant instant; /* of that walk; it has no copies of busy files */
+    struct instant instant; /* the notes of that walk; no copies of busy files */
     struct quiet_mark *marks;
-    size_t next; /* each walk in the pause begins at 0 */
+    size_t next; /* position in `manifest`; each walk in the pause begins at 0 */
     uint64_t busy_bytes;
 };
 
 void quiet_deinit(struct quiet *quiet);
 
-/* Has the entry rested for a while? */
+/* Has the entry been unchanged for some seconds? */
 bool quiet_guess(const struct quiet *quiet, const struct stat_cache *cache, struct stamp stamp,
                  uint32_t mode);
 
-/* After that walk: finds the entries that are quiet with all below them. False: no memory. */
+/* After the walk before the pause: marks the subtrees that are entirely quiet. False: no memory. */
 bool quiet_mark(struct quiet *quiet, const struct stat_cache *cache);
 
 /*

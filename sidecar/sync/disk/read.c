@@ -23,7 +23,7 @@ bool disk_may_read(const struct folder *folder, const struct statx *st)
     return st->stx_nlink <= 1 || folder_trusted(folder) || readable_by_users_of(folder, st);
 }
 
-/* A user can remove its hard link after we have opened it. Then the one link that we count is another. */
+/* A user can remove its hard link after we have opened it. A link count of 1 then means the original name. */
 static bool is_still_linked(const struct folder *folder, const char *name, int fd, const struct statx *st)
 {
     char path[2 * PATH_MAX];

@@ -10,12 +10,12 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 
-#define READ_TRIES        3   /* in a survey */
-#define OPEN_TRIES        100 /* of an entry that is replaced between two system calls */
+#define READ_TRIES        3   /* reads of a file that keeps changing, in disk_survey() */
+#define OPEN_TRIES        100 /* for an entry that is replaced between two system calls */
 #define WRONG_GUESSES_MAX 2   /* in a row; then a pause covers the quiet entries, too */
 #define LARGEST_NAMED     3
-#define UNFINISHED_FACTOR 4 /* of the limits: each interrupted apply may have left a snapshot */
-#define VISITS_MAX        (UINT64_C(10) * SYNC_ENTRIES_MAX) /* above the limits, to find the largest files */
+#define UNFINISHED_FACTOR 4 /* multiplies the limits: each interrupted apply may have left a snapshot */
+#define VISITS_MAX        (UINT64_C(10) * SYNC_ENTRIES_MAX) /* walk on, to find the largest files */
 
 #define REMEDY_LIMIT                                                                                         \
     "move files out of the synced paths, or leave them out with sync_exclude, "                              \
@@ -27,7 +27,7 @@ struct large_file {
     char path[SHORT_PATH_SIZE];
 };
 
-/* A scan is one walk that reads. With DISK_INSTANT it is the other three, in their order. */
+/* A plain scan is one WALK_READ. With DISK_INSTANT it is the other three walks, in this order. */
 enum walk { WALK_READ, WALK_COPY, WALK_COMPARE, WALK_SYNC };
 
 struct scanner {
@@ -44,7 +44,7 @@ struct scanner {
     struct survey *survey; /* NULL: no apply follows */
     struct manifest *manifest;
     struct chunks contents;
-    struct stat_cache cache; /* the next one */
+    struct stat_cache cache; /* replaces disk->cache after the scan */
     struct owners owners;
     struct seen_acl acl;
     const struct place *place;
@@ -53,14 +53,14 @@ struct scanner {
     struct large_file largest[LARGEST_NAMED];
     struct large_file fullest; /* the directory with the most entries */
     bool unsteady;
-    bool dry; /* it is repeated while it fails, and nothing is stored or applied from it */
+    bool dry; /* a dry run: it is repeated while it fails, and nothing is stored or applied from it */
     struct problem *problem;
     char path[PATH_MAX];
     uint8_t buffer[MANIFEST_CHUNK_SIZE];
     struct sync_id ids[SYNC_BYTES_MAX / MANIFEST_CHUNK_SIZE];
 };
 
-/* The entry has become something else: look at it again. It never leaves this file. */
+/* The entry was replaced or changed: scan it again. This result never leaves this file. */
 #define LOOK_AGAIN SYNC_RETRY
 /* Ends WALK_COMPARE. */
 #define DIFFERS SYNC_FAILED
@@ -169,7 +169,7 @@ static enum sync_result skip(struct scanner *s, bool leftover)
     return SYNC_OK;
 }
 
-/* By descriptor: else a swap could give a user's target the owner of root's link. */
+/* Reads by descriptor: otherwise a swap could combine a user's link target with the owner of root's link. */
 static enum sync_result scan_link(struct scanner *s, const struct folder *folder, const char *name)
 {
     char target[PATH_MAX];
@@ -298,7 +298,7 @@ static enum sync_result read_file(struct scanner *s, const struct folder *folder
 
     if (fd < 0)
         return look_again_or_fail(s, fd);
-    if (!xattr_acl_fits(&s->acl, &st)) /* before a copy is made: the next entry would get it */
+    if (!xattr_acl_fits(&s->acl, &st)) /* check before the copy, or the next entry would get that copy */
         return LOOK_AGAIN;
     if (!fits(s, &st))
         return add_entry(s, file_entry(s, &st), &st);
@@ -361,7 +361,7 @@ static enum sync_result scan_file(struct scanner *s, const struct folder *folder
     if (s->walk == WALK_SYNC)
         return is_durable(s, disk_stamp(st)) ? SYNC_OK : sync_file(s, folder, name);
     if (s->before_pause && !quiet_guess(&s->quiet, &s->disk->cache, disk_stamp(st), st->stx_mode))
-        return add_entry(s, file_entry(s, st), st); /* it is read in the pause */
+        return add_entry(s, file_entry(s, st), st); /* a busy file is read in the pause */
     if (!fits(s, st) || (disk_may_read(folder, st) && take_from_cache(s, st)))
         return add_entry(s, file_entry(s, st), st);
     return read_file(s, folder, name, last_try);
@@ -500,7 +500,7 @@ static enum sync_result scan_entry(struct scanner *s, const struct folder *folde
         else
             r = skip(s, false);
     }
-    /* To leave it out would store its removal. */
+    /* Fail for an entry that keeps being replaced: skipping it would store it as removed. */
     return r == LOOK_AGAIN ? fail(s, -ESTALE) : r;
 }
 
@@ -531,7 +531,7 @@ static enum sync_result scan_place(struct scanner *s, const struct place *place)
 
     if (r != SYNC_OK || over_limit(s))
         return r;
-    /* The checks have seen a directory, so its absence is no removal. */
+    /* disk_tree_open() has seen a directory here, so its absence is a fault and not a removal. */
     if (s->walk <= WALK_COPY && place->exists && S_ISDIR(place->st.stx_mode) &&
         (first == s->manifest->entry_count || s->manifest->entries[first].kind != MANIFEST_DIRECTORY))
         return fail(s, -ESTALE);
@@ -572,7 +572,7 @@ static enum sync_result walk_tree(struct scanner *s, const struct disk_tree *tre
 
 /* ------------------------------------------------------------------ instants */
 
-/* An unsteady scan keeps what it confirms. Else each try on an overlay would sync all files again. */
+/* An unsteady scan keeps unchanged files cached. Else each try on overlayfs would sync all files again. */
 static void cache_copy(struct scanner *s, const struct stamp *stamp, const struct manifest_entry *file)
 {
     const struct cached *cached = cache_find(&s->disk->cache, stamp);
@@ -605,7 +605,7 @@ static bool hash_copies(struct scanner *s, struct instant *instant, struct manif
     return true;
 }
 
-/* The comparison is made in a pause, too: that may end early, and it does not stop other writers. */
+/* Compares even during a pause: the pause may end early, and it does not stop other writers. */
 static enum sync_result copy_and_compare(struct scanner *s, const struct disk_tree *tree, uint64_t bytes)
 {
     const struct disk_settings *settings = &s->disk->settings;

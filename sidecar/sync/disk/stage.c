@@ -84,7 +84,7 @@ static enum sync_result stage_new(struct disk *disk, const struct manifest *mani
 
 /* ------------------------------------------------------------------ the steps */
 
-/* Gives *@name the spelling of a scan on this host. */
+/* Looks up the owner *@name, and replaces it by the name that a scan on this host would give. */
 static int localise(struct stage *s, const char *path, enum owner_kind kind, char **name, uint32_t *ret_id)
 {
     const struct place *place = disk_tree_place(&s->tree, path);
@@ -105,7 +105,7 @@ static int localise_acl(struct stage *s, struct step *step)
     return step->own_acl ? 0 : -ENOMEM;
 }
 
-/* For a snapshot that records no ACLs. The leader's entry probably had the same one as ours. */
+/* For a snapshot that records no ACLs. The leader's entry probably had the same ACL as ours. */
 static void keep_own_acl(struct step *step)
 {
     const struct manifest_entry *have = step->have;
@@ -147,7 +147,7 @@ static void compare(struct step *step)
                     manifest_same_access(&step->want, step->have);
 }
 
-/* The first skipped thing at or below @path; NULL: none. */
+/* The first excluded or special entry at or below @path; NULL: none. */
 static const char *skipped_within(const struct stage *s, const char *path)
 {
     const struct manifest *skipped = &s->local.skipped;
@@ -186,7 +186,7 @@ static enum sync_result make_steps(struct stage *s)
                                      s->known.unfinished, s->dry, &s->local, &ignored);
     size_t i = disk_next_applied(s->disk, &s->tree, m, 0), k = 0;
 
-    /* What a snapshot could not hold need not be read, and must not block the start. */
+    /* Local files that a scan refuses, as above the limits, must not block the start: move them aside. */
     s->moves = r != SYNC_OK;
     if (s->moves)
         r = aside_survey(&s->aside, s->dry, s->problem);
@@ -267,7 +267,7 @@ static bool lines_may_pass(const struct folder *folder, const struct statx *own,
            ((own->stx_mode & S_IROTH) || (step->uid == 0 && !(gained & (S_IRGRP | S_IROTH))));
 }
 
-/* Reads the text file that is here. *@ret stays without data if there is none that can give its lines. */
+/* Reads the local text file. *@ret stays without data if there is none whose own lines may be kept. */
 static int read_own(struct stage *s, struct step *step, struct blob *ret)
 {
     const struct folder *folder = NULL;
@@ -321,7 +321,7 @@ static int merge_step(struct stage *s, struct lines *lines, struct step *step)
     return 0;
 }
 
-/* A dry run lacks the new content. Only a certain failure counts, so only this host's lines may differ. */
+/* A dry run lacks the new content. It reports only certain failures, so assume that only own lines differ. */
 static int assume_merged(struct step *step)
 {
     const struct manifest_entry *have = step->have;
@@ -368,7 +368,7 @@ static bool needs_backup(const struct stage *s, const struct step *step, struct 
         return false;
     if (aside_is_unread(step->have))
         return true;
-    /* Each repeated try must not make another backup: that would push the first one out. */
+    /* A retry must not make another backup: the first backup would then expire. */
     if ((backup.all && !s->known.backed_up) || (step->loses_lines && !s->known.unfinished))
         return true;
     return !is_listed(&s->known.here, step->have) && !is_listed(&s->known.staged, step->have);
@@ -382,7 +382,7 @@ static bool was_removed_here(const struct stage *s, const struct step *step)
     const struct manifest_entry *was = manifest_find(&s->known.here, step->want.path);
     const struct manifest_entry *staged = manifest_find(&s->known.staged, step->want.path);
 
-    /* An unfinished apply may have removed it. */
+    /* An unfinished apply may have removed the file. */
     if (s->known.unfinished && (!staged || staged->kind == MANIFEST_DIRECTORY))
         return false;
     return was && was->kind != MANIFEST_DIRECTORY;
@@ -404,10 +404,10 @@ static bool is_unstored(struct stage *s, const char *path)
     if (step)
         return step->backed_up || was_removed_here(s, step);
     return s->aside.partial && disk_tree_enter(&s->tree, path, &folder, &name) == 0 &&
-           disk_stat(folder->fd, name, &st) == 0; /* it is surplus */
+           disk_stat(folder->fd, name, &st) == 0; /* the file exists only here, and will be moved aside */
 }
 
-/* A database and its journals are sound only together. The names decide, so an encrypted one counts, too. */
+/* A database is usable only with its journals. File names decide, so an encrypted database counts, too. */
 static bool is_part_of_kept_database(struct stage *s, const struct step *step)
 {
     const char *path = step->want.path;
@@ -502,7 +502,10 @@ static int sync_entry(struct stage *s, const struct manifest_entry *entry)
     return r < 0 ? r : disk_sync(own.fd);
 }
 
-/* What is right but not known may come from a copy or an interrupted apply that was never synced. */
+/*
+ * Syncs the entries that are correct, but not in the known manifest. They may come from a copy or an
+ * interrupted apply that never reached the disk.
+ */
 static enum sync_result sync_unknown(struct stage *s)
 {
     _cleanup_(freep) bool *below = sync_array(s->plan.count, sizeof *below);
@@ -540,7 +543,7 @@ static bool add_wanted(const struct plan *plan, struct manifest *into)
     return true;
 }
 
-/* All that is here is safe now. The marks stay: a vanished directory is a fault until it is back. */
+/* Makes all local files known. The recorded mounts stay: a vanished directory is a fault until it is back. */
 static enum sync_result remember_local(struct stage *s, struct disk_backup backup, bool apply_follows)
 {
     bool unfinished = apply_follows || s->known.unfinished;
@@ -553,7 +556,7 @@ static enum sync_result remember_local(struct stage *s, struct disk_backup backu
     return known_save(s->disk, &s->known, s->problem);
 }
 
-/* The moves are still to come. The try that makes them may no longer be told to keep all files. */
+/* Empties the known manifest now: the later try that moves the files aside may no longer have backup.all. */
 static enum sync_result forget_lost_snapshot(struct stage *s, struct disk_backup backup)
 {
     if (!backup.all || s->known.backed_up)
@@ -599,7 +602,9 @@ enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manife
     return s->moves ? leave_in_place(s, backup, ret_kept) : remember_local(s, backup, false);
 }
 
-/* A database that is moved aside only for its journal must be written anew, or the controller would share it.
+/*
+ * A database that is moved aside only for its journal must be written anew. Otherwise the controller's file
+ * and the kept file would be hard links to one inode.
  */
 static enum sync_result replace_moved(struct stage *s, const struct chunk_source *source)
 {
@@ -618,7 +623,7 @@ static enum sync_result replace_moved(struct stage *s, const struct chunk_source
     return r == SYNC_OK ? disk_check_plan(&s->tree, &s->plan, s->problem) : r;
 }
 
-/* Makes the plan, and finds all that refuses it. A start and a follower's dry run share this (R18). */
+/* Makes the plan, and checks that it can run. A start and a follower's dry run share this (R18). */
 static enum sync_result prepare(struct stage *s, const struct chunk_source *source, struct disk_backup backup,
                                 struct disk_kept *ret_kept)
 {
@@ -660,7 +665,7 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
     *ret_changes = 0;
     disk->staged_nothing = false;
     for (size_t i = 0; i < paths.count; i++)
-        dynamic_make_link(manifest, paths.items[i]); /* if it fails, systemd does it */
+        dynamic_make_link(manifest, paths.items[i]); /* on failure, systemd makes the link later */
 
     enum sync_result r = stage_new(disk, manifest, paths, &s, ret_problem);
 

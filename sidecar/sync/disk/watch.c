@@ -42,7 +42,7 @@ void watches_add(struct watches *watches, int fd, const char *text, bool one_nam
         watches->complete = false;
 }
 
-/* By id; the renewed items come first. */
+/* Sorts by id; the renewed items come first. */
 static int compare_watches(const void *a, const void *b)
 {
     const struct watch *x = a, *y = b;

@@ -105,7 +105,7 @@ enum sync_result plan_fetch(struct plan *plan, const struct chunk_source *source
 
 /* ------------------------------------------------------------------ one entry */
 
-/* A temporary file or link that waits for its name. */
+/* A temporary file or link that is not renamed into place yet. */
 struct pending {
     struct step *step;
     int fd; /* -1: a link */
@@ -120,7 +120,7 @@ struct writer {
     size_t batch_count;
     uint64_t batch_bytes, done_bytes, total_bytes;
     bool touched_places[SYNC_PATHS_MAX]; /* the directory that holds the path has changed */
-    const struct step *current;          /* for the message */
+    const struct step *current;          /* for the error message */
 };
 
 static void temporary_name(uint64_t number, char ret[DISK_TEMPORARY_SIZE])
@@ -133,7 +133,7 @@ void place_temporary_name(const struct place *place, char ret[DISK_TEMPORARY_SIZ
     temporary_name(hash_text(place->name), ret);
 }
 
-/* Without root's rights, we must first open a read-only directory of our own. */
+/* Without root's rights, we must first make our own read-only directory writable. */
 static void make_writable(const struct folder *folder)
 {
     if ((folder->st.stx_mode & S_IRWXU) != S_IRWXU && folder->st.stx_uid == geteuid())
@@ -156,8 +156,8 @@ void disk_tree_remove_leftovers(struct disk_tree *tree, const struct manifest *l
 }
 
 /*
- * The user of its parent can put another directory in its place. A new one may get the same inode number, so
- * the owner counts too.
+ * The user of the parent can replace @folder. A new directory may get the same inode number, so compare the
+ * owner, too.
  */
 static bool is_the_planned_one(const struct folder *folder, const struct step *step)
 {
@@ -185,7 +185,7 @@ static int enter(struct writer *w, const struct step *step, const struct folder 
     return 0;
 }
 
-/* What was written since the stage is in no backup. */
+/* Refuses a file that has changed since disk_stage(): that change is in no backup. */
 static int check_unchanged(const struct folder *folder, const char *name, const struct step *step)
 {
     struct statx st;
@@ -231,8 +231,8 @@ static int set_owner(int fd, const struct statx *st, const struct step *step)
 }
 
 /*
- * A snapshot that records no ACLs leaves them to the default ACL, as that gave the leader its own. But the
- * user of @parent must not get access to the new entries of all other users.
+ * If a snapshot records no ACLs, the inherited ACL stays, because the leader's entry got its ACL that way.
+ * But not in an untrusted @parent: its user must not get access to the new entries of all other users.
  */
 static int drop_inherited_acl(struct writer *w, const struct folder *parent, int fd, const struct step *step)
 {
@@ -259,11 +259,11 @@ static int fill_file(struct writer *w, int fd, const struct step *step)
     if (r == 0 && (fchmod(fd, file->mode & MANIFEST_FILE_MODES) < 0 || futimens(fd, times) < 0))
         r = -errno;
     if (r == 0)
-        sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE); /* only a head start for the sync */
+        sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE); /* only starts the writeback; fsync() follows */
     return r;
 }
 
-/* The user of @folder must not choose the label of another user's file. */
+/* The user of @folder must not choose the SELinux label of another user's file. */
 static int keep_label(const struct folder *folder, const char *name, int fd, const struct step *step)
 {
     const struct manifest_entry *have = step->have;
@@ -319,7 +319,7 @@ static int write_temporary(struct writer *w, struct step *step)
     return r == 0 ? fill_file(w, pending->fd, step) : r;
 }
 
-/* It gets its owner and its mode last, when all entries are in it. */
+/* The directory gets its owner and mode later, in finish_directory(), when all entries are in it. */
 static int make_directory(struct writer *w, struct step *step)
 {
     _cleanup_(folder_close) struct folder made = {.fd = -1};
@@ -406,7 +406,7 @@ static int finish_batch(struct writer *w)
     /* Once all data is written, the first fsync() commits the metadata of all files. */
     for (size_t i = 0; r == 0 && i < w->batch_count; i++) {
         w->current = w->batch[i].step;
-        /* It takes the error of a failed write, which fsync() then does not report again. */
+        /* This call consumes the error of a failed write, so fsync() would not report it. */
         if (w->batch[i].fd >= 0 && sync_file_range(w->batch[i].fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 &&
             errno != ENOSYS && errno != EPERM)
             r = -errno;
@@ -457,7 +457,7 @@ static int remove_entries(struct writer *w, bool only_in_the_way)
         if (step->have && (only_in_the_way ? plan_is_in_the_way(w->plan, step) : !step->wanted))
             r = remove_entry(w, step);
     }
-    w->tree->current_path[0] = '\0'; /* that directory may be gone */
+    w->tree->current_path[0] = '\0'; /* the cached directory may be gone */
     return r;
 }
 
@@ -497,7 +497,7 @@ static int with_directory(struct writer *w, const struct step *step, directory_f
     return folder.st.stx_ino == step->inode ? fn(w, &folder, step) : -ESTALE;
 }
 
-/* Of the directories that are there: the ones to make have no inode yet. */
+/* Visits only directories that exist: those still to be made have no inode yet. */
 static int for_changed_directories(struct writer *w, directory_fn fn)
 {
     int r = 0;
@@ -508,7 +508,7 @@ static int for_changed_directories(struct writer *w, directory_fn fn)
         if (wants_directory(step) && step->inode != 0 && (step->changes || step->touched))
             r = with_directory(w, step, fn);
     }
-    w->tree->current_path[0] = '\0'; /* its owner may have changed */
+    w->tree->current_path[0] = '\0'; /* the cached directory's owner may have changed */
     return r;
 }
 

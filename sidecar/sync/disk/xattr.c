@@ -10,7 +10,7 @@
 #include "util/hash.h"
 #include "util/macro.h"
 
-#define ITEMS_MAX   (ACL_TEXT_SIZE / 8) /* more than a text can hold */
+#define ITEMS_MAX   (ACL_TEXT_SIZE / 8) /* more items than ACL_TEXT_SIZE can hold */
 #define LABEL_SIZE  4096
 #define CACHE_SLOTS 16381
 #define NO_ID       UINT32_MAX
@@ -73,7 +73,7 @@ bool xattr_supports_acls(int fd)
 static int read_items(int fd, bool is_default, struct raw_acl *into)
 {
     struct attribute a;
-    ssize_t size = get_attribute(fd, attribute_name(is_default), NULL, 0); /* most have none */
+    ssize_t size = get_attribute(fd, attribute_name(is_default), NULL, 0); /* most inodes have no ACL */
     int r = 0;
 
     if (size >= 0)
