@@ -33,12 +33,12 @@ struct blocking_config {
     struct endpoint_tls tls;
     uint64_t limit_ns;          /* for everything together: connecting and all queries */
     bool require_lease_support; /* demand a Galera node with a schema that this program knows */
-    bool standalone;            /* ... but it need not be a Galera node */
+    bool standalone;            /* ... but accept a server without Galera */
     bool experimental_pxc;      /* accept Percona XtraDB Cluster */
     bool dirty_reads;           /* read also where there is no quorum; what is read may be old */
     bool prefer_writable;       /* prefer an endpoint that is writable and has caught up */
     bool bulk;                  /* for file sync: see struct worker_config. It has its own admission lane. */
-    bool for_sidecar;           /* it backs off as the sidecar does, not as a command */
+    bool for_sidecar;           /* back off as the sidecar does, not as a command */
     struct blocking_error *errors; /* NULL, or one entry per endpoint: why it failed */
 };
 
@@ -69,7 +69,7 @@ static inline void blocking_closep(struct blocking **db)
 
 uint64_t blocking_time_left_ns(const struct blocking *db);
 
-/* From now on, reads of the lease and the members add to the sightings of this host's sidecar. */
+/* From now on, reads of the lease and the members extend the local sidecar's observations (sightings.h). */
 void blocking_keep_sightings(struct blocking *db, const char *run_dir, uint64_t heartbeat_ns,
                              uint64_t renew_ns);
 const struct sightings *blocking_sightings(const struct blocking *db);
@@ -78,7 +78,7 @@ const struct worker_facts *blocking_facts(const struct blocking *db);
 const struct dialect *blocking_dialect(const struct blocking *db);
 const char *blocking_endpoint(const struct blocking *db);
 
-/* A statement with rows. @causal waits until the node has applied what came before. */
+/* A statement with rows. @causal first waits until the node has applied all earlier commits. */
 int blocking_query(struct blocking *db, bool causal, const char *sql, struct table **ret_table,
                    struct blocking_error *ret_error);
 
@@ -90,19 +90,19 @@ int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql,
 void blocking_wait_for_locks(struct blocking *db);
 
 /*
- * A failed read is no empty answer. As with ferror(), the connection remembers the first failure of
- * blocking_query_or_null(), and of a read of the lease, the members or the crash loop. What is absent
- * (answer_absent()) is no failure. Ask before you act on what you have read, or report it.
+ * A failed read must not count as an empty answer. As with ferror(), the connection remembers the first
+ * failure of blocking_query_or_null(), and of a read of the lease, the members or the crash loop. What is
+ * absent (answer_absent()) is no failure. Ask before you act on what you have read, or report it.
  *
  * Returns BLOCKING_OK and leaves @ret_error alone, or returns the result of that read.
  */
 int blocking_failed_read(const struct blocking *db, struct blocking_error *ret_error);
-/* The same for a caller that reports the failure: the connection then forgets it. */
+/* Like blocking_failed_read(), and clears the failure. For a caller that reports it. */
 int blocking_take_failed_read(struct blocking *db, struct blocking_error *ret_error);
-/* For reads that fit every revision: while this is on, a missing or denied object is a failure, too. */
+/* While @required, a missing or denied object is a failed read, too. For reads that fit every schema. */
 void blocking_require_objects(struct blocking *db, bool required);
 
-/* A plain read. NULL: it is absent, or see blocking_failed_read(). The caller frees the table. */
+/* A plain read. NULL: an object is missing, or see blocking_failed_read(). The caller frees the table. */
 struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
@@ -110,7 +110,7 @@ struct table *blocking_query_or_null(struct blocking *db, const char *format, ..
 int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
                   struct blocking_error *ret_error);
 
-/* The same for a row that renewals write, too: it is repeated after each conflict, within the time limit. */
+/* Like blocking_call(), but retries conflicts until the time limit. For a row that renewals write, too. */
 int blocking_call_until_done(struct blocking *db, const char *sql, uint64_t *ret_number,
                              struct blocking_error *ret_error);
 
@@ -137,15 +137,15 @@ int blocking_read_crash_loop(struct blocking *db, const char *lease, struct cras
 struct blocking_request_args {
     enum action action;
     const char *lease;
-    const char *target; /* of a switchover */
-    uint64_t hold_s;    /* of a hold */
+    const char *target; /* for a switchover */
+    uint64_t hold_s;    /* for a hold */
     uint64_t epoch;     /* for a release: the epoch of the stopped controller */
     const char *reason; /* for all actions except unhold */
     bool starts;        /* this hold ends a stop */
 };
 int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
                             uint64_t *ret_request, struct blocking_error *ret_error);
-/* Did the database refuse that request because the lease is free? */
+/* Did the database refuse a submitted request because the lease is free? */
 bool blocking_request_found_no_holder(int result, const struct blocking_error *error);
 /* Calls stop, start or files_off. @reason may be NULL. */
 int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,
@@ -172,7 +172,7 @@ struct blocking_successor {
     uint64_t gap_ms;      /* from stop to start; each host uses its own wall clock */
     uint64_t downtime_ms; /* for the result of blocking_read_downtime() */
 };
-/* @limit_ns as above. A member leads as soon as its promote hook has ended. */
+/* Waits at most @limit_ns. A member leads as soon as its promote hook has ended. */
 int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
                             struct blocking_successor *ret, struct blocking_error *ret_error);
 

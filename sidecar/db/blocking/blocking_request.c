@@ -147,7 +147,7 @@ int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limi
 
 #define EVENT_TIME_SQL SHARED_TIME_OF("at")
 
-/* These take the lease, the epoch and the member. A start that was aborted ends no service. */
+/* These queries take the lease, the epoch and the member. Stopping an aborted start begins no downtime. */
 #define OF_START_SQL " AND lease = '%s' AND epoch = %" PRIu64 " AND member = '%s'"
 #define DOWN_AT_SQL                                                                                          \
     SHARED_TIME_QUERY(                                                                                       \

@@ -32,7 +32,7 @@
     "FROM %s WHERE variable_name IN ('wsrep_last_committed', "                                               \
     "'wsrep_local_recv_queue', 'wsrep_local_send_queue', 'wsrep_flow_control_active')"
 
-/* Only the pulse is stamped by the node that answers. */
+/* Ages by the rows' timestamps. Only the pulse's timestamp surely comes from this node's clock. */
 static struct freshness_ages read_stamp_ages(struct blocking *db, const char *lease)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, AGES_SQL, lease, lease, lease);
@@ -65,7 +65,7 @@ static bool node_blocked(struct blocking *db)
     return freshness_backlog_persists(first, read_backlog(db));
 }
 
-/* Replaces the ages of stamps that other nodes may have written. */
+/* Corrects the ages by our own observations: other nodes' clocks may have written the timestamps. */
 static struct freshness_ages correct_ages(struct blocking *db, const char *lease, struct freshness_ages ages)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
@@ -88,7 +88,7 @@ struct freshness freshness_read(struct blocking *db, const char *lease, const st
                                 uint64_t ttl_ms)
 {
     struct freshness_ages stamps = read_stamp_ages(db, lease), ages = correct_ages(db, lease, stamps);
-    /* A node that is far behind shows changes, too. There the stamps say how old the rows are. */
+    /* Rows also change on a node that is far behind. There only the timestamps show how old they are. */
     const struct freshness_ages oldest = {max_u64(stamps.renewal_ms, ages.renewal_ms),
                                           max_u64(stamps.heartbeat_ms, ages.heartbeat_ms), ages.pulse_ms};
     struct freshness if_blocked = freshness_classify(row, ttl_ms, oldest, true);
@@ -123,7 +123,7 @@ bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns)
         bool found;
 
         poll(NULL, 0, WATCH_PAUSE_MS);
-        blocking_read_lease(db, false, lease, &row, &found, &error); /* for its sighting */
+        blocking_read_lease(db, false, lease, &row, &found, &error); /* records whether the row has changed */
         waited = true;
     }
     return waited;

@@ -17,11 +17,11 @@ struct freshness freshness_read(struct blocking *db, const char *lease, const st
 
 /*
  * Waits until each member has sent a heartbeat or missed two, at most for @limit_ns. False: it did not wait.
- * That is normal where a sidecar runs, because its sightings are used.
+ * That is normal on a host with a sidecar, whose observations of the heartbeats are used (sightings.h).
  */
 bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns);
 
-/* Both. If it has waited, it reads @row again. */
+/* freshness_read() with freshness_watch(). Reads @row again after a wait. */
 struct freshness freshness_read_watched(struct blocking *db, const char *lease, struct lease_row *row,
                                         uint64_t ttl_ms, uint64_t limit_ns);
 

@@ -10,7 +10,7 @@
 #include "db/sql/version.h"
 #include "util/clocks.h"
 
-#define RETRIES_MAX    60 /* of an event or outcome that a working server refuses, about a second apart */
+#define RETRIES_MAX    60 /* for an event or outcome that a working server refuses, about a second apart */
 #define SILENCE_MIN_NS (1500 * LEASE_NS_PER_MS) /* since_ns is up to a tick early */
 #define RESERVED_SLOTS 8                        /* slots that low-priority entries may not use */
 
@@ -96,7 +96,7 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
         queue->dropped++;
         return -ENOBUFS;
     }
-    /* A verb reads the history once it sees its outcome. So that must not overtake the deferred events. */
+    /* A verb reads the history once it sees its outcome. So the outcome must not overtake deferred events. */
     if (queue->deferred && kind == CLIENT_EVENT && !queue->low_priority_paused)
         entry.low_priority = false;
     entry.sql = strdup(sql);
@@ -110,7 +110,7 @@ void background_queue_defer(struct background_queue *queue, bool defer)
 {
     queue->deferred = defer;
     for (size_t i = 0; defer && !queue->low_priority_paused && i < queue->count; i++)
-        queue->entries[i].low_priority = false; /* so they stay before the deferred ones */
+        queue->entries[i].low_priority = false; /* queued entries stay ahead of deferred ones */
 }
 
 void background_queue_deinit(struct background_queue *queue)
@@ -148,7 +148,7 @@ static void decode_members(struct background_queue *queue, const struct table *t
         const struct rows_member *row = &queue->member_rows[i];
 
         if (strcmp(row->member.name, queue->config->member) == 0) {
-            /* We wrote it, or another sidecar with the same name did. */
+            /* We wrote this row, or another sidecar with the same name did. */
             bool ours = memcmp(&row->member.incarnation, &queue->config->incarnation, LEASE_NONCE_SIZE) == 0;
 
             answer->foreign_incarnation = !ours;

@@ -18,7 +18,7 @@ struct background_queue_entry {
     unsigned tries;
     bool causal;       /* a read that waits for what was committed before it on any node */
     bool low_priority; /* events, retried outcomes or those of an earlier run, history reads */
-    bool deferred;     /* it was queued during a deferral */
+    bool deferred;     /* queued during client_defer_background() */
     char *sql;
 };
 
@@ -40,9 +40,9 @@ struct background_queue {
     size_t member_count;
     struct sightings sightings;
     struct shared_time shared_time;
-    bool has_pulse_column, has_ready_column; /* see rows_member; as last read */
+    bool has_pulse_column, has_ready_column; /* as last read: see rows_member */
     bool has_details;                        /* see rows_members_have_details() */
-    bool has_conditions;                     /* the table member_detail has that column */
+    bool has_conditions;                     /* the table member_detail has the column `conditions` */
     bool has_event_codes;                    /* see rows_events_have_codes() */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };

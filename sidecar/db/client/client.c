@@ -86,9 +86,10 @@ static void set_malformed(struct client_answer *answer)
 static void op_send(struct client *client);
 
 /*
- * Another server can start a follower's watch again: the row is marked (R15), or that server is young (R4).
- * That would delay a failover (R17). So a follower goes back to the first endpoint only with a read that
- * shows a renewal, which starts the watch again anyway. A causal read may be meant for its own node (R9).
+ * A change of server can restart a follower's watch, if the row is marked for pulses (R15) or the server has
+ * just started (R4). That would delay a failover (R17). So a follower returns to the first endpoint only with
+ * a read that shows a renewal, which restarts the watch anyway. A causal read stays, because it may be meant
+ * for the controller's node (R9).
  */
 static bool repeat_on_first_endpoint(struct client *client, const struct client_answer *answer)
 {
@@ -188,12 +189,12 @@ static void on_lease_result(struct client *client, enum client_connection_role r
 
     if (ours && send_next_statement(client, result))
         return;
-    if (barred) { /* R16: the write is refused, but this is no error */
+    if (barred) { /* R16: a stopped or retired lease refuses the write; that is no error */
         result->error = 0;
         result->text[0] = '\0';
     }
     if (ours && client->op.earlier_error && answer_needs_procedure(result->error, result->text)) {
-        result->error = client->op.earlier_error; /* the cause is the CALL before that UPDATE */
+        result->error = client->op.earlier_error; /* report why the CALL before this UPDATE failed */
         strcpy(result->text, client->op.earlier_text);
     }
     route_record_result(&client->route, endpoint, result);
@@ -505,7 +506,7 @@ void client_get_rehearsal_report(const struct client *client, struct client_rehe
 
 void client_read_for_dashboard(struct client *client)
 {
-    /* The table of the details came with the view handovers, in 0.4.0. */
+    /* The table member_detail came with the view handovers, in 0.4.0. */
     dashboard_reads_start(&client->dashboard_reads, client->background.has_details);
 }
 

@@ -46,7 +46,7 @@
 struct client_config {
     char lease[LEASE_NAME_MAX + 1];
     char member[LEASE_NAME_MAX + 1];
-    struct lease_nonce incarnation; /* of this start of the sidecar */
+    struct lease_nonce incarnation; /* identifies this start of the sidecar */
     struct endpoint endpoints[CLIENT_ENDPOINTS_MAX];
     size_t endpoint_count; /* at least 1 */
     bool standalone;       /* the one endpoint need not be a Galera node */
@@ -86,7 +86,7 @@ enum client_kind {
 
 struct client_answer {
     enum client_kind kind;
-    uint32_t id; /* of a read, write or probe: the caller's; else 0 */
+    uint32_t id; /* the caller's id of a read, write or probe; else 0 */
     /*
      * read: OK, NO_ROW, REFUSED. write: OK, MISMATCH, REFUSED, UNKNOWN.
      * heartbeat: OK, or MISMATCH if another incarnation has our name.
@@ -95,21 +95,21 @@ struct client_answer {
     enum lease_result outcome;
     bool non_primary;
     unsigned error;   /* server, connector or WORKER_ERROR_*; 0: none */
-    const char *text; /* of the error; "" */
+    const char *text; /* the error's text, or "" */
     const char *endpoint;
-    uint64_t instance; /* 0: none answered */
+    uint64_t instance; /* identifies the server process; 0: none answered */
     uint64_t instance_up_ns;
-    struct lease_row row; /* of a read that answered OK */
+    struct lease_row row; /* for a read that answered OK */
     struct pulse_answer probe;
-    uint32_t probe_endpoint;            /* index */
-    bool denied;                        /* of a write: refused for a reason that all nodes share */
+    uint32_t probe_endpoint;            /* index of the endpoint that answered the probe */
+    bool denied;                        /* for a write: refused for a reason that all nodes share */
     bool requests_known;                /* for a write: requests_open is valid */
     bool requests_open;                 /* there are unclaimed requests */
-    uint64_t request;                   /* of a claim or finish: its id */
+    uint64_t request;                   /* the id of the claimed or finished request */
     const struct lease_member *members; /* during the callback only */
     size_t member_count;
-    bool causal;        /* of members: the read waited for what was committed before it on any node */
-    bool lacks_details; /* ... the first one to find that the schema has details; the next one has them */
+    bool causal;        /* for members: the read waited for all earlier commits of the cluster */
+    bool lacks_details; /* ... this read has just found the table of details; the next read includes them */
     bool foreign_incarnation; /* ... another incarnation wrote the row of our name */
     const char
         *duplicate_address; /* address of another sidecar with our name, or NULL; during the callback only */
@@ -137,15 +137,15 @@ struct client_status {
         bool open; /* there is such a connection, or one is being made */
         bool connected;
         bool busy;
-        size_t endpoint; /* index */
+        size_t endpoint; /* index into `endpoints` */
         char version[64];
-        uint32_t revision; /* of the schema */
+        uint32_t revision; /* the schema's revision */
     } connections[CLIENT_CONNECTIONS];
     size_t endpoint_count;
     struct {
         char text[ENDPOINT_TEXT_MAX + 1];
         uint64_t failures; /* since the start */
-        unsigned error;    /* the last one; 0: it answered last time */
+        unsigned error;    /* the last error; 0: the last statement succeeded */
         char error_text[CLIENT_TEXT_MAX + 1];
         char unusable[CLIENT_TEXT_MAX + 1]; /* recent reason why it is unusable for leading, or empty */
     } endpoints[CLIENT_ENDPOINTS_MAX];
@@ -155,20 +155,20 @@ struct client_status {
     size_t queued;
 };
 
-/* R36 */
+/* Decides when and how this member rehearses a takeover (R36). */
 struct client_rehearsal_plan {
     bool paused, holds;
     bool often; /* this member leads, or is among the first candidates */
     size_t members;
     uint32_t others_failing; /* the other live members with a failed rehearsal */
-    bool marks;              /* set by the client: a claim writes the columns of R15 */
+    bool marks;              /* set by the client: a claim also writes the columns for pulses (R15) */
 };
 
 struct client_rehearsal_report {
     bool all_failed;
     size_t count;
     struct problem failures[CLIENT_ENDPOINTS_MAX]; /* one for each error, with its endpoints */
-    struct problem lookup;                         /* the names for which old addresses stand in */
+    struct problem lookup; /* the host names whose lookup fails, so that old addresses are used */
 };
 
 struct client;
@@ -179,7 +179,7 @@ int client_new(const struct client_config *config, client_callback callback, voi
 
 #define CLIENT_ENDPOINT_GONE SIZE_MAX
 
-/* The index in @config of the endpoint @index; CLIENT_ENDPOINT_GONE: none, or with other TLS files. */
+/* The index in @config of the current endpoint @index. CLIENT_ENDPOINT_GONE: removed, or TLS has changed. */
 size_t client_find_endpoint(const struct client *client, size_t index, const struct client_config *config);
 
 /*
@@ -201,7 +201,7 @@ int client_dispatch(struct client *client);
  */
 int client_tick(struct client *client, uint64_t now_ns);
 
-/* The lease row. 0, -EBUSY, -EINVAL. */
+/* Read and write the lease row. They return 0, -EBUSY or -EINVAL. */
 int client_read_lease(struct client *client, uint32_t id, bool causal, bool controller_endpoint);
 int client_write_lease(struct client *client, uint32_t id, enum lease_write kind,
                        const struct lease_version *expected, const struct lease_row *wanted,
@@ -214,12 +214,12 @@ int client_write_lease(struct client *client, uint32_t id, enum lease_write kind
 const char *client_cancel(struct client *client, uint32_t id);
 
 /*
- * Sends a round that pulses for @nonce, or with NULL a survey, to the @endpoints (one bit each). It replaces
- * the last probe. Each endpoint gives at most one callback. 0 or -errno.
+ * Sends a *probe* to @endpoints (one bit each): a round of pulses for @nonce, or with NULL a survey of the
+ * nodes (R15). It replaces the last probe. Each endpoint gives at most one callback. 0 or -errno.
  */
 int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
 
-/* See rehearsal.h. Call the first one after each client_tick(). */
+/* See rehearsal.h. Call client_rehearse() after each client_tick(). */
 void client_rehearse(struct client *client, struct client_rehearsal_plan *plan);
 void client_repeat_rehearsal(struct client *client);
 bool client_rehearses(const struct client *client);
@@ -297,7 +297,7 @@ void client_get_status(const struct client *client, struct client_status *ret_st
 
 /* A member's row as last read; NULL: there is none. Valid until the next answer to client_read_members(). */
 const struct rows_member *client_member_info(const struct client *client, const char *member);
-const struct rows_member *client_members(const struct client *client, size_t *ret_count); /* all of them */
+const struct rows_member *client_members(const struct client *client, size_t *ret_count); /* all members */
 
-/* The client records the members in them, once the caller has set their timing. */
+/* The client records each read of the members here, once the caller has called sightings_set_timing(). */
 struct sightings *client_sightings(struct client *client);

@@ -21,7 +21,7 @@ struct client_lease_op {
     uint32_t id;
     enum client_connection_role role;
     struct write_plan write;
-    unsigned earlier_error; /* of this write's previous statement; 0: none */
+    unsigned earlier_error; /* the error of this write's previous statement; 0: none */
     char earlier_text[WORKER_TEXT_MAX + 1];
     char sql[WORKER_SQL_MAX + 1];
 };
@@ -40,7 +40,7 @@ struct client {
     struct pulse_sender pulse_sender;
     struct pulse_mark pulse_mark;
     struct rehearsal rehearsal;
-    enum server server;  /* of the last answer */
+    enum server server;  /* the kind of server that answered last */
     bool lacks_selftest; /* see struct worker_facts */
     uint64_t selftest_read_ns;
     bool has_all_columns; /* the last read found all its columns */

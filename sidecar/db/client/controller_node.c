@@ -7,10 +7,10 @@
 #include "db/client/route_stall.h"
 
 #define TEST_SQL     "SELECT MAX(version), @@read_only FROM galera_lease.schema_version"
-#define TEST_COLUMNS 2 /* a read of the lease has more */
+#define TEST_COLUMNS 2 /* a read of the lease has more columns */
 
 #define TEST_INTERVAL_NS (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
-#define COMMIT_VALID_NS  (4 * LEASE_NS_PER_S)  /* the same for committed_ns, which may be one tick early */
+#define COMMIT_VALID_NS  (4 * LEASE_NS_PER_S)  /* how long a commit replaces the test, plus one tick */
 #define IDLE_CLOSE_NS    (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
 
 static bool has_recent_commit(const struct controller_node *node, const struct route *route)

@@ -7,7 +7,8 @@
  * No extra read is needed while heartbeats use that endpoint. Galera commits in one order, so a node that has
  * committed a heartbeat has applied all earlier writes. A causal read waits for the same thing.
  *
- * The test also reads read_only: a controller cannot work on such a node (R11). A commit there overrules it.
+ * The test also reads read_only: a controller cannot work on such a node (R11). A recent commit there counts
+ * as proof that the node is writable.
  *
  * Thread: the loop's.
  */

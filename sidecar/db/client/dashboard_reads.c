@@ -7,9 +7,9 @@
 #include "util/macro.h"
 
 #define IDLE_CLOSE_NS (10 * LEASE_NS_PER_S)
-#define PAUSE_FACTOR  4 /* the view of 0.4.0 can take many seconds, and must not keep a server's core busy */
+#define PAUSE_FACTOR  4 /* times the last read's duration: the slow view of 0.4.0 must not hog a core */
 
-/* CLIENT_ENDPOINT_GONE: none may be used now. */
+/* CLIENT_ENDPOINT_GONE: no endpoint may be used now. */
 static size_t choose_endpoint(const struct route *route)
 {
     static const enum client_connection_role roles[] = {CLIENT_BACKGROUND, CLIENT_LEASE, CLIENT_SPARE};
@@ -38,12 +38,12 @@ static void send_read(struct dashboard_reads *reads, enum client_kind kind)
     reads->sent_ns = clocks_boot_ns();
 }
 
-/* The history comes last, because the first reply waits for it. */
+/* The history comes last, because the dashboard's first reply waits for it. */
 void dashboard_reads_start(struct dashboard_reads *reads, bool has_handovers)
 {
     struct route_connection *c = &reads->route->connections[CLIENT_DASHBOARD];
     size_t endpoint = choose_endpoint(reads->route);
-    bool owes_history = reads->kind == CLIENT_HANDOVERS; /* its connection ended between the two */
+    bool owes_history = reads->kind == CLIENT_HANDOVERS; /* the connection ended before the history read */
     bool handovers_due = has_handovers && !owes_history && clocks_boot_ns() >= reads->handovers_due_ns;
 
     if (endpoint != c->endpoint)

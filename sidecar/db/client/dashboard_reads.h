@@ -3,8 +3,8 @@
  * Reads the handovers and the history for the dashboard. Their time grows with the history, so they have
  * their own connection: no heartbeat waits for them, and the route learns nothing from their answers.
  *
- * The connection exists only while the page is open. It goes to a node that another connection has reached,
- * and it is the first to close on a stalled or full server. Thread: the loop's.
+ * The connection exists only while the dashboard is open. It goes to a node that another connection has
+ * reached, and it is the first to close on a stalled or full server. Thread: the loop's.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,9 +15,9 @@ struct dashboard_reads {
     struct route *route;
     client_callback callback;
     void *userdata;
-    enum client_kind kind;     /* of the last read that was sent ... */
+    enum client_kind kind;     /* the last read that was sent ... */
     uint64_t sent_ns;          /* ... and when, as clocks_boot_ns() */
-    uint64_t handovers_due_ns; /* the same clock */
+    uint64_t handovers_due_ns; /* the earliest next read of the handovers; same clock */
 };
 
 /* Does nothing while the last reads still run. */

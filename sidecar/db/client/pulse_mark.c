@@ -30,7 +30,7 @@ bool pulse_mark_is_stagnant(const struct pulse_mark *mark, uint64_t now_ns, uint
     return mark->marked && now_ns - mark->counter_changed_ns > silence_ns / 2;
 }
 
-/* A statement that hangs counts when it is cancelled, after silence_ns. Our times are a tick early. */
+/* A hanging statement counts as accepted when cancelled, after silence_ns. Our times are a tick early. */
 bool pulse_mark_locked_out(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns)
 {
     return now_ns - mark->last_accepted_ns > 2 * silence_ns + 2 * LEASE_NS_PER_S;

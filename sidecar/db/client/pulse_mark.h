@@ -1,5 +1,5 @@
 #pragma once
-/* Tracks the lease row's mark, and lockouts, from the answers on the lease connection (R15). Pure. */
+/* Tracks whether the lease row is marked for pulses (R15), and whether all nodes reject our writes. Pure. */
 #include "db/client/client.h"
 
 struct pulse_mark {
@@ -7,7 +7,7 @@ struct pulse_mark {
     bool held;                   /* the last answer was a read of a row that is not free */
     bool marked;                 /* the last answer was a read of a marked row ... */
     uint64_t counter;            /* ... with this counter ... */
-    uint64_t counter_changed_ns; /* ... since then */
+    uint64_t counter_changed_ns; /* ... which was first seen at this time */
     uint64_t last_accepted_ns;   /* when a statement last succeeded, or failed only because of a stall */
 };
 

@@ -92,7 +92,8 @@ void pulse_sender_tick(struct pulse_sender *sender)
         struct route_connection *c = &sender->connections[i];
         uint64_t limit_ns = is_busy(c) ? route_slow_timeout_ns(sender->route) : config->probe_idle_ns;
 
-        if (route_slow_silence_ns(sender->route, c) > limit_ns + LEASE_NS_PER_S) /* it counts a tick early */
+        /* since_ns is up to a tick early. */
+        if (route_slow_silence_ns(sender->route, c) > limit_ns + LEASE_NS_PER_S)
             route_close(sender->route, c);
     }
     send_unsent(sender);

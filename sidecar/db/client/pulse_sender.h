@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Sends the core's surveys and rounds (R15), on one connection for each endpoint that they name.
+ * Sends the core's node surveys and rounds of pulses (R15), on one connection for each endpoint they name.
  *
  * A connection stays open while surveys use it, because waiting applications may fill max_connections in a
  * stall. Rounds name one endpoint for each node, and close the other connections. Thread: the loop's.
@@ -20,7 +20,7 @@ struct pulse_sender {
 
 void pulse_sender_deinit(struct pulse_sender *sender);
 
-/* See route_renumber(). It ends the last probe. */
+/* See route_renumber(). Also cancels the last probe. */
 void pulse_sender_renumber(struct pulse_sender *sender, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
 
 /* See client_probe(). */

@@ -13,7 +13,7 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-/* A late tick, a second rehearsal and the report must fit into 20 s, and into 60 s. */
+/* A failure must show within 20 s (claim) or 60 s (login), despite a late tick and a second rehearsal. */
 #define CLAIM_INTERVAL_NS (17 * NS_PER_S)
 #define LOGIN_INTERVAL_NS (3 * CLAIM_INTERVAL_NS)
 
@@ -48,8 +48,8 @@ static bool has_passed(const struct rehearsal_endpoint *e)
 }
 
 /*
- * True: another endpoint stands in for this one between its logins, while that one passes. The local node is
- * mostly listed twice, and a leader restarts through the node on which it renews.
+ * True: @e is rehearsed only at its logins, because another endpoint passes in its place. The local node is
+ * usually listed twice, and a leader restarts through the node on which it renews.
  */
 static bool is_covered(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
@@ -106,7 +106,7 @@ static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struc
     if (!refused && !confirmed)
         e->failure.error = 0;
     else if (result->error != e->failure.error || result->connected)
-        e->failure = *result; /* else only a number in the text differs, which is not worth a write */
+        e->failure = *result; /* a repeated login error differs only in a number: do not publish it again */
     e->lost_ns = lost ? r->route->now_ns : 0;
     e->lost_instance = r->route->servers[e->connection.endpoint].instance;
     if (refused && !confirmed)
@@ -115,7 +115,7 @@ static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struc
         e->retry_ns = retries_soon ? QUICK_RETRY_NS : LOGIN_RETRY_NS;
 }
 
-/* Under a limit of connections, a real one may need the place. */
+/* If connections are limited, close this one: a real connection may need its slot. */
 static bool keeps_connection(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
     return r->plan.often && !is_covered(r, e) && !e->facts.limits_connections &&
@@ -156,7 +156,7 @@ static void send_step(struct rehearsal *r, struct rehearsal_endpoint *e, enum st
         r->route->status.statements++;
 }
 
-/* As in write_plan.h, a claim does without the procedure on the trigger form (R31). */
+/* As in write_plan.h, a claim needs no procedure if the lease table has triggers (R31). */
 static void on_result(struct rehearsal *r, struct rehearsal_endpoint *e, const struct worker_result *result)
 {
     if (result->connected)
@@ -326,7 +326,7 @@ static bool has_failed_with(const struct rehearsal_endpoint *e, unsigned error)
     return e->verdict == REHEARSAL_FAILED && e->failure.error == error;
 }
 
-/* One problem names all endpoints with the error of @first. False: an earlier one has that error. */
+/* One problem names all endpoints with the error of @first. False: an earlier endpoint has it. */
 static bool describe_failure(const struct rehearsal *r, size_t first, struct problem *ret)
 {
     const struct worker_result *failure = &r->endpoints[first].failure;

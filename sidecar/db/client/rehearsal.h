@@ -16,13 +16,13 @@ enum rehearsal_verdict { REHEARSAL_UNKNOWN, REHEARSAL_PASSED, REHEARSAL_FAILED }
 struct rehearsal_endpoint {
     struct route_connection connection;
     enum statement_rehearsal step; /* the statement under way */
-    uint64_t began_ns, login_ns;   /* of the last rehearsal, and of the last one with a login */
-    uint64_t retry_ns;             /* the next one comes so long after the last; 0: at the usual time */
-    struct worker_facts facts;     /* of the last login that worked */
+    uint64_t began_ns, login_ns;   /* when the last rehearsal began, and the last one with a login */
+    uint64_t retry_ns;             /* the delay until the next rehearsal; 0: the usual interval */
+    struct worker_facts facts;     /* from the last login that worked */
 
     enum rehearsal_verdict verdict;
-    struct worker_result failure;    /* of the last rehearsal, also while a second one must confirm it */
-    struct worker_result call;       /* the procedure's error, while the form of the table is read */
+    struct worker_result failure;    /* the last refusal, even if no second one has confirmed it yet */
+    struct worker_result call;       /* the procedure's error, while the lease table's layout is read */
     uint64_t lost_ns, lost_instance; /* the last login got no connection: when, and which server ran there */
 };
 
@@ -40,10 +40,10 @@ bool rehearsal_is_running(const struct rehearsal *rehearsal); /* on any endpoint
 /* The next tick rehearses on all endpoints, with new logins. */
 void rehearsal_repeat(struct rehearsal *rehearsal);
 
-/* A real claim has failed there: the next tick rehearses it, unless the cause is known. */
+/* A real lease write was refused at @endpoint: rehearse there at the next tick, unless that fails already. */
 void rehearsal_suspect(struct rehearsal *rehearsal, size_t endpoint);
 
-/* Has it failed on @endpoint, and passed on another one? */
+/* Has the rehearsal failed on @endpoint, and passed on another one? */
 bool rehearsal_knows_better(const struct rehearsal *rehearsal, size_t endpoint);
 
 void rehearsal_get_report(const struct rehearsal *rehearsal, struct client_rehearsal_report *ret);

@@ -101,7 +101,7 @@ static int open_role(struct route *route, enum client_connection_role role, size
 
 int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint)
 {
-    struct worker_config config = make_config(route, CLIENT_SPARE, endpoint); /* it commits nothing, too */
+    struct worker_config config = make_config(route, CLIENT_SPARE, endpoint); /* a probe commits nothing */
 
     return open_connection(route, c, endpoint, &config);
 }
@@ -167,7 +167,7 @@ static bool is_established(const struct route *route, enum client_connection_rol
 static void open_spare(struct route *route, size_t endpoint)
 {
     bool replaces_suspect =
-        route->racing_with_spare && is_established(route, CLIENT_LEASE); /* it may be dead */
+        route->racing_with_spare && is_established(route, CLIENT_LEASE); /* the suspect may be dead */
 
     if (endpoint == route->connections[CLIENT_LEASE].endpoint && !replaces_suspect)
         endpoint = route_next_endpoint(route, endpoint);
@@ -229,7 +229,7 @@ static size_t note_move(struct route *route)
         adjust_failback_pause(route);
     route_close_role(route, CLIENT_FAILBACK);
     route->status.switches++;
-    route->lease_moved_ns = route->now_ns; /* delays the return */
+    route->lease_moved_ns = route->now_ns; /* delays the return to the first endpoint */
     return failed;
 }
 
@@ -313,7 +313,7 @@ bool route_on_spare_result(struct route *route, const struct worker_result *resu
     return true;
 }
 
-/* ------------------------------------------------------------------ back to the first one */
+/* ------------------------------------------------------------------ back to the first endpoint */
 
 /* The old lease connection becomes the spare. */
 bool route_fail_back(struct route *route)
@@ -333,7 +333,7 @@ bool route_fail_back(struct route *route)
 void route_on_failback_result(struct route *route, const struct worker_result *result)
 {
     const struct worker_facts *facts = &result->facts;
-    /* On a server that has just started, a handover would need a watch (R4.3). */
+    /* Through a server that has just started, we would have to wait a ttl before taking a free row (R4.3). */
     bool too_early = route->early_failbacks > 0 && facts->up_ns < shortest_failback_pause_ns(route);
 
     route->early_failbacks -= route->early_failbacks > 0;
@@ -344,8 +344,9 @@ void route_on_failback_result(struct route *route, const struct worker_result *r
 }
 
 /*
- * R17.8: the node that we read instead may be on the leader's host. If that host is lost, our watch starts
- * again (R15.4). A node that has failed right after our last return keeps the pause.
+ * R17.8: a follower returns to its recovered node without a pause. Its current node may be on the leader's
+ * host, whose loss would restart our watch (R15.4). A node that failed right after our last return keeps the
+ * pause.
  */
 void route_track_recovery(struct route *route, bool is_down, bool follows)
 {
@@ -357,7 +358,7 @@ void route_track_recovery(struct route *route, bool is_down, bool follows)
         route->early_failbacks = 0;
     } else if (route->first_was_down) {
         route->early_failbacks = EARLY_FAILBACKS;
-        route->servers[0].stalled_ns = 0; /* it has just passed a causal read or a commit */
+        route->servers[0].stalled_ns = 0; /* the node has just passed a causal read or a commit */
     }
     route->first_was_down = is_down;
 }
@@ -463,10 +464,11 @@ void route_renumber(struct route *route, const size_t indexes[CLIENT_ENDPOINTS_M
         if (c->endpoint != CLIENT_ENDPOINT_GONE)
             continue;
         route_close(route, c);
-        c->endpoint = first_kept == CLIENT_ENDPOINT_GONE ? 0 : first_kept; /* a new one may have a typo */
+        /* Prefer a known endpoint: a new one may have a typo. */
+        c->endpoint = first_kept == CLIENT_ENDPOINT_GONE ? 0 : first_kept;
     }
     if (route->connections[CLIENT_SPARE].endpoint == route->connections[CLIENT_LEASE].endpoint)
-        route_close_role(route, CLIENT_SPARE); /* the next tick may find another node for it */
+        route_close_role(route, CLIENT_SPARE); /* the next tick may find another node for the spare */
 }
 
 void route_deinit(struct route *route)

@@ -23,7 +23,7 @@ struct route_connection {
 struct route_unusable {
     unsigned error;       /* 0: no such problem */
     bool on_write;        /* a write failed; a successful read does not clear this */
-    bool on_lease;        /* the cause may be that table or its privileges; a heartbeat does not clear this */
+    bool on_lease;        /* the cause may be the lease table or its privileges; no heartbeat clears this */
     uint64_t at_ns;       /* as of the last tick */
     size_t prefix_length; /* length of the endpoint prefix that was added to text */
     char text[ENDPOINT_TEXT_MAX + 2 + WORKER_TEXT_MAX + 1];
@@ -39,8 +39,8 @@ struct route_server {
 /* What route_slow.c knows about the time that statements take. */
 struct route_latency {
     uint64_t read_ns;
-    uint64_t write_ns, earlier_write_ns; /* the last two of the background queue */
-    bool write_hangs; /* its last one has timed out, and nothing has been seen to commit since */
+    uint64_t write_ns, earlier_write_ns; /* durations of the last two background writes */
+    bool write_hangs;                    /* the last write hung, and nothing has been seen to commit since */
 };
 
 struct route {
@@ -51,7 +51,7 @@ struct route {
     bool racing_with_spare;      /* lease connection and spare compete: the first to answer wins */
     uint64_t now_ns;             /* as of the last tick; 0: none yet */
     uint64_t lease_moved_ns;     /* last move of the lease connection, or last try to return */
-    uint64_t failback_ns;        /* when it last came back to the first endpoint; 0: never */
+    uint64_t failback_ns;        /* when the lease connection last returned to the first endpoint; 0: never */
     uint64_t background_back_ns; /* the same for the background connection */
     unsigned failback_doublings; /* how often the pause before a return was doubled */
     bool first_was_down;         /* see route_track_recovery() */
@@ -109,10 +109,10 @@ void route_swap_with_spare(struct route *route);
  */
 void route_defer_reconnect(struct route *route);
 
-/* The spare answered a read first, so the two change roles. The slow one is closed if it stays silent. */
+/* The spare answered a read first, and becomes the lease connection. The old one closes if still silent. */
 void route_replace_with_spare(struct route *route);
 
-/* Can a race show whether only the lease connection's endpoint is silent? Not if one has just failed to. */
+/* Can a ping of the spare show whether only the lease connection's endpoint is silent? Not during a race. */
 bool route_spare_can_decide(const struct route *route);
 
 /* The lease connection is busy and slow, but it stays open. The spare takes its role if it answers first. */

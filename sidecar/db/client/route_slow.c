@@ -5,7 +5,7 @@
 #define ROUND_TRIPS    16 /* a login and a first write need about so many round trips */
 #define TIMEOUT_FACTOR 4
 
-/* The time of reads rises at once, and falls slowly: a node is quick for a moment when all members pause. */
+/* The read estimate rises at once, and falls slowly: a node is quick for a moment when all members pause. */
 void route_slow_record_result(struct route *route, const struct worker_result *result)
 {
     struct route_latency *l = &route->latency;

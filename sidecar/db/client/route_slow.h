@@ -32,5 +32,5 @@ uint64_t route_slow_silence_ns(const struct route *route, const struct route_con
  */
 uint64_t route_slow_pause_ns(const struct route *route);
 
-/* True: a background write has timed out. False: the lease row has changed, so writes commit. */
+/* @hangs true: a background write has timed out. False: the lease row has changed, so writes commit. */
 void route_slow_set_write_hangs(struct route *route, bool hangs);

@@ -5,7 +5,7 @@
 static const enum client_connection_role roles_by_priority[CLIENT_CONNECTIONS] = {
     CLIENT_LEASE, CLIENT_BACKGROUND, CLIENT_CONTROLLER, CLIENT_SPARE, CLIENT_FAILBACK, CLIENT_DASHBOARD};
 
-/* Longer than the time between two refusals of one connection, which includes a tick. */
+/* "Recent" is longer than the time between two refusals of one connection, which includes a tick. */
 static bool is_recent(const struct route *route, uint64_t at_ns)
 {
     return at_ns != 0 && route->now_ns - at_ns < 4 * route->config->silence_ns + 2 * LEASE_NS_PER_S;

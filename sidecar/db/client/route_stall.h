@@ -3,7 +3,7 @@
  * The route's choices while writes are stalled. A member holds at most eight threads on a stalled server:
  *
  *   3  wait for the cluster, with or without a client (admission.h);
- *   2  connections of the route, in this order: lease, background, controller, spare, failback;
+ *   2  connections of the route, in this order: lease, background, controller, spare, failback, dashboard;
  *   1  probe connection;
  *   2  connections of a running command: check opens one for each endpoint, and a node may be listed twice.
  *
@@ -33,8 +33,8 @@ bool route_stall_any_full(const struct route *route);
 /* May this role have a connection to that endpoint? */
 bool route_stall_has_room(const struct route *route, enum client_connection_role role, size_t endpoint);
 
-/* Closes the connections that have no room. @controller_in_use: a lease statement needs that one. */
+/* Closes connections above the limit of a stalled server. @controller_in_use: keep CLIENT_CONTROLLER. */
 void route_stall_close_excess(struct route *route, bool controller_in_use);
 
-/* If this connection is on a stalled server and another one may work, closes it. It reopens there. */
+/* Moves this connection from a stalled server to one that may work: closes it, and sets its next endpoint. */
 void route_stall_move_away(struct route *route, enum client_connection_role role);

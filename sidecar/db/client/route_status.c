@@ -76,7 +76,7 @@ const struct route_unusable *route_why_unusable(const struct route *route)
         bool unusable = recent_unusable_reason(route, i) != NULL;
 
         if (unusable && route->unusable[i].error == WORKER_ERROR_ENGINE)
-            return &route->unusable[i]; /* the same on every node */
+            return &route->unusable[i]; /* the table's engine is the same on every node */
         if (!unusable && !route->status.endpoints[i].error)
             return NULL;
         first = first || !unusable ? first : &route->unusable[i];

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Chooses the statement for one write of the lease (R31). The sidecar does not know the form of the table. It
+ * Chooses the statement for one write of the lease (R31). The sidecar does not know the table's layout. It
  * sends the next statement only if the answer proves that the last one has changed nothing:
  *
  *   a renewal ──► UPDATE, unless barred ── no match ──┐
@@ -31,8 +31,8 @@ struct write_plan {
 struct write_plan write_plan_make(enum lease_write kind, const struct lease_version *expected,
                                   const struct lease_row *wanted, const char *hold_reason, unsigned flags);
 
-/* The length, or -errno. */
+/* Writes the current step's SQL into @buffer. Returns its length, or -errno. */
 int write_plan_statement(const struct write_plan *plan, const char *lease, char *buffer, size_t size);
 
-/* Takes the answer to that statement. True: send the next one. */
+/* Takes the answer to the current step. True: send the next statement. */
 bool write_plan_advance(struct write_plan *plan, enum lease_result outcome, unsigned error);

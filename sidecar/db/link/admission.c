@@ -18,9 +18,9 @@ enum { COLUMN_ID, COLUMN_USER, COLUMN_COMMAND = 4, COLUMN_TIME, COLUMN_STATE, CO
 
 struct lane {
     bool occupied;
-    uint64_t age_s;              /* of the statement that occupies it */
+    uint64_t age_s;              /* the age of the statement that occupies the lane */
     bool listed;                 /* the last list showed no statement with our tag ... */
-    uint64_t hidden[HIDDEN_MAX]; /* ... and these threads have hidden theirs in each list so far */
+    uint64_t hidden[HIDDEN_MAX]; /* ... and these threads hid their statement in each list so far */
     size_t hidden_count;
 };
 
@@ -40,7 +40,7 @@ static bool is_own_account(const struct table *threads, size_t row, const struct
 
 /*
  * The server hides the statement of a "Busy" thread for a moment. With many members, each list may have such
- * a thread. So one counts only if it was Busy in every list of this wait.
+ * a thread. So a thread counts only if it was Busy in every list of this wait.
  */
 static bool narrow_hidden(struct lane *lane, const struct table *threads, const struct worker_config *config)
 {
@@ -77,7 +77,7 @@ static void update_lane(struct lane *lane, const struct table *threads, const st
             !strstr(table_text(threads, i, COLUMN_INFO), config->tag))
             continue;
         lane->occupied = true;
-        lane->listed = false; /* the next list may hide this one */
+        lane->listed = false; /* the next list may hide this statement */
         table_u64(threads, i, COLUMN_TIME, &lane->age_s);
     }
 }

@@ -92,7 +92,7 @@ static inline bool answer_procedure_missing(unsigned error)
     return error == ER_SP_DOES_NOT_EXIST || error == ER_PROCACCESS_DENIED_ERROR;
 }
 
-/* The schema lacks what the statement names, or hides it from this account. That is an answer to a read. */
+/* The schema lacks what the statement names, or hides it from this account. Such a read has not failed. */
 static inline bool answer_absent(unsigned error)
 {
     return answer_table_missing(error) || answer_column_missing(error) || answer_procedure_missing(error) ||
@@ -106,7 +106,7 @@ static inline bool answer_system_table_broken(unsigned error)
            error == ER_COL_COUNT_DOESNT_MATCH_CORRUPTED_V2 || error == ER_CANNOT_LOAD_FROM_TABLE_V2;
 }
 
-/* The statement was ended from outside, so its error says nothing about it. */
+/* The statement was ended from outside, so its error says nothing about the statement. */
 static inline bool answer_interrupted(unsigned error)
 {
     return error == ER_QUERY_INTERRUPTED || error == ER_CONNECTION_KILLED || error == ER_SERVER_SHUTDOWN;
@@ -115,7 +115,7 @@ static inline bool answer_interrupted(unsigned error)
 /* The database has rejected a claim, because the lease is stopped or retired (R16). */
 bool answer_barred(unsigned error, const char *text);
 
-/* A plain lease table has refused a claim by UPDATE (R31). */
+/* A lease table without triggers has refused a claim by UPDATE (R31). */
 bool answer_needs_procedure(unsigned error, const char *text);
 
 /* The server or the account has no free connection. */

@@ -101,7 +101,7 @@ static void store_and_unlock(int fd, const struct record *record)
 {
     ssize_t written = record ? pwrite(fd, record, sizeof *record, 0) : 0;
 
-    (void)written; /* connecting must not depend on it */
+    (void)written; /* a failed write must not prevent connecting */
     pthread_mutex_unlock(&records_lock);
 }
 

@@ -32,8 +32,8 @@ enum backoff_kind {
 };
 
 struct backoff_attempt {
-    uint64_t files_hash[BACKOFF_KINDS]; /* identifies the versions of the files that it uses */
-    uint32_t failures[BACKOFF_KINDS];   /* before it began */
+    uint64_t files_hash[BACKOFF_KINDS]; /* identifies the versions of the TLS and password files */
+    uint32_t failures[BACKOFF_KINDS];   /* the counts before this attempt */
 };
 
 /* False: do not connect; @result repeats the last error. True: connect, then call backoff_record_result(). */

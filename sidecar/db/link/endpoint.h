@@ -63,7 +63,7 @@ bool endpoint_is_remote(const struct endpoint *endpoint);
  */
 int endpoint_password_read(const char *path, char *ret_password);
 
-/* The same, and sets @ret_warning to a warning about a likely typo, or to NULL. */
+/* Like endpoint_password_read(), and sets @ret_warning to a warning about a likely typo, or to NULL. */
 int endpoint_password_read_and_check(const char *path, char *ret_password, const char **ret_warning);
 
 /* A sentence for an operator; never NULL. */

@@ -168,7 +168,8 @@ bool link_run_submitted(struct link *link, enum answer_stage stage, const char *
     if (malformed || (ret_table && !first))
         return fill_error(result, answer_classify(link->facts.server, stage, WORKER_ERROR_MALFORMED),
                           WORKER_ERROR_MALFORMED, "the answer has an unexpected format");
-    if (first && result->kind == WORKER_LEASE_WRITE && stage == ANSWER_STAGE_WRITE) /* of write_lease */
+    /* write_lease answers 1 if it has changed the row. */
+    if (first && result->kind == WORKER_LEASE_WRITE && stage == ANSWER_STAGE_WRITE)
         result->changed_rows = table_equals(first, 0, 0, "1");
     if (ret_table)
         *ret_table = steal_ptr(first);

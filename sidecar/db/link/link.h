@@ -17,7 +17,7 @@
 struct link {
     const struct worker_config *config; /* the owner's; outlives the link */
     MYSQL *mysql;                       /* NULL: not connected */
-    struct worker_facts facts;          /* of the last connection */
+    struct worker_facts facts;          /* from the last login */
     bool causal;                        /* the session waits before each read (causal_switch in dialect.h) */
     bool replication_proven;            /* its writes are replicated (replication.h) */
     char last_gtid[64];                 /* GTID of its last write; empty: another write followed */
@@ -49,16 +49,16 @@ bool link_run_submitted(struct link *link, enum answer_stage stage, const char *
 bool link_run_auxiliary(struct link *link, const char *sql, struct worker_result *result,
                         struct table **ret_table);
 
-/* Exchanges two new connections to one server. A cancel of @link stays in effect. Only we use @other. */
+/* Swaps two new connections to one server. A cancel of @link stays in effect. No other thread uses @other. */
 void link_exchange(struct link *link, struct link *other);
 
 /* Aborts the running call, and refuses to connect until link_clear_cancel(). */
 void link_cancel(struct link *link);
 void link_clear_cancel(struct link *link);
 
-/* These two write an error into @result, and return false. This one takes the connector's last error. */
+/* Writes the connector's last error into @result. Returns false. */
 bool link_set_error(struct link *link, enum answer_stage stage, struct worker_result *result);
-/* For an error that certainly changed nothing: the answer is REFUSED. */
+/* Writes an error that certainly changed nothing into @result, as REFUSED. Returns false. */
 bool link_set_refused(struct worker_result *result, unsigned error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 

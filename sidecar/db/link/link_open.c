@@ -156,7 +156,7 @@ static bool set_connect_error(struct link *link, bool use_tls, struct worker_res
                             link->config->endpoint.host);
 }
 
-/* Replaces the connector's refusal of MySQL's plugin. */
+/* Replaces the connector's error for a refused caching_sha2_password by a clearer one. */
 static void explain_mysql(const struct link *link, struct worker_result *result)
 {
     if (!strstr(result->text, "caching_sha2_password") || !strstr(result->text, "restricted_auth"))

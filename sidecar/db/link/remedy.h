@@ -7,10 +7,10 @@
 /* NULL: nothing is known about this error. */
 const char *remedy_for(unsigned error);
 
-/* The same for a connection that could not be opened. A write stall is not the cause then. */
+/* Like remedy_for(), for a connection that could not be opened. A write stall is not the cause then. */
 const char *remedy_for_connect(unsigned error);
 
-/* Only for a fault of the server itself, which any account and statement can meet: a full tmpdir, say. */
+/* Like remedy_for(), but only for faults of the server itself, such as a full tmpdir. */
 const char *remedy_for_server_fault(unsigned error);
 
 /* For a failed connect that has no remedy of its own, such as error 2002. */

@@ -32,8 +32,8 @@ static void store_gtid(struct link *link, const struct table *table, size_t colu
 }
 
 struct options {
-    bool wsrep_off;        /* wsrep_on */
-    char engine[32];       /* of the lease's table, if it is not InnoDB */
+    bool wsrep_off;        /* wsrep_on is OFF */
+    char engine[32];       /* the lease table's engine; empty if it is InnoDB */
     bool event_not_innodb; /* the table that the proof uses is not InnoDB */
 };
 
@@ -98,7 +98,7 @@ static bool run_proof(struct link *link, struct worker_result *result)
     return link_set_refused(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_FILTER_TEXT);
 }
 
-/* A test write would prove nothing there. A lost certification may move the GTID, so it is read each time. */
+/* On PXC a test write proves nothing. A lost certification may move the GTID, so it is read each time. */
 static bool check_pxc(struct link *link, bool is_lease, struct worker_result *result)
 {
     if (is_lease)

@@ -19,7 +19,7 @@
 #include "db/link/link.h"
 #include "db/link/worker.h"
 
-/* For operators. */
+/* Error texts for operators. */
 #define REPLICATION_OFF_TEXT                                                                                 \
     "wsrep_on is OFF for sessions on this node: what is written here does not reach the cluster, so no "     \
     "member leads through it. SET GLOBAL wsrep_on = ON, and check init_connect"

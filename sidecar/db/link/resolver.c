@@ -27,8 +27,8 @@ struct name {
     char host[ENDPOINT_TEXT_MAX + 1];
     char run_dir[ENDPOINT_PATH_MAX]; /* empty: nothing is stored */
     char addresses[ADDRESSES_SIZE];  /* a word list; empty: none is known */
-    int error;                       /* of the last lookup that has ended */
-    uint64_t lookup_began_ns;        /* 0: none runs */
+    int error;                       /* getaddrinfo()'s result in the last finished lookup */
+    uint64_t lookup_began_ns;        /* 0: no lookup runs */
 };
 
 static pthread_mutex_t names_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -40,7 +40,7 @@ static _Thread_local struct {
     char addresses[ADDRESSES_SIZE];
 } connecting;
 
-/* glibc frees each entry by itself, so its lists can be joined. */
+/* Gives the connector the stored addresses. glibc frees each entry by itself, so its lists can be joined. */
 // NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved
 int getaddrinfo(const char *host, const char *service, const struct addrinfo *hints, struct addrinfo **ret)
 {

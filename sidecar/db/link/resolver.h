@@ -18,10 +18,10 @@
 bool resolver_begin_connect(const struct worker_config *config, struct worker_result *result);
 void resolver_end_connect(void);
 
-/* Why the last lookup of @host has failed, if old addresses stand in for it. Else NULL. */
+/* Why the last lookup of @host has failed, if its old addresses are used instead. Else NULL. */
 const char *resolver_failure(const char *host);
 
 #define RESOLVER_SILENT_TEXT "the name service gives no answer in time"
 
-/* Does a lookup of @host still run, with old addresses or without any? */
+/* Does a lookup of @host still run? @has_addresses selects a name with old addresses, or one without. */
 bool resolver_is_waiting(const char *host, bool has_addresses);

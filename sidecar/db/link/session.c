@@ -29,8 +29,8 @@ static uint64_t min_uptime_ns(uint64_t uptime_s, uint64_t loops)
 }
 
 /*
- * Plain MySQL does not show those loops. If a crash of that single server loses no commit, Uptime is enough.
- * Otherwise only the age of our connection counts.
+ * Plain MySQL does not show InnoDB's loop counters. If a crash of that single server loses no commit, Uptime
+ * is enough. Otherwise only the age of our connection counts.
  */
 static bool trusts_uptime(struct link *link)
 {
@@ -101,7 +101,7 @@ static bool read_identity(struct link *link, struct worker_result *result)
     return true;
 }
 
-/* Without the lease rules, a missing schema is an answer. A lock timeout is a failure. */
+/* Without require_lease_support, a missing schema is no error. A lock timeout always is. */
 static bool read_schema_version(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *table = NULL;
@@ -173,7 +173,7 @@ static bool accept_standalone(struct link *link)
 
     if (!link->config->standalone || getrandom(instance, sizeof *instance, 0) != (ssize_t)sizeof *instance)
         return false;
-    *instance |= 1; /* 0: none */
+    *instance |= 1; /* never 0, which means no instance */
     return true;
 }
 
@@ -193,7 +193,7 @@ static bool call_log_less(struct link *link, struct worker_result *result)
            (!answer_disconnected(result->error) && link_ignore_error(result));
 }
 
-/* Only MariaDB clears CLIENT_MYSQL. A proxy in front of it may set that, too. */
+/* Only MariaDB clears CLIENT_MYSQL. A proxy in front of it may set the flag again. */
 static bool detect_server(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *table = NULL;
@@ -202,7 +202,7 @@ static bool detect_server(struct link *link, struct worker_result *result)
 
     if (!(link->mysql->server_capabilities & CLIENT_MYSQL))
         return true;
-    /* A limit of the session would hide rows, and so a reason to refuse. */
+    /* A low sql_select_limit could hide a variable for which we must refuse the server. */
     return link_run_auxiliary(link, "SET SESSION sql_select_limit = 100, NAMES utf8mb4", result, NULL) &&
            link_run_auxiliary(link, DIALECT_DETECT_SQL, result, &table) &&
            (dialect_detect(table, allowed, &link->facts.server, refusal) ||

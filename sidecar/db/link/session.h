@@ -11,8 +11,8 @@ bool session_parse_writable(const char *read_only);
 /* Fills link->facts. Returns false if the connection is unusable; @result says why. */
 bool session_start(struct link *link, struct worker_result *result);
 
-/* Call before each operation. False: the link is closed, because the setting is not known. */
+/* Call before each operation. False: the setting could not be changed, so the link was closed. */
 bool session_set_causal(struct link *link, bool causal, struct worker_result *result);
 
-/* Restores the text of an error that MySQL allowed only in part: see fail() in sql/20_dialect.sql. */
+/* Fetches the full text of an error that was cut to MySQL's limit: see fail() in sql/20_dialect.sql. */
 void session_complete_error(struct link *link, struct worker_result *result);

@@ -213,7 +213,7 @@ int worker_new(const struct worker_config *config, struct worker **ret_worker)
     return 0;
 }
 
-/* An idle connection is left to its thread, which says goodbye. Otherwise the server logs a warning. */
+/* An idle connection is closed by its thread, with COM_QUIT. Otherwise the server logs a warning. */
 static void cancel_op(struct worker *worker)
 {
     thread_lock(&worker->thread);

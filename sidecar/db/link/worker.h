@@ -55,12 +55,12 @@ struct worker_config {
     bool bulk;                  /* for file sync: long statements, and large cells in answers */
     char extra_condition[WORKER_CONDITION_MAX]; /* SQL, evaluated with each lease write; empty: none */
     char tag[WORKER_TAG_SIZE];   /* from admission_format_tag(); empty: every statement is sent at once */
-    uint64_t admission_wait_ns;  /* then a statement is refused; 0: it waits until it is cancelled */
+    uint64_t admission_wait_ns;  /* a statement is refused after this wait; 0: it waits until cancelled */
     uint64_t admission_poll_ns;  /* the longest pause between two queries of that wait, if above 0.1 s */
     uint64_t admission_valid_ns; /* a successful write admits the next one for this long */
     char backoff_dir[ENDPOINT_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
-    bool for_command;                    /* it belongs to a command, not to the sidecar */
-    bool for_rehearsal;                  /* it commits nothing, and has its own back-off */
+    bool for_command;                    /* the connection belongs to a command, not to the sidecar */
+    bool for_rehearsal;                  /* the connection commits nothing, and has its own back-off */
     uint32_t password_tries;             /* ... which allows so many refused passwords in a row */
 };
 
@@ -77,22 +77,22 @@ struct worker_facts {
      */
     uint64_t up_ns;
     enum server server;
-    bool lacks_selftest;       /* R21: no member may be elected ... */
-    uint64_t selftest_read_ns; /* ... as of this clocks_boot_ns(); 0: it needs none */
+    bool lacks_selftest;       /* R21: no member is eligible without a passed selftest */
+    uint64_t selftest_read_ns; /* clocks_boot_ns() when lacks_selftest was read; 0: no selftest is needed */
     bool galera;
     bool wsrep_off; /* a provider is set but wsrep_on is OFF: counts as no cluster */
     bool primary;
     bool writable;
-    bool synced;                            /* it has caught up with the cluster */
-    uint32_t schema;                        /* WORKER_SCHEMA_NONE: none */
-    uint32_t revision;                      /* of the schema; 0: none is recorded */
-    bool revision_unknown;                  /* its query has failed */
-    bool limits_connections;                /* this account has a max_user_connections */
-    uint32_t max_password_errors;           /* 0: the server has no such setting */
-    bool auth_restricted;                   /* our connector may use TCP without TLS (link_open.c) */
-    char version[64];                       /* sanitised */
-    char cluster_status[32];                /* wsrep_cluster_status, sanitised */
-    char node_name[64];                     /* wsrep_node_name, sanitised */
+    bool synced;                  /* the node has caught up with the cluster */
+    uint32_t schema;              /* the schema's version, or WORKER_SCHEMA_NONE */
+    uint32_t revision;            /* the schema's revision; 0: none is recorded */
+    bool revision_unknown;        /* the query for the revision has failed */
+    bool limits_connections;      /* this account has a max_user_connections */
+    uint32_t max_password_errors; /* 0: the server has no such setting */
+    bool auth_restricted;         /* only safe login plugins are allowed, so TCP needs no TLS (link_open.c) */
+    char version[64];             /* sanitised */
+    char cluster_status[32];      /* wsrep_cluster_status, sanitised */
+    char node_name[64];           /* wsrep_node_name, sanitised */
     char cluster[WORKER_CLUSTER_UUID_SIZE]; /* wsrep_cluster_state_uuid, sanitised */
 };
 
@@ -101,7 +101,7 @@ enum worker_kind {
     WORKER_READ,
     WORKER_WRITE,
     WORKER_LEASE_WRITE, /* a write that counts only if it was replicated (R3) */
-    WORKER_EMPTY_WRITE, /* it can change no row, so it is classed like a read */
+    WORKER_EMPTY_WRITE, /* a write that can change no row; its errors are classed like a read's */
     WORKER_CALL,        /* classed like a write, but answers with rows */
     WORKER_CLOSE,       /* close the connection; the thread stays */
 };
@@ -111,15 +111,15 @@ struct worker_result {
     enum worker_kind kind;
     enum lease_result outcome; /* OK: done (a read: see @table; a write: changed rows > 0) */
     bool non_primary;
-    bool connected;                 /* afterwards */
+    bool connected;                 /* the connection is open after the operation */
     unsigned error;                 /* 0: none */
-    char text[WORKER_TEXT_MAX + 1]; /* of the error, sanitised */
+    char text[WORKER_TEXT_MAX + 1]; /* the error's text, sanitised */
     uint64_t changed_rows;
-    uint64_t took_ns; /* of a plain read or a write that has succeeded; else 0 */
+    uint64_t took_ns; /* the duration of a successful plain read or write; else 0 */
     bool extra_condition_known;
     bool extra_condition; /* for a lease write: the value of config.extra_condition */
     struct worker_facts facts;
-    struct table *table; /* of a read; the caller of worker_take_result() owns it */
+    struct table *table; /* the rows of a read; the caller of worker_take_result() owns them */
 };
 
 struct worker;
@@ -142,7 +142,7 @@ bool worker_wait_abandoned(uint64_t limit_ns);
 /* Readable when a result is ready. */
 int worker_fd(const struct worker *worker);
 
-/* -EBUSY: the last operation was not taken yet. -E2BIG: @sql is longer than WORKER_SQL_MAX. */
+/* -EBUSY: the last operation was not taken yet. -E2BIG: @sql exceeds WORKER_SQL_MAX, or the bulk limit. */
 int worker_submit(struct worker *worker, uint32_t id, enum worker_kind kind, bool causal, const char *sql);
 
 /* 1: filled @ret_result; 0: nothing there. */
@@ -160,7 +160,7 @@ enum worker_scope {
 };
 enum worker_scope worker_error_scope(unsigned error);
 
-/* For how long a running login has had no answer. UINT64_MAX: none runs, or it has had none yet. */
+/* For how long a running login has had no answer. UINT64_MAX: no login runs, or it is in its handshake. */
 uint64_t worker_login_silence_ns(const struct worker *worker);
 
 bool worker_busy(const struct worker *worker);
@@ -177,7 +177,7 @@ static inline struct worker_result worker_timeout_result(bool writes)
                                   .text = WORKER_TIMEOUT_TEXT};
 }
 
-/* The write may still wait on that node, so the next one needs another. A conflict has ended it there. */
+/* May the write still wait on its node? Then the next write needs another node. A conflict ends the wait. */
 static inline bool worker_result_suspects_node(const struct worker_result *result)
 {
     return result->outcome == LEASE_RESULT_UNKNOWN &&

@@ -11,7 +11,7 @@
 #include "util/utf8.h"
 
 #define CRASHES_READ_MAX 100
-#define EVENTS_READ_MAX  2000 /* the newest; no time can be the limit, because clocks may differ */
+#define EVENTS_READ_MAX  2000 /* the newest events; a time limit would not work, because clocks may differ */
 #define CURE_MIN_MS      30000
 #define RETRY_TTLS       18 /* the core's longest back-off, and a ttl each to release and to acquire */
 
@@ -45,8 +45,8 @@ int crash_loop_statement(char *buffer, size_t size, const char *lease, struct cr
 }
 
 /*
- * One good start disproves failed starts. A controller that crashed later ran at most since the crash before,
- * so twice that time keeps a slow loop from flapping.
+ * How long a controller must run to end the loop. After failed starts, one good start is enough. After
+ * crashes, it is twice the time between two of them, so that the warning for a slow loop does not flap.
  */
 static uint64_t find_cure_ms(const struct table *table, size_t crashes)
 {

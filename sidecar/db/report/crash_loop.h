@@ -25,7 +25,7 @@ struct crash_loop_window {
 };
 
 struct crash_loop {
-    unsigned crashes; /* of the current series, as far as it was read; 0: none */
+    unsigned crashes; /* crashes in the current series, as far as it was read; 0: none */
     uint64_t first_age_ms;
     uint64_t cure_ms; /* a controller that runs this long after the last crash ends the loop */
 

@@ -23,7 +23,7 @@ struct freshness freshness_classify(const struct lease_row *row, uint64_t ttl_ms
         return (struct freshness){.evidence = EVIDENCE_RENEWAL};
     if (held && ages.pulse_ms <= silence_ms && ages.pulse_ms < ages.renewal_ms)
         return (struct freshness){.stale_ms = ages.renewal_ms, .evidence = EVIDENCE_PULSE};
-    /* Half the time: when the first member seems silent, the newest heartbeat is one interval younger. */
+    /* Halved, because when the first member seems silent, the newest heartbeat is one interval younger. */
     if (blocked && newest_ms > silence_ms / 2 && newest_ms != FRESHNESS_NEVER)
         return (struct freshness){.stale_ms = newest_ms};
     return (struct freshness){0};

@@ -15,7 +15,7 @@ struct open_alarms {
 
 /* Texts are sanitised. Empty: there is none, or the reader does not know it. */
 struct lease_summary {
-    uint64_t unrenewed_ms; /* since the lease was renewed last, or made */
+    uint64_t unrenewed_ms; /* time since the last renewal, or since the lease was created */
     struct rows_hold hold;
     char stopped_at[ROWS_WORD_MAX + 1], stopped_by[ROWS_TEXT_MAX + 1], stop_reason[ROWS_TEXT_MAX + 1];
     char retired_at[ROWS_WORD_MAX + 1];

@@ -50,7 +50,7 @@ static bool has_mark(const char *reason, enum action_origin origin)
     return found && found + strlen(mark) == strstr(reason, ": ");
 }
 
-/* A leader of 0.3.0 writes no mark. */
+/* A leader of 0.3.0 does not write the label " (failback)". */
 static bool is_unmarked_failback(const char *reason)
 {
     static const char prefix[] = ": " ACTION_FAILBACK_PREFIX;

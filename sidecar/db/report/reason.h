@@ -13,5 +13,5 @@ const char *reason_explain(enum lease_reason reason);
  */
 const char *reason_explain_row(const char *reason, const char *who, const char *origin);
 
-/* In an event, this follows the account that asked: "switchover, asked by sidecar@h1 (drill): ...". */
+/* The label after the account in an event's reason: "switchover, asked by sidecar@h1 (drill): ...". */
 const char *reason_origin_mark(enum action_origin origin);

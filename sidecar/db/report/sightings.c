@@ -119,7 +119,7 @@ uint64_t sightings_lease_age_ms(const struct sightings *s, uint64_t stamp_age_ms
     return bounded_age_ms(&s->lease, stamp_age_ms);
 }
 
-/* ---------------------------------------------------------------- the file: the boot id, then one a line */
+/* ---------------------------------------------------------------- the file: boot id, then sightings */
 
 static void add_line(struct strbuf *text, const char *name, const struct sighting *s)
 {

@@ -15,11 +15,11 @@
 
 #define SIGHTINGS_FILE "sightings"
 
-/* One value of a counter. */
+/* When this host saw one value of a heartbeat or lease counter. */
 struct sighting {
     char name[LEASE_NAME_MAX + 1];
-    uint64_t series, count;     /* a member's counter begins again with each incarnation */
-    uint64_t first_ms, last_ms; /* the first and the last read that showed it; 0: none */
+    uint64_t series, count;     /* series: a member's incarnation, with which its count begins again */
+    uint64_t first_ms, last_ms; /* the first and the last read that showed this value; 0: none */
     uint64_t before_ms;         /* the last read that showed the value before; 0: no change was seen */
 };
 
@@ -43,6 +43,6 @@ void sightings_correct_member(const struct sightings *sightings, struct rows_mem
 /* The time since the lease row changed, as of the last read. @stamp_age_ms: by the wall clocks. */
 uint64_t sightings_lease_age_ms(const struct sightings *sightings, uint64_t stamp_age_ms);
 
-/* A file that cannot be written or read only costs a verb time. */
+/* Errors are ignored: without the file, a verb only has to watch the rows itself. */
 void sightings_save(const struct sightings *sightings, const char *run_dir);
 void sightings_load(struct sightings *sightings, const char *run_dir);

@@ -48,7 +48,7 @@ const char *sync_summary_describe(const struct sync_summary *s, char ret[SYNC_SU
 
     if (s->snapshot == 0)
         return format_text(ret, SYNC_SUMMARY_TEXT_SIZE, "no snapshot is stored");
-    if (s->age_ms < 600000) /* it has whole seconds */
+    if (s->age_ms < 600000) /* the age is known only in whole seconds */
         snprintf(age, sizeof age, "%" PRIu64 "s", s->age_ms / 1000);
     else
         format_age(s->age_ms, age);

@@ -2,13 +2,13 @@
 /*
  * The state of the synced files (R18), for `list`, `check` and the dashboard. Nothing here is authenticated,
  * so it serves only displays. An old snapshot is healthy: what a failover loses are the unstored changes.
- * All but sync_summary_read() is pure. Thread: any.
+ * Pure. Thread: any.
  */
 #include "db/sql/rows.h"
 
 #define SYNC_SUMMARY_TEXT_SIZE 512
 
-/* A usual push ends much sooner. */
+/* Unstored changes count as late after this time. A usual push ends much sooner. */
 #define SYNC_SUMMARY_LATE_MS 10000
 
 /* An owner reports only the changes that have waited for this long. */
@@ -47,7 +47,7 @@ struct sync_summary {
     bool torn, restore_asked;
     char owner[LEASE_NAME_MAX + 1];
     struct sync_usage usage;
-    char busiest[ROWS_TEXT_MAX + 1]; /* empty: none, or the reader has no key. HTTP never gets it */
+    char busiest[ROWS_TEXT_MAX + 1]; /* the most written file; empty: none, or no key. Never sent by HTTP */
     size_t member_count;             /* only those with a problem or with unstored changes */
     struct sync_member members[LEASE_MEMBERS_MAX];
 };

@@ -16,7 +16,7 @@ struct action_spec {
     const char *verb;                     /* on the command line, and in the log */
     const char *procedure;                /* for the leader's requests also the value of request.action */
     bool run_by_leader;                   /* the leader acts on it; else the procedure does */
-    bool stops_controller;                /* and a new epoch follows */
+    bool stops_controller;                /* the controller stops, and a new epoch follows */
     bool hands_over;                      /* another member leads afterwards */
     bool target, duration, epoch, reason; /* the procedure's arguments after the lease, in this order */
     const char *why_reason_required;      /* why --reason is required; NULL: it is optional */
@@ -55,7 +55,7 @@ static const struct action_spec action_specs[] = {
 /* How an operator's reason begins if a handover is to happen although files are not stored (R18). */
 #define ACTION_FORCE_PREFIX "force: "
 
-/* The same if no successor has passed its rehearsal (R36.7). It comes second if a reason has both. */
+/* The prefix for a handover although no successor has passed its rehearsal (R36.7). It follows "force: ". */
 #define ACTION_IGNORE_REHEARSAL_PREFIX "ignore-rehearsal: "
 
 /* Who has filed a request: the column request.origin. */
@@ -71,7 +71,7 @@ enum action_origin {
 static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop", "failback", "drill",
                                                               "start"};
 
-/* The reason of a failback, around the member's name. Before revision 12, nothing else shows one (R20). */
+/* A failback's reason is prefix, member, suffix. Before revision 12, only this text identifies one (R20). */
 #define ACTION_FAILBACK_PREFIX "failback: "
 #define ACTION_FAILBACK_SUFFIX " is preferred"
 
@@ -80,8 +80,7 @@ static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop"
     "(SELECT (SELECT " name " FROM galera_lease.request p WHERE p.id = r.id) FROM (SELECT NULL AS " name     \
     ") absent)"
 
-/* The origin of the request r. Only where a released sidecar or schema has not said it, the reason decides.
- */
+/* The origin of the request r. If an older sidecar or schema has recorded none, the reason's text decides. */
 #define ACTION_ORIGIN_SQL                                                                                    \
     "COALESCE(NULLIF(" ACTION_COLUMN_SQL("origin") ", ''), " ACTION_ORIGIN_BY_REASON_SQL ")"
 #define ACTION_ORIGIN_BY_REASON_SQL                                                                          \
@@ -89,7 +88,7 @@ static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop"
     "WHEN r.why = CONCAT('" ACTION_FAILBACK_PREFIX "', r.target, '" ACTION_FAILBACK_SUFFIX "') "             \
     "THEN 'failback' ELSE 'operator' END"
 
-/* In the outcome of a handover. */
+/* Phrases in the outcome of a handover request. */
 #define ACTION_UNSTORED_TEXT    "files are not stored"
 #define ACTION_UNREHEARSED_TEXT "has failed to rehearse its claim on all its nodes"
 

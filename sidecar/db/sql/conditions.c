@@ -176,7 +176,7 @@ bool conditions_prevent_start(const struct conditions *all, bool after_package)
     return false;
 }
 
-/* ---------------------------------------------------------------- as it is published */
+/* ---------------------------------------------------------------- the published JSON */
 
 /* False: the list does not fit with texts of up to @limit bytes. */
 static bool encode_cut(const struct conditions *all, size_t limit, char ret[CONDITIONS_JSON_SIZE])

@@ -43,14 +43,14 @@ enum condition_code {
     CONDITION_ADDRESS_GONE, /* the host's own address (R10.3) */
     CONDITION_ADDRESS_STALE,
 
-    CONDITION_WITHHELD,    /* floating IPs (R19). It is the first step, because other members act on it */
+    CONDITION_WITHHELD,    /* withheld floating IPs (R19); the first step, because other members act on it */
     CONDITION_CORRECTION,  /* the configuration has an error */
     CONDITION_ENABLE,      /* enable has refused the options, or has not run */
     CONDITION_REFUSED,     /* ... and a start has taken them anyway */
     CONDITION_FILES_OFF,   /* the option sync was removed, but the files still move */
     CONDITION_SEED,        /* a synced path is not stored */
     CONDITION_DECLARATION, /* the promote hook has left no process, without controller_untracked (R32) */
-    CONDITION_PID_FILE,    /* it does not name the daemon that runs */
+    CONDITION_PID_FILE,    /* the pid file does not name the daemon that runs */
     CONDITION_DATABASE,    /* this, EXCLUDE and LINK are gaps of file sync (sync/gaps.h) */
     CONDITION_EXCLUDE,
     CONDITION_SIDECAR_RESTART,
@@ -58,13 +58,13 @@ enum condition_code {
     CONDITION_LINK,
     CONDITION_HANDOVER, /* after a handover, the sidecar restarts by itself */
 
-    CONDITION_OTHER, /* a later version has published it */
+    CONDITION_OTHER, /* an unknown code, published by a later version */
     CONDITION_CODES
 };
 
 enum condition_effect {
-    EFFECT_WARNS = 1 << 0,           /* the report prints its text and remedy as they are */
-    EFFECT_STEP = 1 << 1,            /* a value of pending_step: the report words it, around the text */
+    EFFECT_WARNS = 1 << 0, /* the report prints its text and remedy as they are */
+    EFFECT_STEP = 1 << 1,  /* a value of pending_step: the report builds its own sentence around the text */
     EFFECT_RANKS_LAST = 1 << 2,      /* the member is not ready, but still competes */
     EFFECT_UNFIT = 1 << 3,           /* the member is not eligible (R11) */
     EFFECT_SPARES_ADOPTION = 1 << 4, /* ... except for an adoption, which starts nothing (R14) */
@@ -73,16 +73,16 @@ enum condition_effect {
     EFFECT_UNPUBLISHED = 1 << 7,     /* a first answer is awaited, which is not worth a write */
 };
 
-/* Conditions may share one: @cleared is then logged for the last of them. */
+/* The log messages of a condition. If conditions share them, @cleared is logged when the last one ends. */
 struct condition_log {
-    const char *event, *set, *set_as_leader /* NULL: the same */, *cleared;
+    const char *event, *set, *set_as_leader /* NULL: use `set` */, *cleared;
 };
 
 struct condition_kind {
     const char *name;
     unsigned effects;
-    const char *before, *after;      /* make a sentence of the text; may be NULL */
-    const struct condition_log *log; /* NULL: the part that finds it logs it */
+    const char *before, *after;      /* put around the text to make a sentence; may be NULL */
+    const struct condition_log *log; /* NULL: the code that finds the condition logs it */
 };
 
 struct condition {
@@ -103,7 +103,7 @@ struct conditions {
 
 const struct condition_kind *condition_kind(enum condition_code code);
 enum condition_code condition_code_of(const char *name);
-bool condition_has_effect(const struct condition *condition, unsigned effects); /* any of them */
+bool condition_has_effect(const struct condition *condition, unsigned effects); /* any of @effects */
 const char *condition_sentence(const struct condition *condition, char *buf, size_t size);
 
 /* A code may have several entries. @remedy may be NULL. */
@@ -115,10 +115,10 @@ void conditions_remove(struct conditions *conditions, enum condition_code code);
 const struct condition *conditions_find(const struct conditions *conditions, enum condition_code code);
 const struct condition *conditions_first(const struct conditions *conditions, unsigned effects);
 
-/* R11, R14. */
+/* Is the member eligible (R11)? If it @adopts, conditions that only block a start do not count (R14). */
 bool conditions_allow_election(const struct conditions *conditions, bool adopts);
 
-/* R9.9. @after_package: what a package had broken may work again (R25). */
+/* Would a start surely fail (R9.9)? @after_package: ignore start problems, which may be over (R25). */
 bool conditions_prevent_start(const struct conditions *conditions, bool after_package);
 
 /* A JSON array; "" for an empty list. If it is too long, all texts are shortened, and no entry is lost. */

@@ -21,21 +21,21 @@ struct dialect_schema {
     const char *privilege_facts; /* may SUPER set a definer? Is SUPER needed? Does the table lease exist? */
     const char *definer_privilege;
     const char *routine_grants; /* format: name, type. The GRANTs that a DROP loses; NULL: none is dropped */
-    const char *has_body;       /* format: name, SHA-256. Counts the procedure if it is ours */
+    const char *has_body; /* format: name, SHA-256. Counts the procedures with our definer and that body */
 };
 
 /* For init: formats that take user, host and role, unless they say otherwise. */
 struct dialect_accounts {
-    const char *hosts;          /* only the user */
+    const char *hosts;          /* takes only the user */
     const char *login;          /* user and quoted host; for login_compare() */
-    const char *sidecar_logins; /* only the user: host, plugin and login of each account with the role */
-    const char *count_foreign;  /* it has privileges, but init did not give it the role */
+    const char *sidecar_logins; /* takes the user; lists host, plugin and login of its sidecar accounts */
+    const char *count_foreign;  /* 1: the account has privileges, but init did not give it the role */
     const char *count_role, *count_default_role;
-    const char *count_ungrantable; /* the role twice */
+    const char *count_ungrantable; /* takes the role twice; 1: the role exists, and we cannot grant it */
     const char *set_default_role;  /* role, user, host */
     const char *password_plugin, *socket_plugin;
-    const char *hash_refused;       /* no format. 1: the server demands the password itself */
-    const char *identified_by_hash; /* only the hash */
+    const char *hash_refused;       /* no arguments. 1: the server demands the password, and refuses a hash */
+    const char *identified_by_hash; /* takes only the hash */
     const char *identified_by_socket;
 };
 
@@ -43,11 +43,11 @@ struct dialect {
     const char *name; /* as in sql/, and for init --dialect */
     bool has_wsrep;
     bool has_pulses, has_log_less, has_protected_tables;
-    bool needs_proof; /* R21: no filter, and a passed selftest */
+    bool needs_proof; /* R21: requires a passed selftest, and no replication filter */
 
-    const char *settings;      /* the first statement of a session; it must work in every sql_mode */
-    const char *identity;      /* version, wsrep_on, node name, read_only, provider, limits of logins */
-    const char *is_durable;    /* only where InnoDB's loop counters are missing: see db/link/session.c */
+    const char *settings;   /* the first statement of a session; it must work in every sql_mode */
+    const char *identity;   /* version, wsrep_on, node name, read_only, provider, limits of logins */
+    const char *is_durable; /* 1: a crash loses no commit. Set only for plain MySQL: see db/link/session.c */
     const char *causal_prefix; /* makes one statement a causal read */
     const char *causal_switch; /* format: 0 or 1, for the whole session; NULL: not needed */
     const char *sending_state; /* in the process list: the thread writes to its client */

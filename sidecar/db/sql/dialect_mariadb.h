@@ -14,7 +14,7 @@
     "FROM mysql.global_priv g JOIN mysql.roles_mapping r USING (User, Host)\n"                               \
     "    WHERE g.User = '%s' AND r.Role = 'galera_lease_sidecar' AND r.Admin_option = 'N'"
 
-/* ALTER USER would remove any other way to log in. */
+/* The account's login plugin. Several plugins are reported as such: ALTER USER would remove the others. */
 #define MARIADB_PLUGIN_SQL                                                                                   \
     "IF(JSON_LENGTH(Priv, '$.auth_or') > 1, 'several plugins',\n"                                            \
     "    COALESCE(JSON_VALUE(Priv, '$.plugin'), 'mysql_native_password'))"

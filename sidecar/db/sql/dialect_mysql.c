@@ -85,7 +85,7 @@ const struct dialect dialect_pxc = {
     .needs_proof = true,
     .settings = SETTINGS DIALECT_WSREP_SETTINGS,
     .identity = DIALECT_WSREP_IDENTITY,
-    /* Not the hint SET_VAR: a server that does not take it only warns. */
+    /* A session variable, not the hint SET_VAR: a server that ignores the hint only warns. */
     .causal_switch = "SET SESSION wsrep_sync_wait = %d",
     SHARED_FIELDS,
 };

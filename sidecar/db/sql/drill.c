@@ -8,7 +8,7 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
-/* The age only selects an index. */
+/* The condition on asked_at only lets the server use an index. */
 #define REQUESTS "FROM galera_lease.request r WHERE lease = l.name AND asked_at > UTC_DATE() - INTERVAL 2 DAY"
 
 #define OWN_REQUESTS   REQUESTS " AND drill_id = d.id"

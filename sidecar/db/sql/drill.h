@@ -4,7 +4,7 @@
 
 #include "db/sql/rows.h"
 
-/* Formats. The lease, the member and the drill's id; the lease, that id, the last epoch, and seconds. */
+/* Arguments of SWITCHOVER: lease, member, drill id. Of PROGRESS: lease, drill id, last epoch, seconds. */
 #define DRILL_SWITCHOVER_SQL "CALL galera_lease.drill_switchover('%s', '%s', %" PRIu64 ")"
 #define DRILL_PROGRESS_SQL   "CALL galera_lease.drill_progress('%s', %" PRIu64 ", %" PRIu64 ", %u)"
 
@@ -12,19 +12,19 @@
 struct drill_facts {
     bool hold;
     bool busy;                            /* a request that is not this drill's is open */
-    bool other_drill;                     /* one is running */
-    uint64_t moves;                       /* by an operator, a stop or another drill */
-    uint64_t restarts;                    /* by an operator; also failbacks */
-    uint64_t requests;                    /* of this drill */
-    uint64_t request_epoch;               /* of the last of those; 0: none */
-    char outcome[ROWS_TEXT_MAX + 1];      /* of the same; empty: it is open */
-    char sync_problem[ROWS_TEXT_MAX + 1]; /* of the holder; empty: none */
+    bool other_drill;                     /* another drill is running */
+    uint64_t moves;                       /* handovers by an operator, a stop or another drill */
+    uint64_t restarts;                    /* restarts that are not this drill's, and failbacks */
+    uint64_t requests;                    /* requests that this drill has filed */
+    uint64_t request_epoch;               /* the epoch of this drill's last request; 0: none */
+    char outcome[ROWS_TEXT_MAX + 1];      /* that request's outcome; empty: it is open */
+    char sync_problem[ROWS_TEXT_MAX + 1]; /* the holder's problem with file sync; empty: none */
 };
 
 /* The columns of drill_failures_statement(): the unplanned stops. A crash comes first: it says more. */
 enum { DRILL_FAILURE_MEMBER, DRILL_FAILURE_REASON };
 
-/* As the functions of statement.h. @epoch: the one in which the drill began. */
+/* Both return the length, or -E2BIG / -EINVAL. @epoch: the epoch in which the drill began. */
 int drill_facts_statement(char *buffer, size_t size, const char *lease, uint64_t id, uint64_t epoch);
 int drill_failures_statement(char *buffer, size_t size, const char *lease, uint64_t epoch);
 
@@ -32,7 +32,7 @@ bool drill_facts_decode(const struct table *table, struct drill_facts *ret);
 
 /* ---- the forced stop (R33) ---- */
 
-/* These need SCHEMA_REVISION_FOR_FENCES. The lease, the member, and the drill's id or the hooks' digest. */
+/* These need SCHEMA_REVISION_FOR_FENCES. Arguments: lease, member, and the drill id or the hooks' digest. */
 #define DRILL_FORCE_STOP_SQL   "CALL galera_lease.drill_force_stop('%s', '%s', %" PRIu64 ")"
 #define DRILL_RECORD_FENCE_SQL "CALL galera_lease.drill_record_fence('%s', '%s', %" PRIu32 ")"
 #define DRILL_UNPROVEN_FENCES_SQL                                                                            \
@@ -43,7 +43,7 @@ bool drill_facts_decode(const struct table *table, struct drill_facts *ret);
 
 #define DRILL_ANSWER_PREFIX "done: forced-stop="
 
-/* The answers of the last day, the newest first; empty: it is under way. Works on each schema. */
+/* The outcomes of the last day's forced stops, newest first; empty: under way. Works on each schema. */
 #define DRILL_ANSWERS_SQL                                                                                    \
     "SELECT outcome FROM galera_lease.request WHERE lease = '%s' "                                           \
     "AND asked_at > UTC_TIMESTAMP() - INTERVAL 1 DAY AND " ACTION_IS_RESTART_SQL " AND target <> '' "        \
@@ -65,7 +65,7 @@ enum drill_verdict {
 /* What a member says of its forced stop, as the outcome of that request. */
 struct drill_answer {
     enum drill_verdict verdict;
-    uint64_t snapshot;            /* whole, and stored just before; 0: no files are synced */
+    uint64_t snapshot;            /* the whole snapshot stored just before the stop; 0: no files are synced */
     uint32_t hooks;               /* config_fence_digest() */
     char text[ROWS_TEXT_MAX + 1]; /* times and exit codes, for operators */
 };

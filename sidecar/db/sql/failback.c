@@ -46,7 +46,10 @@
     "FROM galera_lease.event WHERE lease = '%s' AND at > " LAST_DAY " AND member = '%s' "                    \
     "AND what = 'released' AND SUBSTRING_INDEX(reason, ',', 1) IN ('shutdown', 'step-down', 'switchover')))"
 
-/* Not the revision of our login: init may have run since. MySQL does not list a role's procedures. */
+/*
+ * Tests for a column that came with failback(), because MySQL does not list a role's procedures. The revision
+ * read at our login may be outdated: init may have run since.
+ */
 #define HAS_PROCEDURE_SQL                                                                                    \
     "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' "                  \
     "AND table_name = 'request' AND column_name = 'origin')"

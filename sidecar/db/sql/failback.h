@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The statements of a failback (R20). What speaks against one is read from the requests and events. So a
- * member knows it after a reboot, too.
+ * The statements of a failback (R20). The reasons against a failback are read from the requests and events,
+ * so a member still knows them after a reboot.
  */
 #include "db/sql/rows.h"
 
@@ -13,7 +13,7 @@ struct failback_facts {
     bool has_procedure; /* the schema has failback(), from revision 12 on */
 };
 
-/* As the functions of statement.h. */
+/* Both return the length, or -E2BIG / -EINVAL. */
 int failback_read_statement(char *buffer, size_t size, const char *lease, const char *member);
 int failback_request_statement(char *buffer, size_t size, const char *lease, const char *member,
                                bool has_procedure);

@@ -11,7 +11,7 @@
 
 struct entry {
     const char *path, *name;
-    const char *hash; /* or a word that says why there is none */
+    const char *hash; /* the file's hash, or a word that says why there is none */
     bool partial;     /* the hash leaves out synced paths */
 };
 
@@ -49,7 +49,7 @@ static const char *unique_name(const struct digest *d, const struct entry *e)
     return e->name;
 }
 
-/* NULL: none is known. A partial hash is compared only with another one. */
+/* NULL: no difference is known. A partial hash is compared only with another partial hash. */
 static const char *find_difference(const struct entry *own, const struct entry *leaders)
 {
     static const struct {

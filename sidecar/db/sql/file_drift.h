@@ -5,12 +5,12 @@
  */
 #include <stddef.h>
 
-/* No digest contains it. */
+/* No digest contains this separator. */
 #define FILE_DRIFT_SEPARATOR ",,"
 
 /* The digests of member m and of holder h, in one cell. Empty if there is nothing to compare. */
 #define FILE_DRIFT_DIGESTS_SQL                                                                               \
     "IF(m.digest IN ('', h.digest), '', CONCAT_WS('" FILE_DRIFT_SEPARATOR "', m.digest, h.digest))"
 
-/* @digests is that cell. The text is cut to fit, and not sanitised. Empty: no difference is known. */
+/* @digests: see FILE_DRIFT_DIGESTS_SQL. @text is cut to fit, not sanitised; empty: no known difference. */
 void file_drift_describe(const char *digests, char *text, size_t size);

@@ -99,7 +99,7 @@ bool member_detail_has(const struct member_detail *d, enum condition_code code)
 }
 
 struct assignment {
-    const char *column, *value; /* NULL: NULL */
+    const char *column, *value; /* value NULL: SQL NULL */
 };
 
 int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,

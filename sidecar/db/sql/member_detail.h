@@ -26,17 +26,16 @@ struct member_start {
     enum start_result result;
     uint64_t epoch;
     char at[32];                  /* UTC, on the member's wall clock */
-    char cause[DETAIL_TEXT_SIZE]; /* of a failure: the hook or unit, and its exit status */
-    char log[DETAIL_TEXT_SIZE];   /* a file or a command on that host */
-    bool repeated;                /* the start before it, on any host, had no success either */
-    bool acknowledged;            /* only an operator sets it */
+    char cause[DETAIL_TEXT_SIZE]; /* for a failed start: the hook or unit, and its exit status */
+    char log[DETAIL_TEXT_SIZE];   /* where to find the log: a file or a command on the member's host */
+    bool repeated;                /* the previous start, on any host, had no success either */
+    bool acknowledged;            /* an operator has acknowledged the failure */
 };
 
-/* Its synced files (R24). The texts name the first few files; empty: none. */
+/* A member's synced files (R24). The texts name the first few files; empty: none. */
 struct member_sync {
-    char edited[DETAIL_TEXT_SIZE]; /* its next start would replace them. It is read as empty once acknowledged
-                                    */
-    uint64_t edited_digest;        /* only written */
+    char edited[DETAIL_TEXT_SIZE]; /* edits that the next start would replace; empty once acknowledged */
+    uint64_t edited_digest;        /* a hash of the edits; written, but not read back */
     uint64_t suspects_since;       /* the snapshot of the last good start */
     char suspects[DETAIL_TEXT_SIZE], suspect_paths[DETAIL_TEXT_SIZE]; /* see struct sync_suspects */
 
@@ -56,7 +55,7 @@ struct member_network {
 };
 
 struct member_detail {
-    bool known;      /* false: the schema or the member's sidecar is too old, or it has only begun */
+    bool known; /* false: the schema or the member's sidecar is too old, or that sidecar has just started */
     uint64_t digest; /* tells the writer whether the row is current */
     uint64_t failover_ms;
     struct member_setting settings[SETTINGS];
@@ -66,7 +65,7 @@ struct member_detail {
     bool has_conditions_column;
     char conditions[CONDITIONS_JSON_SIZE]; /* read them with member_detail_conditions() */
     struct member_network network;
-    char old_program[DETAIL_TEXT_SIZE]; /* it was replaced, and still runs (R25) */
+    char old_program[DETAIL_TEXT_SIZE]; /* a program that was replaced on disk, and still runs (R25) */
     uint64_t down_ms; /* the time without a working controller, if the cause is on its host. Else 0 */
 };
 
@@ -85,7 +84,7 @@ struct member_detail {
     "d.suspect_paths, d.access_warning, d.old_program, d.pending_step, d.pending_for, d.answered_ips, "      \
     "d.silent_ips, d.neighbours, d.ip_conflict "
 
-/* The column after those. NULL: the schema lacks it, or the member has no row. */
+/* The column that follows MEMBER_DETAIL_COLUMNS_SQL. NULL: the schema lacks it, or the member has no row. */
 #define MEMBER_DETAIL_CONDITIONS_SQL                                                                         \
     "(SELECT (SELECT conditions FROM galera_lease.member_detail p WHERE p.lease = m.lease AND "              \
     "p.member = m.name) FROM (SELECT NULL AS conditions) absent)"
@@ -106,7 +105,7 @@ void member_detail_decode(const struct table *table, size_t row, size_t first, u
 int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
                             const char *sidecar, const struct member_detail *detail, uint64_t shared_ms);
 
-/* All that the member has published, in any version. */
+/* All conditions that the member has published, including pending_step of older versions. */
 void member_detail_conditions(const struct member_detail *detail, struct conditions *ret);
 bool member_detail_has(const struct member_detail *detail, enum condition_code code);
 
@@ -115,19 +114,19 @@ void member_setting_set(struct member_setting *setting, const char *items[], siz
 
 /*
  * The controller of a member with promote_command. Its identity (controller/pid_file.h) may be empty, and
- * does not count as a difference. The second function returns NULL for another kind of controller.
+ * does not count as a difference. member_setting_identity() returns NULL for another kind of controller.
  */
 void member_setting_set_scripts(struct member_setting *setting, const char *identity);
 const char *member_setting_identity(const struct member_setting *setting);
 
-/* Adds its floating IPs to @list (util/wordlist.h), without their prefixes. Of a cut text, only the first. */
+/* Adds the member's floating IPs to @list (util/wordlist.h), without prefixes. A cut text lacks the last. */
 void member_detail_list_addresses(const struct member_detail *detail, char *list, size_t size);
 
-/* Has it published @address as a floating IP, and surely does not withhold it? */
+/* Has the member published @address as a floating IP, and surely does not withhold it? */
 bool member_detail_uses_address(const struct member_detail *detail, const char *address);
 
 /* One bit for each setting that both have published, and that differs. */
 unsigned member_detail_differences(const struct member_detail *a, const struct member_detail *b);
 
-const char *setting_name(enum setting setting);          /* its option; "controller" stands for several */
+const char *setting_name(enum setting setting); /* the option's name; "controller" stands for several */
 const char *start_result_name(enum start_result result); /* as in the schema */

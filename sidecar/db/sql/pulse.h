@@ -33,7 +33,7 @@ struct pulse_answer {
     uint32_t size;
 };
 
-/* Pulses if the row's mark is @nonce. NULL: only tests that a pulse is allowed. The length, or -errno. */
+/* Pulses if the column `mark` is @nonce. NULL: only tests that a pulse is allowed. The length, or -errno. */
 int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce);
 
 /* @table may be NULL. */

@@ -79,7 +79,10 @@ static bool decode_state(const char *text, enum lease_row_state *ret_state)
     return false;
 }
 
-/* Three digits and a name. An older schema has NULL. A bad value does not make the row malformed. */
+/*
+ * Decodes stopped, retired and reviving (a digit each), then retired_by. An older schema has NULL. A bad
+ * value does not make the row malformed.
+ */
 static void decode_bar(const char *text, struct lease_row *row)
 {
     if (strlen(text) < 3)
@@ -143,7 +146,10 @@ static enum rows_reason decode_reason(const char *code, const char *sidecar)
     return ROWS_REASON_OTHER;
 }
 
-/* R31: such a member does not know that it cannot lead. So every reader corrects what it publishes. */
+/*
+ * R31: a member before 0.5.0 does not know that it cannot claim on a lease table without triggers. So each
+ * reader shows it as not eligible.
+ */
 static void set_barred(struct rows_member *m)
 {
     m->barred = true;
@@ -209,7 +215,7 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     if (table_equals(table, row, ROWS_COLUMN_BARRED, "1"))
         set_barred(&out);
     member_detail_decode(table, row, ROWS_COLUMN_DETAIL, out.seen_ms, &out.detail);
-    if (strverscmp(out.sidecar, "0.6") < 0) /* a later version has left them before a downgrade */
+    if (strverscmp(out.sidecar, "0.6") < 0) /* ignore conditions left from before a downgrade */
         out.detail.conditions[0] = '\0';
     out.member.cannot_claim = out.reason == ROWS_REASON_CANNOT_CLAIM || find_claim_failure(&out, NULL, 0);
     *ret_member = out;
@@ -229,7 +235,7 @@ static void compare_with_holder(struct rows_member *m, const struct rows_member 
         snprintf(m->difference, sizeof m->difference, "It differs from the leader in: %s.", names);
 }
 
-#define NETWORK_FRESH_MS 10000 /* what a member without heartbeats has heard is out of date */
+#define NETWORK_FRESH_MS 10000 /* a member's network report is outdated at this heartbeat age */
 
 size_t rows_members_decode(const struct table *table, struct rows_member *members, size_t max)
 {
@@ -278,7 +284,7 @@ void rows_hold_decode(const struct table *table, size_t column, struct rows_hold
 
 enum rows_reason rows_member_reason(const struct rows_member *member)
 {
-    if (member->reason == ROWS_REASON_WATCHES) /* only a switchover must tell them apart */
+    if (member->reason == ROWS_REASON_WATCHES) /* only a switchover must tell WATCHES from HELD */
         return ROWS_REASON_HELD;
     if (member->reason != ROWS_REASON_UNPUBLISHED)
         return member->reason;

@@ -23,14 +23,14 @@
 /* How a member's reason begins if its controller cannot start (R11). */
 #define ROWS_CANNOT_START_PREFIX "Its controller cannot start: "
 
-/* R31: the version that the member m publishes says how it claims. */
+/* R31: true if the member m has a version that claims by UPDATE, not by write_lease. */
 #define ROWS_CLAIMS_BY_UPDATE_SQL "LEFT(m.sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.')"
 #define ROWS_BARRED_TEXT          "Its version of galera-lease cannot claim on the plain lease table."
 
 /* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
 bool rows_name_ok(const char *name);
 
-/* A free row has this nonce, and so has a member that has ended. */
+/* A free row has a zero nonce, and so has a member that has ended. */
 bool rows_nonce_is_zero(const struct lease_nonce *nonce);
 
 /* What this host has seen of a member's heartbeat (db/report/sightings.h). */
@@ -42,7 +42,7 @@ enum rows_pace {
 
 /* The columns of statement_read_members() that follow those of the member's own row. */
 enum {
-    ROWS_MEMBER_COLUMNS = 17, /* the two of db/sql/shared_time.h come next */
+    ROWS_MEMBER_COLUMNS = 17, /* the two columns for shared_time_update() come next */
     ROWS_COLUMN_HOLD = ROWS_MEMBER_COLUMNS + 2,
     ROWS_COLUMN_SCHEMA_BITS = ROWS_COLUMN_HOLD + 2,
     ROWS_COLUMN_REASON_CODE, /* this and the rest: only with STATEMENT_HAS_DETAILS */
@@ -61,15 +61,15 @@ enum rows_reason {
     ROWS_REASON_UNSTOPPED,       /* its stop has failed, or is over its time limit */
     ROWS_REASON_HELD,            /* a normal follower */
     ROWS_REASON_WAITS,           /* a follower that waits for a silent holder */
-    ROWS_REASON_BACKOFF,         /* R9, R11 */
+    ROWS_REASON_BACKOFF,         /* it backs off, as after a failed start or a step-down (R9, R11) */
     ROWS_REASON_NEVER_LEADS,     /* its configured priority is 0 */
-    ROWS_REASON_CANNOT_START,    /* R11 */
-    ROWS_REASON_SYNC_BLOCKED,    /* R18: it could not apply them */
-    ROWS_REASON_NO_SYNC,         /* R18: it lacks the option */
+    ROWS_REASON_CANNOT_START,    /* R11: its controller cannot start */
+    ROWS_REASON_SYNC_BLOCKED,    /* R18: it could not apply the synced files */
+    ROWS_REASON_NO_SYNC,         /* R18: it lacks the option sync */
     ROWS_REASON_UPGRADING,       /* R25: it holds the lease, and waits for a package */
     ROWS_REASON_UPGRADE_OVERDUE, /* ... for longer than start_timeout */
     ROWS_REASON_TRACKED_DOWN,    /* R26: it leads, although a tracked unit is down */
-    ROWS_REASON_WATCHES,         /* R4.3; rows_member_reason() returns HELD for it */
+    ROWS_REASON_WATCHES,         /* R4.3: it must watch a free row first. rows_member_reason() returns HELD */
     ROWS_REASON_CANNOT_CLAIM,    /* R36: its rehearsal has failed on all its nodes */
     ROWS_REASON_OTHER_LEASE,     /* R26.7: it could lead if another lease came to its host */
     ROWS_REASONS
@@ -81,17 +81,17 @@ struct rows_hold {
 
 /* What a member publishes about itself. Texts are sanitised when decoded and cut when written. */
 struct rows_member {
-    struct lease_member member; /* drifted: drift is not empty */
+    struct lease_member member; /* member.drifted: `drift` is not empty */
     char address[ROWS_ADDRESS_MAX + 1];
-    uint16_t port;                   /* the controller's */
+    uint16_t port;                   /* the controller's port */
     uint16_t http_port;              /* 0: none */
     char role[ROWS_WORD_MAX + 1];    /* lease_role_name() */
     char why_not[ROWS_TEXT_MAX + 1]; /* why it is not the leader; a leader: empty, or ROWS_STARTING_TEXT */
-    char version[ROWS_WORD_MAX + 1]; /* of the controller */
-    char sidecar[ROWS_WORD_MAX + 1]; /* of the sidecar */
+    char version[ROWS_WORD_MAX + 1]; /* the controller's version */
+    char sidecar[ROWS_WORD_MAX + 1]; /* the sidecar's version */
     char drift[ROWS_TEXT_MAX + 1];   /* which of its files differ from the last leader's; empty: none known */
-    char seen_at[ROWS_WORD_MAX + 1]; /* wall time of the node that wrote it; display only */
-    uint64_t seen_ms;                /* age of that stamp, corrected by db/report/sightings.h; display only */
+    char seen_at[ROWS_WORD_MAX + 1]; /* the last heartbeat, by its node's wall clock; display only */
+    uint64_t seen_ms;                /* age of seen_at, corrected by db/report/sightings.h; display only */
     enum rows_pace pace;
     bool has_pulse_column; /* member.pulses_at exists, and we can read the pulse */
     bool has_ready_column; /* member.ready_at and clock_offset_ms exist */
@@ -100,11 +100,11 @@ struct rows_member {
 
     enum rows_reason reason; /* read it with rows_member_reason() */
     struct member_detail detail;
-    bool cut_off;                       /* a service network answers another member, but not this one (R27) */
-    bool barred;                        /* see ROWS_BARRED_TEXT */
-    bool held_last;                     /* the lease row names it; known only with details */
-    unsigned differs;                   /* from that member: one bit for each enum setting */
-    char difference[2 * ROWS_WORD_MAX]; /* the same as a sentence; empty: none */
+    bool cut_off;     /* a service network answers another member, but not this one (R27) */
+    bool barred;      /* its version cannot claim on a lease table without triggers */
+    bool held_last;   /* it is the current or last holder; known only with details */
+    unsigned differs; /* settings that differ from that holder's: a bit for each enum setting */
+    char difference[2 * ROWS_WORD_MAX]; /* `differs` as a sentence; empty: none */
 };
 
 static inline bool rows_member_has_role(const struct rows_member *member, const char *role)
@@ -114,15 +114,15 @@ static inline bool rows_member_has_role(const struct rows_member *member, const 
 
 /* The controller that stopped, and the next one that served. */
 struct rows_outage {
-    const char *from, *to; /* their members */
+    const char *from, *to; /* the names of their members */
     uint64_t from_epoch, to_epoch;
 };
 
 struct rows_request {
     uint64_t id;
     enum action action;
-    enum action_origin origin;       /* one that a later version adds counts as an operator */
-    char target[LEASE_NAME_MAX + 1]; /* of a switchover */
+    enum action_origin origin;       /* an origin that a later version adds counts as ORIGIN_OPERATOR */
+    char target[LEASE_NAME_MAX + 1]; /* for a switchover */
     uint64_t epoch;                  /* the epoch that the request applies to */
     char who[ROWS_WORD_MAX + 1];
     char reason[ROWS_TEXT_MAX + 1];
@@ -133,10 +133,10 @@ struct rows_request {
 /* Versions up to 0.3.0 publish no code. Then the sentence in why_not decides. */
 enum rows_reason rows_member_reason(const struct rows_member *member);
 
-/* Why its claim would fail, as a sentence (R36). NULL: that is not known of all its nodes. */
+/* Why the member's claim would fail, as a sentence (R36). NULL unless its rehearsal fails on all nodes. */
 const char *rows_member_claim_failure(const struct rows_member *member, char *buf, size_t size);
 
-/* See member_setting_identity(): that of the last holder, else of any member, else "". */
+/* The member_setting_identity() of the last holder, else of any member, else "". */
 const char *rows_controller_identity(const struct rows_member *members, size_t count);
 const char *rows_reason_code(enum rows_reason reason); /* as in member.reason_code */
 
@@ -145,7 +145,8 @@ const char *rows_reason_code(enum rows_reason reason); /* as in member.reason_co
  * @ttl_ms: the configured ttl; 0: unknown. The row's ttl is used if shorter (a hold makes it longer).
  */
 bool rows_member_silent(const struct rows_member *member, uint64_t ttl_ms, const struct lease_row *row);
-uint64_t rows_silence_ms(uint64_t ttl_ms, const struct lease_row *row); /* the age at which it is silent */
+/* Heartbeat age after which a member counts as not seen. */
+uint64_t rows_silence_ms(uint64_t ttl_ms, const struct lease_row *row);
 
 /* Decoders. On false the output is unchanged. The column order is as in statement.h. */
 bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row);

@@ -17,7 +17,7 @@
 /* A stamp of the current row of member or event, on the shared time. */
 #define SHARED_TIME_OF(stamp) stamp " + INTERVAL COALESCE(clock_offset_ms, 0) * 1000 MICROSECOND"
 
-/* A subquery for every schema revision: where its table lacks the column, the outer one stands in. */
+/* A subquery for every schema revision: if its table lacks clock_offset_ms, the outer 0 is used. */
 #define SHARED_TIME_QUERY(value, from)                                                                       \
     "(SELECT (SELECT " value " FROM " from ") FROM (SELECT 0 AS clock_offset_ms) absent)"
 
@@ -37,7 +37,7 @@
 
 struct shared_time {
     uint64_t shared_ms; /* since 1970; 0: not known yet */
-    uint64_t boot_ms;   /* when it was so, on CLOCK_BOOTTIME */
+    uint64_t boot_ms;   /* when shared_ms was taken, on CLOCK_BOOTTIME */
 };
 
 /* 0: not known yet. */

@@ -222,7 +222,7 @@ int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step,
     "(SELECT (SELECT " TAKEOVER_MS_OR_NULL " FROM galera_lease.member p WHERE p.lease = m.lease AND "        \
     "p.name = m.name) FROM (SELECT 0 AS ready_at, 0.5 AS clock_offset_ms) absent)"
 
-/* R31 */
+/* R31: true if the member m claims by UPDATE, which a lease table without triggers refuses. */
 #define BARRED_SQL                                                                                           \
     ROWS_CLAIMS_BY_UPDATE_SQL " AND (SELECT (SELECT claimed_nonce IS NOT NULL FROM galera_lease.lease "      \
                               "WHERE name = m.lease) FROM (SELECT NULL AS claimed_nonce) absent)"

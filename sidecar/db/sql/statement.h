@@ -31,7 +31,7 @@ struct statement_heartbeat {
     bool has_ready_column; /* set by the client */
     uint64_t shared_ms;    /* set by the client (db/sql/shared_time.h); 0: unknown */
     uint64_t takeover_ns;  /* see lease_takeover_ns() */
-    const char *address;   /* NULL in any text: "" */
+    const char *address;   /* NULL is written as "", also for the texts below */
     const char *role;
     const char *why_not;
     const char *reason_code; /* NULL: the schema lacks the column */
@@ -77,12 +77,12 @@ int statement_vformat(char *buffer, size_t size, const char *format, va_list arg
 int statement_format(char *buffer, size_t size, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* The lease row, for rows_lease_decode(). @has_columns: the columns of R15 and R16 are known to exist. */
+/* The lease row, for rows_lease_decode(). @has_columns: pulse (R15) and stop (R16) columns surely exist. */
 int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns);
 
 enum statement_flag {
     STATEMENT_REPLICATED = 1, /* change nothing if Galera would not replicate the write (replication.h) */
-    STATEMENT_UNMARK = 2,     /* the row may have a mark (R15); an older schema has no such column */
+    STATEMENT_UNMARK = 2,     /* clear the mark for pulses (R15); an older schema has no such column */
     STATEMENT_UNBARRED = 4,   /* change nothing if the lease is stopped or reviving (R16) */
     STATEMENT_CALL = 8,       /* call write_lease, whose result says whether the row has changed */
     STATEMENT_NO_ROW = 16,    /* only test that the account may send the UPDATE */
@@ -101,13 +101,13 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
 enum statement_rehearsal {
     REHEARSE_UPDATE, /* may the account renew? */
     REHEARSE_CALL,   /* the claim of a scratch lease; before revision 20 it matches no row */
-    REHEARSE_FORM,   /* finds no such column on the trigger form */
+    REHEARSE_FORM,   /* reads a column that a lease table with triggers lacks */
 };
 
 int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,
                        const char *member, bool marks);
 
-/* What the schema is known to have. Without any, the statement fits every revision, and finds that out. */
+/* What the schema is known to have. With no flag, the statement fits every revision, and detects these. */
 enum statement_schema {
     STATEMENT_HAS_PULSE = 1,
     STATEMENT_HAS_READY = 2,
@@ -137,7 +137,7 @@ int statement_insert_event(char *buffer, size_t size, const char *lease, const c
 int statement_prune_events(char *buffer, size_t size, enum server server, const char *lease, uint32_t days);
 /*
  * Selects the history for display, unordered. Columns: kind, at, member, epoch, what, reason, who, alarm,
- * number. The kinds are:
+ * number, origin. The kinds are:
  * - lease: one row with the time acquired, holder, epoch, state, hold reason, and the hold's end in "who"
  * - alarm: the newest open alarms
  * - event: the newest history entries

@@ -6,7 +6,7 @@
 #include "util/parse.h"
 
 #define U64_DIGITS_MAX 20
-#define BYTES_MAX      (512 * 1024UL) /* of all cells */
+#define BYTES_MAX      (512 * 1024UL) /* the limit for all cells together */
 
 const struct table_cell *table_cell(const struct table *table, size_t row, size_t column)
 {

@@ -22,7 +22,7 @@ struct table_cell {
 struct table {
     size_t rows, columns;
     struct table_cell *cells; /* rows * columns */
-    size_t bytes;             /* of all cells */
+    size_t bytes;             /* the size of all cells together */
     bool bulk;                /* only TABLE_BULK_BYTES_MAX limits the cells */
 };
 

@@ -54,7 +54,7 @@
     "l.name = '%s' AND r.epoch = l.epoch AND r.claimed_by <> '' AND " ACTION_ORIGIN_SQL                      \
     " = 'stop' ORDER BY r.id DESC LIMIT 1"
 
-/* The lease, and the first epoch. */
+/* Arguments: the lease, and the first epoch. */
 #define FORCED_STOPS_SQL                                                                                     \
     "SELECT member, reason FROM galera_lease.event WHERE lease = '%s' AND what = 'forced-stop' "             \
     "AND epoch >= %llu ORDER BY epoch LIMIT 256"
@@ -66,9 +66,9 @@
 
 /*
  * A restore creates the tables again, so they are newer than the last write of the row. A state transfer does
- * that, too, as does DDL on all three, and a clock can be wrong: an idle lease then gets a needless step
- * and an alarm. A retired lease gets none, because its controller runs, and the guard would refuse it from
- * then on.
+ * that, too, as does DDL on all three, and a clock can be wrong: an idle lease then gets a needlessly raised
+ * epoch and an alarm. A retired lease keeps its epoch, because its controller runs, and the guard would
+ * refuse it from then on.
  */
 #define RESTORED_LEASE_SQL                                                                                   \
     "SELECT COALESCE(e.epoch, l.epoch), l.counter, l.state <> 'free', "                                      \

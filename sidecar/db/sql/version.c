@@ -34,7 +34,7 @@ enum version_result version_check(const char *text, const char **ret_wanted)
 
     if (strncmp(text, "5.5.5-10.", 9) == 0) /* old servers add this prefix for MySQL replicas */
         text += 6;
-    if (starts_with(text, DIALECT_MYSQL_SERIES ".")) /* dialect_detect() has judged it */
+    if (starts_with(text, DIALECT_MYSQL_SERIES ".")) /* dialect_detect() has checked MySQL and PXC */
         return VERSION_OK;
     if (!strcasestr(text, "mariadb") || !parse_version(text, &server))
         return VERSION_FOREIGN;
