@@ -20,7 +20,7 @@ def make(root, files):
     return ROWS["load"](root)["late"]
 
 
-@pytest.mark.parametrize("source", [SOURCE, SOURCE.replace("< end", "<\n        end")])
+@pytest.mark.parametrize("source", [SOURCE, SOURCE.replace("< end", "< /* why */\n        end")])
 def test_row_applies_in_any_folder_and_is_undone(tmp_path, source):
     row, path = make(tmp_path, {"sidecar/x/y/a.c": source, "sidecar/a.c": ""}), tmp_path / "sidecar/x/y/a.c"
     with row.applied(tmp_path):

@@ -9,6 +9,7 @@ import subprocess
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SOURCE_FOLDERS = "sidecar", "sql", "hooks", "packaging", "tests/sim", "tests/model", "tests/lib"
+COMMENT = r"(?: +/\*.*\*/$)?"  # after code, at the end of a line
 
 
 class MutantError(Exception):
@@ -43,7 +44,7 @@ class Edit:
             raise MutantError(
                 f"{self.file}: an edit needs old text, a change, and a blank, - or + on each line"
             )
-        pattern = re.compile(r"^([ \t]*)" + r"\s+".join(map(re.escape, old)) + "$", re.M)
+        pattern = re.compile(r"^([ \t]*)" + rf"{COMMENT}\s+".join(map(re.escape, old)) + f"{COMMENT}$", re.M)
         files = files_by_name(root)
         found = [(path, match) for path in files.get(self.file, ()) for match in pattern.finditer(read(path))]
         if len(found) == 1:
