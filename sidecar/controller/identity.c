@@ -17,6 +17,7 @@
 
 #define YOUNG_MS    60000
 #define UNREAD_FILE "-"
+#define NO_PROGRAM  "?"
 #define DELETED     " (deleted)" /* the kernel appends it after an upgrade */
 
 /* ---------------------------------------------------------------- of a process */
@@ -165,29 +166,32 @@ struct identities identity_load_known(const char *run_dir, const char *holder_te
     return known;
 }
 
-void identity_learn(const char *run_dir, uint64_t process, enum identity_writer writer)
+bool identity_has_program(const struct identity *id)
+{
+    return strcmp(id->file, NO_PROGRAM) != 0;
+}
+
+void identity_learn(const char *run_dir, uint64_t process, uint64_t age_ms, enum identity_writer writer)
 {
     char text[IDENTITY_TEXT_SIZE], known[IDENTITY_TEXT_SIZE];
+    const char *own = load(run_dir, IDENTITY_OWN_FILE, known);
     struct identity id;
 
+    if (age_ms >= YOUNG_MS && identity_parse(own, &id) && id.arguments != 0)
+        return;
+    if (age_ms < IDENTITY_MIN_AGE_MS && identity_load_known(run_dir, "").count > 0)
+        return;
     /* A process has no arguments during exec() and exit(). */
     if (identity_read(pidref_pid(process), &id) < 0 || id.arguments == 0 || !pidref_alive(process))
         return;
     id.writer = writer;
+    if (age_ms < IDENTITY_MIN_AGE_MS) {
+        id.path = id.arguments = 0;
+        strcpy(id.file, NO_PROGRAM);
+    }
     identity_format(&id, text);
-    /* If this fails, the next check tries again. */
-    if (strcmp(text, load(run_dir, IDENTITY_OWN_FILE, known)) != 0)
+    if (strcmp(text, own) != 0) /* if this fails, the next check tries again */
         fsio_replace_printf(FSIO_PATH(run_dir, IDENTITY_OWN_FILE), 0644, "%s", text);
-}
-
-void identity_refresh(const char *run_dir, uint64_t process, enum identity_writer writer)
-{
-    char text[IDENTITY_TEXT_SIZE];
-    struct identity known;
-
-    if (pidref_age_ms(process) < YOUNG_MS ||
-        !identity_parse(load(run_dir, IDENTITY_OWN_FILE, text), &known) || known.arguments == 0)
-        identity_learn(run_dir, process, writer);
 }
 
 /* ---------------------------------------------------------------- for messages */

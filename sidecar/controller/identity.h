@@ -15,6 +15,7 @@
 #include "util/problem.h"
 
 #define IDENTITY_TEXT_SIZE   160
+#define IDENTITY_MIN_AGE_MS  2000
 #define IDENTITY_OWN_FILE    "identity" /* in run_dir */
 #define IDENTITY_HOLDER_FILE "identity.holder"
 
@@ -48,11 +49,13 @@ bool identity_parse(const char *text, struct identity *ret);
 /* The identities in @run_dir, the own one first, and @holder_text, which may be empty. */
 struct identities identity_load_known(const char *run_dir, const char *holder_text);
 
-/* Records the daemon's main @process (a pidref). */
-void identity_learn(const char *run_dir, uint64_t process, enum identity_writer writer);
-
-/* The same in its first minute, in which a daemon may still call exec(), or change its user or title. */
-void identity_refresh(const char *run_dir, uint64_t process, enum identity_writer writer);
+/*
+ * Records the daemon's main @process (a pidref). In its first minute the record follows it: a daemon may
+ * still change its user or title. Before IDENTITY_MIN_AGE_MS it may be the shell of a start that fails. Then
+ * it replaces no known identity, and its record has no program.
+ */
+void identity_learn(const char *run_dir, uint64_t process, uint64_t age_ms, enum identity_writer writer);
+bool identity_has_program(const struct identity *identity);
 
 /* "process 7 (appd, user app), started by the unit cron.service". Returns @ret. */
 const char *identity_describe(pid_t pid, const struct identity *identity, char ret[PROBLEM_TEXT_SIZE]);

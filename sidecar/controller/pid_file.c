@@ -279,7 +279,8 @@ struct pid_file pid_file_probe(const char *path, const char *run_as, const char 
     uint64_t younger_ms = sub_u64(clocks_wall_ms(), pidref_age_ms(f.process) + (uint64_t)st.st_mtime * 1000);
 
     for (size_t i = 0; i < known.count; i++)
-        compare(&f, &known.list[i]);
+        if (identity_has_program(&known.list[i]))
+            compare(&f, &known.list[i]);
     compare_users(&f, author, run_as, run_dir);
     f.evidence.start_fits = younger_ms <= START_SLACK_MS;
     f.owner = younger_ms > CLOCK_STEP_MAX_MS ? PID_FOREIGN : pid_file_judge(f.evidence);

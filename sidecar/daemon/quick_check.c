@@ -5,6 +5,7 @@
 
 #include "controller/pid_file.h"
 #include "controller/unit.h"
+#include "proc/pidref.h"
 #include "util/fsio.h"
 #include "util/thread.h"
 
@@ -16,7 +17,7 @@ static bool pid_file_agrees(const struct quick_check *q)
         pid_file_probe(q->scripts->pid_file, q->scripts->run_as, q->command.run_dir, "");
 
     if (f.owner == PID_TRACKED)
-        identity_refresh(q->command.run_dir, f.process, f.writer);
+        identity_learn(q->command.run_dir, f.process, pidref_age_ms(f.process), f.writer);
     if (q->outcome == HOOK_OK)
         return f.owner == PID_TRACKED;
     return f.owner == PID_NONE && !fsio_exists(FSIO_PATH(q->command.run_dir, PID_FILE_COPY_RECORD));

@@ -224,7 +224,7 @@ static bool script_left_process(void)
 
 static int accept_tracked(const struct scripts *s, const struct pid_file *f)
 {
-    identity_learn(s->command->run_dir, f->process, f->writer);
+    identity_learn(s->command->run_dir, f->process, pidref_age_ms(f->process), f->writer);
     process_set_main(s->command->run_dir, f->process);
     return EXIT_SUCCESS;
 }
@@ -344,12 +344,12 @@ static void refresh_identity(const struct scripts *s, const struct pid_file *f)
     const char *run_dir = s->command->run_dir;
     uint64_t supervisor = command_read_start(run_dir).tree.supervisor;
 
-    if (f->owner == PID_TRACKED)
-        identity_refresh(run_dir, f->process, f->writer);
     if (!s->options->pid_file[0] && pidref_alive(supervisor))
         pids_add_children(&left, pidref_pid(supervisor));
-    if (left.count == 1)
-        identity_refresh(run_dir, pidref_from_pid(left.list[0]), IDENTITY_WRITER_UNKNOWN);
+    uint64_t daemon = left.count == 1 ? pidref_from_pid(left.list[0]) : f->process;
+
+    if (left.count == 1 || f->owner == PID_TRACKED)
+        identity_learn(run_dir, daemon, pidref_age_ms(daemon), f->writer);
 }
 
 static int check_leader(const struct scripts *s, const struct pid_file *f)

@@ -56,7 +56,7 @@ static int set_up(void **state)
           "echo 'eval \"$FIRST\"; echo >ready; read _ <never' >appd");
     pid_t pid = start("exec " AS_USER DAEMON);
 
-    identity_learn(dir, pidref_from_pid(pid), IDENTITY_WRITER_USER);
+    identity_learn(dir, pidref_from_pid(pid), IDENTITY_MIN_AGE_MS, IDENTITY_WRITER_USER);
     stop(pid);
     search = (struct copy_search){dir, "pid", ""};
     return 0;
@@ -201,6 +201,20 @@ static void test_identity_of_0_5_0_still_proves_a_copy(void **state)
     assert_int_equal(pid_file_probe("pid", "", dir, "daemon sh sh").owner, PID_COPY);
 }
 
+static void test_shell_of_a_failed_start_hides_no_copy(void **state)
+{
+    uint64_t shell_process = pidref_from_pid(start("echo >ready; read _ <never"));
+
+    (void)state;
+    start("echo $$ >pid; exec " AS_USER DAEMON);
+    identity_learn(dir, shell_process, 0, IDENTITY_WRITER_USER);
+    assert_int_equal(pid_file_probe("pid", "", dir, "").owner, PID_COPY);
+    shell("rm " IDENTITY_OWN_FILE);
+    identity_learn(dir, shell_process, 0, IDENTITY_WRITER_USER);
+    assert_int_equal(pid_file_probe("pid", "", dir, "").owner, PID_PROBABLE);
+    assert_int_equal(identity_load_known(dir, "").list[0].writer, IDENTITY_WRITER_USER);
+}
+
 static int owner_after_making(const char *directory, const char *run_as, const char *run_dir, bool start)
 {
     struct stat st;
@@ -238,6 +252,7 @@ int main(void)
         TEST(test_user_cannot_have_a_foreign_process_signalled),
         TEST(test_user_cannot_have_a_foreign_file_changed),
         TEST(test_identity_of_0_5_0_still_proves_a_copy),
+        TEST(test_shell_of_a_failed_start_hides_no_copy),
         TEST(test_directory_is_made_for_the_writer),
     };
 

@@ -107,7 +107,7 @@ static void test_process_is_judged_by_its_start_and_program(void **state)
     assert_int_equal(probe().owner, PID_PROBABLE);
     assert_int_equal(utime(FSIO_PATH(dir, "pid"), &before), 0);
     assert_int_equal(probe().owner, PID_UNKNOWN);
-    identity_learn(dir, pidref_from_pid(pid), IDENTITY_WRITER_ROOT);
+    identity_learn(dir, pidref_from_pid(pid), IDENTITY_MIN_AGE_MS, IDENTITY_WRITER_ROOT);
     assert_int_equal(probe().owner, PID_UNKNOWN);
     assert_int_equal(utime(FSIO_PATH(dir, "pid"), &(struct utimbuf){.modtime = 1}), 0);
     assert_int_equal(probe().owner, PID_FOREIGN);

@@ -314,7 +314,7 @@ static int record_identity(void *context)
     const struct enable_hooks *h = context;
 
     if (fsio_mkdir_p(h->config->run_dir, 0755) == 0)
-        identity_learn(h->config->run_dir, h->pid_file.process, h->pid_file.writer);
+        identity_learn(h->config->run_dir, h->pid_file.process, IDENTITY_MIN_AGE_MS, h->pid_file.writer);
     return CLI_OK;
 }
 

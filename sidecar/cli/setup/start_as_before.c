@@ -117,7 +117,7 @@ static void learn_daemon(const struct config *c)
     const struct pid_file f = pid_file_probe(c->scripts.pid_file, c->scripts.run_as, c->run_dir, "");
 
     if (f.owner == PID_PROBABLE && f.evidence.user_fits && f.evidence.file_fits)
-        identity_learn(c->run_dir, f.process, f.writer);
+        identity_learn(c->run_dir, f.process, IDENTITY_MIN_AGE_MS, f.writer);
 }
 
 /* The script may be slow, or stay in the foreground. That may be why it has failed under the lease. */
