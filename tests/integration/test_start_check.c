@@ -38,6 +38,12 @@ static const char *path_in_root(const char *name)
     return path;
 }
 
+static void use_promote_hook(const char *name)
+{
+    strcpy(config.promote, path_in_root(name));
+    config.driver = driver_of_hook(config.promote, config_libexec_dir(&config));
+}
+
 static int setup(void **state)
 {
     (void)state;
@@ -50,7 +56,7 @@ static int setup(void **state)
     check = (struct start_check){0};
     strcpy(config.state_dir, path_in_root("state"));
     strcpy(config.run_dir, path_in_root("run"));
-    strcpy(config.promote, path_in_root("hooks/own"));
+    use_promote_hook("hooks/own");
     return 0;
 }
 
@@ -111,9 +117,9 @@ static void test_full_run_dir_counts_where_the_hook_needs_space(void **state)
     (void)state;
     shell(FILL("run"));
     assert_problem(NULL);
-    strcpy(config.promote, path_in_root("hooks/systemd"));
+    use_promote_hook("hooks/systemd");
     assert_problem("/run is full");
-    strcpy(config.promote, path_in_root("hooks/process"));
+    use_promote_hook("hooks/process");
     assert_problem("/run is full");
     shell("rm run/fill && echo record >run/process.started && " FILL("run"));
     assert_problem(NULL);
@@ -137,7 +143,7 @@ static void test_broken_promote_hook_is_found(void **state)
     shell("cp hooks/process hooks/own/10-mount");
     assert_problem(NULL);
     shell("mv hooks/own 'hooks/own[1]' && rm hooks/own?1?/10-mount");
-    strcpy(config.promote, path_in_root("hooks/own[1]"));
+    use_promote_hook("hooks/own[1]");
     assert_problem("own[1]/20-start is missing");
 }
 
@@ -174,7 +180,7 @@ static void test_each_extra_hook_is_checked(void **state)
 static void test_unwritable_log_is_found(void **state)
 {
     (void)state;
-    strcpy(config.promote, path_in_root("hooks/process"));
+    use_promote_hook("hooks/process");
     shell("mkdir run/controller.log");
     assert_problem("controller.log cannot be written: Is a directory");
     shell("rmdir run/controller.log && echo record >run/process.started");
@@ -201,7 +207,7 @@ static void test_missing_or_non_executable_command_is_found(void **state)
     };
 
     (void)state;
-    strcpy(config.promote, path_in_root("hooks/process"));
+    use_promote_hook("hooks/process");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         strcpy(config.controller_command, rows[i].command);
         assert_problem(rows[i].expected);
@@ -210,7 +216,7 @@ static void test_missing_or_non_executable_command_is_found(void **state)
     shell("touch state/process.conf");
     assert_problem(NULL);
     shell("rm state/process.conf");
-    strcpy(config.promote, path_in_root("hooks/own"));
+    use_promote_hook("hooks/own");
     assert_problem(NULL);
 }
 
