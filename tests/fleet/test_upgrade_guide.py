@@ -124,6 +124,8 @@ def old_hosts(hosts, package, release):
         hosts.on_all(lambda machine: machine.run(remove + " ".join(FILES)))
         sql(first, "DROP DATABASE IF EXISTS jobs; DROP USER IF EXISTS jobs@localhost")
         hosts.reinstall()
+        # The last member to leave keeps the address for good.
+        hosts.on_all(lambda machine: machine.run(f"ip address flush to {FLOATING}"))
 
 
 def upgrade(hosts, release):
