@@ -11,6 +11,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
+#include "util/fsio.h"
 #include "util/subprocess.h"
 #include "util/wordlist.h"
 
@@ -130,7 +131,7 @@ static void collect_service(const struct config *c, struct manager *m, struct do
     if (u && h->sidecar_running && u->main_pid == (uint64_t)h->pid)
         snprintf(h->service_state, sizeof h->service_state, "%s", u->unit_file_state);
     else
-        h->outside_service = h->sidecar_running && (u || access(UNIT_RUNTIME_DIR, F_OK) < 0);
+        h->outside_service = h->sidecar_running && (u || !fsio_exists(UNIT_RUNTIME_DIR));
     h->service_installed = u && strcmp(u->load_state, "not-found") != 0 &&
                            strcmp(c->file, FORMAT(PATH_MAX, ADVICE_CONFIG_DIR "%s.conf", c->name)) == 0;
     h->service_enabled = u && strcmp(u->unit_file_state, "enabled") == 0;
