@@ -82,7 +82,10 @@ def test_cost_of_scripts_at_rest_against_release(lab, tmp_path, count):
     """The other processes run the daemon's executable, so the search must read their arguments."""
 
     def add(group, index, name, **options):
-        return add_scripted(group, index, start='sleep infinity & echo $! >"$pid"', **options)
+        member = add_scripted(group, index, run_as="", **options)
+        member.options["promote_command"] = f"sleep infinity & echo $! >{member.pid_file}"
+        member.options["demote_command"] = f"kill $(cat {member.pid_file})"
+        return member
 
     def measure(group):
         leader = group.start().wait_leader()
