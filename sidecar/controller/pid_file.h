@@ -36,7 +36,7 @@ struct pid_evidence {
     bool user_fits;
     bool start_fits; /* it is not younger than the pid file */
     bool is_root, same_arguments, same_name;
-    bool file_fits;       /* whoever can write the pid file could signal the process, too */
+    bool file_fits;       /* each user who can write the pid file could signal the process */
     bool scripts_may_use; /* ... or do all that the scripts can do */
 };
 

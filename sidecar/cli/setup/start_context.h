@@ -34,7 +34,7 @@ unsigned start_context_compare(const struct start_context *context, const struct
 int start_context_save(const char *run_dir, const struct start_context *context);
 void start_context_forget(const char *run_dir);
 
-/* False: there is none for @uid. R32: another user's process must not choose the environment of a script. */
+/* False: @uid has no record. R32: another user's process must not choose the environment of a script. */
 bool start_context_load(const char *run_dir, uid_t uid, struct start_context *ret);
 
 // NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @entry

@@ -339,7 +339,7 @@ enum sync_result known_check(const struct disk *disk, const struct known *known,
 
 /* ------------------------------------------------------------------ disk/mounts.c */
 
-/* 1: @entry is a mount point. 0: it is none, or is only bound to itself, as in a sandbox. Else -errno. */
+/* 1: @entry is a mount point. 0: it is not, or is only bound to itself, as in a sandbox. Else -errno. */
 int mounts_hides_entry(const struct statx *parent, const struct statx *entry);
 
 /* Is @place on its recorded mount? */
