@@ -1,5 +1,5 @@
 -- galera-lease, schema version 1: the forced release, which also repairs a row after a manual
--- UPDATE. The limits are those of sidecar/core/message.h: an epoch may exceed 2^62 - 1 by no more than the
+-- UPDATE. The limits are those of lease/core/message.h: an epoch may exceed 2^62 - 1 by no more than the
 -- counter, and by no more than 2^48.
 
 DELIMITER $$

@@ -38,7 +38,7 @@ WHERE variable_name IN ('wsrep_local_recv_queue', 'wsrep_local_send_queue', 'wsr
 -- end only
 
 -- only: mariadb
--- Internal: the shared time (sidecar/db/sql/shared_time.h), in one row. It is the newest heartbeat, plus the
+-- Internal: the shared time (database/sql/shared_time.h), in one row. It is the newest heartbeat, plus the
 -- time since this node applied it. InnoDB gives that time in whole seconds. So the node's own clock is used,
 -- unless it disagrees. The cases, in order:
 -- 1. There is no heartbeat.
@@ -77,7 +77,7 @@ FROM (SELECT m.newest, t.created, t.updated,
             FROM galera_lease.member WHERE seen_at < UTC_TIMESTAMP(3) + INTERVAL 100 YEAR) m) a
 LIMIT 1;
 -- only: mysql pxc
--- Internal: the shared time (sidecar/db/sql/shared_time.h), in one row. MySQL shows a table's times as they
+-- Internal: the shared time (database/sql/shared_time.h), in one row. MySQL shows a table's times as they
 -- were up to a day ago. So this is the node's clock, plus the smallest offset of the newest heartbeats.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.shared_clock AS
@@ -103,7 +103,7 @@ SELECT m.*, COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, c.now) / 1000 - m.clo
 FROM galera_lease.member m JOIN galera_lease.shared_clock c;
 
 -- Internal: one row for each lease whose writes do not arrive on this node. The same rules as
--- sidecar/db/report/freshness.c. A pulse (R15) from the future means that the clock was set back since. LIKE
+-- database/facts/freshness.c. A pulse (R15) from the future means that the clock was set back since. LIKE
 -- keeps the server from opening the other tables.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.stalled_leases AS
@@ -266,7 +266,7 @@ LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND l.
 ORDER BY l.name;
 
 -- Internal: the table request with its restarts decoded (see write_request). The same rules as
--- sidecar/db/sql/action.h.
+-- database/sql/action.h.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.decoded_requests AS
 SELECT id, lease, IF(action = 'step_down' AND epoch >> 63, 'restart', action) AS action, target, hold_ms,

@@ -146,7 +146,7 @@ BEGIN
     RETURN IF(age >= -1000, GREATEST(0, age), NULL);
 END$$
 
--- The shared time (sidecar/db/sql/shared_time.h): the newest heartbeat, plus the time since this node
+-- The shared time (database/sql/shared_time.h): the newest heartbeat, plus the time since this node
 -- applied it. InnoDB gives that time in whole seconds. So the node's own clock is used, unless it disagrees.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 FUNCTION galera_lease.shared_now()

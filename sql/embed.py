@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Turns the schema files into the C tables of sidecar/schema/part.h: embed.py OUTPUT FILE...
+"""Turns the schema files into the C tables of sidecar/database/schema/part.h: embed.py OUTPUT FILE...
 
 The lines from "-- only: SERVER..." to the next such line, or to "-- end only", are for those servers alone.
 Beside OUTPUT it writes each file as MariaDB gets it; those are installed.
@@ -229,7 +229,7 @@ def main(output: str, paths: list[str]) -> None:
     texts = {path.name: path.read_text(encoding="ascii") for path in map(pathlib.Path, paths)}
     lines = [
         "/* Generated from sql/ by embed.py. */",
-        '#include "schema/part.h"',
+        '#include "database/schema/part.h"',
         *(line for server in SERVERS for line in c_schema(server, texts)),
         "const struct schema_text schema_texts[] = {",
         *(f"    [SERVER_{server.upper()}] = {{{server}_parts, {server}_files}}," for server in SERVERS),

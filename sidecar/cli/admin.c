@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "cli/arguments.h"
-#include "db/blocking/cluster.h"
-#include "db/sql/version.h"
+#include "database/blocking/cluster.h"
+#include "database/sql/version.h"
 #include "util/advice.h"
 
 static char password[ENDPOINT_PASSWORD_MAX + 1];

@@ -9,7 +9,7 @@
 #include "cli/listing.h"
 #include "cli/service.h"
 #include "cli/terminal.h"
-#include "db/link/worker.h"
+#include "database/link/worker.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"

@@ -6,7 +6,7 @@
 
 #include "cli/service.h"
 #include "config/options.h"
-#include "systemd/unit_info.h"
+#include "controller/systemd/unit_info.h"
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/parse.h"

@@ -7,9 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "config/config.h"
 #include "cli/output.h"
-#include "db/blocking/blocking.h"
+#include "config/config.h"
+#include "database/blocking/blocking.h"
 
 #define CLI_CLOSE_TIMEOUT_NS (200 * LEASE_NS_PER_MS) /* time to close the last connections */
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cli/terminal.h"
-#include "db/link/answer.h"
+#include "database/link/answer.h"
 #include "report/handover.h"
 #include "util/cleanup.h"
 #include "util/format.h"

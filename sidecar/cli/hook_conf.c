@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "config/options.h"
-#include "hook/backup.h"
-#include "hook/hook.h"
+#include "controller/hook/backup.h"
+#include "controller/hook/hook.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/unreadable.h"

@@ -5,10 +5,10 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include "hook/backup.h"
-#include "hook/program.h"
-#include "hook/shell_line.h"
-#include "systemd/command_line.h"
+#include "controller/hook/backup.h"
+#include "controller/hook/program.h"
+#include "controller/hook/shell_line.h"
+#include "controller/systemd/command_line.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"

@@ -3,11 +3,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/check/status_file.h"
 #include "cli/cli.h"
 #include "controller/controller.h"
-#include "doctor/status_file.h"
+#include "lease/state/leader_file.h"
 #include "report/view.h"
-#include "state/leader_file.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/unreadable.h"

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/check/lease_facts.h"
+#include "cli/check/local_status.h"
 #include "cli/service.h"
-#include "db/blocking/report_read.h"
-#include "doctor/lease_facts.h"
-#include "doctor/local_status.h"
+#include "database/blocking/report_read.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"

@@ -1,8 +1,8 @@
 #pragma once
 /* The lease and its members, read from the most current endpoint. No read waits for a stalled node. */
+#include "cli/check/local_status.h"
 #include "cli/cli.h"
 #include "cli/listing.h"
-#include "doctor/local_status.h"
 
 struct lease_rows {
     struct blocking *db; /* open, for further reads on the same node */

@@ -9,9 +9,9 @@
 
 #include "cli/output.h"
 #include "config/config.h"
-#include "report/view_json.h"
 #include "report/member_status.h"
 #include "report/sync_cost.h"
+#include "report/view_json.h"
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/utf8.h"

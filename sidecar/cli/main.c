@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "daemon/children/http_protocol.h"
-#include "daemon/children/sync_messages.h"
-#include "db/link/worker.h"
+#include "daemon/files/sync_messages.h"
+#include "daemon/web/http_protocol.h"
+#include "database/link/worker.h"
 
 int main(int argc, char *argv[])
 {

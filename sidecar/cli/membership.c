@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/sql/verb_sql.h"
+#include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/utf8.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/sql/node_sql.h"
-#include "doctor/check.h"
-#include "doctor/collect.h"
+#include "cli/check/check.h"
+#include "cli/check/collect.h"
+#include "database/sql/node_sql.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "cli/output.h"
-#include "config/options.h"
 #include "cli/times.h"
+#include "config/options.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/wordlist.h"

@@ -5,7 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "db/sql/verb_sql.h"
+#include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/macro.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "db/sql/verb_sql.h"
+#include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 
 static int query_damaged_row(struct blocking *db, const char *lease, struct table **ret,

@@ -1,6 +1,6 @@
 #pragma once
 /* Lets `release` read a lease row that a manual UPDATE has damaged. release_stopped() repairs it. */
-#include "db/blocking/blocking.h"
+#include "database/blocking/blocking.h"
 
 /*
  * Like session_read_lease(). A malformed row is returned as held, with its epoch and counter. Its holder is

@@ -1,7 +1,7 @@
 #include "cli/replica_warning.h"
 
 #include "cli/terminal.h"
-#include "schema/replicas.h"
+#include "database/schema/replicas.h"
 
 static const char *const signs[] = {
     [REPLICA_UNKNOWN] = "this account cannot see whether the database has an asynchronous replica",

@@ -4,7 +4,7 @@
 #include <stddef.h>
 
 #include "config/config.h"
-#include "systemd/unit_name.h"
+#include "controller/systemd/unit_name.h"
 
 /* %s: the lease */
 #define SANDBOX_DROP_IN_PATH "/etc/systemd/system/galera-lease@%s.service.d/sandbox.conf"

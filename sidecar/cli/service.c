@@ -10,10 +10,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "cli/check/local_status.h"
 #include "cli/sandbox.h"
-#include "doctor/local_status.h"
-#include "systemd/unit_info.h"
-#include "systemd/unit_name.h"
+#include "controller/systemd/unit_info.h"
+#include "controller/systemd/unit_name.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"

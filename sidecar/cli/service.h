@@ -1,7 +1,7 @@
 #pragma once
 /* The sidecar's service. */
-#include "config/config.h"
 #include "cli/cli.h"
+#include "config/config.h"
 
 #define SERVICE_CONFIG_DIR ADVICE_CONFIG_DIR
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "cli/listing.h"
-#include "db/blocking/report_read.h"
+#include "database/blocking/report_read.h"
 #include "report/handover.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "core/timing.h"
+#include "lease/core/timing.h"
 
 struct times_derived_row {
     const char *name, *formula;

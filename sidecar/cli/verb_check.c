@@ -8,16 +8,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/check/check.h"
+#include "cli/check/collect.h"
+#include "cli/check/local_status.h"
 #include "cli/cli.h"
 #include "cli/hook_conf.h"
 #include "cli/hook_lint.h"
 #include "cli/sandbox.h"
 #include "cli/service.h"
 #include "cli/terminal.h"
-#include "doctor/check.h"
-#include "doctor/collect.h"
-#include "doctor/local_status.h"
-#include "hook/hook.h"
+#include "controller/hook/hook.h"
 #include "util/advice.h"
 #include "util/strbuf.h"
 

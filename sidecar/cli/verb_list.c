@@ -6,7 +6,7 @@
 #include "cli/cli.h"
 #include "cli/lease_rows.h"
 #include "cli/terminal.h"
-#include "db/sql/verb_sql.h"
+#include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "trace/replay.h"
+#include "lease/trace/replay.h"
 #include "util/build_version.h"
 #include "util/cleanup.h"
 

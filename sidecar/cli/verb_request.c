@@ -13,7 +13,7 @@
 #include "cli/outcome.h"
 #include "cli/repair.h"
 #include "cli/successor.h"
-#include "db/blocking/report_read.h"
+#include "database/blocking/report_read.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"

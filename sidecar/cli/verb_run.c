@@ -3,16 +3,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/hook_lint.h"
-#include "daemon/daemon.h"
+#include "cli/check/local_status.h"
 #include "cli/cli.h"
 #include "cli/hook_conf.h"
+#include "cli/hook_lint.h"
 #include "cli/print_config.h"
+#include "cli/sandbox.h"
 #include "config/running.h"
 #include "config/watchdog.h"
-#include "cli/sandbox.h"
-#include "db/link/worker.h"
-#include "doctor/local_status.h"
+#include "daemon/daemon.h"
+#include "database/link/worker.h"
 #include "util/advice.h"
 #include "util/fsio.h"
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "cli/cli.h"
-#include "selftest/selftest.h"
+#include "database/selftest/selftest.h"
 #include "util/build_version.h"
 
 static void print_progress(const char *line)

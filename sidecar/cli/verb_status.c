@@ -7,10 +7,10 @@
 #include <string.h>
 #include <time.h>
 
+#include "cli/check/status_file.h"
 #include "cli/cli.h"
 #include "cli/lease_rows.h"
 #include "report/view_json.h"
-#include "doctor/status_file.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/format.h"

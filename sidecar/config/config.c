@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "config/reader.h"
-#include "db/blocking/blocking.h"
+#include "database/blocking/blocking.h"
 #include "util/hash.h"
 #include "util/macro.h"
 #include "util/parse.h"

@@ -12,11 +12,11 @@
 #include <stdint.h>
 
 #include "config/driver.h"
-#include "core/lease.h"
-#include "db/link/endpoint.h"
-#include "hook/hook.h"
-#include "monitor/drift.h"
-#include "net/uplink.h"
+#include "controller/hook/hook.h"
+#include "database/link/endpoint.h"
+#include "lease/core/lease.h"
+#include "optional/address/uplink.h"
+#include "optional/web/monitor/drift.h"
 
 #define CONFIG_TEXT_MAX      256
 #define CONFIG_PATH_MAX      256

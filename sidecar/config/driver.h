@@ -26,7 +26,8 @@ struct driver {
     bool takes_run_as;
     bool has_conf_file;    /* without @option, the hook reads the controller from its own file */
     bool has_start_script; /* the user's script starts a daemon, and the check finds one that ran before */
-    bool wraps_scripts;    /* our hook runs the user's commands, and prints notices (hook/scripts.h) */
+    bool
+        wraps_scripts; /* our hook runs the user's commands, and prints notices (controller/hook/scripts.h) */
 };
 
 extern const struct driver driver_rows[DRIVERS];

@@ -6,7 +6,7 @@
 
 #include "config/pem.h"
 #include "config/reader.h"
-#include "hook/hook.h"
+#include "controller/hook/hook.h"
 
 static void check_secret(struct config_reader *r, const struct option_row *o, const config_setting_t *given)
 {

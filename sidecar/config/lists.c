@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "config/reader.h"
-#include "systemd/unit_info.h"
+#include "controller/systemd/unit_info.h"
 #include "util/line_matcher.h"
 #include "util/macro.h"
 #include "util/parse.h"

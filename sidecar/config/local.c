@@ -5,7 +5,7 @@
 
 #include "config/local.h"
 #include "config/reader.h"
-#include "net/owned.h"
+#include "optional/address/owned.h"
 #include "util/address.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"

@@ -4,7 +4,7 @@
 
 /*
  * Keeps @address while this host has it. Otherwise replaces it by the first one in @network that does not
- * float, or by "". If the interfaces cannot be read, it stays. May block (net/interfaces.h).
+ * float, or by "". If the interfaces cannot be read, it stays. May block (optional/address/interfaces.h).
  */
 void config_find_address(const char *network, const struct floating_ip_list *floating, const char *run_dir,
                          char address[CONFIG_TEXT_MAX]);

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "sync/local.h"
+#include "optional/files/local.h"
 #include "util/hash.h"
 #include "util/macro.h"
 

@@ -1,8 +1,8 @@
 #pragma once
-/* The options of file sync, in the form that sidecar/sync takes. */
+/* The options of file sync, in the form that sidecar/optional/files takes. */
 
 #include "config/config.h"
-#include "sync/disk/disk.h"
+#include "optional/files/disk/disk.h"
 
 /* Points into itself, and into its configuration. */
 struct config_sync {

@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "config/reader.h"
-#include "http/redirect.h"
-#include "systemd/unit_name.h"
+#include "controller/systemd/unit_name.h"
+#include "optional/web/http/redirect.h"
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/wordlist.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "config/reader.h"
-#include "http/client.h"
+#include "optional/web/http/client.h"
 #include "util/format.h"
 #include "util/parse.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 /* Does this host's watchdog fit the configured times? If not, which times or which driver would? */
 #include "config/config.h"
-#include "guardian/device.h"
+#include "controller/guardian/device.h"
 #include "util/problem.h"
 
 /*

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "proc/pidref.h"
+#include "controller/proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"

@@ -6,9 +6,9 @@
 #include <limits.h>
 #include <stdbool.h>
 
+#include "controller/proc/tree.h"
 #include "controller/scan.h"
 #include "controller/state.h"
-#include "proc/tree.h"
 
 /* "BOOT PID START PART". PART is the tree's number, empty without a supervisor, or "none" after the stop. */
 #define COMMAND_STARTED_FILE "process.started"

@@ -12,13 +12,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controller/proc/tree.h"
 #include "controller/state.h"
-#include "proc/tree.h"
 
 #define CONTROLLER_EXIT_FILE  "controller.exit"   /* in run_dir: "EPOCH TEXT" */
 #define CONTROLLER_FORCE_FILE "controller.forced" /* in run_dir: "TEXT" */
 
-/* In run_dir: see state/leader_file.h. */
+/* In run_dir: see lease/state/leader_file.h. */
 #define CONTROLLER_LEADER_FILE "leads"
 
 /* Only run_dir is required. The rest finds the controller even if its records are missing. */

@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 
 #include "controller/pid_file.h"
-#include "proc/pidref.h"
-#include "proc/tree.h"
+#include "controller/proc/pidref.h"
+#include "controller/proc/tree.h"
 #include "util/format.h"
 #include "util/hash.h"
 #include "util/macro.h"

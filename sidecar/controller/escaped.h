@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controller/proc/pids.h"
 #include "controller/record.h"
-#include "proc/pids.h"
 
 /* Adds what has left @unit to @escaped. The search for descendants ends at @deadline_ns (CLOCK_BOOTTIME). */
 void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct pids *escaped);

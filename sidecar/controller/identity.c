@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proc/cgroup.h"
-#include "proc/pidref.h"
-#include "proc/user.h"
+#include "controller/proc/cgroup.h"
+#include "controller/proc/pidref.h"
+#include "controller/proc/user.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "proc/pidref.h"
-#include "proc/tree.h"
-#include "proc/user.h"
+#include "controller/proc/pidref.h"
+#include "controller/proc/tree.h"
+#include "controller/proc/user.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"

@@ -3,7 +3,7 @@
  * Whose process does the controller's pid file name (R32)? The file may be stale, and the controller's user
  * can write any number into it, or replace it with a link.
  *
- * Any process, any thread. The functions can block on a file system, and see proc/user.h.
+ * Any process, any thread. The functions can block on a file system, and see controller/proc/user.h.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -4,9 +4,9 @@
 #include <sys/wait.h>
 
 #include "controller/command.h"
+#include "controller/proc/pidref.h"
 #include "controller/record.h"
 #include "controller/scan.h"
-#include "proc/pidref.h"
 #include "util/cleanup.h"
 
 int process_write_record(const char *run_dir, const char *cgroup, uint64_t main_process)

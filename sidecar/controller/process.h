@@ -1,8 +1,8 @@
 #pragma once
 /*
- * The process driver: everything that the promote hook has started. Supervisors (proc/tree.h) and a cgroup
- * track these processes. Each covers a gap of the other: a process can leave the cgroup, and supervisors can
- * be killed. Probe and kill through controller.h.
+ * The process driver: everything that the promote hook has started. Supervisors (controller/proc/tree.h) and
+ * a cgroup track these processes. Each covers a gap of the other: a process can leave the cgroup, and
+ * supervisors can be killed. Probe and kill through controller.h.
  */
 #include "controller/controller.h"
 

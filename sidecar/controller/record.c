@@ -6,7 +6,7 @@
 #include <limits.h>
 #include <string.h>
 
-#include "proc/pidref.h"
+#include "controller/proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"

@@ -15,7 +15,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "proc/cgroup.h"
+#include "controller/proc/cgroup.h"
 
 #define RECORD_NAME_SIZE 256
 

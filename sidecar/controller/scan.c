@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proc/pidref.h"
+#include "controller/proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"

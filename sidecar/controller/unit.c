@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "controller/escaped.h"
+#include "controller/proc/pidref.h"
+#include "controller/proc/pids.h"
 #include "controller/record.h"
-#include "proc/pidref.h"
-#include "proc/pids.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"

@@ -7,8 +7,8 @@
  *
  * The gate is a file in run_dir, and exists for one epoch. A unit can start only while it exists. systemd
  * reads the gate in each new process, after that process joins the cgroup and before it runs the unit's
- * command. So once we remove the gate and kill the cgroups, even a pending start fails. systemd/shape.c knows
- * the commands for which it does not.
+ * command. So once we remove the gate and kill the cgroups, even a pending start fails.
+ * controller/systemd/shape.c knows the commands for which it does not.
  *
  * Any process, any thread. No function waits for another process.
  */

@@ -5,7 +5,7 @@
 
 #include "config/running.h"
 #include "config/sandbox.h"
-#include "daemon/node.h"
+#include "daemon/sidecar.h"
 #include "util/advice.h"
 #include "util/fsio.h"
 #include "util/log.h"

@@ -12,9 +12,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "controller/proc/pidref.h"
 #include "daemon/daemon.h"
-#include "proc/pidref.h"
-#include "state/state.h"
+#include "lease/state/state.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/log.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "daemon/node.h"
+#include "daemon/sidecar.h"
 
 void endpoints_fill_config(const struct node *n, const struct config *c, struct client_config *ret)
 {

@@ -1,7 +1,7 @@
 #pragma once
 /* Gives the configured endpoints to the database client: at the start, and after a reload. */
 #include "config/config.h"
-#include "db/client/client.h"
+#include "database/client/client.h"
 
 struct node;
 

@@ -1,13 +1,13 @@
 #pragma once
 /*
- * The events that wait for the core. The daemon's parts only push. node.c pops them and steps the core when
- * the loop's current callback has returned. So a part never sees the core's state change during a call.
+ * The events that wait for the core. The daemon's parts only push. sidecar.c pops them and steps the core
+ * when the loop's current callback has returned. So a part never sees the core's state change during a call.
  *
  * Thread: the loop's.
  */
 #include <stdbool.h>
 
-#include "core/lease.h"
+#include "lease/core/lease.h"
 
 #define EVENT_QUEUE_MAX 32
 

@@ -1,5 +1,5 @@
 /* Performs what the core returned. It decides nothing: each command has one meaning. */
-#include "daemon/node.h"
+#include "daemon/sidecar.h"
 #include "util/clocks.h"
 #include "util/log.h"
 

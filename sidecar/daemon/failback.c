@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "daemon/node.h"
+#include "daemon/sidecar.h"
 #include "util/log.h"
 #include "util/macro.h"
 

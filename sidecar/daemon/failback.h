@@ -1,7 +1,7 @@
 #pragma once
 /* With failback_after, a follower that ranks above the leader asks for a switchover to itself (R20). */
-#include "db/client/client.h"
-#include "db/sql/failback.h"
+#include "database/client/client.h"
+#include "database/sql/failback.h"
 #include "report/view.h"
 
 struct node;

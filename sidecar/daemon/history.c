@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "daemon/node.h"
-#include "db/link/answer.h"
+#include "daemon/sidecar.h"
+#include "database/link/answer.h"
 #include "util/format.h"
 #include "util/log.h"
 #include "util/macro.h"

@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "http/dashboard.h"
+#include "optional/web/http/dashboard.h"
 
 struct node;
 

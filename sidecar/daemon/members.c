@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "daemon/node.h"
-#include "daemon/why_not.h"
+#include "daemon/sidecar.h"
+#include "daemon/status/why_not.h"
 #include "util/build_version.h"
 #include "util/clocks.h"
 

@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "db/client/client.h"
+#include "database/client/client.h"
 
 struct node;
 

@@ -10,12 +10,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "daemon/endpoints.h"
-#include "daemon/node.h"
 #include "config/refusal.h"
 #include "config/sandbox.h"
-#include "db/link/backoff.h"
-#include "http/client.h"
+#include "daemon/endpoints.h"
+#include "daemon/sidecar.h"
+#include "database/link/backoff.h"
+#include "optional/web/http/client.h"
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/fsio.h"

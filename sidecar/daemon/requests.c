@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "daemon/node.h"
+#include "daemon/sidecar.h"
 #include "util/advice.h"
 #include "util/clocks.h"
 #include "util/format.h"
@@ -282,7 +282,7 @@ static bool await_target(struct node *n, const char *target)
 
 /*
  * R11: might this other member take the lease? A member that we see for the first time is judged by the
- * shared time (db/sql/shared_time.h). The previous leader has priority 0 until it sees our epoch.
+ * shared time (database/sql/shared_time.h). The previous leader has priority 0 until it sees our epoch.
  */
 static bool is_candidate(const struct node *n, const struct lease_peer *p)
 {

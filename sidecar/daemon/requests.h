@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "db/client/client.h"
+#include "database/client/client.h"
 #include "util/clocks.h"
 
 struct node;
@@ -18,7 +18,7 @@ struct requests {
         REQUEST_CLAIMING,
         REQUEST_CLAIM_UNKNOWN, /* a claim may have been applied, or may still be */
         REQUEST_AWAITS_TARGET, /* the target of the switchover may not take the lease yet (R11.9) */
-        REQUEST_FORCE_STOP,    /* daemon/force_stop.h handles the request */
+        REQUEST_FORCE_STOP,    /* daemon/controller/force_stop.h handles the request */
         REQUEST_SEEKS_ADDRESS, /* waits for floating_ips_kept() */
         REQUEST_EXECUTED
     } state;

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/node.h"
-#include "trace/replay.h"
+#include "daemon/sidecar.h"
+#include "lease/trace/replay.h"
 #include "util/fsio.h"
 #include "util/log.h"
 

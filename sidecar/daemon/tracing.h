@@ -3,8 +3,8 @@
  * Traces the events and commands of the core. The last steps are always kept in memory; with --trace all
  * steps also go to a file. If the core reaches an invalid state, the steps in memory show why.
  */
-#include "trace/writer.h"
-#include "trace/ring.h"
+#include "lease/trace/ring.h"
+#include "lease/trace/writer.h"
 
 struct node;
 

@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/lease.h"
-#include "sync/status.h"
+#include "lease/core/lease.h"
+#include "optional/files/status.h"
 #include "util/histogram.h"
 
 /* How a write of the lease row ended: an answer of the database, or a timeout. */

@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "core/lease.h"
+#include "lease/core/lease.h"
 
 #define REPORT_FINDINGS_MAX 96
 #define REPORT_TEXT_SIZE    768

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/report/reason.h"
+#include "database/facts/reason.h"
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/strbuf.h"

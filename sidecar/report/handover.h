@@ -2,9 +2,9 @@
 /* A row of the view handovers in words, for `history --handovers` and the dashboard. Pure. */
 #include <jansson.h>
 
-#include "db/sql/handover_sql.h"
-#include "db/sql/rows.h"
-#include "db/sql/table.h"
+#include "database/sql/handover_sql.h"
+#include "database/sql/rows.h"
+#include "database/sql/table.h"
 
 #define HANDOVER_TEXT_SIZE 2048
 

@@ -1,7 +1,7 @@
 #pragma once
 /* A member's status for display, from its member row and the lease row. Pure. Thread: any. */
-#include "db/report/freshness.h"
-#include "db/sql/rows.h"
+#include "database/facts/freshness.h"
+#include "database/sql/rows.h"
 
 struct member_context {
     const struct lease_row *row;

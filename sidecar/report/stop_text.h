@@ -1,6 +1,6 @@
 #pragma once
 /* Messages about a stopped or retired lease (R16). Pure. Thread: any. */
-#include "core/lease.h"
+#include "lease/core/lease.h"
 
 #define STOP_TEXT_SIZE 320
 

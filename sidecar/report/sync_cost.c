@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "sync/types.h"
+#include "optional/files/types.h"
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/macro.h"

@@ -1,6 +1,6 @@
 #pragma once
 /* What a failover would lose of the synced files, what they cost, and how near their limits are. Pure. */
-#include "db/report/sync_summary.h"
+#include "database/facts/sync_summary.h"
 #include "report/findings.h"
 
 #define SYNC_COST_WARN_PERCENT 80

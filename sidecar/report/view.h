@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The one snapshot of a sidecar's status. The loop fills it (daemon/status.c) and passes it to the HTTP
- * process. status.json, the HTTP responses, the metrics and the dashboard are printed from it.
+ * The one snapshot of a sidecar's status. The loop fills it (daemon/status/status.c) and passes it to the
+ * HTTP process. status.json, the HTTP responses, the metrics and the dashboard are printed from it.
  *
  * It contains times on the loop's clocks, not conclusions from them. The reader adds the time since `at` from
  * its own clock readings. So the view of a hung loop expires in time, and its report
@@ -9,13 +9,13 @@
  */
 #include <sys/types.h>
 
-#include "db/client/client.h"
-#include "db/report/sync_summary.h"
-#include "db/report/freshness.h"
+#include "database/client/client.h"
+#include "database/facts/freshness.h"
+#include "database/facts/sync_summary.h"
+#include "optional/files/status.h"
 #include "report/counters.h"
 #include "report/findings.h"
 #include "report/member_status.h"
-#include "sync/status.h"
 #include "util/clocks.h"
 
 #define VIEW_RECEIVERS_MAX    9
@@ -79,7 +79,7 @@ struct view_receiver {
     uint64_t put, delivered, failed, dropped, retries, waiting;
 };
 
-/* Only for display. It is collected less often than the rest: see daemon/status.h. */
+/* Only for display. It is collected less often than the rest: see daemon/status/status.h. */
 struct view_details {
     int64_t written_s; /* wall time; 0: not collected yet */
     bool starting, name_confirmed;
@@ -88,7 +88,7 @@ struct view_details {
     uint32_t rank;
     uint64_t takeover_ns; /* see lease_takeover_ns() */
     pid_t guardian_pid;
-    char why_not[VIEW_LONG_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX]; /* see daemon/why_not.h */
+    char why_not[VIEW_LONG_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX]; /* see daemon/status/why_not.h */
     char conditions[CONDITIONS_JSON_SIZE];
     char health_text[VIEW_LONG_TEXT_MAX], drift[VIEW_TEXT_MAX], last_error[VIEW_TEXT_MAX];
     int64_t last_error_at_s;

@@ -1,5 +1,5 @@
 #pragma once
-/* Runs a tool such as systemctl, and waits for it. Hooks are started by proc/child.h. */
+/* Runs a tool such as systemctl, and waits for it. Hooks are started by controller/proc/child.h. */
 #include <stddef.h>
 
 /*

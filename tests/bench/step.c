@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "member.h"
-#include "trace/ring.h"
+#include "lease/trace/ring.h"
 
 #define BATCH   2000
 #define BATCHES 301

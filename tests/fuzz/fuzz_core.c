@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "assert_trap.h"
-#include "core/lease.h"
+#include "lease/core/lease.h"
 #include "fuzz.h"
 #include "scenario_export.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "sync/manifest_internal.h"
+#include "optional/files/manifest_internal.h"
 
 static enum sync_result fetch(void *userdata, const struct sync_id *ids, size_t count, struct chunks *into,
                               struct problem *problem)

@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "db/sql/rows.h"
+#include "database/sql/rows.h"
 #include "fuzz.h"
 #include "util/utf8.h"
 

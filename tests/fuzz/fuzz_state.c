@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "state/state.h"
+#include "lease/state/state.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "trace/trace.h"
+#include "lease/trace/trace.h"
 
 static void check_event(const char *line)
 {

@@ -14,7 +14,7 @@ VERBS = re.findall(r"(?m)^  (alarm ack|[a-z-]+) ", run("--help")[1])
 HELP = {verb: run(*verb.split(), "--help")[1] for verb in VERBS}
 ARGUMENT_OF = dict(re.findall(r"(?m)^  (--[a-z-]+) ([A-Z]+) ", "".join(HELP.values())))
 ACTIONS = re.findall(r"(?m)^  ([a-z]+) ", HELP["files"])
-SOURCES = "sidecar/**/*.[ch]", "sidecar/http/*.js", "packaging/prometheus/*.rules.yml"
+SOURCES = "sidecar/**/*.[ch]", "sidecar/optional/web/http/*.js", "packaging/prometheus/*.rules.yml"
 # These words name a verb, and do not advise it.
 MENTION = re.compile(r"(\b(by|for|that|If|output of) |^)$")
 BRACED = re.compile(rf"{{((?:{'|'.join(VERBS)})(?: [^{{}},;\n]*)?)}}")

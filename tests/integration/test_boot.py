@@ -39,7 +39,7 @@ def test_delay_at_start_does_not_extend_stored_deadline(tmp_path):
     os.mkfifo(tmp_path / "run/incarnation")
     (tmp_path / "conf").write_text(
         VALID_CONFIG + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
-        f'ttl = "6s"; libexec_dir = "{BUILD}/sidecar/guardian";\n'
+        f'ttl = "6s"; libexec_dir = "{BUILD}/sidecar/controller/libexec";\n'
     )
     written = write_state(tmp_path / "state/state")
     log, trace = tmp_path / "log", tmp_path / "trace"
@@ -98,7 +98,7 @@ def test_incarnation_of_another_boot_is_ignored(tmp_path):
     (R10)."""
     (tmp_path / "conf").write_text(
         VALID_CONFIG + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
-        f'libexec_dir = "{BUILD}/sidecar/guardian";\n'
+        f'libexec_dir = "{BUILD}/sidecar/controller/libexec";\n'
     )
     (tmp_path / "boot").write_text("01234567-89ab-cdef-0123-456789abcdef\n")
     assert previous_incarnation(tmp_path) == []

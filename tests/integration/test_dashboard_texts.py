@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-SCRIPT = (pathlib.Path(__file__).resolve().parents[2] / "sidecar/http/dashboard.js").read_text()
+SCRIPT = (pathlib.Path(__file__).resolve().parents[2] / "sidecar/optional/web/http/dashboard.js").read_text()
 LEADER_STATUS = {
     "state": "leads",
     "holder": "m1",

@@ -98,7 +98,7 @@ def test_hook_configuration_is_checked_once(directory, form):
     write(hooks / "10-own", 0o755, text="#!/bin/sh\necho must not run\nexit 1\n")
     write(hooks / "20-process", 0o755, text=(HOOK_DIR / "process").read_text())
     hook_options = {name: '"DIR/hooks[1]"' for name in ("promote", "demote", "fence", "check")}
-    directories = {"state_dir": '"DIR"', "libexec_dir": f'"{BUILD}/sidecar/guardian"'}
+    directories = {"state_dir": '"DIR"', "libexec_dir": f'"{BUILD}/sidecar/controller/libexec"'}
     assert check(directory, config_text(**hook_options, **directories)) == (
         code,
         [message] if message else [],

@@ -48,7 +48,7 @@ def test_program_is_found_through_link(tmp_path):
     """Without GALERA_LEASE_LIBEXECDIR, as from an older sidecar."""
     hooks = tmp_path / "libexec/hooks"
     hooks.mkdir(parents=True)
-    shutil.copy(BUILD / "sidecar/guardian/galera-lease-process", hooks.parent)
+    shutil.copy(BUILD / "sidecar/controller/libexec/galera-lease-process", hooks.parent)
     (tmp_path / "link").symlink_to(shutil.copy(HOOK_DIR / "process", hooks))
     variables = {"HOOK": "check", "NAME": "cmon", "MEMBER": "node1", "RUNDIR": tmp_path, "STATEDIR": tmp_path}
     environment = {f"GALERA_LEASE_{name}": value for name, value in variables.items()}

@@ -8,8 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "controller/proc/cgroup.h"
 #include "lib/process_hook.h"
-#include "proc/cgroup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
 

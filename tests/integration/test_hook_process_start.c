@@ -3,8 +3,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controller/proc/cgroup.h"
 #include "lib/process_hook.h"
-#include "proc/cgroup.h"
 #include "util/fsio.h"
 
 /* Empty cgroups were removed. They are created again, and the controller runs in its own. */

@@ -19,7 +19,7 @@
 
 #include <cmocka.h>
 
-#include "http/server.h"
+#include "optional/web/http/server.h"
 
 #define STALLED_COUNT 500
 #define IDLE_NS       LEASE_NS_PER_S

@@ -14,10 +14,10 @@
 
 #include <cmocka.h>
 
-#include "http/client.h"
+#include "lib/as_root.h"
+#include "optional/web/http/client.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
-#include "lib/as_root.h"
 
 #define MS UINT64_C(1000000)
 

@@ -47,7 +47,7 @@ class Sidecar:
         shutil.copy(BINARY, directory)
         shutil.copy(HOOK_DIR / "process", directory)
         for name in ("guardian", "launch", "process"):
-            shutil.copy(BUILD / f"sidecar/guardian/galera-lease-{name}", directory)
+            shutil.copy(BUILD / f"sidecar/controller/libexec/galera-lease-{name}", directory)
         (directory / "password").write_text(SECRET)
         (directory / "password").chmod(0o600)
 

@@ -35,7 +35,7 @@ class Sidecar:
         self.path = directory / "x.conf"
         self.base_config = VALID_CONFIG + (
             f'state_dir = "{directory}/state"; run_dir = "{directory}/run"; cgroup = "off"; '
-            f'libexec_dir = "{BUILD}/sidecar/guardian";\n'
+            f'libexec_dir = "{BUILD}/sidecar/controller/libexec";\n'
         )
         self.write("")
         self.log = directory / "log"

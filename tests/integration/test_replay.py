@@ -19,7 +19,7 @@ class Sidecar:
         self.config = directory / "config"
         self.config.write_text(
             VALID_CONFIG + f'state_dir = "{directory}/state"; run_dir = "{directory}/run"; libexec_dir = '
-            f'"{BUILD}/sidecar/guardian"; '
+            f'"{BUILD}/sidecar/controller/libexec"; '
             'cgroup = "off"; ttl = "6s";\n'
         )
         self.trace = directory / "trace"

@@ -19,8 +19,8 @@ def sidecar_files(tmp_path):
     libexec = tmp_path / "libexec"
     libexec.mkdir()
     for name in (GUARDIAN, LAUNCHER):
-        shutil.copy(BUILD / "sidecar/guardian" / name, libexec)
-    shutil.copy(BUILD / "sidecar/guardian/galera-lease-process", libexec)
+        shutil.copy(BUILD / "sidecar/controller/libexec" / name, libexec)
+    shutil.copy(BUILD / "sidecar/controller/libexec/galera-lease-process", libexec)
     config = tmp_path / "x.conf"
     config.write_text(
         VALID_CONFIG

@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "daemon/start_check.h"
-#include "util/executable.h"
+#include "daemon/controller/start_check.h"
 #include "lib/as_root.h"
+#include "util/executable.h"
 
 #define TEST(f)         cmocka_unit_test_setup_teardown(f, setup, teardown)
 #define FILL(directory) "! cat /dev/zero 2>/dev/null >" directory "/fill"

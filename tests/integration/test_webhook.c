@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "notify/webhook.h"
-#include "http/client.h"
+#include "optional/web/http/client.h"
+#include "optional/web/notify/webhook.h"
 #include "util/clocks.h"
 
 #define MS UINT64_C(1000000)

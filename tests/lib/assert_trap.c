@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "core/lease.h"
+#include "lease/core/lease.h"
 
 jmp_buf assert_trap_escape;
 char assert_trap_text[256];

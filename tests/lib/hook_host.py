@@ -82,7 +82,7 @@ class Host:
             "GALERA_LEASE_NAME": "cmon",
             "GALERA_LEASE_MEMBER": "node1",
             "GALERA_LEASE_HOOK": kind,
-            "GALERA_LEASE_LIBEXECDIR": str(BUILD / "sidecar/guardian"),
+            "GALERA_LEASE_LIBEXECDIR": str(BUILD / "sidecar/controller/libexec"),
             "GALERA_LEASE_RUNDIR": str(self.dir),
             "GALERA_LEASE_STATEDIR": str(self.dir),
             "GALERA_LEASE_BUDGET_MS": "3000",

@@ -3,7 +3,7 @@
  * A scripted member: it starts, takes the free lease, leads, and reads the member table. For tests and
  * benchmarks that need realistic steps but no particular scenario.
  */
-#include "core/lease.h"
+#include "lease/core/lease.h"
 
 struct member {
     struct lease lease;

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "hook/hook.h"
+#include "controller/hook/hook.h"
 
 #define S       UINT64_C(1000000000)
 #define TEST(f) cmocka_unit_test_setup_teardown(f, process_hook_setup, process_hook_teardown)

@@ -1,6 +1,6 @@
 #pragma once
 /* Counts the role changes that a driver has seen, with their reasons, for tests/lib/check-role-coverage. */
-#include "core/lease.h"
+#include "lease/core/lease.h"
 
 struct role_coverage {
     uint64_t edges[LEASE_ROLES][LEASE_ROLES], reasons[LEASE_REASONS];

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "assert_trap.h"
-#include "trace/trace.h"
+#include "lease/trace/trace.h"
 
 #define STEPS_MAX UINT64_C(40000000) /* limit for shrinking the scenario */
 

@@ -1,6 +1,6 @@
 #pragma once
 /* Exports a failing run as a scenario (tests/scenario) of the member that broke the rule. */
-#include "core/lease.h"
+#include "lease/core/lease.h"
 
 #define SCENARIO_EXPORT_HOSTS_MAX 9 /* hosts, and members in one reading of their table */
 

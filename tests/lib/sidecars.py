@@ -14,7 +14,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build"))
 BINARY = BUILD / "sidecar/cli/galera-lease"
 HOOK_DIR = BUILD / "hooks"
-LIBEXEC = BUILD / "sidecar/guardian"
+LIBEXEC = BUILD / "sidecar/controller/libexec"
 TICKER = BUILD / "tests/lib/ticker"
 # For enable, which refuses a program that runs anywhere on this machine.
 UNUSED_PROGRAM = "/usr/bin/tsort"

@@ -1,4 +1,4 @@
-"""Counts the server threads that a member holds in a write stall (sidecar/db/client/route_stall.h)."""
+"""Counts the server threads that a member holds in a write stall (sidecar/database/client/route_stall.h)."""
 
 import collections
 import threading

@@ -6,7 +6,7 @@
  */
 #include <sys/types.h>
 
-#include "guardian/page.h"
+#include "controller/guardian/page.h"
 #include "util/clocks.h"
 #include "world.h"
 

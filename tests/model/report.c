@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "scenario_export.h"
-#include "trace/trace.h"
+#include "lease/trace/trace.h"
 #include "world.h"
 
 #define FAULT_FREE_MOVES 60 /* moves printed for a run without a leader */

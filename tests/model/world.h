@@ -38,7 +38,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "core/lease.h"
+#include "lease/core/lease.h"
 
 #define HOSTS_MAX 3
 #define NODES_MAX 3
@@ -202,7 +202,7 @@ struct guardian {
 };
 
 /* The changing part of the guardian's page. Bits 0 and 1 of the word are its state, the deadline in us begins
- * at bit 10 (guardian/page.c). */
+ * at bit 10 (controller/guardian/page.c). */
 struct page_words {
     uint64_t word, epoch, promote, anchor_seq;
 };

@@ -5,9 +5,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "core/lease.h"
+#include "lease/core/lease.h"
 #include "role_coverage.h"
-#include "trace/trace.h"
+#include "lease/trace/trace.h"
 
 struct play {
     struct lease_config config;

@@ -1,6 +1,6 @@
 #pragma once
 /* The state of the simulated cluster, and of the statements on their way. */
-#include "core/message.h"
+#include "lease/core/message.h"
 
 #define HOSTS_MAX   9
 #define NODES_MAX   5

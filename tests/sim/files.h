@@ -6,8 +6,8 @@
  * Each file is a synced path of its own, and one chunk. Each write gives it a version that is new in the
  * whole world. A manifest is one more chunk.
  */
-#include "sync/protocol.h"
-#include "sync/retention.h"
+#include "optional/files/protocol.h"
+#include "optional/files/retention.h"
 #include "world.h"
 
 #define FILES          3
@@ -77,7 +77,7 @@ struct file_disk {
     struct sync_record record;
     struct sync_seed seed;
     uint64_t seed_at;
-    struct tree baseline; /* as sync/disk/edits.c */
+    struct tree baseline; /* as optional/files/disk/edits.c */
     uint64_t baseline_tag;
     bool chosen; /* for the checkers: edited, trusted or stored since the last apply */
 };

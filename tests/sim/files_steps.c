@@ -1,6 +1,6 @@
 /*
- * The steps of the protocol on the simulated disk and database: what sync/steps.c does. A step has phases,
- * and the worker may die between any two.
+ * The steps of the protocol on the simulated disk and database: what optional/files/steps.c does. A step has
+ * phases, and the worker may die between any two.
  */
 #include <stdio.h>
 

@@ -1,4 +1,4 @@
-/* The worker process and its sidecar's side: what daemon/children/sync_main.c and sync_child.c do. */
+/* The worker process and its sidecar's side: what daemon/files/sync_main.c and sync_child.c do. */
 #include <stdlib.h>
 
 #include "check.h"
@@ -40,7 +40,7 @@ void worker_start(struct world *w, struct host *h)
     *k = (struct file_worker){.alive = true, .wake = k->wake, .serial = k->serial + 1, .order_count = 1};
     k->node = h->index % w->db.count;
     k->orders[0] = f->order;
-    if (record.machine != f->disk.id) { /* as in sync/local.c */
+    if (record.machine != f->disk.id) { /* as in optional/files/local.c */
         record.machine = f->disk.id;
         record.push_epoch = 0;
         record.host = tree_root(&(struct tree){{(uint32_t)++w->next_id}});

@@ -1,4 +1,5 @@
-/* The guardian as an actor of its own: the real page, and the loop of guardian/main.c as events. */
+/* The guardian as an actor of its own: the real page, and the loop of controller/guardian/main.c as events.
+ */
 #include "profile.h"
 #include "world.h"
 

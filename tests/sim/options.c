@@ -1,7 +1,7 @@
 /* The options that a seed chooses within its profile. */
 #include <stdio.h>
 
-#include "guardian/feed.h"
+#include "controller/guardian/feed.h"
 #include "profile.h"
 
 /* A separate random stream, so that a new option does not change the other random choices. */

@@ -7,7 +7,7 @@
 
 #include "check.h"
 #include "scenario_export.h"
-#include "trace/trace.h"
+#include "lease/trace/trace.h"
 
 #define QUEUE             32
 #define GUARDIAN_RETRY_NS (100 * MS)
@@ -302,8 +302,8 @@ static void end_upgrade_if_due(struct world *w, struct host *h)
 }
 
 /*
- * A member whose own database node is down is unfit (R11, db/client/controller_node.h). Only L4 relies on
- * that. The other profiles let such a member win, because the daemon notices a failure some seconds late.
+ * A member whose own database node is down is unfit (R11, database/client/controller_node.h). Only L4 relies
+ * on that. The other profiles let such a member win, because the daemon notices a failure some seconds late.
  */
 static void check_local_node(struct world *w, struct host *h)
 {

@@ -4,7 +4,7 @@
  */
 #include "world.h"
 
-#include "db/link/answer.h"
+#include "database/link/answer.h"
 
 uint64_t statement_hop_ns(struct world *w)
 {
@@ -64,7 +64,7 @@ static unsigned local_node(const struct world *w, const struct host *h)
     return h->index % w->db.count;
 }
 
-/* As in db/client/client.c: the next read will show the same held row as the last one. */
+/* As in database/client/client.c: the next read will show the same held row as the last one. */
 static bool watches_unchanged_row(struct world *w, const struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
@@ -83,7 +83,8 @@ void statement_send(struct world *w, struct host *h, const struct lease_command 
         return;
     struct statement *s = &w->db.stmts[id];
 
-    /* The daemon sends a claim from the callback of its read, so on the same connection (core/lease.h). */
+    /* The daemon sends a claim from the callback of its read, so on the same connection (lease/core/lease.h).
+     */
     bool claims = is_write && h->sidecar.lease.role == LEASE_ACQUIRING && h->sidecar.lease.deadline_ns == 0;
 
     /* Back to the preferred endpoint once it answers again, but not during a watch (R15). */

@@ -1,8 +1,8 @@
 /*
- * A host's watchdog. It is fed by the same plan as in guardian/watchdog.c. It counts true seconds with a
- * small error, and resets the host unconditionally.
+ * A host's watchdog. It is fed by the same plan as in controller/guardian/watchdog.c. It counts true seconds
+ * with a small error, and resets the host unconditionally.
  */
-#include "guardian/feed.h"
+#include "controller/guardian/feed.h"
 
 #include "profile.h"
 #include "world.h"

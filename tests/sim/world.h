@@ -12,10 +12,10 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "core/lease.h"
+#include "lease/core/lease.h"
 #include "database.h"
 #include "fault.h"
-#include "guardian/page.h"
+#include "controller/guardian/page.h"
 #include "role_coverage.h"
 #include "util/clocks.h"
 #include "util/macro.h"

@@ -1,4 +1,4 @@
-"""Failed handshakes and logins back off, so that no server blocks the host (sidecar/db/link/backoff.h)."""
+"""Failed handshakes and logins back off, so that no server blocks the host (database/link/backoff.h)."""
 
 import math
 import shutil

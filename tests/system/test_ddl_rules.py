@@ -22,21 +22,21 @@ NOT_COMMITTED = (
     # These are always rolled back.
     "add_scratch_lease: INSERT INTO galera_lease.lease",
     "add_scratch_lease: INSERT IGNORE INTO galera_lease.epoch",
-    "db/sql/pulse.c: INSERT INTO galera_lease.'",
-    "db/sql/selftest_sql.h: INSERT INTO galera_lease.selftest_guard VALUES",
-    "db/sql/selftest_sql.h: UPDATE galera_lease.selftest_row SET value = value + 1 "
+    "database/sql/pulse.c: INSERT INTO galera_lease.'",
+    "database/sql/selftest_sql.h: INSERT INTO galera_lease.selftest_guard VALUES",
+    "database/sql/selftest_sql.h: UPDATE galera_lease.selftest_row SET value = value + 1 "
     "WHERE run = %%s AND id = %u AND value",
     "selftest_claim: UPDATE galera_lease.lease",
     "selftest_triggers: INSERT INTO galera_lease.lease",
     "selftest_triggers: UPDATE galera_lease.lease",
     # These are for the trigger form, or for the way out of it.
-    "db/sql/verb_sql.h: UPDATE galera_lease.epoch",
-    "schema/sink.c: INSERT INTO galera_lease.lease",
-    "schema/form.c: UPDATE galera_lease.lease SET claimed_nonce",
+    "database/sql/verb_sql.h: UPDATE galera_lease.epoch",
+    "database/schema/sink.c: INSERT INTO galera_lease.lease",
+    "database/schema/form.c: UPDATE galera_lease.lease SET claimed_nonce",
     # Only for MySQL.
-    "schema/print.c: UPDATE galera_lease.schema_code",
+    "database/schema/print.c: UPDATE galera_lease.schema_code",
     # Only after a write has not reached a node.
-    "db/sql/selftest_sql.h: DELETE FROM galera_lease.selftest_row WHERE run = %%s AND id",
+    "database/sql/selftest_sql.h: DELETE FROM galera_lease.selftest_row WHERE run = %%s AND id",
 )
 FOREIGN_KEYS = (
     "SELECT CONCAT(referenced_table_schema, '.', referenced_table_name), "

@@ -226,7 +226,7 @@ def test_controller_is_stopped_at_process_limit(group, lab):
     group.wait_leader(20)
     wait_for("its controller", lambda: spans(group), 10)
     wait_watched(group)
-    m.binary = LIBEXEC.parent / "cli/galera-lease"
+    m.binary = LIBEXEC.parents[1] / "cli/galera-lease"
     wait_for(
         "nothing can be forked", lambda: "cannot fork" in (m.run / "controller.log").read_text().lower(), 10
     )

@@ -1,4 +1,4 @@
-"""Slow nodes must not make the members send more, or the overload never ends (db/client/route_slow.h)."""
+"""Slow nodes must not make the members send more, or the overload never ends (route_slow.h)."""
 
 import subprocess
 import sys

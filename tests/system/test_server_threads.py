@@ -1,4 +1,4 @@
-"""In a write stall, a member holds at most eight server threads on a node (db/client/route_stall.h)."""
+"""In a write stall, a member holds at most eight server threads on a node (database/client/route_stall.h)."""
 
 import contextlib
 import time

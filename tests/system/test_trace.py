@@ -81,7 +81,7 @@ def test_invariant_failure_can_be_replayed(group):
     tree = pathlib.Path(f"{BUILD}-wrong-src")
     shutil.rmtree(tree, ignore_errors=True)
     copy_sources(tree)
-    source = tree / "sidecar/core/invariant.c"
+    source = tree / "sidecar/lease/core/invariant.c"
     before = "    check_promoting_or_leader(l);\n"
     wrong = (
         "    lease_assert(l->role != LEASE_LEADER ||\n"

@@ -99,7 +99,7 @@ unit_tests = {
   'utf8': {'deps': [util_dep]},
   'wrap': {'deps': [cli_dep]},
   'watchdog': {'deps': [device_dep, page_dep, dep_threads],
-    'sources': ['test_watchdog.c', '../../sidecar/guardian/watchdog.c'],
+    'sources': ['test_watchdog.c', '../../sidecar/controller/guardian/watchdog.c'],
     'link_args': ['-Wl,--wrap=stat64,--wrap=__xstat64,--wrap=ioctl,--wrap=fsio_read'], 'timeout': 120},
 }
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "db/client/background_queue.h"
+#include "database/client/background_queue.h"
 
 static void count_answer(const struct client_answer *answer, void *userdata)
 {

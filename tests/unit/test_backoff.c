@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "db/link/backoff.h"
+#include "database/link/backoff.h"
 #include "util/fsio.h"
 
 #define HOUR_S 3600

@@ -17,7 +17,7 @@
 
 #include <cmocka.h>
 
-#include "proc/child.h"
+#include "controller/proc/child.h"
 
 #define CHILDREN 200
 #define HANG_MS  10000

@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "db/client/rehearsal.h"
-#include "db/sql/conditions.h"
+#include "database/client/rehearsal.h"
+#include "database/sql/conditions.h"
 #include "util/macro.h"
 
 static struct conditions all, decoded;

@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-#include "proc/confine.h"
+#include "controller/proc/confine.h"
 
 enum { OPEN, SOCKET, EXEC, SIGNAL, SET_SIGNAL_OWNER, CLEAR_DEATH_SIGNAL, OPERATIONS };
 

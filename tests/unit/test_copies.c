@@ -13,7 +13,7 @@
 
 #include "controller/copies.h"
 #include "controller/pid_file.h"
-#include "proc/pidref.h"
+#include "controller/proc/pidref.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"

@@ -10,8 +10,8 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "db/sql/rows.h"
-#include "http/dashboard.h"
+#include "database/sql/rows.h"
+#include "optional/web/http/dashboard.h"
 
 #define S            LEASE_NS_PER_S
 #define HOSTILE_HTML "</script><img src=x onerror=\"alert('ü')\">"

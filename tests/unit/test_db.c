@@ -14,15 +14,15 @@
 
 #include <cmocka.h>
 
-#include "db/client/write_plan.h"
-#include "db/link/endpoint.h"
-#include "db/link/answer.h"
-#include "db/client/client.h"
-#include "db/link/session.h"
-#include "db/sql/rows.h"
-#include "db/sql/statement.h"
-#include "db/sql/table.h"
-#include "db/sql/version.h"
+#include "database/client/client.h"
+#include "database/client/write_plan.h"
+#include "database/link/answer.h"
+#include "database/link/endpoint.h"
+#include "database/link/session.h"
+#include "database/sql/rows.h"
+#include "database/sql/statement.h"
+#include "database/sql/table.h"
+#include "database/sql/version.h"
 #include "util/macro.h"
 
 static void test_versions_below_minimum_are_too_old(void **state)

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "notify/delivery_queue.h"
+#include "optional/web/notify/delivery_queue.h"
 #include "util/clocks.h"
 
 #define MS UINT64_C(1000000)

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "http/double_buffer.h"
+#include "optional/web/http/double_buffer.h"
 #include "util/clocks.h"
 
 #define S UINT64_C(1000000000)

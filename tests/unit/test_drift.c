@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "monitor/drift.h"
+#include "optional/web/monitor/drift.h"
 #include "util/fsio.h"
 #include "util/line_matcher.h"
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "guardian/feed.h"
+#include "controller/guardian/feed.h"
 
 #define S_NS  UINT64_C(1000000000)
 #define MS_NS UINT64_C(1000000)

@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "net/floating_ip.h"
-#include "net/uplink_move.h"
+#include "optional/address/floating_ip.h"
+#include "optional/address/uplink_move.h"
 #include "util/macro.h"
 
 static struct interface links[] = {{"eth0", 2, true}, {"eth1", 3, true}, {"spare", 4, false}};

@@ -18,9 +18,9 @@
 
 #include <cmocka.h>
 
+#include "lib/as_root.h"
 #include "util/journal.h"
 #include "util/log.h"
-#include "lib/as_root.h"
 
 #define FLOOD 3000 /* lines: more than any of the buffers takes */
 

@@ -18,8 +18,8 @@
 
 #include <cmocka.h>
 
-#include "guardian/page.h"
-#include "proc/pidref.h"
+#include "controller/guardian/page.h"
+#include "controller/proc/pidref.h"
 
 #define MS UINT64_C(1000000)
 #define S  UINT64_C(1000000000)

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "cli/setup/ca_file.h"
 #include "cli/exit_codes.h"
+#include "cli/setup/ca_file.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "monitor/poller.h"
+#include "optional/web/monitor/poller.h"
 #include "util/clocks.h"
 
 #define MS UINT64_C(1000000)

@@ -17,7 +17,7 @@
 #include "config/driver.h"
 #include "controller/command.h"
 #include "controller/controller.h"
-#include "hook/hook.h"
+#include "controller/hook/hook.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
 

@@ -6,14 +6,14 @@
 
 #include <cmocka.h>
 
-#include "db/report/reason.h"
+#include "database/facts/reason.h"
 
 static void test_every_reason_has_an_explanation(void **state)
 {
     (void)state;
     for (enum lease_reason r = LEASE_REASON_NONE + 1; r < LEASE_REASONS; r++) {
         if (reason_explain(r)[0] == '\0')
-            fail_msg("the reason %s has no explanation in db/report/reason.c", lease_reason_name(r));
+            fail_msg("the reason %s has no explanation in database/facts/reason.c", lease_reason_name(r));
         assert_string_equal(reason_explain_row(lease_reason_name(r), "", ""), reason_explain(r));
     }
 }

@@ -5,7 +5,7 @@
 
 #include "cli/listing.h"
 #include "doctor/fixture.h"
-#include "http/metrics.h"
+#include "optional/web/http/metrics.h"
 #include "report/view_json.h"
 #include "util/cleanup.h"
 #include "util/format.h"

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "schema/grants.h"
-#include "schema/schema.h"
-#include "schema/survey.h"
+#include "database/schema/grants.h"
+#include "database/schema/schema.h"
+#include "database/schema/survey.h"
 
 /* A result of up to four columns, with the cells in order. */
 #define TABLE(columns_, ...)                                                                                 \

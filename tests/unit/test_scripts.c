@@ -11,11 +11,11 @@
 
 #include <cmocka.h>
 
+#include "controller/hook/shell_line.h"
 #include "controller/pid_file.h"
-#include "hook/shell_line.h"
-#include "proc/pidref.h"
-#include "proc/user.h"
-#include "systemd/command_line.h"
+#include "controller/proc/pidref.h"
+#include "controller/proc/user.h"
+#include "controller/systemd/command_line.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"

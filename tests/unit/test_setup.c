@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "config/config.h"
 #include "cli/setup/setup.h"
+#include "config/config.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 

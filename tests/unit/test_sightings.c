@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
+#include "database/facts/sightings.h"
 #include "report/member_status.h"
-#include "db/report/sightings.h"
 #include "util/fsio.h"
 
 #define HOUR_MS 3600000

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "sync/busiest.h"
+#include "optional/files/busiest.h"
 #include "util/format.h"
 
 static void count(struct busiest *b, const char *path, uint64_t size, uint64_t hour)

@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "sync/protocol.h"
-#include "sync/retention.h"
+#include "optional/files/protocol.h"
+#include "optional/files/retention.h"
 
 #define MS LEASE_NS_PER_MS
 #define S  LEASE_NS_PER_S

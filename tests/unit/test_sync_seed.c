@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "sync/local.h"
+#include "optional/files/local.h"
 #include "util/fsio.h"
 
 static char directory[] = "/tmp/test_sync_seed.XXXXXX";

@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "trace/fields.h"
-#include "trace/trace.h"
+#include "lease/trace/fields.h"
+#include "lease/trace/trace.h"
 
 #define ROUNDS 20000
 

@@ -9,8 +9,8 @@
 #include <systemd/sd-bus.h>
 #include <unistd.h>
 
-#include "systemd/job_watch.h"
-#include "systemd/track.h"
+#include "controller/systemd/job_watch.h"
+#include "controller/systemd/track.h"
 #include "util/macro.h"
 
 #define FIRST_LOOK 4 /* the unit is up by then */

@@ -16,8 +16,8 @@
 
 #include <cmocka.h>
 
-#include "guardian/device.h"
-#include "guardian/watchdog.h"
+#include "controller/guardian/device.h"
+#include "controller/guardian/watchdog.h"
 #include "util/fsio.h"
 
 #define MS_NS UINT64_C(1000000)

@@ -1,7 +1,7 @@
 #include "cli/drill/drill.h"
 
 #include "cli/exit_codes.h"
-#include "db/report/reason.h"
+#include "database/facts/reason.h"
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/macro.h"

@@ -8,8 +8,8 @@
  * Pure: all times are arguments, on CLOCK_BOOTTIME.
  */
 #include "config/config.h"
-#include "db/report/sync_summary.h"
-#include "db/sql/drill.h"
+#include "database/facts/sync_summary.h"
+#include "database/sql/drill.h"
 
 #define DRILL_TEXT_SIZE   640
 #define DRILL_OUTAGES_MAX (4 * LEASE_MEMBERS_MAX) /* two tries, a return and a forced stop */

@@ -1,6 +1,6 @@
 /* What a start on another host, or on this one, would do to the files. For `enable`. */
 #include "cli/files/files.h"
-#include "sync/review.h"
+#include "optional/files/review.h"
 
 int files_warn_of_access(struct files *f, struct blocking *db, const struct manifest *manifest)
 {

@@ -2,7 +2,7 @@
 #include "cli/files/files.h"
 #include "cli/service.h"
 #include "config/sandbox.h"
-#include "db/sql/node_sql.h"
+#include "database/sql/node_sql.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 

@@ -11,8 +11,8 @@
 #include <sys/wait.h>
 
 #include "cli/files/verb_files.h"
-#include "sync/manifest_internal.h"
-#include "sync/selection.h"
+#include "optional/files/manifest_internal.h"
+#include "optional/files/selection.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/format.h"

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "cli/service.h"
-#include "db/sql/sync_sql.h"
-#include "sync/problem.h"
+#include "database/sql/sync_sql.h"
+#include "optional/files/problem.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

@@ -5,8 +5,8 @@
  */
 #include "cli/membership.h"
 #include "config/sync.h"
-#include "sync/local.h"
-#include "sync/store.h"
+#include "optional/files/local.h"
+#include "optional/files/store.h"
 #include "util/utf8.h"
 
 /* The names of files are untrusted. */

@@ -4,9 +4,9 @@
 
 #include "cli/files/verb_files.h"
 #include "config/sandbox.h"
-#include "sync/manifest_internal.h"
-#include "sync/selection.h"
-#include "sync/sqlite.h"
+#include "optional/files/manifest_internal.h"
+#include "optional/files/selection.h"
+#include "optional/files/sqlite.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 

@@ -4,7 +4,7 @@
 #include <poll.h>
 
 #include "cli/files/verb_files.h"
-#include "db/sql/sync_sql.h"
+#include "database/sql/sync_sql.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

@@ -3,12 +3,12 @@
 #include <inttypes.h>
 #include <libsmartcols.h>
 
-#include "cli/listing.h"
+#include "cli/check/lease_facts.h"
+#include "cli/check/status_file.h"
 #include "cli/files/verb_files.h"
-#include "db/sql/sync_sql.h"
-#include "db/blocking/report_read.h"
-#include "doctor/lease_facts.h"
-#include "doctor/status_file.h"
+#include "cli/listing.h"
+#include "database/blocking/report_read.h"
+#include "database/sql/sync_sql.h"
 #include "report/sync_cost.h"
 #include "report/view_json.h"
 #include "util/advice.h"

@@ -5,10 +5,10 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "cli/check/local_status.h"
 #include "cli/membership.h"
 #include "cli/service.h"
-#include "db/sql/sync_sql.h"
-#include "doctor/local_status.h"
+#include "database/sql/sync_sql.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/format.h"

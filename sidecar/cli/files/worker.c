@@ -2,8 +2,8 @@
 #include <inttypes.h>
 #include <poll.h>
 
+#include "cli/check/local_status.h"
 #include "cli/files/files.h"
-#include "doctor/local_status.h"
 #include "util/advice.h"
 #include "util/clocks.h"
 #include "util/fsio.h"

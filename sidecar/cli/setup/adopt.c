@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/setup/plan.h"
+#include "cli/check/local_status.h"
 #include "cli/service.h"
-#include "doctor/local_status.h"
-#include "state/state.h"
+#include "cli/setup/plan.h"
+#include "lease/state/state.h"
 #include "util/cleanup.h"
 
 #define POLL_MS 100

@@ -1,11 +1,11 @@
 #pragma once
 /*
  * Asks the sidecar to take over a controller that runs without a lease, and reports the outcome. The core
- * decides (R14, core/adoption.c). An adopted controller learns its epoch only at its next start.
+ * decides (R14, lease/core/adoption.c). An adopted controller learns its epoch only at its next start.
  */
-#include "config/config.h"
 #include "cli/cli.h"
-#include "state/adoption.h"
+#include "config/config.h"
+#include "lease/state/adoption.h"
 
 /*
  * Enables and starts the sidecar's @service. @flags: enum adoption_flags; with any, it also waits for the end

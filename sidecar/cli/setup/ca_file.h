@@ -3,8 +3,8 @@
  * Copies the CA certificates into the configuration directory, so that other hosts need nothing else. The
  * copy is world-readable, so it gets only the certificates, and no key from the same file.
  */
-#include "config/config.h"
 #include "cli/setup/plan.h"
+#include "config/config.h"
 
 /*
  * Plans the copy of @from as ca.pem in @directory, which ends with a slash. If that file has other

@@ -6,7 +6,7 @@
 #include "cli/admin.h"
 #include "cli/service.h"
 #include "cli/setup/setup.h"
-#include "schema/survey.h"
+#include "database/schema/survey.h"
 #include "util/format.h"
 #include "util/fsio.h"
 

@@ -3,8 +3,8 @@
  * The way in without an administrator's login. A DBA runs the SQL of init --print-sql. Then enable logs in as
  * the sidecars' account, and runs no init. An int is CLI_OK, or an exit code after a line on stderr.
  */
-#include "cli/setup/plan.h"
 #include "cli/cli.h"
+#include "cli/setup/plan.h"
 
 /* Does enable log in as the sidecars' account? */
 bool dba_has_prepared(const struct cli_options *options);

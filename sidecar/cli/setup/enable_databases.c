@@ -2,7 +2,7 @@
 #include "cli/setup/config_edit.h"
 #include "cli/setup/enable_sync.h"
 #include "cli/setup/setup.h"
-#include "sync/disk/database.h"
+#include "optional/files/disk/database.h"
 #include "util/hash.h"
 
 #define REASONS_SHOWN 5

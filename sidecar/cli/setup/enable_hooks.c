@@ -3,15 +3,15 @@
 #include <poll.h>
 #include <string.h>
 
+#include "cli/check/collect.h"
+#include "cli/check/local_status.h"
 #include "cli/hook_lint.h"
 #include "cli/setup/last_lines.h"
 #include "cli/setup/stray_command.h"
 #include "cli/terminal.h"
 #include "controller/command.h"
-#include "doctor/collect.h"
-#include "doctor/local_status.h"
-#include "proc/pidref.h"
-#include "state/adoption.h"
+#include "controller/proc/pidref.h"
+#include "lease/state/adoption.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"

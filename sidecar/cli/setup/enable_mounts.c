@@ -3,9 +3,9 @@
 
 #include "cli/sandbox.h"
 #include "cli/setup/enable_sync.h"
-#include "sync/problem.h"
-#include "sync/protocol.h"
-#include "systemd/unit_info.h"
+#include "controller/systemd/unit_info.h"
+#include "optional/files/problem.h"
+#include "optional/files/protocol.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

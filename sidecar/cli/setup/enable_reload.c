@@ -10,7 +10,7 @@
 #include "cli/setup/floating_ip_setup.h"
 #include "cli/setup/setup.h"
 #include "config/refusal.h"
-#include "proc/pidref.h"
+#include "controller/proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"

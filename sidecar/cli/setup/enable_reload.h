@@ -2,8 +2,8 @@
 /* Gives the configuration and a new sandbox to a sidecar that already runs. Never stops a controller. */
 #include <sys/types.h>
 
-#include "cli/setup/plan.h"
 #include "cli/service.h"
+#include "cli/setup/plan.h"
 
 /* The caller sets the first block. The rest begins as zero. */
 struct enable_reload {

@@ -3,9 +3,9 @@
 #include <poll.h>
 #include <string.h>
 
+#include "cli/check/local_status.h"
 #include "cli/service.h"
 #include "cli/setup/plan.h"
-#include "doctor/local_status.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-#include "db/blocking/report_read.h"
-#include "db/sql/version.h"
-#include "selftest/selftest.h"
+#include "database/blocking/report_read.h"
+#include "database/selftest/selftest.h"
+#include "database/sql/version.h"
 
 static int run_selftest(void *context)
 {

@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "db/sql/version.h"
-#include "schema/survey.h"
-#include "sync/protocol.h"
-#include "sync/sqlite.h"
+#include "database/schema/survey.h"
+#include "database/sql/version.h"
+#include "optional/files/protocol.h"
+#include "optional/files/sqlite.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"

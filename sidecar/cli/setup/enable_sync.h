@@ -5,8 +5,8 @@
  */
 #include "cli/files/files.h"
 #include "cli/membership.h"
-#include "cli/setup/plan.h"
 #include "cli/service.h"
+#include "cli/setup/plan.h"
 
 /* The caller sets the first block. The rest begins as zero. */
 struct enable_sync {

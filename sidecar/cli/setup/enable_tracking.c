@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "systemd/drop_in.h"
-#include "systemd/inspect.h"
-#include "systemd/trackable.h"
+#include "controller/systemd/drop_in.h"
+#include "controller/systemd/inspect.h"
+#include "controller/systemd/trackable.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 

@@ -3,10 +3,10 @@
 #include <poll.h>
 #include <string.h>
 
+#include "cli/check/local_status.h"
 #include "config/running.h"
-#include "doctor/local_status.h"
-#include "net/neighbour.h"
-#include "net/owned.h"
+#include "optional/address/neighbour.h"
+#include "optional/address/owned.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/macro.h"

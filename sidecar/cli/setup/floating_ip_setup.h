@@ -1,8 +1,8 @@
 #pragma once
 /* What enable and disable do about the floating IPs (R19). */
 #include "cli/membership.h"
-#include "cli/setup/plan.h"
 #include "cli/service.h"
+#include "cli/setup/plan.h"
 
 /* The caller sets the first block. The rest begins as zero. */
 struct floating_ip_setup {

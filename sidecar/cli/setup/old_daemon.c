@@ -5,7 +5,7 @@
 
 #include "cli/output.h"
 #include "cli/setup/stray_command.h"
-#include "proc/pidref.h"
+#include "controller/proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"

@@ -1,7 +1,7 @@
 #pragma once
 /* The daemon that runs before enable. enable looks at it before the stop, and names what it leaves (R32). */
 #include "cli/setup/start_context.h"
-#include "proc/pids.h"
+#include "controller/proc/pids.h"
 
 struct old_daemon {
     const struct config *config;

@@ -7,12 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/check/proxies.h"
 #include "cli/output.h"
 #include "cli/sandbox.h"
 #include "config/sandbox.h"
-#include "doctor/proxies.h"
-#include "systemd/unit_info.h"
-#include "systemd/unit_name.h"
+#include "controller/systemd/unit_info.h"
+#include "controller/systemd/unit_name.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"

@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "cli/arguments.h"
+#include "cli/service.h"
 #include "cli/setup/ca_file.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/dba.h"
-#include "cli/service.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"

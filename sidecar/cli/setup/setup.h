@@ -5,9 +5,9 @@
  * One configuration serves all hosts. The file is put in place only after init has run, so it is never
  * incomplete. An interrupted setup starts again from the beginning, and keeps the existing password.
  */
-#include "config/config.h"
 #include "cli/cli.h"
 #include "cli/setup/units.h"
+#include "config/config.h"
 
 #define SETUP_PASSWORD_FILE "/etc/galera-lease/password"
 

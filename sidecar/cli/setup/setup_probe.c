@@ -7,13 +7,13 @@
 #include <sys/stat.h>
 
 #include "cli/admin.h"
+#include "cli/check/check.h"
 #include "cli/setup/dba.h"
 #include "cli/setup/setup.h"
-#include "db/blocking/cluster.h"
-#include "db/sql/node_sql.h"
-#include "db/sql/verb_sql.h"
-#include "schema/login.h"
-#include "doctor/check.h"
+#include "database/blocking/cluster.h"
+#include "database/schema/login.h"
+#include "database/sql/node_sql.h"
+#include "database/sql/verb_sql.h"
 #include "util/address.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"

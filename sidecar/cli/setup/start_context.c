@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "proc/user.h"
+#include "controller/proc/user.h"
 #include "util/cleanup.h"
 #include "util/executable.h"
 #include "util/format.h"
@@ -126,7 +126,7 @@ static bool has_other_directory(const char *path)
     return false;
 }
 
-/* hook/environment.c and user_become() make the new environment. */
+/* controller/hook/environment.c and user_become() make the new environment. */
 static bool variable_differs(const char *name, const char *value, const struct user *user)
 {
     WORDLIST_FOREACH (pattern, HARMLESS_VARIABLES)

@@ -6,7 +6,7 @@
 
 #include "cli/cli.h"
 #include "cli/hook_lint.h"
-#include "hook/shell_line.h"
+#include "controller/hook/shell_line.h"
 #include "util/cleanup.h"
 #include "util/executable.h"
 #include "util/fsio.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "cli/service.h"
-#include "systemd/drop_in.h"
-#include "systemd/inspect.h"
+#include "controller/systemd/drop_in.h"
+#include "controller/systemd/inspect.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"

@@ -7,7 +7,7 @@
 
 #include "cli/cli.h"
 #include "cli/setup/plan.h"
-#include "systemd/unit_set.h"
+#include "controller/systemd/unit_set.h"
 
 /* Begins as zero. */
 struct units {

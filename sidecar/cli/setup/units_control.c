@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "cli/setup/units.h"
-#include "systemd/drop_in.h"
+#include "controller/systemd/drop_in.h"
 #include "util/wordlist.h"
 
 /* Skips jobs and static units: their timer or another unit starts them. */

@@ -2,12 +2,12 @@
 #include <errno.h>
 #include <string.h>
 
+#include "cli/check/local_status.h"
 #include "cli/service.h"
 #include "cli/setup/units.h"
+#include "controller/systemd/drop_in.h"
 #include "controller/unit.h"
-#include "doctor/local_status.h"
-#include "state/state.h"
-#include "systemd/drop_in.h"
+#include "lease/state/state.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/wordlist.h"

@@ -4,6 +4,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/check/check.h"
+#include "cli/check/collect.h"
+#include "cli/check/status_file.h"
+#include "cli/membership.h"
+#include "cli/service.h"
 #include "cli/setup/adopt.h"
 #include "cli/setup/enable_config.h"
 #include "cli/setup/enable_hooks.h"
@@ -14,16 +19,11 @@
 #include "cli/setup/enable_sync.h"
 #include "cli/setup/enable_tracking.h"
 #include "cli/setup/floating_ip_setup.h"
-#include "cli/membership.h"
 #include "cli/setup/plan_json.h"
-#include "cli/service.h"
 #include "cli/setup/service_files.h"
 #include "cli/setup/setup.h"
 #include "config/running.h"
 #include "controller/unit.h"
-#include "doctor/check.h"
-#include "doctor/collect.h"
-#include "doctor/status_file.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

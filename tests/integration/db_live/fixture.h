@@ -14,9 +14,9 @@
 
 #include <cmocka.h>
 
-#include "db/client/client.h"
-#include "db/blocking/blocking.h"
-#include "db/link/worker.h"
+#include "database/blocking/blocking.h"
+#include "database/client/client.h"
+#include "database/link/worker.h"
 
 extern pid_t server_pid; /* 0: none runs */
 extern struct endpoint root_endpoint;

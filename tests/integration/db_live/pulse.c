@@ -1,7 +1,7 @@
 /* The SQL of R15: pulse, mark and survey. */
-#include "db/sql/pulse.h"
+#include "database/sql/pulse.h"
 
-#include "schema/schema.h"
+#include "database/schema/schema.h"
 #include "fixture.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/blocking/cluster.h"
-#include "schema/schema.h"
+#include "database/blocking/cluster.h"
+#include "database/schema/schema.h"
 #include "fixture.h"
 
 /* A claim must be refused with @reason, and change nothing. */

@@ -2,7 +2,7 @@
  * Tests `init`: it creates a schema that it recognizes later, and users with only the privileges that they
  * need.
  */
-#include "schema/schema.h"
+#include "database/schema/schema.h"
 #include "fixture.h"
 
 static void test_init_is_repeatable(void **state)

@@ -5,8 +5,8 @@
 
 #include "controller/unit.h"
 #include "fixture.h"
-#include "proc/pidref.h"
-#include "systemd/health.h"
+#include "controller/proc/pidref.h"
+#include "controller/systemd/health.h"
 
 #define LEAVE_CGROUP "echo 0 >$CGROUPS/session-1.scope/cgroup.procs; "
 

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "proc/pidref.h"
+#include "controller/proc/pidref.h"
+#include "lib/as_root.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
-#include "lib/as_root.h"
 
 struct unit_set set;
 char run_dir[64];

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "systemd/unit_set.h"
+#include "controller/systemd/unit_set.h"
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, fixture_setup, fixture_teardown)
 

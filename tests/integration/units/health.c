@@ -6,11 +6,11 @@
 
 #include "controller/unit.h"
 #include "fixture.h"
-#include "proc/pidref.h"
-#include "systemd/environment.h"
-#include "systemd/package.h"
-#include "systemd/stop_request.h"
-#include "systemd/track.h"
+#include "controller/proc/pidref.h"
+#include "controller/systemd/environment.h"
+#include "controller/systemd/package.h"
+#include "controller/systemd/stop_request.h"
+#include "controller/systemd/track.h"
 #include "util/macro.h"
 #include "util/subprocess.h"
 

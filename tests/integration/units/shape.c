@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "fixture.h"
-#include "systemd/inspect.h"
+#include "controller/systemd/inspect.h"
 
 enum verdict { ACCEPTED, RISK, REFUSED };
 

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "core/lease.h"
+#include "lease/core/lease.h"
 
 #define S  LEASE_NS_PER_S
 #define MS LEASE_NS_PER_MS

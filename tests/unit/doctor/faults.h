@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "config/options.h"
-#include "schema/schema.h"
+#include "database/schema/schema.h"
 #include "fixture.h"
 
 /* Removes the grants that contain @text. */

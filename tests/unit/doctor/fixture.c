@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "schema/schema.h"
+#include "database/schema/schema.h"
 #include "fixture.h"
 
 #define PROVIDER                                                                                             \

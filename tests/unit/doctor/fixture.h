@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "doctor/check.h"
+#include "cli/check/check.h"
 
 extern struct doctor_facts facts;
 extern struct doctor_catalog *const catalog; /* of the first node; the others have none */

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "doctor/provider.h"
+#include "cli/check/provider.h"
 #include "fixture.h"
 
 /* For every ttl, the doctor accepts the timeouts that it recommends. */

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "hook/hook.h"
-#include "proc/pidref.h"
+#include "controller/hook/hook.h"
+#include "controller/proc/pidref.h"
 #include "util/clocks.h"
 #include "fixture.h"
 

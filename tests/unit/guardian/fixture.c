@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "hook/hook.h"
-#include "proc/pidref.h"
+#include "controller/hook/hook.h"
+#include "controller/proc/pidref.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
 #include "fixture.h"

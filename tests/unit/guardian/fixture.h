@@ -14,8 +14,8 @@
 
 #include <cmocka.h>
 
-#include "guardian/process.h"
-#include "guardian/page.h"
+#include "controller/guardian/page.h"
+#include "controller/guardian/process.h"
 
 #define MS         UINT64_C(1000000)
 #define S          UINT64_C(1000000000)

@@ -11,10 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controller/hook/hook.h"
+#include "controller/proc/pidref.h"
+#include "controller/proc/tree.h"
 #include "controller/scan.h"
-#include "hook/hook.h"
-#include "proc/pidref.h"
-#include "proc/tree.h"
 #include "controller/unit.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

@@ -6,10 +6,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hook/hook.h"
-#include "proc/cgroup.h"
-#include "proc/pidref.h"
-#include "proc/tree.h"
+#include "controller/hook/hook.h"
+#include "controller/proc/cgroup.h"
+#include "controller/proc/pidref.h"
+#include "controller/proc/tree.h"
 #include "fixture.h"
 
 static bool has_started(void)

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proc/pidref.h"
+#include "controller/proc/pidref.h"
 #include "util/fsio.h"
 #include "fixture.h"
 

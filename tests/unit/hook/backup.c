@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hook/backup.h"
+#include "controller/hook/backup.h"
 #include "fixture.h"
 
 static void test_backup_names_are_recognised(void **state)

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proc/priority.h"
+#include "controller/proc/priority.h"
 #include "util/clocks.h"
 #include "fixture.h"
 

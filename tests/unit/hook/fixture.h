@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "controller/controller.h"
-#include "hook/hook.h"
+#include "controller/hook/hook.h"
 
 #define S UINT64_C(1000000000)
 

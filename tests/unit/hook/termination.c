@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proc/tree.h"
+#include "controller/proc/tree.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/parse.h"

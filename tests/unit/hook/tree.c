@@ -9,9 +9,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proc/cgroup.h"
-#include "proc/pidref.h"
-#include "proc/tree.h"
+#include "controller/proc/cgroup.h"
+#include "controller/proc/pidref.h"
+#include "controller/proc/tree.h"
 #include "util/fsio.h"
 #include "util/parse.h"
 #include "fixture.h"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "http/handler.h"
+#include "optional/web/http/handler.h"
 
 #define S        LEASE_NS_PER_S
 #define BODY_MAX (HISTOGRAM_BOUNDS * 8192)

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "state/state.h"
+#include "lease/state/state.h"
 
 #define S UINT64_C(1000000000)
 

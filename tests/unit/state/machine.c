@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "fixture.h"
-#include "state/machine.h"
+#include "lease/state/machine.h"
 #include "util/fsio.h"
 
 static char sys[80];

@@ -3,7 +3,7 @@
 #include <sys/xattr.h>
 
 #include "fixture.h"
-#include "sync/review.h"
+#include "optional/files/review.h"
 
 #define LIST_ACCESS "find %s ! -type l | sort | xargs getfacl -pn"
 

@@ -1,6 +1,6 @@
 /* R24: what counts as an edit, and which files may have made a start fail. */
 #include "fixture.h"
-#include "sync/suspects.h"
+#include "optional/files/suspects.h"
 
 static struct sync_found_edits find(const struct manifest *head, uint64_t epoch)
 {

@@ -13,8 +13,8 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "sync/disk/disk.h"
-#include "sync/manifest_internal.h"
+#include "optional/files/disk/disk.h"
+#include "optional/files/manifest_internal.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/macro.h"

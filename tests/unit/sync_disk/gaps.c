@@ -1,5 +1,5 @@
 /* R18: data that would stay behind is named beforehand. */
-#include "sync/gaps.h"
+#include "optional/files/gaps.h"
 
 #include "fixture.h"
 

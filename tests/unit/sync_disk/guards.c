@@ -4,7 +4,7 @@
 #include <sys/mount.h>
 #include <sys/xattr.h>
 
-#include "sync/disk/internal.h"
+#include "optional/files/disk/internal.h"
 
 /* Only resolves: a guard that fails must not make this test read the system's directories. */
 static enum sync_result resolve(const char *name)

@@ -12,8 +12,8 @@
 #include <cmocka.h>
 
 #include "member.h"
-#include "trace/writer.h"
-#include "trace/replay.h"
+#include "lease/trace/replay.h"
+#include "lease/trace/writer.h"
 
 #define END_TIMEOUT_NS (10 * LEASE_NS_PER_S)
 #define LARGE_SIZE     (64u << 20) /* a bound that is not reached */

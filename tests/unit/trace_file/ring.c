@@ -4,7 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "trace/ring.h"
+#include "lease/trace/ring.h"
 #include "fixture.h"
 
 static struct ring ring;

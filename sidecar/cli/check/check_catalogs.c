@@ -1,0 +1,172 @@
+/* Judges the routines and grants of each node, and compares the nodes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/check/check.h"
+#include "database/link/remedy.h"
+#include "database/schema/schema.h"
+#include "util/advice.h"
+#include "util/format.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+
+#define NAMES_SIZE 400
+
+static const char *node_name(const struct doctor_node *n)
+{
+    return n->server.node_name[0] ? n->server.node_name : n->endpoint;
+}
+
+/* init sees only the node that it logs in to, and an administrator can seldom log in from another host. */
+static void format_init_remedy(const struct doctor_node *n, char buf[FINDINGS_TEXT_MAX])
+{
+    const char *socket = doctor_node_value(n, "socket");
+
+    if (starts_with(n->endpoint, "unix:"))
+        snprintf(buf, FINDINGS_TEXT_MAX, advise("run {init} --socket %s"), n->endpoint + strlen("unix:"));
+    else
+        snprintf(buf, FINDINGS_TEXT_MAX, advise("on the host of %s, run {init} --socket %s"), node_name(n),
+                 socket[0] ? socket : "PATH");
+}
+
+/* ---- one node ---- */
+
+/* The lease works with SQL code of an earlier version. A missing part may be needed at the next takeover. */
+static void check_objects(const struct schema_report *r, struct findings *f)
+{
+    if (r->lacks_list)
+        findings_add(f, FINDING_FAIL, "schema", NULL, advise(DOCTOR_INIT_REMEDY),
+                     "routines or their grants are missing, even list_objects, which would name them");
+    else if (!r->known)
+        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL, advise(DOCTOR_INIT_REMEDY),
+                     "the schema is from an earlier version of galera-lease, or parts of it are missing");
+    if (r->missing_count > 0)
+        findings_add(f, FINDING_FAIL, "schema", NULL, advise(DOCTOR_INIT_REMEDY),
+                     "%u part(s) are missing: %s", r->missing_count, r->missing);
+    if (r->outdated_count > 0)
+        findings_add(f, r->older_revision ? FINDING_WARN_EXIT_0 : FINDING_WARN, "schema", NULL,
+                     advise(DOCTOR_INIT_REMEDY), "%u part(s) are from an earlier version of galera-lease: %s",
+                     r->outdated_count, r->outdated);
+}
+
+/* doctor_check_unknown() reports the other failures. */
+static void check_routines_run(const struct doctor_failure *failure, struct findings *f)
+{
+    if (doctor_failure_stops_routines(failure))
+        findings_add(f, FINDING_FAIL, "schema", NULL,
+                     remedy_for_server_fault(failure->error) ?: advise(DOCTOR_INIT_REMEDY),
+                     "our routines cannot run, and a takeover and guard() need them: %s (error %u)",
+                     failure->text, failure->error);
+}
+
+static void check_catalog(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
+{
+    const struct doctor_catalog *c = &n->catalog;
+
+    if (n->server.schema == WORKER_SCHEMA_NONE) {
+        findings_add(f, FINDING_FAIL, "schema", NULL, advise(DOCTOR_INIT_REMEDY),
+                     "there is no schema galera_lease, or the account may not see it");
+        return;
+    }
+    if (c->schema_failure.text[0])
+        check_routines_run(&c->schema_failure, f);
+    else
+        check_objects(&c->schema, f);
+    if (!c->grants_failure.text[0])
+        doctor_check_grants(facts, n, f);
+}
+
+/* ---- all nodes ---- */
+
+/* Only init knows the right text, so both nodes are suspects. */
+static void compare_texts(const struct doctor_node *first, const struct doctor_node *n, struct findings *f)
+{
+    const struct schema_part *parts = schema_texts[n->server.server].parts;
+    const uint32_t *ours = n->catalog.schema.checksums, *theirs = first->catalog.schema.checksums;
+    char names[NAMES_SIZE] = "", remedy[FINDINGS_TEXT_MAX], second_remedy[FINDINGS_TEXT_MAX];
+
+    for (size_t i = 0; parts[i].sql; i++)
+        if (ours[i] && theirs[i] && ours[i] != theirs[i])
+            strbuf_append_item(names, sizeof names,
+                               FORMAT(NAMES_SIZE, "%s%s",
+                                      parts[i].kind == SCHEMA_PART_ACCOUNT ? "the grants of " : "",
+                                      parts[i].name));
+    if (!names[0])
+        return;
+    format_init_remedy(n, remedy);
+    format_init_remedy(first, second_remedy);
+    strbuf_append_or_cut(remedy, sizeof remedy, " (if that changes nothing: %s)", second_remedy);
+    findings_add(f, FINDING_FAIL, "schema", n->endpoint, remedy,
+                 "it differs from %s, so a takeover or guard() may fail on one of them: %s", node_name(first),
+                 names);
+}
+
+static void compare_with_first(const struct doctor_facts *facts, const struct doctor_node *n,
+                               struct findings *f)
+{
+    for (const struct doctor_node *first = facts->nodes; first < n; first++)
+        if (doctor_nodes_are_comparable(first, n) && first->catalog.schema.known) {
+            compare_texts(first, n, f);
+            return;
+        }
+}
+
+static bool has_finding(const struct findings *f, const struct finding *wanted)
+{
+    for (size_t i = 0; i < f->count; i++)
+        if (strcmp(f->list[i].text, wanted->text) == 0)
+            return true;
+    return false;
+}
+
+static bool all_nodes_have(const struct doctor_facts *facts, const struct findings *by_node,
+                           const struct finding *wanted)
+{
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (facts->nodes[i].catalog.read && !has_finding(&by_node[i], wanted))
+            return false;
+    return true;
+}
+
+/* init would create it without the rows that the other nodes have. */
+static bool has_lost_table(const struct doctor_facts *facts, const struct doctor_node *n)
+{
+    DOCTOR_FOREACH_NODE (other, facts)
+        if (doctor_nodes_are_comparable(n, other) &&
+            other->catalog.schema.missing_tables < n->catalog.schema.missing_tables)
+            return true;
+    return false;
+}
+
+static void add_for_node(const struct doctor_facts *facts, const struct doctor_node *n,
+                         const struct finding *one, struct findings *f)
+{
+    char remedy[FINDINGS_TEXT_MAX];
+
+    strcpy(remedy, one->remedy);
+    if (one->level == FINDING_FAIL && has_lost_table(facts, n))
+        strcpy(remedy, "if this stays, that node has lost data, and needs a full state transfer: stop it, "
+                       "remove its grastate.dat and start it again");
+    else if (starts_with(remedy, advise(DOCTOR_INIT_REMEDY)))
+        format_init_remedy(n, remedy);
+    findings_add(f, one->level, one->topic, n->endpoint, remedy, "%s", one->text);
+}
+
+void doctor_check_catalogs(const struct doctor_facts *facts, bool merge, struct findings *f)
+{
+    static struct findings by_node[CONFIG_ENDPOINTS_MAX];
+
+    for (size_t i = 0; i < facts->node_count; i++) {
+        by_node[i].count = 0;
+        if (facts->nodes[i].catalog.read)
+            check_catalog(facts, &facts->nodes[i], &by_node[i]);
+    }
+    for (size_t i = 0; i < facts->node_count; i++) {
+        for (const struct finding *one = by_node[i].list; one < by_node[i].list + by_node[i].count; one++)
+            if (!merge || !all_nodes_have(facts, by_node, one))
+                add_for_node(facts, &facts->nodes[i], one, f);
+            else if (!has_finding(f, one))
+                findings_add(f, one->level, one->topic, NULL, one->remedy, "%s", one->text);
+        compare_with_first(facts, &facts->nodes[i], f);
+    }
+}

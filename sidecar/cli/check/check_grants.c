@@ -1,0 +1,252 @@
+/* Does the account have the rights that a sidecar needs, and no more? */
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/check/check.h"
+#include "database/link/remedy.h"
+#include "database/schema/grants.h"
+#include "database/sql/action.h"
+#include "database/sql/version.h"
+#include "util/advice.h"
+#include "util/format.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+
+/* The rights of the role galera_lease_sidecar in sql/80_roles.sql. */
+static const struct need {
+    const char *right, *object, *column; /* column NULL: of the whole object */
+} needed_grants[] = {
+    {"SELECT", "lease_and_epoch", NULL},
+    {"SELECT", "member", NULL},
+    {"SELECT", "request", NULL},
+    {"SELECT", "event", NULL},
+    {"SELECT", "schema_version", NULL},
+    {"SELECT", "history", NULL},
+    {"SELECT", "alarms", NULL},
+    {"SELECT", "leader", NULL},
+    {"UPDATE", "lease", "epoch"},
+    {"UPDATE", "lease", "counter"},
+    {"UPDATE", "lease", "nonce"},
+    {"UPDATE", "lease", "holder"},
+    {"UPDATE", "lease", "ttl_ms"},
+    {"UPDATE", "lease", "state"},
+    {"UPDATE", "lease", "target"},
+    {"UPDATE", "lease", "hold_until"},
+    {"UPDATE", "lease", "hold_reason"},
+    {"UPDATE", "lease", "acquired_at"},
+    {"UPDATE", "lease", "renewed_at"},
+    {"INSERT", "member", NULL},
+    {"UPDATE", "member", NULL},
+    {"UPDATE", "request", "claimed_by"},
+    {"UPDATE", "request", "claimed_at"},
+    {"UPDATE", "request", "outcome"},
+    {"UPDATE", "request", "finished_at"},
+    {"INSERT", "event", NULL},
+    {"DELETE", "event", NULL},
+    {"EXECUTE", "request_outcome", NULL},
+};
+
+static const struct need detail_grants[] = {
+    {"SELECT", "member_detail", NULL},
+    {"INSERT", "member_detail", NULL},
+    {"UPDATE", "member_detail", NULL},
+};
+
+/* Only with the option sync. */
+static const struct need sync_grants[] = {
+    {"SELECT", "files", NULL},
+    {"SELECT", "file_snapshots", NULL},
+    {"SELECT", "file_member", NULL},
+    {"SELECT", "file_start", NULL},
+    {"SELECT", "file_head", NULL},
+    {"SELECT", "file_snapshot", NULL},
+    {"SELECT", "file_chunk", NULL},
+    {"EXECUTE", "files_write", NULL},
+    {"EXECUTE", "files_record_start", NULL},
+    {"EXECUTE", "files_report", NULL},
+    {"EXECUTE", "files_ask_restore", NULL},
+    {"EXECUTE", "files_off", NULL},
+};
+
+static const struct need claim_grant = {"EXECUTE", "write_lease", NULL};
+
+static bool is_granted(const struct doctor_catalog *c, const struct need *need)
+{
+    char object[GRANT_OBJECT_SIZE];
+
+    for (size_t i = 0; i < c->grant_count; i++)
+        if ((schema_grant_scope(c->grants[i], object) >= GRANT_ON_SCHEMA ||
+             strcmp(object, need->object) == 0) &&
+            schema_grant_includes(c->grants[i], need->right, need->column))
+            return true;
+    return false;
+}
+
+static bool has_sidecar_role(const struct doctor_catalog *c)
+{
+    for (size_t i = 0; i < c->grant_count; i++)
+        if (starts_with(c->grants[i], "GRANT `galera_lease_sidecar`"))
+            return true;
+    return false;
+}
+
+#define MISSING_SIZE 500
+#define GRANT_REMEDY                                                                                         \
+    advise(DOCTOR_INIT_REMEDY ": it grants the role galera_lease_sidecar, and adds the role's missing "      \
+                              "rights")
+
+/* Returns true if it has added @need to the list. */
+static bool add_if_missing(const struct doctor_catalog *c, const struct need *need, char list[MISSING_SIZE])
+{
+    if (is_granted(c, need))
+        return false;
+    strbuf_append_item(list, MISSING_SIZE,
+                       FORMAT(MISSING_SIZE, "%s on %s%s%s%s", need->right, need->object,
+                              need->column ? " (" : "", need->column ? need->column : "",
+                              need->column ? ")" : ""));
+    return true;
+}
+
+/* The checks of the schema and of sync report an older revision, which lacks some of the objects. */
+static size_t check_missing_grants(const struct doctor_facts *facts, const struct doctor_catalog *c,
+                                   struct findings *f)
+{
+    bool syncs = facts->config->sync.count > 0 && c->schema.revision >= SCHEMA_REVISION_FOR_SYNC;
+    char missing[MISSING_SIZE] = "";
+    size_t count = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(needed_grants); i++)
+        count += add_if_missing(c, &needed_grants[i], missing);
+    for (size_t i = 0; i < ACTION_COUNT; i++)
+        if (i != ACTION_RESTART || !schema_report_is_before(&c->schema, SCHEMA_REVISION_FOR_RESTART))
+            count += add_if_missing(c, &(struct need){"EXECUTE", action_specs[i].procedure, NULL}, missing);
+    for (size_t i = 0; c->schema.revision >= SCHEMA_REVISION_FOR_DETAILS && i < ARRAY_SIZE(detail_grants);
+         i++)
+        count += add_if_missing(c, &detail_grants[i], missing);
+    if (c->schema.revision >= SCHEMA_REVISION_FOR_PLAIN && c->schema.form != SCHEMA_FORM_TRIGGERS)
+        count += add_if_missing(c, &claim_grant, missing);
+    for (size_t i = 0; syncs && i < ARRAY_SIZE(sync_grants); i++)
+        count += add_if_missing(c, &sync_grants[i], missing);
+    if (count > 0)
+        findings_add(f, FINDING_FAIL, "rights", NULL, GRANT_REMEDY, "the account lacks %zu right(s): %s",
+                     count, missing);
+    return count;
+}
+
+/* Galera gives each GRANT to all nodes, so a node that lacks one has lost it. */
+static size_t check_lost_grants(const struct doctor_facts *facts, const struct doctor_node *n,
+                                struct findings *f)
+{
+    const struct schema_part *parts = schema_texts[n->server.server].parts;
+    char names[MISSING_SIZE] = "";
+
+    for (size_t i = 0; parts[i].sql; i++) {
+        bool elsewhere = false;
+
+        DOCTOR_FOREACH_NODE (other, facts)
+            elsewhere |= doctor_nodes_are_comparable(n, other) &&
+                         strcmp(n->catalog.role, other->catalog.role) == 0 && other->catalog.granted.has[i];
+        if (elsewhere && !n->catalog.granted.has[i])
+            strbuf_append_item(names, sizeof names, parts[i].name);
+    }
+    if (names[0])
+        findings_add(f, FINDING_FAIL, "rights", NULL, advise(DOCTOR_INIT_REMEDY),
+                     "it lacks grants that another node has: %s", names);
+    return names[0] != '\0';
+}
+
+/* R31: the operator must learn this before the form changes. */
+static size_t check_grant_for_plain_form(const struct doctor_catalog *c, struct findings *f)
+{
+    if (c->schema.revision < SCHEMA_REVISION_FOR_PLAIN || c->schema.form != SCHEMA_FORM_TRIGGERS ||
+        is_granted(c, &claim_grant))
+        return 0;
+    findings_add(f, FINDING_WARN_EXIT_0, "rights", NULL, GRANT_REMEDY,
+                 "the account lacks EXECUTE on write_lease, so it could not lead on the plain lease table");
+    return 1;
+}
+
+static bool grant_writes(const char *grant)
+{
+    return schema_grant_includes(grant, "INSERT", NULL) || schema_grant_includes(grant, "UPDATE", NULL) ||
+           schema_grant_includes(grant, "DELETE", NULL);
+}
+
+static size_t check_excess_grants(const struct doctor_catalog *c, struct findings *f)
+{
+    char object[GRANT_OBJECT_SIZE];
+    size_t count = 0;
+
+    for (size_t i = 0; i < c->grant_count; i++) {
+        enum grant_scope scope = schema_grant_scope(c->grants[i], object);
+        const char *what = NULL;
+
+        if (starts_with(c->grants[i], "GRANT USAGE ON "))
+            continue;
+        if (scope == GRANT_ON_ALL)
+            what = "rights on all databases";
+        else if (scope == GRANT_ON_SCHEMA)
+            what = "rights on the whole schema, epoch and guard included";
+        else if (scope == GRANT_ON_TABLE && strcmp(object, "epoch") == 0)
+            what = "rights on epoch";
+        else if (scope == GRANT_ON_TABLE && strcmp(object, "guard") == 0)
+            what = "rights on guard";
+        else if (scope == GRANT_ON_TABLE && strcmp(object, "writer") == 0 && grant_writes(c->grants[i]))
+            what = "rights to write to writer";
+        else if (scope == GRANT_ON_TABLE && starts_with(object, "file_") && grant_writes(c->grants[i]))
+            what = "rights to write to the tables of the stored files";
+        if (!what)
+            continue;
+        count++;
+        findings_add(f, FINDING_WARN, "rights", NULL, "REVOKE them; the role galera_lease_sidecar is enough",
+                     "the account has %s: its password is enough to let a stale controller commit", what);
+    }
+    return count;
+}
+
+/* "... WITH MAX_UPDATES_PER_HOUR 100": a sidecar writes several times a second. */
+static void check_hourly_limits(const struct doctor_catalog *c, struct findings *f)
+{
+    static const char *const limits[] = {"MAX_QUERIES_PER_HOUR ", "MAX_UPDATES_PER_HOUR ",
+                                         "MAX_CONNECTIONS_PER_HOUR "};
+
+    for (size_t i = 0; i < c->grant_count; i++)
+        for (size_t l = 0; l < ARRAY_SIZE(limits); l++) {
+            const char *at = strstr(c->grants[i], " ON *.* TO ") ? strstr(c->grants[i], limits[l]) : NULL;
+
+            if (at)
+                findings_add(f, FINDING_FAIL, "rights", NULL, remedy_for(ER_USER_LIMIT_REACHED),
+                             "the account has a limit, %.*s: once it is used up, no member leads for the "
+                             "rest of the hour",
+                             (int)(strlen(limits[l]) + strspn(at + strlen(limits[l]), "0123456789")), at);
+        }
+}
+
+void doctor_check_grants(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
+{
+    const struct doctor_catalog *c = &n->catalog;
+
+    if (c->grant_count == 0) {
+        findings_add(f, FINDING_SKIP, "rights", NULL, NULL,
+                     "SHOW GRANTS answered nothing: the rights are not looked at");
+        return;
+    }
+    check_hourly_limits(c, f);
+    if (has_sidecar_role(c) && c->role[0] == '\0') {
+        findings_add(
+            f, FINDING_FAIL, "rights", NULL,
+            n->server.server == SERVER_MARIADB
+                ? advise(DOCTOR_INIT_REMEDY ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account")
+                : advise(DOCTOR_INIT_REMEDY),
+            "the account has the role galera_lease_sidecar, but not as its default: the role's "
+            "rights do not apply");
+        return;
+    }
+    size_t missing = (check_missing_grants(facts, c, f) ?: check_lost_grants(facts, n, f)) +
+                     check_grant_for_plain_form(c, f);
+
+    if (missing + check_excess_grants(c, f) == 0)
+        findings_add(f, FINDING_OK, "rights", NULL, NULL,
+                     "the account has the rights that a sidecar needs, and no more");
+}

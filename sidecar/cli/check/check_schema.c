@@ -1,0 +1,216 @@
+/* Checks the schema, its tables and the lease row. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/check/check.h"
+#include "database/link/remedy.h"
+#include "database/schema/schema.h"
+#include "util/advice.h"
+#include "util/macro.h"
+#include "util/parse.h"
+
+static void check_schema_version(const struct doctor_node *n, struct findings *f)
+{
+    if (n->server.schema > SCHEMA_VERSION)
+        findings_add(
+            f, FINDING_FAIL, "schema", n->endpoint, "run the same version of galera-lease on every host",
+            "the schema has version %u, this program knows %u", n->server.schema, (unsigned)SCHEMA_VERSION);
+}
+
+/*
+ * Fallback if the schema cannot report its parts: checks the tables that the account may see. The lease query
+ * finds a missing view, and the check of the rights finds a missing procedure.
+ */
+static size_t check_tables_exist(const struct doctor_database *d, struct findings *f)
+{
+    static const char *const names[] = {"lease", "member", "request", "event", "writer", "schema_version"};
+    size_t missing = 0;
+
+    if (!d->tables_read) {
+        findings_add(f, FINDING_SKIP, "schema", NULL, NULL, "the account may not list the tables");
+        return 1;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        bool exists = false;
+
+        for (size_t j = 0; j < d->table_count; j++)
+            exists = exists || strcmp(d->tables[j].name, names[i]) == 0;
+        if (exists)
+            continue;
+        missing++;
+        findings_add(f, FINDING_FAIL, "schema", names[i], advise(DOCTOR_INIT_REMEDY),
+                     "the table is missing, or the account may not see it");
+    }
+    return missing;
+}
+
+/* Sidecars before 0.5.0 call that function. If it fails, they cannot read the member table. */
+static void check_schema_parses(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct schema_report *r = facts->database.schema;
+
+    if (!schema_report_is_before(r, SCHEMA_REVISION_FOR_SET_PATH))
+        return;
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (facts->nodes[i].reached && version_has_set_path(facts->nodes[i].server.version)) {
+            findings_add(f, FINDING_FAIL, "schema", facts->nodes[i].endpoint, advise(DOCTOR_INIT_REMEDY),
+                         "MariaDB %s cannot parse the function file_drift of an earlier version of "
+                         "galera-lease: a sidecar before 0.5.0 never takes the lease through this server",
+                         facts->nodes[i].server.version);
+            return;
+        }
+    if (r->known)
+        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL, advise("run {init} before you upgrade a server"),
+                     "MariaDB 12.3 and later cannot parse the function file_drift of this schema");
+}
+
+/* R29. The lease works with those views, but the user's backups do not. */
+static void check_dumps(const struct schema_report *r, struct findings *f)
+{
+    if (schema_report_is_before(r, SCHEMA_REVISION_FOR_DUMPS))
+        findings_add(f, FINDING_WARN, "schema", NULL,
+                     advise("run {init}, and make a new backup. Then check the backups since enable"),
+                     "the views of a schema before 0.5.0 break backups: a dump by an account without EXECUTE "
+                     "stops at them and lacks the later databases, and a full dump may not load into a new "
+                     "server");
+}
+
+/* R31. The change needs a stop of the service, so the operator chooses its time. */
+static void check_form(const struct doctor_facts *facts, struct findings *f)
+{
+    const char *remedy = advise("once all sidecars run 0.5.0 or later: {init --lease-table plain}. It says "
+                                "what must be stopped for that");
+    enum schema_form form = facts->database.schema->form;
+
+    if (form == SCHEMA_FORM_TRIGGERS && !facts->config->standalone)
+        findings_add(f, FINDING_WARN_EXIT_0, "schema", "lease", remedy,
+                     "the table has triggers: DDL on our tables, such as mariadb-check --optimize "
+                     "--all-databases, can hang the whole cluster");
+    if (form == SCHEMA_FORM_MIXED)
+        findings_add(f, FINDING_WARN, "schema", "lease", remedy,
+                     "the table is between its two forms: sidecars before 0.5.0 may be unable to lead, and "
+                     "DDL on our tables can hang the whole cluster");
+}
+
+/* No warning: a schema of an earlier version has no such row, and all works. */
+static void check_cluster_recorded(const struct doctor_facts *facts, struct findings *f)
+{
+    if (!facts->database.cluster_recorded && !facts->config->standalone)
+        findings_add(f, FINDING_SKIP, "cluster", NULL, NULL,
+                     advise("the database does not say which cluster the lease belongs to (or the account "
+                            "may not read it), so a member could lead on a restored copy: {init} adds it"));
+}
+
+static void check_tables(const struct doctor_database *d, size_t problems, struct findings *f)
+{
+    size_t good = 0;
+
+    if (!d->tables_read || !d->schema->known || d->schema->older_revision)
+        problems += check_tables_exist(d, f);
+    for (size_t i = 0; i < d->table_count; i++) {
+        if (strcasecmp(d->tables[i].engine, "InnoDB") != 0)
+            findings_add(f, FINDING_FAIL, "schema", d->tables[i].name, "ALTER TABLE ... ENGINE = InnoDB",
+                         "the table's engine is %s: Galera replicates InnoDB only", d->tables[i].engine);
+        else if (!d->tables[i].primary_key)
+            findings_add(f, FINDING_FAIL, "schema", d->tables[i].name,
+                         advise("ALTER TABLE ... ADD PRIMARY KEY, as {init --print-sql} shows it; do not "
+                                "drop the table: it contains the lease"),
+                         "the table has no primary key: Galera certifies by primary key");
+        else
+            good++;
+    }
+    if (problems == 0 && good == d->table_count)
+        findings_add(f, FINDING_OK, "schema", NULL, NULL,
+                     "version %u, revision %" PRIu64 "; the %zu tables that the account may see are InnoDB "
+                     "and have primary keys (epoch and guard are not checked: the account must not see them)",
+                     (unsigned)SCHEMA_VERSION, d->schema->revision, good);
+}
+
+static void check_lease(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+    uint64_t ttl_ms = doctor_ttl_ms(facts);
+
+    if (d->lease_error) {
+        const char *remedy =
+            advise(DOCTOR_INIT_REMEDY " if a part of the schema was dropped (a view, or its owner "
+                                      "galera_lease_owner@localhost): init creates it again");
+
+        findings_add(f, FINDING_FAIL, "lease", NULL,
+                     d->lease_error == WORKER_ERROR_MALFORMED ? remedy_for(d->lease_error) : remedy,
+                     "the lease cannot be read: %s (error %u)", d->lease_error_text, d->lease_error);
+        return;
+    }
+    if (!doctor_knows(facts, DOCTOR_PART_LEASE))
+        return;
+    if (!d->lease_found) {
+        findings_add(f, FINDING_FAIL, "lease", NULL, advise(DOCTOR_INIT_REMEDY),
+                     "there is no row for the lease %s", facts->config->name);
+        return;
+    }
+    if (d->row.epoch_table == 0 && d->row.version.epoch != 0)
+        findings_add(f, FINDING_FAIL, "lease", NULL, advise(DOCTOR_INIT_REMEDY),
+                     "the epoch table has no epoch for this lease: guarded work is refused, and a claim may "
+                     "be, too");
+    else if (d->row.epoch_table != d->row.version.epoch)
+        findings_add(
+            f, FINDING_FAIL, "lease", NULL,
+            "find out who edited it, or which restore set it back; the next start uses an epoch above both",
+            "the lease row has epoch %" PRIu64 ", the epoch table %" PRIu64
+            ": guarded work is refused until the next start",
+            d->row.version.epoch, d->row.epoch_table);
+    if (d->row.state != LEASE_ROW_FREE && doctor_knows(facts, DOCTOR_PART_SUMMARY) &&
+        !d->summary.hold.until[0] && d->row.ttl_ms != ttl_ms)
+        findings_add(f, FINDING_WARN, "lease", NULL, "set the same ttl on every host",
+                     "the leader's ttl is %" PRIu32 " ms, this configuration's %" PRIu64 " ms", d->row.ttl_ms,
+                     ttl_ms);
+}
+
+static size_t count_schema_findings(const struct findings *f)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < f->count; i++)
+        count += strcmp(f->list[i].topic, "schema") == 0 && !f->list[i].code;
+    return count;
+}
+
+/* An endpoint that does not answer has its own finding. */
+static void note_unseen_nodes(const struct doctor_facts *facts, struct findings *f)
+{
+    uint64_t nodes = 0, size;
+
+    DOCTOR_FOREACH_NODE (n, facts)
+        if (parse_u64(doctor_node_value(n, "wsrep_cluster_size"), &size) == 0)
+            nodes = max_u64(nodes, size);
+    if (nodes > facts->node_count)
+        findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
+                     "only %zu of the cluster's %" PRIu64
+                     " nodes are in endpoints. Each keeps its own routines, "
+                     "grants and settings: run check on the other hosts, too",
+                     facts->node_count, nodes);
+}
+
+void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)
+{
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (facts->nodes[i].reached && (!facts->nodes[i].server.galera || facts->nodes[i].server.primary))
+            check_schema_version(&facts->nodes[i], f);
+    doctor_check_catalogs(facts, true, f);
+    if (!facts->database.connected) {
+        findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
+                     "no endpoint is usable: tables, lease, rights and members are not checked");
+        return;
+    }
+    if (doctor_knows(facts, DOCTOR_PART_SCHEMA)) {
+        check_tables(&facts->database, count_schema_findings(f), f);
+        check_schema_parses(facts, f);
+        check_dumps(facts->database.schema, f);
+        check_form(facts, f);
+    }
+    if (doctor_knows(facts, DOCTOR_PART_CLUSTER))
+        check_cluster_recorded(facts, f);
+    note_unseen_nodes(facts, f);
+    check_lease(facts, f);
+}

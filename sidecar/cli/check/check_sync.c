@@ -1,0 +1,150 @@
+/* File sync (R18): would the next leader get the current files? */
+#include <stdlib.h>
+
+#include "cli/check/check.h"
+#include "database/sql/version.h"
+#include "report/sync_cost.h"
+#include "util/advice.h"
+#include "util/format.h"
+#include "util/strbuf.h"
+
+#define TOPIC      "sync"
+#define PACKET_MIN (1 << 20)
+
+static void check_packet_size(const struct doctor_facts *facts, struct findings *f)
+{
+    DOCTOR_FOREACH_NODE (n, facts) {
+        const char *size = doctor_node_value(n, "max_allowed_packet");
+
+        if (size[0] && strtoull(size, NULL, 10) < PACKET_MIN)
+            findings_add(f, FINDING_FAIL, TOPIC, n->endpoint, "set max_allowed_packet to at least 1M",
+                         "max_allowed_packet is %s bytes: files cannot be stored through this node", size);
+    }
+}
+
+/* Then the report has it. A sidecar that is stopped, or was not reloaded, does not know the path. */
+static bool publishes_unstored_path(const struct doctor_facts *facts)
+{
+    const struct doctor_database *d = &facts->database;
+
+    for (size_t i = 0; facts->host.status_fresh && i < d->member_count; i++)
+        if (strcmp(d->members[i].member.name, facts->config->member) == 0)
+            return member_detail_has(&d->members[i].detail, CONDITION_SEED);
+    return false;
+}
+
+static void check_this_host(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+    const struct doctor_sync *s = &facts->sync;
+
+    if (d->lease_found && d->files.mode == SYNC_MODE_UNKNOWN && doctor_knows(facts, DOCTOR_PART_SCHEMA) &&
+        d->schema->revision < SCHEMA_REVISION_FOR_SYNC)
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, advise(DOCTOR_INIT_REMEDY),
+                     "the schema is too old for the option sync, so this member is not elected");
+    else if (d->files.mode == SYNC_MODE_UNKNOWN)
+        findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the state of the stored files cannot be read");
+    if (d->files.mode == SYNC_MODE_OFF)
+        return;
+    if (s->key_forbidden)
+        findings_add(f, FINDING_SKIP, TOPIC, s->key_file, NULL,
+                     "this user may not read it: run check as the sidecar's user");
+    if (s->key_problem.reason[0])
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, s->key_problem.remedy, "%s", s->key_problem.reason);
+    if (s->head == SYNC_HEAD_WRONG_KEY)
+        findings_add(
+            f, FINDING_FAIL, TOPIC, s->key_file,
+            advise("copy the key file from the leader with scp -p. If that key is lost: {files seed}"),
+            "the stored files were encrypted with another key, so this member is not elected");
+    if (s->head == SYNC_HEAD_DAMAGED)
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, advise("run {files seed} on the host that led last"),
+                     "the head of the stored files is damaged or forged, so no other host can get them");
+    if (s->unconfigured_paths[0])
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, advise(SYNC_SUMMARY_JOIN_REMEDY),
+                     "the lease syncs %s, but the option sync of this host lacks it", s->unconfigured_paths);
+    if (s->unstored_paths[0] && !publishes_unstored_path(facts))
+        findings_add(f, FINDING_WARN, TOPIC, NULL, advise("run {enable --sync PATH} on the leader"),
+                     "the option sync has %s, but the stored files lack it: it does not move with the lease",
+                     s->unstored_paths);
+}
+
+static void check_disk(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_sync *s = &facts->sync;
+    const struct config *c = facts->config;
+
+    if (s->seed_problem.reason[0])
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, s->seed_problem.remedy, "%s", s->seed_problem.reason);
+    if (facts->database.files.mode == SYNC_MODE_OFF)
+        return;
+    for (const struct doctor_hazard *h = s->hazards; h < s->hazards + s->hazard_count; h++)
+        findings_add(
+            f, FINDING_FAIL, TOPIC, NULL,
+            h->adds_path
+                ? FORMAT(FINDINGS_TEXT_MAX,
+                         "on the leader, then on each other host: galera-lease enable --lease %s %s", c->name,
+                         h->changes)
+                : FORMAT(FINDINGS_TEXT_MAX,
+                         advise("on the leader, then on each other host: %s in %s, and run {enable}"),
+                         h->changes, c->file),
+            "%s", h->reason);
+    if (s->search_problem.reason[0])
+        findings_add(f, s->key_forbidden ? FINDING_SKIP : FINDING_WARN, TOPIC, NULL,
+                     s->key_forbidden ? NULL : s->search_problem.remedy,
+                     "it is unknown whether the synced paths hold a database: %s", s->search_problem.reason);
+}
+
+/* The sidecar itself reports what keeps it from starting. */
+static void check_access(const struct review *review, struct findings *f)
+{
+    for (enum review_topic topic = 0; topic < REVIEW_TOPICS; topic++) {
+        const struct problem *p = &review->topics[topic];
+
+        if (!p->reason[0] || topic == REVIEW_NO_START)
+            continue;
+        if (topic == REVIEW_UNKNOWN)
+            findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the access to the synced files is unknown: %s",
+                         p->reason);
+        else
+            findings_add(f, topic == REVIEW_USER_ATTRIBUTES ? FINDING_WARN_EXIT_0 : FINDING_WARN, TOPIC, NULL,
+                         p->remedy, "%s", p->reason);
+    }
+}
+
+static void describe_head(const struct doctor_facts *facts, const struct lease_report *report,
+                          struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+    char text[SYNC_SUMMARY_TEXT_SIZE], cost[2 * SYNC_SUMMARY_TEXT_SIZE];
+
+    if (d->files.mode != SYNC_MODE_ON)
+        return;
+    sync_summary_describe(&d->files, text);
+    sync_cost_describe(&d->files, &d->row, doctor_member_context(facts).freshness.stale_ms, cost);
+    if (d->files.busiest[0])
+        strbuf_append_or_cut(cost, sizeof cost, "; the busiest file is %s", d->files.busiest);
+    bool healthy = !d->files.torn && !report_has(report, REPORT_SYNC_UNSTORED);
+
+    if (healthy)
+        findings_add(f, FINDING_OK, TOPIC, NULL, NULL, "%s; %s", text, cost);
+    else if (d->files.usage.known) /* else it adds nothing to the warning */
+        findings_add(f, FINDING_NOTE, TOPIC, NULL, NULL, "%s", cost);
+}
+
+void doctor_check_sync(const struct doctor_facts *facts, const struct lease_report *report,
+                       struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+
+    if (facts->config->sync.count > 0)
+        check_this_host(facts, f);
+    else if (d->row.syncs)
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, advise(SYNC_SUMMARY_JOIN_REMEDY),
+                     "the lease syncs files, but this host lacks the option sync: it cannot take over");
+    else
+        return;
+    check_disk(facts, f);
+    check_packet_size(facts, f);
+    check_access(&facts->sync.access, f);
+    describe_head(facts, report, f);
+}

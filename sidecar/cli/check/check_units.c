@@ -1,0 +1,155 @@
+/* The controller's units: can anything but the lease start them, and can we prove their stop? */
+#include <string.h>
+
+#include "cli/check/check.h"
+#include "util/advice.h"
+#include "util/format.h"
+#include "util/wordlist.h"
+
+#define REMEDY_SIZE (UNIT_NAME_SIZE + 128)
+
+/* A disabled unit runs until it is stopped. Hooks that check only their own processes do not see it. */
+static void check_active_without_lease(const struct doctor_host *h, const struct doctor_unit *u,
+                                       struct findings *f)
+{
+    if (!wordlist_has("active activating reloading", u->active_state) ||
+        (doctor_sidecar_responds(h) && strcmp(h->role, "follower") != 0))
+        return;
+    if (doctor_role_is_unknown(h))
+        findings_add(f, FINDING_SKIP, "unit", u->name, NULL,
+                     "the controller's unit is %s, and this member's role is unknown", u->active_state);
+    else
+        findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(REMEDY_SIZE, "systemctl stop %s", u->name),
+                     "the controller's unit is %s, and this member does not lead", u->active_state);
+}
+
+/* With the drop-in of `galera-lease enable`, systemd starts the unit only for the lease. */
+static void check_gate(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+{
+    const char *remedy =
+        FORMAT(REMEDY_SIZE, "%sgalera-lease enable --lease %s",
+               facts->host.old_build ? "restart the sidecar, and then: " : "", facts->config->name);
+
+    if (u->needs_reload)
+        findings_add(f, FINDING_FAIL, "unit", u->name, "systemctl daemon-reload",
+                     "systemd has not read the newest files of the controller's unit: the unit might start "
+                     "without the lease");
+    else if (u->outdated && facts->host.legacy_drop_in)
+        findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, remedy,
+                     "its drop-in is from an earlier version: a second ExecReload= command fails under it");
+    else if (u->unsafe_hold)
+        findings_add(f, FINDING_FAIL, "unit", u->name, remedy,
+                     "its drop-in runs a command as root, and the unit's environment or root directory could "
+                     "now choose the code of that command");
+    else if (u->lacks_hold)
+        findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, remedy,
+                     "its drop-in does not store the synced files when a package stops the unit: a standby "
+                     "could lack the last changes");
+    else if (u->outdated)
+        findings_add(f, FINDING_WARN, "unit", u->name, remedy,
+                     "its drop-in no longer fits the unit or the configuration");
+    else if (u->lacks_spare)
+        findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, remedy,
+                     "its drop-in has no spare in /usr/lib/systemd/system: if configuration management "
+                     "deletes the drop-in, the unit can start without the lease");
+    else
+        findings_add(f, FINDING_OK, "unit", u->name, NULL, "only galera-lease starts the controller's unit");
+}
+
+/* The systemd hook relies on the gate. */
+static bool needs_gate(const struct doctor_facts *facts)
+{
+    return config_driver(facts->config)->needs_drop_ins;
+}
+
+/* R11. Only a notice with a custom promote hook, which may fix the problem. */
+static void check_startable(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+{
+    const struct problem *problem = &u->start_problem;
+
+    if (u->startable == STARTABLE_NO && needs_gate(facts))
+        findings_add(f, FINDING_FAIL, "unit", u->name, problem->remedy,
+                     "%s: the controller cannot start here, so this member is not elected", problem->reason);
+    else if (u->startable != STARTABLE_YES)
+        findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, problem->remedy,
+                     "%s: the unit fails here, unless its start provides that program", problem->reason);
+}
+
+/* systemd starts an enabled unit at boot, even without the lease. */
+static void check_autostart(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+{
+    if (u->file_state[0] == '\0')
+        findings_add(f, FINDING_SKIP, "unit", u->name, NULL, "cannot query systemctl: not checked");
+    else if (u->gated)
+        check_gate(facts, u, f);
+    else if (strcmp(u->file_state, "not-found") == 0)
+        findings_add(f, FINDING_WARN, "unit", u->name, "set controller_unit to the controller's unit",
+                     "there is no such unit on this host (%s)", u->file_state);
+    else if (needs_gate(facts))
+        findings_add(f, FINDING_FAIL, "unit", u->name, advise("{enable}"),
+                     "its drop-in is missing: systemd may start the controller's unit on a member that does "
+                     "not lead, and this member cannot start it");
+    else if (wordlist_has("enabled enabled-runtime alias generated", u->file_state))
+        findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(REMEDY_SIZE, "systemctl disable %s", u->name),
+                     "the controller's unit is %s: it starts at boot, even if another member leads",
+                     u->file_state);
+    else
+        findings_add(f, FINDING_OK, "unit", u->name, NULL,
+                     "the controller's unit is %s: it does not start by itself", u->file_state);
+}
+
+static void check_shape(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_host *h = &facts->host;
+
+    for (const struct shape_problem *p = h->shape.list; p < h->shape.list + h->shape.count; p++) {
+        if (p->is_advice)
+            findings_add(f, FINDING_WARN_EXIT_0, "unit", p->unit, p->remedy, "it %s", p->reason);
+        else if (p->is_acceptable_risk && facts->config->controller_accept_risk)
+            findings_add(f, FINDING_WARN_EXIT_0, "unit", p->unit, p->remedy, "accepted risk: it %s",
+                         p->reason);
+        else
+            findings_add(f, h->legacy_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->remedy,
+                         "it %s", p->reason);
+    }
+    if (h->stopped_requirement[0])
+        findings_add(
+            f, FINDING_WARN, "unit", h->stopped_requirement,
+            FORMAT(REMEDY_SIZE, "systemctl start %s", h->stopped_requirement),
+            "the controller requires this service, which was stopped here: this member cannot start the "
+            "controller");
+    if (h->unlisted_gated_unit[0])
+        findings_add(f, FINDING_WARN, "unit", h->unlisted_gated_unit,
+                     "add it to controller_unit, or remove its zz-galera-lease.conf in /etc and /usr/lib",
+                     "it has our drop-in, but is not in controller_unit: it can start on the leader, and "
+                     "nothing stops it");
+    if (h->units_changed)
+        findings_add(
+            f, FINDING_FAIL, "unit", NULL,
+            FORMAT(REMEDY_SIZE, "systemctl restart galera-lease@%s", facts->config->name),
+            "controller_unit has changed since the sidecar started: it would not stop the new units");
+}
+
+void doctor_check_units(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_host *h = &facts->host;
+
+    for (size_t i = 0; i < h->unit_count; i++) {
+        const struct doctor_unit *u = &h->units[i];
+
+        check_active_without_lease(h, u, f);
+        if (needs_gate(facts) || !u->unloaded)
+            check_startable(facts, u, f);
+        if (!needs_gate(facts) || !u->unloaded) /* such a unit shows no drop-in */
+            check_autostart(facts, u, f);
+    }
+    if (needs_gate(facts) || h->units[0].gated)
+        check_shape(facts, f);
+    for (const struct trackable *t = h->tracked; t < h->tracked + h->tracked_count; t++)
+        if (t->process.reason[0])
+            findings_add(f,
+                         facts->config->health_url[0] ? FINDING_NOTE
+                         : t->hides_parts             ? FINDING_WARN
+                                                      : FINDING_WARN_EXIT_0,
+                         "unit", NULL, t->process.remedy, "%s", t->process.reason);
+}

@@ -1,0 +1,215 @@
+/* Reads the contents of the database: lease, members, tables, rights. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/check/collect.h"
+#include "cli/check/lease_facts.h"
+#include "database/blocking/blocking.h"
+#include "database/blocking/cluster.h"
+#include "database/blocking/report_read.h"
+#include "database/link/answer.h"
+#include "database/sql/drill.h"
+#include "database/sql/pulse.h"
+#include "database/sql/verb_sql.h"
+#include "util/cleanup.h"
+#include "util/strbuf.h"
+#include "util/utf8.h"
+
+/* A node that hangs in DDL on our tables shows nothing. The others show the stall that it causes. */
+static const struct doctor_node *choose_node(const struct doctor_facts *facts)
+{
+    const struct doctor_node *impaired = NULL, *blocked = NULL;
+
+    DOCTOR_FOREACH_NODE (n, facts) {
+        if (!doctor_node_usable(facts, n))
+            continue;
+        if (n->blocked)
+            blocked = blocked ?: n;
+        else if (n->freshness.stale_ms > 0 || n->catalog.schema_failure.text[0])
+            impaired = impaired ?: n;
+        else
+            return n;
+    }
+    return impaired ?: blocked;
+}
+
+static bool shows_schema(const struct doctor_catalog *c)
+{
+    return c->read && !c->schema_failure.text[0] && !c->schema.lacks_list;
+}
+
+static const struct schema_report *choose_schema(const struct doctor_facts *facts,
+                                                 const struct doctor_node *chosen)
+{
+    if (shows_schema(&chosen->catalog))
+        return &chosen->catalog.schema;
+    DOCTOR_FOREACH_NODE (n, facts)
+        if (doctor_node_usable(facts, n) && shows_schema(&n->catalog))
+            return &n->catalog.schema;
+    return NULL;
+}
+
+/* Call this after the reads of @part. */
+static void finish_part(struct blocking *db, struct doctor_database *d, enum doctor_part part)
+{
+    doctor_take_failure(db, &d->unknown[part]);
+}
+
+static void query_tables(struct blocking *db, struct doctor_database *d)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, TABLES_SQL);
+
+    if (!t)
+        return;
+    d->tables_read = true;
+    for (size_t i = 0; i < t->rows && d->table_count < DOCTOR_TABLES_MAX; i++) {
+        utf8_copy(d->tables[d->table_count].name, sizeof d->tables[0].name, table_text(t, i, 0));
+        utf8_copy(d->tables[d->table_count].engine, sizeof d->tables[0].engine, table_text(t, i, 1));
+        d->tables[d->table_count++].primary_key = strcmp(table_text(t, i, 2), "1") == 0;
+    }
+}
+
+static bool pulse_readable(struct blocking *db, const char *lease)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, PULSE_SQL, lease);
+
+    return t && table_cell(t, 0, 0);
+}
+
+static void query_protection(struct blocking *db, const char *lease, struct doctor_database *d)
+{
+    _cleanup_(table_freep) struct table *writers = NULL, *count = NULL;
+
+    if (blocking_dialect(db)->has_protected_tables)
+        writers = blocking_query_or_null(db, LEASE_WRITERS_SQL, lease);
+    d->protection.has_writers = writers && writers->rows > 0;
+    if (d->protection.has_writers)
+        count = blocking_query_or_null(db, UNACKED_TABLES_SQL, lease);
+    d->protection.counted = count && table_u64(count, 0, 0, &d->protection.unacked_tables);
+    finish_part(db, d, DOCTOR_PART_PROTECTION);
+}
+
+static void query_setup(struct blocking *db, const char *lease, struct doctor_database *d)
+{
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
+
+    selftest_record_read(db, &d->selftest);
+    finish_part(db, d, DOCTOR_PART_SELFTEST);
+    query_tables(db, d);
+    finish_part(db, d, DOCTOR_PART_SCHEMA);
+    cluster_read_accepted(db, accepted);
+    d->cluster_recorded = accepted[0] != '\0';
+    finish_part(db, d, DOCTOR_PART_CLUSTER);
+    d->pulse_readable = pulse_readable(db, lease);
+    finish_part(db, d, DOCTOR_PART_PULSE);
+}
+
+/* The watch has a time limit of its own, because it needs more than all the queries together. */
+static void watch_members(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
+{
+    const struct config *c = l->config;
+    uint64_t left_ns = blocking_time_left_ns(db);
+
+    blocking_set_timeout(db, left_ns + l->watch_ns);
+    d->freshness =
+        freshness_read_watched(db, c->name, &d->row, c->timing.ttl_ns / LEASE_NS_PER_MS, l->watch_ns);
+    blocking_set_timeout(db, left_ns);
+}
+
+/* Only this host's options are known, so another member's pass counts with any hooks. */
+static void query_fences(struct blocking *db, const struct config *c, struct doctor_database *d)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error;
+
+    if (!config_has_own_fence(c) && !config_has_own_check(c))
+        return;
+    t = blocking_query_or_null(db, DRILL_UNPROVEN_FENCES_SQL, c->name, c->member, config_fence_digest(c));
+    if (!t && blocking_failed_read(db, &error) == BLOCKING_OK) /* an older schema */
+        utf8_copy(d->unproven_fences, sizeof d->unproven_fences, c->member);
+    for (size_t i = 0; t && i < t->rows; i++)
+        strbuf_append_item(d->unproven_fences, sizeof d->unproven_fences, table_text(t, i, 0));
+}
+
+static void query_lease(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
+{
+    const char *lease = l->config->name;
+    struct blocking_error error = {0};
+    int r = blocking_read_lease(db, false, lease, &d->row, &d->lease_found, &error);
+
+    if (r == BLOCKING_MALFORMED || answer_permanent(error.error) || error.error == ER_NO_SUCH_USER) {
+        d->lease_error = error.error ? error.error : WORKER_ERROR_MALFORMED;
+        utf8_copy(d->lease_error_text, sizeof d->lease_error_text, error.text);
+    }
+    finish_part(db, d, DOCTOR_PART_LEASE);
+    d->lease_found = d->lease_found && r == BLOCKING_OK;
+    if (!d->lease_found)
+        return;
+    watch_members(db, l, d);
+    blocking_require_objects(db, true);
+    blocking_read_members(db, false, lease, &d->members, &d->member_count, &error);
+    blocking_require_objects(db, false);
+    query_fences(db, l->config, d);
+    finish_part(db, d, DOCTOR_PART_MEMBERS);
+    lease_facts_read(db, l->config, &d->row, &d->summary, &d->files);
+    finish_part(db, d, DOCTOR_PART_SUMMARY);
+}
+
+/* NULL: no endpoint is usable. */
+static struct blocking *connect_to(const struct doctor_node *n, const struct doctor_login *l,
+                                   struct doctor_failure *ret_failure)
+{
+    struct blocking *db = NULL;
+    struct blocking_config k;
+    struct blocking_error error = {0};
+
+    if (!n)
+        return NULL;
+    config_get_connection(l->config, n->endpoint, &k);
+    k.password = l->password;
+    k.limit_ns = l->limit_ns;
+    k.require_lease_support = false;
+    k.bulk = l->config->sync.count > 0;
+    k.lease = k.run_dir = NULL; /* it has just logged in there, and only reads */
+    int r = blocking_open(&k, &db, &error);
+
+    ret_failure->error = error.error;
+    if (r != BLOCKING_OK)
+        utf8_copy(ret_failure->text, DOCTOR_TEXT_MAX, r < 0 ? strerror(-r) : error.text);
+    return db;
+}
+
+static void query_database(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
+{
+    d->server = *blocking_facts(db);
+    query_setup(db, l->config->name, d);
+    blocking_keep_sightings(db, l->config->run_dir, lease_timing_heartbeat_ns(&l->config->timing),
+                            l->config->timing.renew_ns);
+    query_lease(db, l, d);
+    query_protection(db, l->config->name, d);
+}
+
+void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *facts)
+{
+    const struct doctor_node *n = choose_node(facts);
+    _cleanup_(blocking_closep) struct blocking *db =
+        connect_to(n, l, &facts->database.unknown[DOCTOR_PART_CONNECTION]);
+
+    if (db) {
+        facts->database.endpoint = n->endpoint;
+        facts->database.connected = true;
+        facts->database.schema = choose_schema(facts, n);
+        query_database(db, l, &facts->database);
+    }
+    doctor_collect_sync(db, facts);
+}
+
+void doctor_facts_deinit(struct doctor_facts *facts)
+{
+    free(facts->database.members);
+    free(facts->database.http_unreachable);
+    facts->database.http_unreachable = NULL;
+    facts->database.members = NULL;
+    facts->database.member_count = 0;
+}

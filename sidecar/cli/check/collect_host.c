@@ -1,0 +1,204 @@
+/* This host: what the sidecar wrote, the files it needs, the check hook. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "cli/check/collect.h"
+#include "cli/check/local_status.h"
+#include "cli/check/status_file.h"
+#include "config/running.h"
+#include "controller/hook/hook.h"
+#include "util/clocks.h"
+#include "util/executable.h"
+#include "util/fsio.h"
+#include "util/macro.h"
+#include "util/parse.h"
+#include "util/strbuf.h"
+#include "util/utf8.h"
+
+static void read_status(struct doctor_facts *facts)
+{
+    const struct config *c = facts->config;
+    const struct local_status s = local_status_running(c);
+    struct doctor_host *h = &facts->host;
+
+    h->sidecar_running = s.exists;
+    h->status_fresh = s.fresh;
+    h->status_age_s = s.age_s;
+    h->status_unknown = !s.exists && status_file_is_unreadable(c);
+    h->run_dir_full = status_file_disk_full(c->run_dir);
+    h->pid = s.pid;
+    if (c->origins[option_find("member") - option_rows].line == 0)
+        strcpy(h->running_member, s.member);
+    if (!s.fresh) /* the rest may have changed since */
+        return;
+    h->guardian_up = s.guardian_up;
+    h->regression = s.regression;
+    h->controller_starting = s.starting;
+    h->units_changed = s.names_units && strcmp(s.units, c->controller_unit) != 0;
+    utf8_copy(h->role, sizeof h->role, s.role);
+    utf8_copy(h->reason, sizeof h->reason, s.why_not);
+    utf8_copy(h->remedy, sizeof h->remedy, s.remedy);
+    utf8_copy(h->watchdog.reason, sizeof h->watchdog.reason, s.watchdog_fault);
+    utf8_copy(h->watchdog.remedy, sizeof h->watchdog.remedy, s.watchdog_remedy);
+    utf8_copy(h->health_error, sizeof h->health_error, s.health_error);
+    if (!config_running_compare(c, &h->changes)) /* then only a reload shows what has changed */
+        utf8_copy(h->changes.need_restart, sizeof h->changes.need_restart, s.waits_for_restart);
+}
+
+/* R13.5: the sidecar reports a copy only after some seconds. In other roles, a stop or an adoption is under
+ * way. */
+static void search_copies(struct doctor_facts *facts)
+{
+    const struct config *c = facts->config;
+    bool leads = strcmp(facts->host.role, "leader") == 0;
+    struct copy_search search = {c->run_dir, c->scripts.pid_file, c->scripts.run_as,
+                                 .may_be_untracked = leads && config_has_own_fence(c)};
+
+    if (!config_driver(c)->wraps_scripts || !(leads || strcmp(facts->host.role, "follower") == 0))
+        return;
+    int r = copies_search(&search, 0);
+
+    if (r < 0)
+        unreadable_note("/proc", -r);
+    facts->host.copies = search.found;
+    copies_deinit(&search);
+}
+
+/* The process hook records the path of its controller's log. */
+static void find_controller_log(const char *run_dir, char *buf, size_t size)
+{
+    char path[CONFIG_PATH_MAX + 16];
+    size_t length;
+
+    snprintf(path, sizeof path, "%s/process.log", run_dir);
+    if (fsio_read(path, buf, size, &length) == 0 && buf[0] == '/')
+        buf[strcspn(buf, "\n")] = '\0';
+    else
+        snprintf(buf, size, "%s/controller.log", run_dir);
+}
+
+/* Reads the last line of the controller's log (process hook only). */
+static void read_last_output(struct doctor_facts *facts)
+{
+    char text[4096];
+
+    find_controller_log(facts->config->run_dir, facts->host.log_path, sizeof facts->host.log_path);
+    int fd = open(facts->host.log_path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+
+    if (fd < 0)
+        return;
+    off_t size = lseek(fd, 0, SEEK_END), tail_size = (off_t)sizeof text - 1;
+    ssize_t n = pread(fd, text, sizeof text - 1, size > tail_size ? size - tail_size : 0);
+
+    close(fd);
+    while (n > 0 && (text[n - 1] == '\n' || text[n - 1] == '\r'))
+        n--;
+    text[n > 0 ? n : 0] = '\0';
+    const char *line = strrchr(text, '\n');
+
+    snprintf(facts->host.last_output, sizeof facts->host.last_output, "%s", line ? line + 1 : text);
+    utf8_sanitise(facts->host.last_output);
+}
+
+static void format_libexec_path(const struct doctor_facts *facts, const char *name, char *buf, size_t size)
+{
+    snprintf(buf, size, "%s/%s", config_libexec_dir(facts->config), name);
+}
+
+static void probe_executables(struct doctor_facts *facts)
+{
+    struct doctor_host *h = &facts->host;
+    char path[CONFIG_PATH_MAX + 32];
+
+    snprintf(h->libexec_dir, sizeof h->libexec_dir, "%s", config_libexec_dir(facts->config));
+    format_libexec_path(facts, "galera-lease-guardian", path, sizeof path);
+    h->guardian_executable = fsio_exists(path) && access(path, X_OK) == 0;
+    format_libexec_path(facts, "galera-lease-launch", path, sizeof path);
+    h->launcher_executable = fsio_exists(path) && access(path, X_OK) == 0;
+}
+
+/* The sidecar writes to state_dir before each start of the controller, and creates it if it is missing. */
+static void probe_state_dir(struct doctor_facts *facts)
+{
+    struct statvfs v;
+
+    facts->host.state_dir_full = status_file_disk_full(facts->config->state_dir);
+    facts->host.state_dir_read_only =
+        statvfs(facts->config->state_dir, &v) == 0 && (v.f_flag & ST_RDONLY) != 0;
+}
+
+/* systemd sets this name at boot. Without one, or with localhost, the network may name the host. */
+static void read_boot_name(struct doctor_host *h)
+{
+    char text[4096], *rest = text;
+
+    if (!h->running_member[0] || !h->service_state[0] ||
+        fsio_read("/etc/hostname", text, sizeof text, NULL) < 0)
+        return;
+    for (char *line; !h->boot_member[0] && (line = strsep(&rest, "\n"));) {
+        line += strspn(line, " \t");
+        line[strcspn(line, " \t\r")] = '\0';
+        if (parse_name_valid(line) && !starts_with(line, "localhost"))
+            utf8_copy(h->boot_member, sizeof h->boot_member, line);
+    }
+}
+
+void doctor_collect_host(struct doctor_facts *facts)
+{
+    read_status(facts);
+    search_copies(facts);
+    facts->host.old_build = facts->host.status_fresh && executable_replaced(facts->host.pid);
+    read_last_output(facts);
+    probe_executables(facts);
+    probe_state_dir(facts);
+    doctor_collect_units(facts);
+    doctor_collect_other_units(facts);
+    read_boot_name(&facts->host);
+    config_watchdog_probe(facts->config, &facts->host.next_watchdog);
+}
+
+/* ---- the check hook ---- */
+
+static void keep_first_line(void *userdata, const char *line)
+{
+    char *text = userdata;
+
+    if (text[0] == '\0')
+        snprintf(text, DOCTOR_TEXT_MAX, "%s", line);
+}
+
+void doctor_collect_check_hook(struct doctor_facts *facts)
+{
+    const struct config *c = facts->config;
+    struct doctor_host *h = &facts->host;
+    char launcher[CONFIG_PATH_MAX + 32], line[DOCTOR_TEXT_MAX] = "";
+    struct hook_facts hook_facts = config_hook_facts(c);
+    struct hook_spec spec = {.kind = HOOK_CHECK,
+                             .path = c->check,
+                             .launcher = launcher,
+                             .page_fd = -1,
+                             .budget_ns = c->timing.check_budget_ns};
+    uint64_t start_ns = clocks_boot_ns();
+    struct hook_run run;
+
+    hook_facts.role = h->role;
+    hook_facts.reason = "doctor";
+    format_libexec_path(facts, "galera-lease-launch", launcher, sizeof launcher);
+    enum hook_outcome outcome = hook_run_blocking_into(&run, &spec, &hook_facts, keep_first_line, line);
+
+    h->check_elapsed_ns = clocks_boot_ns() - start_ns;
+    h->check = outcome == HOOK_OK        ? DOCTOR_HOOK_RUNNING
+               : outcome == HOOK_STOPPED ? DOCTOR_HOOK_STOPPED
+                                         : DOCTOR_HOOK_UNHEALTHY;
+    if (outcome == HOOK_TIMED_OUT)
+        snprintf(h->check_error, sizeof h->check_error, "no answer within check_budget");
+    else if (outcome == HOOK_NOT_RUN)
+        snprintf(h->check_error, sizeof h->check_error, "no answer, because it cannot be run");
+    else if (h->check == DOCTOR_HOOK_UNHEALTHY)
+        snprintf(h->check_error, sizeof h->check_error, "exit code %d%s%s", run.code,
+                 line[0] ? ": " : ", and no output", line);
+}

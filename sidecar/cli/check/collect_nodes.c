@@ -1,0 +1,357 @@
+/* Queries every endpoint: settings, state, catalog, and two readings of its clock and its component. */
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "cli/check/collect.h"
+#include "database/blocking/blocking.h"
+#include "database/blocking/report_read.h"
+#include "database/link/remedy.h"
+#include "database/link/resolver.h"
+#include "database/schema/schema.h"
+#include "database/sql/node_sql.h"
+#include "database/sql/pulse.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/thread.h"
+#include "util/utf8.h"
+
+/* Between two readings of a clock. With a round trip of 1 ms its rate is known to 0.35 %. */
+#define CLOCK_SAMPLE_GAP_NS (600 * LEASE_NS_PER_MS)
+
+/* Serialises the test writes to one server. In parallel, two could pass database/link/admission.h and then
+ * hang. */
+struct server_mutex {
+    _Atomic uint64_t instance; /* 0: unused */
+    pthread_mutex_t lock;
+};
+
+struct node_probe {
+    struct server_mutex *mutexes; /* shared; as many as there are endpoints */
+    const struct doctor_login *login;
+    struct doctor_node *node;
+    struct thread thread;
+    bool thread_started;
+};
+
+static const char *find_lookup_error(const char *text)
+{
+    struct endpoint endpoint = {0};
+
+    endpoint_parse(text, &endpoint);
+    return resolver_is_waiting(endpoint.host, true) ? RESOLVER_SILENT_TEXT : resolver_failure(endpoint.host);
+}
+
+static void keep_first_failure(struct doctor_failure *failure, const struct blocking_error *error)
+{
+    if (failure->text[0])
+        return;
+    failure->error = error->error;
+    utf8_copy(failure->text, sizeof failure->text, error->text);
+}
+
+void doctor_take_failure(struct blocking *db, struct doctor_failure *ret)
+{
+    struct blocking_error error;
+
+    if (blocking_take_failed_read(db, &error) != BLOCKING_OK)
+        keep_first_failure(ret, &error);
+}
+
+static void query_text(struct blocking *db, const char *sql, char *buf, size_t size)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "%s", sql);
+
+    utf8_copy(buf, size, table_text(t, 0, 0));
+}
+
+static void query_values(struct blocking *db, struct doctor_node *n, const char *sql)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "%s", sql);
+
+    if (!t || t->columns != 2)
+        return;
+    for (size_t i = 0; i < t->rows && n->value_count < DOCTOR_VALUES_MAX; i++) {
+        utf8_copy(n->values[n->value_count].name, sizeof n->values[0].name, table_text(t, i, 0));
+        utf8_copy(n->values[n->value_count].text, sizeof n->values[0].text, table_text(t, i, 1));
+        n->value_count++;
+    }
+}
+
+static void query_provider_options(struct blocking *db, struct doctor_node *n)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, NODE_PROVIDER_OPTIONS_SQL);
+
+    if (!t || t->rows != 1 || t->columns != 2)
+        return;
+    utf8_copy(n->provider_options, sizeof n->provider_options, table_text(t, 0, 0));
+    utf8_copy(n->provider_options + strlen(n->provider_options),
+              sizeof n->provider_options - strlen(n->provider_options), table_text(t, 0, 1));
+}
+
+/* Reads the view once. It is not steady if a condition is not met or the query fails. */
+static struct doctor_component_view query_view(struct blocking *db)
+{
+    struct doctor_component_view v = {.from_ns = clocks_boot_ns()};
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, NODE_VIEW_SQL);
+    bool primary = false, synced = false, empty = false;
+
+    if (!t)
+        return v;
+    for (size_t i = 0; i < t->rows; i++) {
+        const char *name = table_text(t, i, 0), *text = table_text(t, i, 1);
+
+        primary = primary || (strcasecmp(name, "wsrep_cluster_status") == 0 && strcmp(text, "Primary") == 0);
+        synced =
+            synced || (strcasecmp(name, "wsrep_local_state_comment") == 0 && strcmp(text, "Synced") == 0);
+        empty = empty || (strcasecmp(name, "wsrep_local_recv_queue") == 0 && strcmp(text, "0") == 0);
+        if (strcasecmp(name, "wsrep_cluster_conf_id") == 0)
+            table_u64(t, i, 1, &v.conf_id);
+        if (strcasecmp(name, "wsrep_cluster_size") == 0)
+            table_u64(t, i, 1, &v.size);
+    }
+    v.steady = primary && synced && empty;
+    v.to_ns = clocks_boot_ns();
+    return v;
+}
+
+static struct doctor_component_view merge_views(const struct doctor_component_view *first,
+                                                const struct doctor_component_view *second)
+{
+    return (struct doctor_component_view){.steady = first->steady && second->steady &&
+                                                    first->conf_id == second->conf_id &&
+                                                    first->size == second->size,
+                                          .conf_id = first->conf_id,
+                                          .size = first->size,
+                                          .from_ns = first->to_ns,
+                                          .to_ns = second->from_ns};
+}
+
+static void query_clock(struct blocking *db, struct doctor_node *n)
+{
+    struct doctor_clock_sample s = {.before_ns = clocks_boot_ns(), .wall_us = (int64_t)clocks_wall_us()};
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, NODE_CLOCK_SQL);
+    uint64_t us;
+
+    s.after_ns = clocks_boot_ns();
+    if (!t || !table_u64(t, 0, 0, &us))
+        return;
+    s.wall_us += (int64_t)(s.after_ns - s.before_ns) / 2000;
+    s.server_us = (int64_t)us;
+    n->samples[n->sample_count++] = s;
+}
+
+/* Unless @as_sidecar, accepts any node that allows a login, even without a quorum. */
+static int open_node(const struct doctor_login *l, const struct doctor_node *n, bool as_sidecar,
+                     struct blocking **ret, struct blocking_error *ret_error)
+{
+    struct blocking_config k;
+
+    config_get_connection(l->config, n->endpoint, &k);
+    k.password = l->password;
+    k.limit_ns = l->limit_ns;
+    k.require_lease_support = as_sidecar;
+    k.dirty_reads = !as_sidecar;
+    return blocking_open(&k, ret, ret_error);
+}
+
+/* Tests only writable nodes: a node without a quorum would block. */
+static void probe_replication(const struct doctor_login *l, struct doctor_node *n)
+{
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct blocking_error error = {0};
+
+    if (!n->server.galera || !n->server.primary || !n->server.synced || !n->server.writable)
+        return;
+    if (open_node(l, n, true, &db, &error) == BLOCKING_OK)
+        while (blocking_check_replication(db, l->limit_ns / 4, &error) == BLOCKING_FAILED &&
+               error.error == ER_LOCK_DEADLOCK) {
+        }
+    if (error.error != WORKER_ERROR_NOT_REPLICATED && error.error != WORKER_ERROR_ENGINE &&
+        error.error != WORKER_ERROR_OTHER_CLUSTER && !remedy_for(error.error)) {
+        if (error.error != 0)
+            keep_first_failure(&n->unknown, &error);
+        return;
+    }
+    n->unusable_error = error.error;
+    snprintf(n->unusable_reason, sizeof n->unusable_reason, "%s", error.text);
+}
+
+static pthread_mutex_t *find_or_assign_mutex(struct server_mutex *mutex, uint64_t instance)
+{
+    for (;; mutex++) {
+        uint64_t found = 0;
+
+        if (atomic_compare_exchange_strong(&mutex->instance, &found, instance) || found == instance)
+            return &mutex->lock;
+    }
+}
+
+/* The leader's survey. It changes nothing. */
+static void probe_pulse(struct blocking *db, const char *lease, struct doctor_node *n)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error = {0};
+    char sql[WORKER_SQL_MAX];
+
+    if (pulse_statement(sql, sizeof sql, lease, NULL) < 0)
+        return;
+    if (blocking_query(db, false, sql, &t, &error) != BLOCKING_OK &&
+        (answer_disconnected(error.error) || answer_interrupted(error.error))) {
+        keep_first_failure(&n->unknown, &error);
+        return;
+    }
+    n->pulse_refused = !pulse_decode(t).ok;
+    n->pulse_error = error.error;
+    snprintf(n->pulse_error_text, sizeof n->pulse_error_text, "%s", error.text);
+}
+
+static void read_stall_facts(struct blocking *db, const struct config *c, struct doctor_node *n)
+{
+    struct blocking_error error;
+    struct lease_row row;
+    bool found = false;
+
+    blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing), c->timing.renew_ns);
+    if (blocking_read_lease(db, false, c->name, &row, &found, &error) != BLOCKING_OK || !found)
+        return;
+    n->freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
+    if (c->stall_timeout_ns != 0 && blocking_dialect(db)->has_pulses)
+        probe_pulse(db, c->name, n);
+}
+
+static void read_grants(struct blocking *db, struct doctor_catalog *c)
+{
+    _cleanup_(table_freep) struct table *grants = blocking_query_or_null(db, NODE_GRANTS_SQL);
+
+    c->granted = schema_granted_parts(blocking_facts(db)->server, grants);
+    query_text(db, NODE_ROLE_SQL, c->role, sizeof c->role);
+    for (size_t i = 0; grants && i < grants->rows && c->grant_count < DOCTOR_GRANTS_MAX; i++)
+        if (!strstr(table_text(grants, i, 0), "`galera_lease`.`pulse_"))
+            utf8_copy(c->grants[c->grant_count++], DOCTOR_GRANT_TEXT_MAX, table_text(grants, i, 0));
+}
+
+static void read_catalog(struct blocking *db, struct doctor_node *n)
+{
+    struct doctor_catalog *c = &n->catalog;
+
+    c->read =
+        n->server.schema <= SCHEMA_VERSION && (!n->server.galera || (n->server.primary && n->server.synced));
+    if (!c->read || n->server.schema == WORKER_SCHEMA_NONE)
+        return;
+    read_grants(db, c);
+    doctor_take_failure(db, &c->grants_failure);
+    schema_report_read(db, &c->schema);
+    doctor_take_failure(db, &c->schema_failure);
+}
+
+static void probe_catalog(void *userdata)
+{
+    const struct node_probe *p = userdata;
+    struct doctor_node *n = p->node;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error = {0};
+    struct blocking_config k;
+
+    config_get_connection(p->login->config, n->endpoint, &k);
+    k.password = p->login->password;
+    k.limit_ns = p->login->limit_ns;
+    k.require_lease_support = false;
+    k.lease = k.run_dir = NULL; /* a refused login must not make the sidecar back off */
+    n->reached = blocking_open(&k, &db, &error) == BLOCKING_OK &&
+                 blocking_query(db, true, NODE_CATCH_UP_SQL, &t, &error) == BLOCKING_OK;
+    n->error = error.error;
+    utf8_copy(n->error_text, sizeof n->error_text, error.text);
+    if (!n->reached)
+        return;
+    n->server = *blocking_facts(db);
+    query_values(db, n, NODE_SETTINGS_SQL);
+    doctor_take_failure(db, &n->unknown);
+    read_catalog(db, n);
+}
+
+static void probe_node(void *userdata)
+{
+    struct node_probe *p = userdata;
+    struct doctor_node *n = p->node;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    uint64_t pause_ns =
+        p->login->limit_ns / 4 < CLOCK_SAMPLE_GAP_NS ? p->login->limit_ns / 4 : CLOCK_SAMPLE_GAP_NS;
+
+    struct blocking_error error = {0};
+    int r = open_node(p->login, n, false, &db, &error);
+
+    n->error = error.error;
+    snprintf(n->error_text, sizeof n->error_text, "%s", error.text);
+    if (r != BLOCKING_OK)
+        return;
+    n->reached = true;
+    n->server = *blocking_facts(db);
+    query_clock(db, n);
+    struct doctor_component_view first = query_view(db);
+
+    query_values(db, n, NODE_SETTINGS_SQL);
+    query_text(db, NODE_INIT_CONNECT_SQL, n->init_connect, sizeof n->init_connect);
+    query_values(db, n, NODE_STATUS_SQL);
+    query_values(db, n, NODE_CERTIFICATE_END_SQL);
+    if (blocking_dialect(db)->has_wsrep)
+        query_provider_options(db, n);
+    clocks_sleep(pause_ns);
+    if (n->sample_count == 1)
+        query_clock(db, n);
+    struct doctor_component_view second = query_view(db);
+
+    n->view = merge_views(&first, &second);
+    if (n->server.primary)
+        read_stall_facts(db, p->login->config, n);
+    if (blocking_take_failed_read(db, &error) != BLOCKING_OK && (n->server.primary || !error.non_primary))
+        keep_first_failure(&n->unknown, &error);
+    n->blocked = n->unknown.text[0] && (error.error == ER_LOCK_WAIT_TIMEOUT ||
+                                        error.error == ER_STATEMENT_TIMEOUT || error.error == CR_SERVER_LOST);
+    if (!n->blocked)
+        read_catalog(db, n);
+    db = blocking_close(db); /* one connection at a time */
+    n->lookup_error = find_lookup_error(n->endpoint);
+    if (n->freshness.stale_ms > 0)
+        return; /* the test write would only hang */
+    pthread_mutex_t *lock = find_or_assign_mutex(p->mutexes, n->server.instance);
+
+    pthread_mutex_lock(lock);
+    probe_replication(p->login, n);
+    pthread_mutex_unlock(lock);
+}
+
+static void probe_all(const struct doctor_login *l, struct doctor_facts *facts, void (*probe)(void *))
+{
+    struct node_probe node_probe[CONFIG_ENDPOINTS_MAX];
+    struct server_mutex mutexes[CONFIG_ENDPOINTS_MAX];
+
+    for (size_t i = 0; i < CONFIG_ENDPOINTS_MAX; i++)
+        mutexes[i] = (struct server_mutex){.lock = PTHREAD_MUTEX_INITIALIZER};
+    facts->node_count = l->config->endpoint_count;
+    for (size_t i = 0; i < facts->node_count; i++) {
+        facts->nodes[i].endpoint = l->config->endpoints[i];
+        node_probe[i] = (struct node_probe){.mutexes = mutexes, .login = l, .node = &facts->nodes[i]};
+        node_probe[i].thread_started =
+            thread_start(&node_probe[i].thread, probe, &node_probe[i], THREAD_DEFAULT_STACK) == 0;
+        if (!node_probe[i].thread_started)
+            probe(&node_probe[i]);
+    }
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (node_probe[i].thread_started)
+            thread_stop_and_join(&node_probe[i].thread, THREAD_FOREVER);
+}
+
+void doctor_collect_nodes(const struct doctor_login *l, struct doctor_facts *facts)
+{
+    probe_all(l, facts, probe_node);
+}
+
+void doctor_collect_catalogs(const struct doctor_login *l, struct doctor_facts *facts)
+{
+    probe_all(l, facts, probe_catalog);
+}

@@ -1,0 +1,135 @@
+/* File sync: this host's key and paths, and what the key opens in the database. */
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cli/check/collect.h"
+#include "config/sync.h"
+#include "optional/files/disk/database.h"
+#include "optional/files/local.h"
+#include "optional/files/store.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+#include "util/strbuf.h"
+#include "util/utf8.h"
+
+static bool is_configured(const struct config *c, const char *path)
+{
+    for (size_t i = 0; i < c->sync.count; i++)
+        if (strcmp(c->sync.text[i], path) == 0)
+            return true;
+    return false;
+}
+
+static void append_path(char list[DOCTOR_TEXT_MAX], const char *path)
+{
+    strbuf_append_item(list, DOCTOR_TEXT_MAX, path);
+}
+
+static enum sync_result collect_access(struct store *store, const struct config *c,
+                                       const struct manifest *head, struct review *ret,
+                                       struct problem *problem)
+{
+    static struct config_sync settings;
+    char old_reader[LEASE_NAME_MAX + 1];
+    enum sync_result r = store_find_old_reader(store, old_reader, problem);
+
+    config_get_sync(c, &settings);
+    review_access(&settings.disk, head, old_reader, ret);
+    return r;
+}
+
+/* Reads the list of the files, and none of their contents. The workers report a damaged list. */
+static enum sync_result compare_paths(struct store *store, const struct config *c, struct doctor_sync *s,
+                                      struct problem *problem)
+{
+    const struct chunk_source source = store_source(store);
+    _cleanup_(manifest_deinit) struct manifest head = {0};
+    enum sync_result r = manifest_load(&store->stored.head.root, &source, NULL, &head, problem);
+
+    if (r != SYNC_OK)
+        return r == SYNC_DAMAGED ? SYNC_OK : r;
+    for (size_t i = 0; i < c->sync.count; i++)
+        if (!manifest_has_path(&head, c->sync.text[i]))
+            append_path(s->unstored_paths, c->sync.text[i]);
+    for (size_t i = 0; i < head.path_count; i++)
+        if (!is_configured(c, head.paths[i]))
+            append_path(s->unconfigured_paths, head.paths[i]);
+    return collect_access(store, c, &head, &s->access, problem);
+}
+
+static void read_head(struct store *store, struct doctor_facts *facts)
+{
+    struct problem problem;
+    enum sync_result r = store_read(store, false, &problem);
+
+    if (r == SYNC_OK)
+        facts->sync.head = store->stored.state;
+    if (facts->sync.head == SYNC_HEAD_VALID)
+        r = compare_paths(store, facts->config, &facts->sync, &problem);
+    if (r != SYNC_OK)
+        utf8_copy(facts->database.unknown[DOCTOR_PART_HEAD].text, DOCTOR_TEXT_MAX, problem.reason);
+}
+
+/* One database may need several changes. */
+static void add_hazard(void *userdata, const struct disk_hazard *h)
+{
+    static const char *const formats[] = {[DISK_ADD_PATH] = "--sync %s",
+                                          [DISK_REMOVE_PATH] = "remove \"%s\" from sync",
+                                          [DISK_ADD_EXCLUDE] = "add \"%s\" to sync_exclude",
+                                          [DISK_REMOVE_EXCLUDE] = "remove \"%s\" from sync_exclude"};
+    struct doctor_sync *s = userdata;
+    struct doctor_hazard found = {.adds_path = h->remedy == DISK_ADD_PATH};
+    struct doctor_hazard *last = s->hazard_count > 0 ? &s->hazards[s->hazard_count - 1] : NULL;
+
+    if (h->is_link) /* only the owner's links count, and the report has those */
+        return;
+    utf8_copy(found.reason, sizeof found.reason, h->reason);
+    snprintf(found.changes, sizeof found.changes, formats[h->remedy],
+             found.adds_path ? SHELL_PATH(h->value) : h->value);
+    utf8_sanitise(found.changes);
+    if (!last || strcmp(last->reason, found.reason) != 0) {
+        if (s->hazard_count < DOCTOR_HAZARDS_MAX)
+            s->hazards[s->hazard_count++] = found;
+    } else if (!strstr(last->changes, found.changes)) {
+        strbuf_append_or_cut(last->changes, sizeof last->changes, "%s%s", found.adds_path ? " " : ", and ",
+                             found.changes);
+    }
+}
+
+static void read_disk(const struct config *c, struct doctor_sync *s)
+{
+    static struct config_sync settings;
+    struct sync_seed seed;
+
+    config_get_sync(c, &settings);
+    disk_find_hazards(&settings.disk, add_hazard, s, &s->search_problem);
+    if (geteuid() == 0 || access(settings.directory, X_OK) == 0 || errno != EACCES)
+        local_load_seed(c->state_dir, &seed, &s->seed_problem);
+}
+
+static void read_stored(struct blocking *db, struct doctor_facts *facts)
+{
+    const struct config *c = facts->config;
+    struct doctor_sync *s = &facts->sync;
+    struct seal_key key;
+    struct store store = {.db = db, .lease = c->name, .member = c->member, .key = &key};
+
+    config_sync_key_file(c, s->key_file);
+    s->key_forbidden = geteuid() != 0 && access(s->key_file, R_OK) < 0 && errno == EACCES;
+    if (s->key_forbidden || local_load_key(s->key_file, c->name, &key, &s->key_problem) != SYNC_OK)
+        return;
+    store.limit_ns = db ? blocking_time_left_ns(db) / 2 : 0;
+    if (db && facts->database.files.mode == SYNC_MODE_ON)
+        read_head(&store, facts);
+    store_deinit(&store);
+    explicit_bzero(&key, sizeof key);
+}
+
+void doctor_collect_sync(struct blocking *db, struct doctor_facts *facts)
+{
+    if (facts->config->sync.count == 0)
+        return;
+    read_stored(db, facts);
+    read_disk(facts->config, &facts->sync);
+}

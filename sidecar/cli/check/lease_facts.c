@@ -1,0 +1,108 @@
+#include "cli/check/lease_facts.h"
+
+#include "cli/check/local_status.h"
+#include "config/sync.h"
+#include "database/blocking/report_read.h"
+#include "database/sql/sync_sql.h"
+#include "database/sql/verb_sql.h"
+#include "optional/files/busiest.h"
+#include "optional/files/local.h"
+#include "util/cleanup.h"
+#include "util/utf8.h"
+
+static void read_renewal_and_hold(struct blocking *db, const char *lease, struct lease_summary *s)
+{
+    enum { UNRENEWED_MS, HOLD };
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, RENEWAL_SQL, lease, lease, lease);
+
+    table_u64(t, 0, UNRENEWED_MS, &s->unrenewed_ms);
+    s->unrenewed_ms = sightings_lease_age_ms(blocking_sightings(db), s->unrenewed_ms);
+    rows_hold_decode(t, HOLD, &s->hold);
+}
+
+static void read_bar(struct blocking *db, const char *lease, struct lease_summary *s)
+{
+    enum { STOPPED_AT, STOPPED_BY, STOP_REASON, RETIRED_AT };
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, STOP_SQL, lease);
+
+    utf8_copy(s->stopped_at, sizeof s->stopped_at, table_text(t, 0, STOPPED_AT));
+    utf8_copy(s->stopped_by, sizeof s->stopped_by, table_text(t, 0, STOPPED_BY));
+    utf8_copy(s->stop_reason, sizeof s->stop_reason, table_text(t, 0, STOP_REASON));
+    utf8_copy(s->retired_at, sizeof s->retired_at, table_text(t, 0, RETIRED_AT));
+}
+
+/* What a fresh status says replaces this member's row: a worker that hangs or fails cannot update that. */
+static void update_own_sync(const struct config *c, struct sync_summary *summary)
+{
+    const struct local_sync sync = local_status_fresh(c).sync;
+    struct sync_member own = {.unstored = sync.changes_wait, .unstored_ms = sync.unstored_ms};
+
+    if (!sync.runs)
+        return;
+    utf8_copy(own.name, sizeof own.name, c->member);
+    utf8_copy(own.remedy, sizeof own.remedy, sync.problem.remedy);
+    if (own.remedy[0]) /* else it passes by itself */
+        utf8_copy(own.problem, sizeof own.problem, sync.problem.reason);
+    sync_summary_set_member(summary, &own);
+}
+
+/* Only a user who may read the key learns the name. */
+static void read_busiest_file(struct blocking *db, const struct config *c, struct sync_summary *summary)
+{
+    static struct config_sync options;
+    struct problem ignored;
+    struct busiest busiest;
+    struct seal_key key;
+
+    if (c->sync.count == 0 || summary->mode != SYNC_MODE_ON || !summary->usage.known)
+        return;
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, SYNC_BUSIEST_SQL, c->name);
+    const struct table_cell *cell = table_cell(t, 0, 0);
+
+    config_get_sync(c, &options);
+    if (!cell || local_load_key(options.key_file, c->name, &key, &ignored) != SYNC_OK)
+        return;
+    busiest_open(&key, cell->data, cell->size, &busiest);
+    explicit_bzero(&key, sizeof key);
+    utf8_copy(summary->busiest, sizeof summary->busiest, busiest.first.path);
+}
+
+void lease_facts_read_sync(struct blocking *db, const struct config *c, struct sync_summary *files)
+{
+    sync_summary_read(db, c->name, files);
+    read_busiest_file(db, c, files);
+    update_own_sync(c, files);
+}
+
+/* The history comes last: a lock on it must not use up the time of the other reads. */
+void lease_facts_read(struct blocking *db, const struct config *c, const struct lease_row *row,
+                      struct lease_summary *summary, struct sync_summary *files)
+{
+    struct blocking_error error;
+
+    *summary = (struct lease_summary){0};
+    memset(files, 0, sizeof *files);
+    if (row->syncs || c->sync.count > 0)
+        lease_facts_read_sync(db, c, files);
+    blocking_require_objects(db, true);
+    read_renewal_and_hold(db, c->name, summary);
+    if (rows_lease_is_barred(row))
+        read_bar(db, c->name, summary);
+    _cleanup_(table_freep) struct table *alarms = blocking_query_or_null(db, OPEN_ALARM_KINDS_SQL, c->name);
+
+    open_alarms_decode(alarms, &summary->alarms);
+    blocking_read_crash_loop(db, c->name, crash_loop_window(&c->timing, c->restart_window_ns),
+                             &summary->crash_loop, &error);
+    blocking_require_objects(db, false);
+}
+
+void lease_facts_add_host(struct lease_facts *facts, const struct config *c, struct local_sidecar local)
+{
+    facts->lease = c->name;
+    facts->failover_ms = lease_timing_failover_ns(&c->timing) / LEASE_NS_PER_MS;
+    facts->local.member = c->member;
+    facts->local.runs = local.runs;
+    facts->local.leads = strcmp(local.role, lease_role_name(LEASE_LEADER)) == 0;
+    facts->local.reason = local.reason[0] ? local.reason : NULL;
+    facts->local.remedy = local.remedy[0] ? local.remedy : NULL;
+}

@@ -1,0 +1,126 @@
+#include "cli/check/local_status.h"
+
+#include "cli/check/status_file.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+#include "util/utf8.h"
+
+#define COPY_TEXT(array, object, key) utf8_copy(array, sizeof(array), status_file_text(object, key))
+
+static long long number_of(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+static bool is_true(const json_t *object, const char *key)
+{
+    return json_is_true(json_object_get(object, key));
+}
+
+static void decode_sync(const json_t *sync, struct local_sync *ret)
+{
+    const json_t *push = json_object_get(sync, "last_push");
+
+    *ret = (struct local_sync){.runs = sync != NULL,
+                               .owner = is_true(sync, "owner"),
+                               .withheld = is_true(sync, "withheld"),
+                               .missed_flush = is_true(sync, "missed_flush"),
+                               .push_ok = is_true(push, "ok"),
+                               .stored = strcmp(status_file_text(sync, "state"), "stored") == 0,
+                               .unstored = strcmp(status_file_text(sync, "state"), "unstored") == 0,
+                               .changes_wait = json_is_integer(json_object_get(sync, "unstored_ms")),
+                               .unstored_ms = (uint64_t)number_of(sync, "unstored_ms"),
+                               .snapshot = (uint64_t)number_of(sync, "snapshot"),
+                               .done_bytes = (uint64_t)number_of(sync, "done_bytes"),
+                               .total_bytes = (uint64_t)number_of(sync, "total_bytes"),
+                               .push_ns = (uint64_t)number_of(push, "boot_ns")};
+    COPY_TEXT(ret->problem.reason, sync, "problem");
+    COPY_TEXT(ret->problem.remedy, sync, "remedy");
+}
+
+static void decode_floating_ips(const json_t *ips, struct view_floating_ips *ret)
+{
+    const json_t *list = json_object_get(ips, "addresses");
+
+    ret->count = min_u64(json_array_size(list), ARRAY_SIZE(ret->list));
+    for (size_t i = 0; i < ret->count; i++) {
+        COPY_TEXT(ret->list[i].address, json_array_get(list, i), "address");
+        COPY_TEXT(ret->list[i].interface, json_array_get(list, i), "interface");
+        ret->list[i].present = is_true(json_array_get(list, i), "present");
+    }
+    COPY_TEXT(ret->problem, ips, "problem");
+    COPY_TEXT(ret->remedy, ips, "remedy");
+}
+
+static void decode_reload(const json_t *reload, struct local_status *ret)
+{
+    const json_t *names = json_object_get(reload, "waits_for_restart");
+
+    COPY_TEXT(ret->reload_error, reload, "mistake");
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (json_is_string(json_array_get(names, i)))
+            strbuf_append_item(ret->waits_for_restart, sizeof ret->waits_for_restart,
+                               json_string_value(json_array_get(names, i)));
+    utf8_sanitise(ret->waits_for_restart);
+}
+
+static struct local_status decode(const json_t *json)
+{
+    const json_t *adoption = json_object_get(json, "adoption"), *health = json_object_get(json, "health_url");
+    struct local_status s = {.exists = json != NULL,
+                             .pid = number_of(json, "pid"),
+                             .epoch = number_of(json, "epoch"),
+                             .guardian_up = is_true(json, "guardian"),
+                             .regression = is_true(json, "regression"),
+                             .starting = is_true(json, "starting"),
+                             .name_pending = json_is_false(json_object_get(json, "name_confirmed")),
+                             .names_units = json_is_string(json_object_get(json, "units")),
+                             .adoption = {.asked = adoption != NULL,
+                                          .done = is_true(adoption, "done"),
+                                          .restarted = is_true(adoption, "restarted"),
+                                          .stopped = is_true(adoption, "stopped"),
+                                          .watch_left_ms = number_of(adoption, "watch_left_ms")}};
+
+    COPY_TEXT(s.role, json, "role");
+    COPY_TEXT(s.member, json, "member");
+    COPY_TEXT(s.holder, json, "holder");
+    COPY_TEXT(s.why_not, json, "why_not_leader");
+    COPY_TEXT(s.remedy, json, "action");
+    COPY_TEXT(s.forced_stop, json, "forced_stop");
+    COPY_TEXT(s.units, json, "units");
+    COPY_TEXT(s.adoption.refusal, adoption, "refusal");
+    COPY_TEXT(s.watchdog_fault, json_object_get(json, "watchdog"), "fault");
+    COPY_TEXT(s.watchdog_remedy, json_object_get(json, "watchdog"), "advice");
+    if (strcmp(status_file_text(health, "state"), "unhealthy") == 0)
+        COPY_TEXT(s.health_error, health, "why");
+    decode_reload(json_object_get(json, "reload"), &s);
+    decode_floating_ips(json_object_get(json, "floating_ip"), &s.floating_ips);
+    decode_sync(json_object_get(json, "sync"), &s.sync);
+    return s;
+}
+
+struct local_status local_status_running(const struct config *config)
+{
+    long long age_s = 0;
+    bool fresh = false;
+    json_auto_t *json = status_file_read(config, &age_s, &fresh);
+    struct local_status status = decode(json);
+
+    status.age_s = age_s;
+    status.fresh = fresh;
+    return status;
+}
+
+struct local_status local_status_fresh(const struct config *config)
+{
+    const struct local_status status = local_status_running(config);
+
+    return status.fresh ? status : (struct local_status){0};
+}
+
+struct local_status local_status_last(const struct config *config)
+{
+    json_auto_t *json = status_file_read_any(config);
+
+    return decode(json);
+}

@@ -1,0 +1,349 @@
+#include "controller/guardian/supervise.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "controller/proc/cgroup.h"
+#include "controller/proc/child.h"
+#include "controller/proc/pidref.h"
+#include "controller/proc/priority.h"
+#include "controller/proc/tree.h"
+#include "controller/process.h"
+#include "util/cleanup.h"
+#include "util/compat.h"
+#include "util/macro.h"
+
+#define FAILURE_COUNTS_NS (10 * NS_PER_S)
+#define READ_SIZE         4096
+#define PIPE_SIZE         65536 /* unless the controller has changed it */
+
+struct supervisor {
+    const char *run_dir;
+    pid_t hook_pid;
+    uint64_t main_pidref; /* controller/process.h; 0: none */
+    bool main_died;
+    struct {
+        uint64_t pidref, until_ns;
+        int status;
+    } failure; /* of the oldest child that has failed lately */
+    int record_fd, report_fd, standby_fd, signal_fd;
+    int output_fd; /* what the hook and all below it print */
+    struct child_report report;
+    bool exit_reported;
+    char pending[4 * READ_SIZE]; /* not passed on yet */
+    size_t pending_length;
+    size_t unread_bytes; /* what is left of the output that the pipe had at the end of the hook */
+};
+
+/* Supervisor and standby must not keep a directory busy, or wait for a disk when they have to kill. */
+static void pin_in_memory(void)
+{
+    if (chdir("/") < 0)
+        errno = 0;
+    mlockall(MCL_CURRENT);
+}
+
+static _Noreturn void run_standby(pid_t supervisor, int record_fd)
+{
+    if (record_fd > 0)
+        close_range(0, (unsigned)record_fd - 1, 0);
+    close_range((unsigned)(record_fd + 1), ~0U, 0);
+    pin_in_memory();
+    while (waitpid(supervisor, NULL, __WALL) < 0 && errno == EINTR)
+        ;
+    tree_kill_descendants();
+    tree_record_stopped(record_fd);
+    _exit(0);
+}
+
+static void send_report(const struct supervisor *s)
+{
+    if (s->report_fd >= 0 && write(s->report_fd, &s->report, sizeof s->report) < 0)
+        errno = 0; /* the reader is gone: the next poll() notices */
+}
+
+static void drop_pending(struct supervisor *s, size_t count)
+{
+    s->pending_length -= count;
+    memmove(s->pending, s->pending + count, s->pending_length);
+}
+
+/* Returns the number of new bytes. They displace the oldest ones. */
+static size_t read_output(struct supervisor *s)
+{
+    drop_pending(s, sub_u64(s->pending_length + READ_SIZE, sizeof s->pending));
+    ssize_t n = s->output_fd < 0 ? 0 : read(s->output_fd, s->pending + s->pending_length, READ_SIZE);
+    size_t count = n > 0 ? (size_t)n : 0;
+
+    if (n == 0)
+        closep(&s->output_fd);
+    s->pending_length += count;
+    s->unread_bytes = sub_u64(s->unread_bytes, count);
+    return count;
+}
+
+/*
+ * While the hook runs, no output is lost: the hook waits for the reader, as with a plain pipe. After that the
+ * controller must never wait, so we keep only the newest output for a reader that is behind.
+ *
+ * Returns after @limit bytes, so that continuous output cannot delay a kill.
+ */
+static void forward_output(struct supervisor *s, size_t limit)
+{
+    size_t taken = 0;
+
+    for (;;) {
+        ssize_t n = s->pending_length > 0 ? write(STDOUT_FILENO, s->pending, s->pending_length) : 0;
+
+        if (n >= 0 || errno != EAGAIN)
+            drop_pending(s, n < 0 ? s->pending_length : (size_t)n);
+        if (taken >= limit || (s->pending_length > 0 && !s->exit_reported))
+            return;
+        size_t count = read_output(s);
+
+        if (count == 0)
+            return;
+        taken += count;
+    }
+}
+
+/* The reader may be behind, and we must not wait for it. So its pipe grows for the last lines. */
+static void forward_last_output(struct supervisor *s, size_t limit)
+{
+    int bytes;
+
+    if (!s->exit_reported)
+        return;
+    forward_output(s, ioctl(s->output_fd, FIONREAD, &bytes) == 0 ? min_u64((size_t)bytes, limit) : 0);
+    if (s->pending_length == 0)
+        return;
+    fcntl(STDOUT_FILENO, F_SETPIPE_SZ, fcntl(STDOUT_FILENO, F_GETPIPE_SZ) + (int)sizeof s->pending);
+    forward_output(s, 0);
+}
+
+static _Noreturn void record_stop_and_exit(struct supervisor *s, size_t output_limit)
+{
+    forward_last_output(s, output_limit);
+    tree_record_stopped(s->record_fd);
+    _exit(0);
+}
+
+static _Noreturn void kill_tree_and_exit(struct supervisor *s)
+{
+    tree_kill_descendants();
+    record_stop_and_exit(s, PIPE_SIZE); /* a fence waits for this */
+}
+
+static void handle_signals(struct supervisor *s)
+{
+    struct signalfd_siginfo si;
+
+    while (read(s->signal_fd, &si, sizeof si) == (ssize_t)sizeof si)
+        if (si.ssi_signo == TREE_KILL_SIGNAL)
+            kill_tree_and_exit(s);
+}
+
+static void on_main_exit(struct supervisor *s, pid_t pid, int status)
+{
+    pid_t successor = tree_find_only_child(pid, s->hook_pid);
+
+    s->main_pidref = 0;
+    if (successor == 0 && s->hook_pid == 0)
+        return; /* the tree ends */
+    if (status != 0) {
+        s->main_died = true;
+        forward_last_output(s, SIZE_MAX);
+        tree_record_exit(s->record_fd, TREE_EXIT_MAIN, status);
+        return;
+    }
+    s->main_pidref = pidref_from_pid(successor);
+    process_set_main(s->run_dir, s->main_pidref);
+}
+
+/* A killed daemon's children outlive it, and then exit with 0. Its own end is the one to report. */
+static void note_failure(struct supervisor *s, pid_t pid, int status)
+{
+    uint64_t pidref = pidref_from_pid(pid), now_ns = clocks_boot_ns(); /* pidrefs sort by start time */
+
+    if (now_ns < s->failure.until_ns && s->failure.pidref < pidref)
+        return;
+    s->failure.pidref = pidref;
+    s->failure.until_ns = now_ns + FAILURE_COUNTS_NS;
+    s->failure.status = status;
+}
+
+/* Call before the child is reaped. */
+static void on_child_exit(struct supervisor *s, pid_t pid, int status)
+{
+    int bytes;
+
+    if (s->hook_pid != 0 && s->run_dir)
+        s->main_pidref = process_read_main(s->run_dir); /* the hook may have named it by now */
+    if (pid == s->hook_pid) {
+        s->report.status = status;
+        s->hook_pid = 0;
+        s->unread_bytes = ioctl(s->output_fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
+    } else if (pid == pidref_pid(s->main_pidref) && pidref_from_pid(pid) == s->main_pidref) {
+        s->failure.until_ns = 0;
+        on_main_exit(s, pid, status);
+    } else if (status != 0 && s->main_pidref == 0) {
+        note_failure(s, pid, status);
+    }
+}
+
+/* True if a child is left. The hook's orphans are already our children when we see the hook's end. */
+static bool reap_children(struct supervisor *s)
+{
+    int last = -1; /* the status of the last child that is not the hook */
+    siginfo_t si = {0};
+
+    while (waitid(P_ALL, 0, &si, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0) {
+        if (si.si_pid == 0)
+            return true;
+        int status = si.si_code == CLD_EXITED ? W_EXITCODE(si.si_status, 0) : si.si_status;
+
+        if (si.si_pid != s->hook_pid)
+            last = status;
+        on_child_exit(s, si.si_pid, status);
+        waitpid(si.si_pid, NULL, WNOHANG | __WALL);
+        handle_signals(s); /* a stream of orphans must not delay a kill */
+    }
+    if (last >= 0 && !s->main_died)
+        tree_record_exit(s->record_fd, TREE_EXIT_LAST,
+                         clocks_boot_ns() < s->failure.until_ns ? s->failure.status : last);
+    return false;
+}
+
+static void wait_for_event(struct supervisor *s)
+{
+    bool output_pending = s->pending_length > 0; /* output waits for the reader */
+    struct pollfd fds[] = {{.fd = s->signal_fd, .events = POLLIN},
+                           {.fd = s->standby_fd, .events = POLLIN},
+                           {.fd = s->exit_reported ? -1 : s->report_fd}, /* POLLERR: its reader is gone */
+                           {.fd = output_pending && !s->exit_reported ? -1 : s->output_fd, .events = POLLIN},
+                           {.fd = output_pending ? STDOUT_FILENO : -1, .events = POLLOUT}};
+
+    poll(fds, ARRAY_SIZE(fds), -1);
+    if (fds[1].revents || fds[2].revents)
+        kill_tree_and_exit(s);
+}
+
+/* Forwards all output of the hook before reporting its end. */
+static void report_hook_exit(struct supervisor *s, bool has_children)
+{
+    forward_output(s, s->unread_bytes);
+    if (s->pending_length > 0)
+        return;
+    if (!has_children)
+        tree_record_stopped(s->record_fd); /* first: the next start may follow the report at once */
+    s->report.state = has_children ? CHILD_ENDED_WITH_DESCENDANTS : CHILD_ENDED;
+    send_report(s);
+    s->exit_reported = true;
+}
+
+static _Noreturn void run_supervisor(struct supervisor *s)
+{
+    pin_in_memory();
+    fcntl(STDOUT_FILENO, F_SETFL, fcntl(STDOUT_FILENO, F_GETFL) | O_NONBLOCK);
+    send_report(s);
+    for (;;) {
+        wait_for_event(s);
+        handle_signals(s);
+        if (s->hook_pid != 0 || s->exit_reported)
+            forward_output(s, READ_SIZE);
+        bool has_children = reap_children(s);
+
+        if (s->hook_pid == 0 && !s->exit_reported)
+            report_hook_exit(s, has_children);
+        if (!has_children && s->exit_reported)
+            record_stop_and_exit(s, SIZE_MAX);
+    }
+}
+
+static int open_signals(void)
+{
+    sigset_t mask;
+
+    sigemptyset(&mask);
+    sigaddset(&mask, SIGCHLD);
+    sigaddset(&mask, TREE_KILL_SIGNAL);
+    return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/* Returns 0 in the hook. In the supervisor, returns the hook's pid or a negative errno. */
+static pid_t start_hook(struct supervisor *s, const char **cgroup)
+{
+    int out[2];
+
+    if (pipe2(out, O_CLOEXEC) < 0)
+        return -errno;
+    s->output_fd = out[0];
+    if (fcntl(out[0], F_SETFL, O_NONBLOCK) < 0)
+        return -errno;
+    pid_t pid = *cgroup ? cgroup_fork(*cgroup) : -1;
+
+    if (pid < 0)
+        pid = fork();
+    else
+        *cgroup = NULL;
+    if (pid == 0 && (dup2(out[1], 1) < 0 || dup2(out[1], 2) < 0))
+        _exit(1);
+    close(out[1]);
+    return pid < 0 ? -errno : pid;
+}
+
+static int become_supervisor(const char *record, int record_fd, int report_fd, pid_t standby,
+                             const char **cgroup)
+{
+    struct supervisor s = {.run_dir = getenv("GALERA_LEASE_RUNDIR"),
+                           .record_fd = record_fd,
+                           .report_fd = report_fd,
+                           .report.supervisor = pidref_from_pid(getpid()),
+                           .standby_fd = pidref_open_pid(standby),
+                           .signal_fd = open_signals()};
+    const struct tree tree = {.supervisor = s.report.supervisor, .standby = pidref_from_pid(standby)};
+
+    if (s.standby_fd < 0 || s.signal_fd < 0 || getppid() != standby || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
+        return -errno;
+    tree_record_commit(record_fd, record, &tree); /* if this fails, the page still knows the tree */
+    s.hook_pid = start_hook(&s, cgroup);
+    if (s.hook_pid > 0)
+        run_supervisor(&s);
+    return (int)s.hook_pid;
+}
+
+int supervise_fork(const char *record, int report_fd, const char **cgroup)
+{
+    pid_t standby = getpid();
+    struct tree last;
+    sigset_t all;
+
+    /* Only SIGKILL may end the supervisors. Signals to the sidecar's group must not reach them. */
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    setsid();
+    priority_raise();
+    if (tree_probe_path(record, &last) == TREE_RUNNING)
+        return -EBUSY;
+    if (prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
+        return -errno;
+    int record_fd = tree_record_open(record);
+    pid_t pid = fork();
+
+    if (pid == 0)
+        return become_supervisor(record, record_fd, report_fd, standby, cgroup);
+    if (pid < 0)
+        return -errno;
+    run_standby(pid, record_fd);
+}

@@ -1,0 +1,523 @@
+/*
+ * hooks/scripts: the user's scripts start and stop the controller (R32).
+ *
+ * What the start script leaves is tracked, probed and killed as a command is. The pid file names the main
+ * process, and finds a copy that we did not start. Such a copy is followed like a process that has left its
+ * unit (controller/escaped.h).
+ */
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#include "controller/controller.h"
+#include "controller/escaped.h"
+#include "controller/hook/hook.h"
+#include "controller/hook/shell_line.h"
+#include "controller/libexec/process_hook.h"
+#include "controller/pid_file.h"
+#include "controller/proc/pidref.h"
+#include "controller/process.h"
+#include "controller/record.h"
+#include "util/cleanup.h"
+#include "util/executable.h"
+#include "util/format.h"
+#include "util/fsio.h"
+#include "util/macro.h"
+
+#define POLL_MAX_MS   250
+#define LATE_COPY_NS  (2 * NS_PER_S) /* another daemon needs a moment to start what it was asked for */
+#define OTHER_RUN_NS  (15 * NS_PER_S)
+#define LEFTOVERS_MS  200 /* workers often end just after their main process */
+#define FOLLOW_MAX_NS (50 * NS_PER_MS)
+
+#define notice(format, ...) printf(SCRIPTS_NOTICE format "\n", ##__VA_ARGS__)
+
+struct scripts {
+    const struct command *command;
+    const struct hook_scripts *options;
+    uint64_t end_ns; /* a little before the end of the budget */
+    int pause_ms;
+};
+
+/* False: the time is over. The end of @process cuts the pause short. */
+static bool pause_until(struct scripts *s, uint64_t end_ns, uint64_t process)
+{
+    _cleanup_(closep) int fd = pidref_open(process);
+    uint64_t left_ms = clocks_until_ns(min_u64(end_ns, s->end_ns)) / NS_PER_MS;
+
+    if (s->pause_ms < POLL_MAX_MS)
+        s->pause_ms += 1 + s->pause_ms / 8;
+    poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)min_u64(left_ms, (uint64_t)s->pause_ms));
+    return left_ms > 0;
+}
+
+/* ---------------------------------------------------------------- the user's commands */
+
+/* Returns as fork() does. The child has the controller's user, and dies with us unless it @starts_daemon. */
+static pid_t fork_as_user(const struct scripts *s, bool starts_daemon)
+{
+    pid_t parent = getpid(), pid = fork();
+
+    if (pid != 0)
+        return pid;
+    process_hook_become_user(s->command, s->options->run_as);
+    if (chdir("/") < 0 || (!starts_daemon && (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)))
+        _exit(CHILD_EXIT_SETUP);
+    return 0;
+}
+
+static int await_exit(pid_t pid)
+{
+    int status;
+
+    if (pid < 0 || TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0) {
+        notice("cannot start a process: %s", strerror(errno));
+        return CHILD_EXIT_SETUP;
+    }
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+/* The line is no argument of the shell, because pgrep -f and pkill -f would find it there. */
+static int run(const struct scripts *s, enum script_option command)
+{
+    const char *line = scripts_value(s->options, command);
+    bool is_one_program = line[0] == '/' && !strpbrk(line, ";&|");
+    struct problem problem = {0};
+    pid_t pid = fork_as_user(s, command == SCRIPT_PROMOTE);
+
+    if (pid != 0)
+        return await_exit(pid);
+    if (geteuid() == 0 && scripts_command_is_unsafe(s->options, command, &problem)) {
+        notice("%s", problem.reason);
+        _exit(CHILD_EXIT_SETUP);
+    }
+    if (setenv("_L", line, 1) == 0 &&
+        (command != SCRIPT_PROMOTE || setenv("GALERA_LEASE_CONTROLLER", "1", 1) == 0))
+        execl("/bin/sh", "sh", "-c",
+              is_one_program ? "eval \"unset _L; exec $_L\"" : "eval \"unset _L; $_L\"", (char *)NULL);
+    _exit(CHILD_EXIT_EXEC);
+}
+
+/* ---------------------------------------------------------------- the pid file */
+
+static struct pid_file probe(const struct scripts *s)
+{
+    return pid_file_probe(s->options->pid_file, s->options->run_as, s->command->run_dir, "");
+}
+
+static bool is_copy(const struct pid_file *f)
+{
+    return f->owner == PID_COPY || f->owner == PID_PROBABLE;
+}
+
+static bool is_stale(const struct pid_file *f)
+{
+    return f->owner == PID_NONE || f->owner == PID_FOREIGN;
+}
+
+static void report_copy(const struct pid_file *f)
+{
+    char text[PROBLEM_TEXT_SIZE];
+
+    printf(SCRIPTS_ROGUE_NOTICE "%s\n", pid_file_describe(f, text));
+}
+
+static int report_unproved(const struct scripts *s, const struct pid_file *f)
+{
+    struct problem problem = {0};
+
+    pid_file_explain(f, s->options->pid_file, &problem);
+    notice("%s: %s", problem.reason, problem.remedy);
+    return EXIT_FAILURE;
+}
+
+/* Many scripts trust the file: they would refuse a start, or signal the process that has its number now. */
+static void remove_if_stale(const struct scripts *s)
+{
+    const struct pid_file f = probe(s);
+
+    if (!is_stale(&f) || !f.removable)
+        return;
+    pid_t pid = fork_as_user(s, false);
+
+    if (pid == 0)
+        _exit(pid_file_remove(s->options->pid_file) < 0);
+    printf("%s is stale, %s\n", s->options->pid_file, await_exit(pid) == 0 ? "and was removed" : "but stays");
+}
+
+/* From now on each probe and kill of the controller covers a proved copy and its descendants. */
+static void follow_copy(const struct scripts *s, const struct pid_file *f, int signal)
+{
+    _cleanup_(pids_deinit) struct pids pids = {0};
+
+    if (f->owner == PID_COPY && pidref_alive(f->process))
+        pids_add(&pids, pidref_pid(f->process));
+    escaped_update(s->command->run_dir, clocks_boot_ns() + FOLLOW_MAX_NS, ESCAPED_PROCESSES, &pids);
+    if (signal != 0)
+        pids_signal(&pids, signal);
+}
+
+/* 0: none of these processes is left. A pid: one is. Negative: the record cannot be read. */
+static pid_t find_probable_copy(const struct scripts *s)
+{
+    _cleanup_(fclosep) FILE *record = NULL;
+    struct record_entry entry;
+    int r = record_open(s->command->run_dir, PID_FILE_COPY_RECORD, &record);
+
+    if (r < 0)
+        return r == -ENOENT ? 0 : r;
+    while ((r = record_next(record, &entry)) > 0)
+        if (pidref_alive(entry.main))
+            return pidref_pid(entry.main);
+    if (r == 0)
+        unlink(FSIO_PATH(s->command->run_dir, PID_FILE_COPY_RECORD));
+    return r;
+}
+
+/* It gets no signal, but its stop must be seen, also if the script removes the pid file first. */
+static void record_probable_copy(const struct scripts *s, uint64_t process)
+{
+    _cleanup_(pids_deinit) struct pids pids = {0};
+
+    pids_add(&pids, pidref_pid(process));
+    for (size_t i = 0; i < pids.count; i++)
+        pids_add_children(&pids, pids.list[i]);
+    struct record_entry *entries = calloc(pids.count + 1, sizeof *entries);
+
+    for (size_t i = 0; entries && i < pids.count; i++)
+        entries[i] = (struct record_entry){.name = "copy", .main = pidref_from_pid(pids.list[i])};
+    if (entries && find_probable_copy(s) <= 0)
+        record_write(s->command->run_dir, PID_FILE_COPY_RECORD, entries, pids.count);
+    free(entries);
+}
+
+/* R32: the stop script has ended a probable copy, which proves it. Its descendants are followed now. */
+static void follow_descendants(const struct scripts *s, const struct pid_file *f)
+{
+    _cleanup_(pids_deinit) struct pids pids = {0};
+    _cleanup_(fclosep) FILE *record = NULL;
+    struct record_entry entry;
+
+    if (f->owner != PID_PROBABLE || !f->evidence.user_fits || !f->evidence.file_fits ||
+        record_open(s->command->run_dir, PID_FILE_COPY_RECORD, &record) < 0 ||
+        record_next(record, &entry) <= 0 || entry.main != f->process)
+        return;
+    while (record_next(record, &entry) > 0)
+        if (pidref_alive(entry.main))
+            pids_add(&pids, pidref_pid(entry.main));
+    escaped_update(s->command->run_dir, clocks_boot_ns() + FOLLOW_MAX_NS, ESCAPED_PROCESSES, &pids);
+}
+
+/* ---------------------------------------------------------------- promote */
+
+/* The list of a process's children can miss one while it changes, so the caller asks again. */
+static bool script_left_process(void)
+{
+    _cleanup_(pids_deinit) struct pids others = {.excluded_pid = getpid()};
+
+    pids_add_children(&others, getppid());
+    return others.count > 0;
+}
+
+static int accept_tracked(const struct scripts *s, const struct pid_file *f)
+{
+    identity_learn(s->command->run_dir, f->process, pidref_age_ms(f->process), f->writer);
+    process_set_main(s->command->run_dir, f->process);
+    return EXIT_SUCCESS;
+}
+
+/* R32: our fence could not stop it. With the user's own fence, the sidecar reports it. */
+static int judge_untracked(const struct scripts *s, const struct pid_file *f)
+{
+    char text[PROBLEM_TEXT_SIZE];
+
+    if (s->options->fence_command[0] && (is_copy(f) || !s->options->pid_file[0]))
+        return EXIT_SUCCESS;
+    if (is_copy(f))
+        notice("our fence cannot follow %s. Use --unit, or --fence", pid_file_describe(f, text));
+    else
+        notice("promote_command left no process: the daemon ended at once, or another daemon runs it, which "
+               "needs --unit or --fence");
+    return EXIT_FAILURE;
+}
+
+static int await_daemon(struct scripts *s)
+{
+    const struct hook_scripts *o = s->options;
+    uint64_t until_ns = o->fence_command[0] && !o->pid_file[0] ? 0 : clocks_boot_ns() + LATE_COPY_NS;
+
+    for (;;) {
+        const struct pid_file f = probe(s);
+        bool tracked = script_left_process();
+
+        if (f.owner == PID_TRACKED || (tracked && !o->pid_file[0]))
+            return accept_tracked(s, &f);
+        if (tracked || (o->fence_command[0] && o->pid_file[0]))
+            until_ns = clocks_boot_ns() + LATE_COPY_NS;
+        if (!is_copy(&f) && pause_until(s, until_ns, 0))
+            continue;
+        if (is_copy(&f) || (!tracked && !(o->fence_command[0] && o->pid_file[0])))
+            return judge_untracked(s, &f);
+        notice("the daemon has not written its pid to %s. Correct pid_file, or raise promote_budget, or let "
+               "the daemon's user write there",
+               o->pid_file);
+        return EXIT_FAILURE;
+    }
+}
+
+/*
+ * The crash may be an administrator's "ctl restart". If both starts ran at once, ours could overwrite the
+ * only trace of the other daemon.
+ */
+static void await_other_run(struct scripts *s)
+{
+    uint64_t until_ns = clocks_boot_ns() + min_u64(OTHER_RUN_NS, clocks_until_ns(s->end_ns) / 4);
+    struct shell_line line;
+    char head[3];
+
+    shell_line_parse(s->options->promote_command, &line);
+    SHELL_LINE_FOREACH (p, &line)
+        if (!executable_find_problem(p->path) && fsio_read_beginning(p->path, head, sizeof head) &&
+            starts_with(head, "#!"))
+            while (scan_each(&(struct scan){.name = basename(p->path)}, NULL, NULL) > 0 &&
+                   pause_until(s, until_ns, 0))
+                ;
+}
+
+static int promote(struct scripts *s)
+{
+    if (strcmp(getenv_or_empty("GALERA_LEASE_REASON"), "unhealthy") == 0)
+        await_other_run(s);
+    const struct pid_file f = probe(s);
+
+    if (is_copy(&f)) {
+        report_copy(&f);
+        return EXIT_FAILURE;
+    }
+    if (f.owner == PID_UNKNOWN)
+        return report_unproved(s, &f);
+    if (!process_hook_begin_start(s->command))
+        return EXIT_FAILURE;
+    pid_file_make_directory(s->options->pid_file, s->options->run_as, s->command->run_dir, true);
+    remove_if_stale(s);
+    int code = run(s, SCRIPT_PROMOTE);
+
+    return code == 0 ? await_daemon(s) : code;
+}
+
+/* ---------------------------------------------------------------- check */
+
+/* "Stopped" needs an empty tree. */
+static int check_what_is_left(const struct scripts *s)
+{
+    pid_t probable = find_probable_copy(s);
+
+    if (probable > 0 || escaped_any_alive(s->command->run_dir))
+        return EXIT_SUCCESS;
+    enum controller_state state = probable < 0 ? CONTROLLER_UNKNOWN : process_hook_probe(s->command);
+
+    if (state == CONTROLLER_UNKNOWN)
+        notice("cannot read /proc or run_dir, so the controller may still run");
+    return state == CONTROLLER_STOPPED ? HOOK_EXIT_STOPPED : state == CONTROLLER_RUNNING ? 0 : EXIT_FAILURE;
+}
+
+/* The status of an init script is 1 for a dead daemon that has left its pid file. */
+static int ask_own_check(const struct scripts *s, const struct pid_file *f)
+{
+    int code = run(s, SCRIPT_CHECK);
+
+    if (code != 1 || !f->removable)
+        return code;
+    if (strcmp(getenv_or_empty("GALERA_LEASE_REASON"), "doctor") == 0)
+        return HOOK_EXIT_STOPPED; /* a verb changes nothing, and its answer starts nothing */
+    remove_if_stale(s);
+    return run(s, SCRIPT_CHECK);
+}
+
+/* Without a pid file, the daemon is the process that the start script has left, if there is only one. */
+static void refresh_identity(const struct scripts *s, const struct pid_file *f)
+{
+    _cleanup_(pids_deinit) struct pids left = {0};
+    const char *run_dir = s->command->run_dir;
+    uint64_t supervisor = command_read_start(run_dir).tree.supervisor;
+
+    if (!s->options->pid_file[0] && pidref_alive(supervisor))
+        pids_add_children(&left, pidref_pid(supervisor));
+    uint64_t daemon = left.count == 1 ? pidref_from_pid(left.list[0]) : f->process;
+
+    if (left.count == 1 || f->owner == PID_TRACKED)
+        identity_learn(run_dir, daemon, pidref_age_ms(daemon), f->writer);
+}
+
+static int check_leader(const struct scripts *s, const struct pid_file *f)
+{
+    const char *run_dir = s->command->run_dir;
+    bool tree_runs = command_read_start(run_dir).state == TREE_RUNNING;
+
+    refresh_identity(s, f);
+    if (is_copy(f) && (!s->options->fence_command[0] || process_read_main(run_dir) != 0)) {
+        report_copy(f);
+        return EXIT_FAILURE;
+    }
+    if (!tree_runs && !s->options->fence_command[0])
+        return HOOK_EXIT_STOPPED;
+    follow_copy(s, f, 0); /* it was adopted, or another daemon has started it */
+    if (s->options->check_command[0]) {
+        int code = run(s, SCRIPT_CHECK);
+
+        /* A daemon that is still starting has start_timeout. "Stopped" would kill it. */
+        return code == HOOK_EXIT_STOPPED && tree_runs ? EXIT_FAILURE : code;
+    }
+    if (f->owner == PID_TRACKED || is_copy(f))
+        return EXIT_SUCCESS;
+    if (pidref_alive(process_read_main(run_dir))) {
+        notice(SCRIPTS_LOST_PID_FILE);
+        return EXIT_SUCCESS;
+    }
+    if (f->owner == PID_UNKNOWN)
+        return report_unproved(s, f);
+    notice("the process of %s has ended", s->options->pid_file);
+    return tree_runs ? EXIT_FAILURE : HOOK_EXIT_STOPPED;
+}
+
+static int check(const struct scripts *s)
+{
+    const struct pid_file f = probe(s);
+
+    if (strcmp(getenv_or_empty("GALERA_LEASE_ROLE"), "leader") == 0)
+        return check_leader(s, &f);
+    if (is_copy(&f))
+        report_copy(&f);
+    if (f.owner == PID_PROBABLE || f.owner == PID_UNKNOWN)
+        report_unproved(s, &f);
+    if (!is_stale(&f))
+        return f.owner == PID_UNKNOWN ? EXIT_FAILURE : EXIT_SUCCESS;
+    int code = check_what_is_left(s);
+    pid_t probable = find_probable_copy(s);
+
+    if (probable > 0)
+        notice("process %d may be the controller, and has outlived its stop script: stop it", (int)probable);
+    return code == HOOK_EXIT_STOPPED && s->options->check_command[0] ? ask_own_check(s, &f) : code;
+}
+
+/* ---------------------------------------------------------------- demote and fence */
+
+static bool await_end(struct scripts *s, uint64_t until_ns)
+{
+    for (s->pause_ms = 0; check_what_is_left(s) != HOOK_EXIT_STOPPED;) {
+        uint64_t standby = command_read_start(s->command->run_dir).tree.standby;
+
+        if (!pause_until(s, until_ns, pidref_alive(standby) ? standby : 0))
+            return false;
+    }
+    return true;
+}
+
+/* Many stop scripts return at once, and some remove the pid file. The extra hooks must not run yet. */
+static bool await_daemon_end(struct scripts *s, uint64_t process)
+{
+    while (s->options->pid_file[0] ? pidref_alive(process) : run(s, SCRIPT_CHECK) == 0)
+        if (!pause_until(s, s->end_ns, process))
+            return false;
+    return true;
+}
+
+/* Many scripts would signal any process that the pid file names. */
+static bool may_run_stop_script(const struct scripts *s, struct pid_file *ret)
+{
+    if (probe(s).owner == PID_FOREIGN)
+        remove_if_stale(s);
+    *ret = probe(s);
+    follow_copy(s, ret, 0);
+    if (ret->owner == PID_PROBABLE)
+        record_probable_copy(s, ret->process);
+    return ret->owner != PID_FOREIGN && ret->owner != PID_UNKNOWN;
+}
+
+/* Without a daemon, the script could only remove the pid file of a copy that starts meanwhile. */
+static bool has_daemon(const struct scripts *s, const struct pid_file *f)
+{
+    const char *run_dir = s->command->run_dir;
+    bool half_started = strcmp(getenv_or_empty("GALERA_LEASE_REASON"), "promote-failed") == 0;
+
+    return f->owner != PID_NONE || s->options->check_command[0] || s->options->fence_command[0] ||
+           half_started || pidref_alive(process_read_main(run_dir));
+}
+
+/* The scripts' user cannot signal a copy of root. It gets SIGTERM from us, as a remaining process. */
+static bool is_beyond_scripts(const struct scripts *s, const struct pid_file *f)
+{
+    return f->owner == PID_COPY && !f->evidence.user_fits && s->options->run_as[0] &&
+           strcmp(s->options->run_as, "root") != 0;
+}
+
+/* R5.11: the script has probably signalled nothing. False: only the user's fence reaches this daemon. */
+static bool replace_stop_script(const struct scripts *s, int code)
+{
+    const char *why =
+        FORMAT(PROBLEM_TEXT_SIZE, "demote_command exited with %d: it cannot run a program", code);
+
+    notice("%s", why);
+    controller_record_force(s->command->run_dir, why);
+    return check_what_is_left(s) != HOOK_EXIT_STOPPED;
+}
+
+static int demote(struct scripts *s)
+{
+    struct pid_file f;
+
+    if (may_run_stop_script(s, &f) && has_daemon(s, &f) && !is_beyond_scripts(s, &f)) {
+        int code = run(s, SCRIPT_DEMOTE);
+
+        if (code == CHILD_EXIT_SETUP || code == CHILD_EXIT_EXEC) {
+            if (!replace_stop_script(s, code))
+                return CHILD_EXIT_EXEC;
+        } else if (!await_daemon_end(s, f.process)) {
+            notice("the daemon has not stopped. demote_command exited with %d", code);
+            return EXIT_FAILURE;
+        }
+        follow_descendants(s, &f);
+    }
+    if (!await_end(s, clocks_boot_ns() + LEFTOVERS_MS * NS_PER_MS)) {
+        puts("the remaining processes get SIGTERM");
+        follow_copy(s, &f, SIGTERM);
+        process_hook_terminate(s->command, 0);
+        if (!await_end(s, s->end_ns))
+            return EXIT_FAILURE;
+    }
+    return f.owner == PID_UNKNOWN ? report_unproved(s, &f) : EXIT_SUCCESS;
+}
+
+static int fence(struct scripts *s)
+{
+    struct pid_file f = probe(s);
+
+    if (s->options->fence_command[0] && may_run_stop_script(s, &f))
+        return run(s, SCRIPT_FENCE);
+    follow_copy(s, &f, SIGSTOP); /* so that it forks no worker that we miss */
+    follow_copy(s, &f, SIGKILL);
+    process_hook_fence(s->command, 0);
+    if (f.owner == PID_PROBABLE || f.owner == PID_UNKNOWN)
+        return report_unproved(s, &f);
+    return await_end(s, s->end_ns) ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+int process_hook_scripts(const struct command *command, const struct hook_scripts *options, const char *hook,
+                         uint64_t budget_ms)
+{
+    uint64_t reserve_ms = min_u64(budget_ms / 10, 200);
+    struct scripts s = {command, options, .end_ns = clocks_boot_ns() + (budget_ms - reserve_ms) * NS_PER_MS};
+
+    if (!options->promote_command[0]) {
+        puts("this hook needs the option promote_command: see galera-lease.conf(5)");
+        return EXIT_FAILURE;
+    }
+    if (strcmp(hook, "promote") == 0)
+        return promote(&s);
+    if (strcmp(hook, "demote") == 0)
+        return demote(&s);
+    return strcmp(hook, "fence") == 0 ? fence(&s) : check(&s);
+}

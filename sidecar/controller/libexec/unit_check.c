@@ -1,0 +1,141 @@
+/* The state of the units: from systemd if it answers, else from the records. */
+#include <string.h>
+
+#include "controller/controller.h"
+#include "controller/hook/hook.h"
+#include "controller/libexec/unit_hook.h"
+#include "controller/systemd/stop_request.h"
+#include "controller/unit.h"
+#include "util/advice.h"
+#include "util/fsio.h"
+#include "util/wordlist.h"
+
+#define LEGACY_RECORD_SIZE  (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
+#define LEGACY_REMAINS_FILE "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
+
+/* `galera-lease check --hooks` runs beside the sidecar, maybe with another configuration. */
+static bool is_read_only_check(const struct unit_hook *h)
+{
+    return strcmp(h->reason, "doctor") == 0;
+}
+
+/* The second line names the configured units. For one unit it is what 0.1.0 wrote. */
+static void format_legacy_record(const struct unit_hook *h, const char *cgroup, char ret[LEGACY_RECORD_SIZE])
+{
+    snprintf(ret, LEGACY_RECORD_SIZE, "%s\n%s%s\n", cgroup, h->unit_names,
+             strchr(h->unit_names, '.') ? "" : ".service");
+}
+
+static int save_legacy_record(const struct unit_hook *h)
+{
+    const char *path = FSIO_PATH(h->run_dir, UNIT_LEGACY_RECORD);
+    char wanted[LEGACY_RECORD_SIZE], found[LEGACY_RECORD_SIZE];
+
+    format_legacy_record(h, h->health.entries[0].cgroup, wanted);
+    if (fsio_read(path, found, sizeof found, NULL) == 0 && strcmp(found, wanted) == 0)
+        return 0;
+    return fsio_replace(path, wanted, strlen(wanted), 0644, false);
+}
+
+bool unit_hook_record_matches(const struct unit_hook *h)
+{
+    const char *path = FSIO_PATH(h->run_dir, UNIT_LEGACY_RECORD);
+    char wanted[LEGACY_RECORD_SIZE], found[LEGACY_RECORD_SIZE];
+
+    format_legacy_record(h, "", wanted);
+    if (fsio_read(path, found, sizeof found, NULL) < 0 || strcmp(strchrnul(found, '\n'), wanted) != 0)
+        return false;
+    return unit_has_record(h->run_dir) ||
+           (wordlist_count(h->unit_names) == 1 && !fsio_exists(FSIO_PATH(h->run_dir, LEGACY_REMAINS_FILE)));
+}
+
+int unit_hook_refresh(struct unit_hook *h)
+{
+    int r = health_read(&h->manager, h->unit_names, h->run_dir, &h->set, &h->health);
+
+    if (r < 0 || is_read_only_check(h))
+        return r;
+    r = health_save(&h->health, h->run_dir);
+    if (r == 0)
+        r = save_legacy_record(h);
+    return r < 0 ? manager_set_error(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r))
+                 : 0;
+}
+
+int unit_hook_report_unknown(const struct unit_hook *h)
+{
+    for (size_t i = 0; i < h->health.count; i++) {
+        const struct record_entry *e = &h->health.entries[i];
+
+        if (e->kind == RECORD_EXTERNAL) {
+            printf("%s has no process, and its ExecStop= has not succeeded. If it has failed, stop the "
+                   "unit's work by hand, and then type: systemctl reset-failed %s\n",
+                   e->name, e->name);
+            return 1;
+        }
+    }
+    printf("cannot tell whether %s runs: no answer from systemd, or no record: %s\n", h->unit_names,
+           h->manager.error);
+    return 1;
+}
+
+static int report_probe(const struct unit_hook *h, enum controller_state state)
+{
+    if (state == CONTROLLER_UNKNOWN)
+        return unit_hook_report_unknown(h);
+    return state == CONTROLLER_STOPPED ? HOOK_EXIT_STOPPED : 0;
+}
+
+/* Also a timer or socket that waits. */
+static bool any_unit_runs(const struct unit_hook *h)
+{
+    for (size_t i = 0; i < h->set.count; i++) {
+        const struct unit_info *u = &h->set.units[i];
+        const struct record_entry *e = &h->health.entries[i];
+        bool waits = unit_set_role(&h->set, u) == UNIT_TRIGGER || e->kind == RECORD_EXTERNAL;
+
+        if ((waits && unit_info_active(u)) || (e->cgroup[0] && cgroup_populated(e->cgroup)))
+            return true;
+    }
+    return false;
+}
+
+/* Promotes, checks and stops of one sidecar never run at once, so this closes no gate during a start. */
+static enum controller_state close_gate_and_probe(const struct unit_hook *h)
+{
+    if (any_unit_runs(h))
+        return CONTROLLER_RUNNING;
+    if (is_read_only_check(h))
+        return unit_probe_processes(h->run_dir);
+    unit_gate_close(h->run_dir);
+    return unit_probe(h->run_dir);
+}
+
+int unit_hook_check(struct unit_hook *h)
+{
+    bool leads = wordlist_has("leader promoting", h->role);
+
+    /* The confirmation of a stop must not wait for systemd. */
+    if (wordlist_has("demoting fenced", h->role) && unit_hook_record_matches(h) &&
+        unit_probe(h->run_dir) != CONTROLLER_UNKNOWN)
+        return report_probe(h, unit_probe(h->run_dir));
+    h->manager.deadline_ns = h->started_ns + h->budget_ns / 2;
+    if (unit_hook_refresh(h) < 0)
+        return report_probe(h, unit_hook_record_matches(h) ? unit_probe(h->run_dir) : CONTROLLER_UNKNOWN);
+    if (h->health.state == HEALTH_RUNNING && (leads || unit_info_active(&h->set.units[0])))
+        return 0;
+    /* "Stopped" would count as a crash. The sidecar's watch is about to report this stop (R9). */
+    if (strcmp(h->role, "leader") == 0 && !is_read_only_check(h) &&
+        stop_request_read(&h->manager, &h->set, &h->health, 0) == STOP_REQUESTED) {
+        printf(advise("%s. " HEALTH_RESTART_HINT "\n"), h->health.text);
+        return 1;
+    }
+    enum controller_state state = close_gate_and_probe(h);
+
+    if (!leads)
+        return report_probe(h, state);
+    printf("%s%s\n", h->health.text, h->health.stopped_cleanly ? advise(". " HEALTH_RESTART_HINT) : "");
+    if (!is_read_only_check(h))
+        controller_record_exit(h->run_dir, h->epoch, h->health.text);
+    return state == CONTROLLER_STOPPED ? HOOK_EXIT_STOPPED : 1;
+}

@@ -1,0 +1,69 @@
+#pragma once
+/*
+ * Starts one executable in its own session and cgroup.
+ *
+ * The sidecar has threads, so a forked child can safely do very little. It executes the launcher
+ * (controller/guardian/launch.c), which makes the session, joins the cgroup, checks the guardian's page, and
+ * execs.
+ *
+ * The child is killed when the thread that started it ends, because its result would have no reader. The
+ * child's own children survive.
+ *
+ * A request with a record is supervised (controller/guardian/supervise.h). Our child is then the standby,
+ * which lives as long as any process that the executable started. If the sidecar ends before the executable,
+ * all these processes are killed.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+/* Exit codes of the launcher itself. */
+#define CHILD_EXIT_FORBIDDEN 125 /* the page says that this start is too late */
+#define CHILD_EXIT_SETUP     126
+#define CHILD_EXIT_EXEC      127
+
+/* The supervisor writes this to its pipe: first its pidref, later the executable's exit status. */
+struct child_report {
+    uint64_t supervisor; /* pidref */
+    int32_t status;      /* as of waitpid() */
+    enum {
+        CHILD_RUNNING,
+        CHILD_ENDED,
+        CHILD_ENDED_WITH_DESCENDANTS
+    } state; /* WITH_DESCENDANTS: processes that the executable started still run */
+};
+
+struct child_request {
+    const char *launcher;
+    const char *path;
+    char *const *envp;  /* complete: nothing is inherited */
+    const char *cgroup; /* directory to join; NULL: none */
+    const char *record; /* of its tree (controller/proc/tree.h); NULL: it is not supervised */
+    bool urgent;        /* it stops a controller, or says whether one runs: see controller/proc/priority.h */
+    bool scan_env_tags; /* sets GALERA_LEASE_MARKED: see controller/hook/hook.h */
+    int page_fd;        /* >= 0: check on this page first ... */
+    uint64_t epoch;     /* ... whether this epoch may start */
+};
+
+struct child {
+    pid_t pid;
+    int pidfd;
+    int out_fd;           /* stdout and stderr, non-blocking */
+    int report_fd;        /* if supervised: reports the executable's end; else -1 */
+    uint64_t supervisor;  /* pidref, after the first report */
+    bool has_descendants; /* the executable has ended, but processes that it started still run */
+};
+
+#define CHILD_NONE ((struct child){.pidfd = -1, .out_fd = -1, .report_fd = -1})
+
+/* 0 or negative errno. The caller owns what @ret_child holds and must reap the pid. */
+int child_start(const struct child_request *request, struct child *ret_child);
+
+/* Readable when the executable may have ended. */
+int child_exit_fd(const struct child *child);
+
+/*
+ * True if the executable has ended; @ret_status is then its waitpid() status. Reaps an unsupervised child. A
+ * supervised child counts as killed if its supervisors end without a report. Never blocks.
+ */
+bool child_poll_exit(struct child *child, int *ret_status);

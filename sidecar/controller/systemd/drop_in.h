@@ -1,0 +1,81 @@
+#pragma once
+/*
+ * The drop-in that puts a unit behind the gate (controller/unit.h). A slice gets none: it runs nothing.
+ *
+ * On a host that has left, a block replaces it under the same name, so the unit is never without one. A block
+ * needs nothing of galera-lease, and so outlasts a purge.
+ *
+ * The gate's drop-in has a spare below /usr/lib. It has the same name, so systemd reads it only while the one
+ * in /etc is missing. /usr/local would not do: it may be mounted after systemd has loaded the units.
+ */
+#include <limits.h>
+
+#include "controller/systemd/unit_set.h"
+
+#define DROP_IN_NAME          "zz-galera-lease.conf" /* sorts late, to override other drop-ins */
+#define DROP_IN_HOLD_VERB     "hold-stop"            /* of galera-lease-unit */
+#define DROP_IN_SIZE          4096
+#define TIMER_STAMP_DIRECTORY "/var/lib/systemd/timers"
+
+/* What systemd has loaded. */
+enum drop_in_state {
+    DROP_IN_NONE,
+    DROP_IN_LEGACY, /* of 0.1.0: its gate must close after each start */
+    DROP_IN_CURRENT,
+};
+
+struct drop_in_settings {
+    const char *lease, *run_dir;
+    bool accept_risk;
+    const char *libexec_dir; /* NULL: no files are synced, so a package's stop is not held (R25) */
+};
+
+void drop_in_format_path(const char *unit, char ret[PATH_MAX]);
+void drop_in_format_spare_path(const char *unit, char ret[PATH_MAX]);
+void drop_in_format_gate(const struct drop_in_settings *settings, const struct unit_set *set,
+                         const struct unit_info *unit, char ret[DROP_IN_SIZE]);
+
+/* A block holds while the file @key exists. That is the block of the set's first unit. */
+void drop_in_format_block(const char *lease, const char *key, char ret[DROP_IN_SIZE]);
+
+enum drop_in_file { DROP_IN_FILE_NONE, DROP_IN_FILE_GATE, DROP_IN_FILE_BLOCK, DROP_IN_FILE_OTHER_LEASE };
+
+/* What galera-lease has written for @unit, as seen from @lease. */
+enum drop_in_file drop_in_probe_file(const char *unit, const char *lease);
+
+/* Does the file have the text of drop_in_format_gate()? */
+bool drop_in_up_to_date(const struct drop_in_settings *settings, const struct unit_set *set,
+                        const struct unit_info *unit);
+
+/* Would the unit keep its present drop-in if the file in /etc were deleted? */
+bool drop_in_has_spare(const char *unit);
+
+/* For a message: the files that an operator must remove to free @unit. Returns @ret. */
+const char *drop_in_name_files(const char *unit, char ret[PATH_MAX]);
+
+enum drop_in_state drop_in_state(const struct unit_info *unit);
+bool drop_in_any_legacy(const struct unit_set *set);
+
+/* Does each new process of this service read the gate? */
+bool drop_in_has_credential(const struct unit_info *service);
+
+/* Has `enable` accepted this unit whatever its shape? 0.1.0 accepted every unit. */
+bool drop_in_accepts_risk(const struct unit_info *unit);
+
+/* Finds a later drop-in that undoes ours, or would. Returns the setting's name, or NULL. */
+const char *drop_in_find_override(const struct unit_set *set, const struct unit_info *unit, char *ret_path,
+                                  size_t size);
+
+/* Adds to the list @names the units that have a gate or a block of @lease. */
+void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE]);
+
+/*
+ * A timer catches up on the times since its stamp, but the previous leader may have run them. A timer without
+ * a calendar must have no stamp, or it skips OnBootSec=. Call this before the start. 0 or a negative errno.
+ */
+int drop_in_stamp_timer(const struct unit_info *timer);
+int drop_in_check_stamp(const struct unit_info *timer); /* the same, without its effect */
+
+/* The drop-in runs a command as root, and the unit no longer allows that (controller/systemd/environment.h).
+ */
+bool drop_in_has_unsafe_hold(const char *run_dir, const struct unit_info *unit);

@@ -1,0 +1,86 @@
+#include "controller/systemd/job_watch.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <systemd/sd-bus.h>
+
+#define DBUS    "org.freedesktop.DBus"
+#define SERVICE "org.freedesktop.systemd1"
+#define OBJECT  "/org/freedesktop/systemd1"
+#define MANAGER SERVICE ".Manager"
+
+static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *error)
+{
+    struct job_watch *w = userdata;
+    const char *name;
+
+    (void)error;
+    if (sd_bus_message_is_signal(message, MANAGER, "JobNew") <= 0 ||
+        sd_bus_message_read(message, "uos", NULL, NULL, &name) < 0)
+        return 0;
+    const struct unit_info *u = unit_set_find(w->set, name);
+
+    if (u)
+        w->had_job |= UINT64_C(1) << (u - w->set->units);
+    return 0;
+}
+
+/*
+ * Only the daemon gets the match: sd-bus cannot match an argument that follows a number. Daemons differ in
+ * how they read a backslash, so a name with one matches all jobs. The reference ends with the connection.
+ */
+static int watch_one_unit(struct job_watch *w, const struct unit_info *u)
+{
+    char match[UNIT_NAME_SIZE + 200];
+    int length = snprintf(match, sizeof match,
+                          "type='signal',sender='" SERVICE "',interface='" MANAGER "',member='JobNew'");
+
+    if (!strchr(u->id, '\\'))
+        snprintf(match + length, sizeof match - (size_t)length, ",arg2='%s'", u->id);
+    int r = sd_bus_call_method_async(w->bus, NULL, DBUS, "/org/freedesktop/DBus", DBUS, "AddMatch", NULL,
+                                     NULL, "s", match);
+
+    return r < 0 ? r
+                 : sd_bus_call_method_async(w->bus, NULL, SERVICE, OBJECT, MANAGER, "RefUnit", NULL, NULL,
+                                            "s", u->id);
+}
+
+void job_watch_open(struct job_watch *w, const struct unit_set *set)
+{
+    if (w->bus || sd_bus_open_system(&w->bus) < 0)
+        return;
+    w->set = set;
+    int r = sd_bus_add_filter(w->bus, NULL, on_message, w);
+
+    if (r >= 0)
+        r = sd_bus_call_method_async(w->bus, NULL, SERVICE, OBJECT, MANAGER, "Subscribe", NULL, NULL, "");
+    UNIT_SET_FOREACH (u, set)
+        if (r >= 0 && unit_set_role(set, u) != UNIT_JOB)
+            r = watch_one_unit(w, u);
+    if (r < 0)
+        job_watch_close(w);
+}
+
+void job_watch_close(struct job_watch *w)
+{
+    w->bus = sd_bus_close_unref(w->bus); /* without a flush, which has no time limit */
+}
+
+struct pollfd job_watch_pollfd(const struct job_watch *w)
+{
+    int events = w->bus ? sd_bus_get_events(w->bus) : -1;
+
+    if (events < 0)
+        return (struct pollfd){.fd = -1};
+    return (struct pollfd){.fd = sd_bus_get_fd(w->bus), .events = (short)events};
+}
+
+void job_watch_process(struct job_watch *w)
+{
+    int r = 0;
+
+    while (w->bus && (r = sd_bus_process(w->bus, NULL)) > 0)
+        ;
+    if (r < 0)
+        job_watch_close(w);
+}

@@ -1,0 +1,26 @@
+#pragma once
+/*
+ * Hears of new jobs of the units, and keeps the units loaded. systemd unloads a disabled unit as soon as
+ * it has stopped, and forgets how it stopped.
+ *
+ * This uses the D-Bus daemon, which queues the signals for a frozen sidecar. On systemd's private socket,
+ * systemd itself would do that. No function waits, and nothing but stop_request.h depends on the daemon.
+ */
+#include <poll.h>
+
+#include "controller/systemd/unit_set.h"
+
+/* Zero-initialise it. It must not move while it is open. */
+struct job_watch {
+    sd_bus *bus;
+    const struct unit_set *set;
+    uint64_t had_job; /* one bit for each unit; the caller clears them */
+};
+
+/* Does nothing if it is open, or if there is no D-Bus. @set must keep its address and its order. */
+void job_watch_open(struct job_watch *watch, const struct unit_set *set);
+void job_watch_close(struct job_watch *watch);
+
+/* What to wait for before job_watch_process(). The fd is negative while the watch is closed. */
+struct pollfd job_watch_pollfd(const struct job_watch *watch);
+void job_watch_process(struct job_watch *watch);

@@ -1,0 +1,27 @@
+#pragma once
+/*
+ * Watches units that run on every host, and that we never start or stop (R26). As in watch.h, a pidfd shows
+ * the end of a main process, and stop_request.h tells a requested restart from a crash.
+ */
+#include "controller/systemd/unit_set.h"
+
+/* In rising order. */
+enum track_state {
+    TRACK_UP,
+    TRACK_RELOADING,
+    TRACK_RESTARTING, /* on request */
+    TRACK_DOWN,
+};
+
+struct track_report {
+    enum track_state state; /* of the worst unit */
+    char unit[UNIT_NAME_SIZE];
+    const char *how; /* a constant text, such as "has failed" */
+    bool leased;     /* another lease starts each unit that is not up */
+};
+
+/* @before: its last state. @has_process: false if it should have one, but has none. Pure. */
+enum track_state track_assess(const struct unit_info *unit, enum track_state before, bool has_process);
+
+/* Sends a report to the socket @fd at each change. Blocks until that is hung up. */
+void track_units(const char *names, int fd);

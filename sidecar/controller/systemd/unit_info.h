@@ -1,0 +1,56 @@
+#pragma once
+/* What systemd says about one unit: its effective settings and its state. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "controller/proc/cgroup.h"
+#include "controller/systemd/manager.h"
+#include "controller/systemd/unit_name.h"
+
+#define UNIT_RUNTIME_DIR "/run/systemd/system/"
+
+/*
+ * The fields are named after systemd's properties. Texts are never NULL, and are empty if the unit's type has
+ * no such property. A list has its words (util/wordlist.h), with one line for each command or condition.
+ */
+struct unit_info {
+    const char *id, *names, *load_state, *active_state, *sub_state, *result, *unit_file_state;
+    const char *type, *kill_mode, *restart, *pam_name, *slice, *control_group, *notify_access;
+    const char *triggers, *triggered_by, *consists_of, *bound_by, *part_of, *binds_to;
+    const char *wants, *upholds, *on_success, *requires_, *required_by, *wanted_by, *fragment_path, *after,
+        *before;
+    const char *exec_start_pre, *exec_start, *exec_start_post, *exec_stop;
+    /* The first program of each list of commands, such as ExecStartPre=; after a "-" if it may fail. */
+    const char *condition_program, *pre_program, *start_program, *post_program;
+    const char *root_directory, *root_image, *bind_paths, *bind_read_only_paths, *mount_images;
+    const char *extension_images, *extension_directories, *exec_search_path;
+    const char *environment, *environment_files;
+    const char *conditions, *load_credential, *drop_in_paths, *timers_calendar, *timers_monotonic;
+    uint64_t remain_after_exit, accept, persistent, transient, stop_when_unneeded, need_daemon_reload;
+    uint64_t job, main_pid, exec_main_pid, exec_main_code, exec_main_status;
+    uint64_t condition_result, condition_timestamp, active_exit_timestamp;
+    uint64_t active_exit_us, exec_main_exit_us; /* CLOCK_MONOTONIC; 0: never */
+    uint64_t runtime_max_us, timeout_stop_us, remain_after_elapse;
+    char job_type[MANAGER_STATE_SIZE]; /* empty: no job */
+    char failed_command[128]; /* of the last start: "exit status 1 of ExecStartPre=/bin/a"; or empty */
+    bool mount_sandbox;       /* one of the settings that give it a mount namespace, such as PrivateTmp= */
+
+    char *text_storage; /* the memory of the texts */
+};
+
+/* A unit about which nothing is known. @id must outlive it. */
+void unit_info_init(struct unit_info *unit, const char *id);
+
+/* Replaces @unit, which must be zero or filled in. 0, or a negative errno and @unit is unchanged. */
+int unit_info_read(struct manager *manager, const char *name, struct unit_info *unit);
+void unit_info_deinit(struct unit_info *unit);
+
+bool unit_info_loaded(const struct unit_info *unit);
+bool unit_info_active(const struct unit_info *unit);     /* also while it reloads */
+bool unit_info_inactive(const struct unit_info *unit);   /* also if it has failed */
+bool unit_info_has_failed(const struct unit_info *unit); /* also while it still stops, or waits to restart */
+bool unit_info_has_stop_job(const struct unit_info *unit); /* also the first half of a restart */
+bool unit_info_is_volatile(const struct unit_info *unit);  /* it is gone after a boot */
+
+/* The directory in which it runs or will run; empty if its type has none. 0 or a negative errno. */
+int unit_info_cgroup(const struct unit_info *unit, char ret[CGROUP_PATH_MAX]);

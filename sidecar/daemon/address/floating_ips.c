@@ -1,0 +1,338 @@
+#include "daemon/address/floating_ips.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/eventfd.h>
+
+#include "daemon/sidecar.h"
+#include "optional/address/owned.h"
+#include "util/advice.h"
+#include "util/hash.h"
+#include "util/log.h"
+#include "util/utf8.h"
+#include "util/wordlist.h"
+
+#define LOSS_TOLERANCE_NS (3 * NS_PER_S)    /* a link may flap, and a network manager may restart */
+#define SAME_END_NS       (100 * NS_PER_MS) /* a hold's renewals give the same end, within this much */
+
+static void give_order(struct node *n, enum ip_keeper_task task)
+{
+    struct floating_ips *f = &n->floating_ips;
+    struct ip_keeper_order *o = &f->order;
+
+    o->id++;
+    o->task = task;
+    o->ips = config_floating_ips(&n->config->floating_ip);
+    o->neighbours = config_neighbours(n->config);
+    o->refused = wordlist_has(n->refusal.options, "floating_ip");
+    o->unused = o->reserved = 0;
+    for (size_t i = 0; i < o->ips.count; i++) {
+        o->unused |= (uint32_t)!used_ips_has(&f->used, &o->ips.list[i].address) << i;
+        o->reserved |= (uint32_t)wordlist_has(n->refusal.reserved, ADDRESS_TEXT(&o->ips.list[i].address))
+                       << i;
+    }
+    if (f->keeper)
+        ip_keeper_set_order(f->keeper, &f->order);
+}
+
+static int start_keeper(struct node *n)
+{
+    struct floating_ips *f = &n->floating_ips;
+
+    return ip_keeper_new(n->config->name, n->config->run_dir, n->guardian.page, f->fd, &f->keeper);
+}
+
+static const struct ip_keeper_address *find_reported(const struct floating_ips *f, const struct address *a)
+{
+    for (size_t i = 0; i < f->report.count; i++)
+        if (address_equal(&f->report.addresses[i].address, a))
+            return &f->report.addresses[i];
+    return NULL;
+}
+
+/* The row of peer @i; NULL: it has none, or it is this member. */
+static const struct rows_member *other_member(const struct node *n, size_t i)
+{
+    const char *name = n->lease.peers[i].member.name;
+
+    return strcmp(name, n->config->member) == 0 ? NULL : client_member_info(n->client, name);
+}
+
+static bool is_in_use(const struct node *n, const struct address *a)
+{
+    const struct ip_keeper_address *reported = find_reported(&n->floating_ips, a);
+
+    if (used_ips_has(&n->floating_ips.used, a) || (reported && reported->present))
+        return true;
+    for (size_t i = 0; i < n->lease.peer_count; i++) {
+        const struct rows_member *m = other_member(n, i);
+
+        /* Before 0.5.0 a leader also publishes an address that it has not added. */
+        if (!m || (wordlist_has(n->refusal.options, "floating_ip") && strverscmp(m->sidecar, "0.5") < 0))
+            continue;
+        if (m->held_last && member_detail_uses_address(&m->detail, ADDRESS_TEXT(a)))
+            return !wordlist_has(n->refusal.reserved, ADDRESS_TEXT(a));
+    }
+    return false;
+}
+
+void floating_ips_observe_use(struct node *n)
+{
+    const struct floating_ip_list ips = config_floating_ips(&n->config->floating_ip);
+    char list[FLOATING_IPS_TEXT_SIZE] = "";
+
+    for (size_t i = 0; i < ips.count; i++)
+        if (is_in_use(n, &ips.list[i].address))
+            wordlist_add(list, sizeof list, ADDRESS_TEXT(&ips.list[i].address));
+    if (used_ips_set(&n->floating_ips.used, list))
+        give_order(n, n->floating_ips.order.task);
+}
+
+bool floating_ips_is_decided(const struct floating_ips *f, const struct address *a)
+{
+    const struct ip_keeper_address *reported = find_reported(f, a);
+
+    return used_ips_has(&f->used, a) || (reported && !reported->undecided);
+}
+
+bool floating_ips_seek_kept(struct node *n, const char *target)
+{
+    struct floating_ips *f = &n->floating_ips;
+    char theirs[FLOATING_IPS_TEXT_SIZE] = "";
+
+    for (size_t i = 0; i < n->lease.peer_count; i++) {
+        const struct rows_member *m = other_member(n, i);
+
+        if (m && (target[0] ? strcmp(target, m->member.name) == 0
+                            : !rows_member_silent(m, n->config->timing.ttl_ns / NS_PER_MS, &n->lease.row) &&
+                                  (m->member.priority != 0 || m->member.epoch_seen < n->lease.own.epoch)))
+            member_detail_list_addresses(&m->detail, theirs, sizeof theirs);
+    }
+    f->order.sought[0] = '\0';
+    WORDLIST_FOREACH (address, theirs)
+        if (!wordlist_has(f->used.list, address.word))
+            wordlist_add(f->order.sought, sizeof f->order.sought, address.word);
+    if (!f->order.sought[0])
+        return false;
+    if (!f->keeper)
+        start_keeper(n); /* if this fails, the request times out */
+    give_order(n, f->order.task);
+    return true;
+}
+
+const struct problem *floating_ips_kept(const struct floating_ips *f)
+{
+    return f->report.order_id == f->order.id ? &f->report.kept : NULL;
+}
+
+int floating_ips_init(struct node *n)
+{
+    struct address left[OWNED_MAX];
+
+    used_ips_load(&n->floating_ips.used, n->config, wordlist_has(n->refusal.options, "floating_ip"));
+    n->floating_ips.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int r = n->floating_ips.fd < 0 ? -errno : 0;
+
+    if (r == 0 && (n->config->floating_ip.count > 0 || owned_list(n->config->run_dir, left) != 0))
+        r = start_keeper(n);
+    give_order(n, IP_KEEPER_KEEP);
+    return r;
+}
+
+void floating_ips_reload(struct node *n)
+{
+    struct floating_ips *f = &n->floating_ips;
+    int r = f->keeper || n->config->floating_ip.count == 0 ? 0 : start_keeper(n);
+
+    if (r < 0) {
+        problem_set(&f->report.problem,
+                    "the thread for the floating IPs cannot start: %s\n"
+                    "check the limit on processes, and restart the sidecar",
+                    strerror(-r));
+        eventfd_write(f->fd, 1);
+    }
+    floating_ips_observe_use(n);
+    give_order(n, f->order.task);
+}
+
+/* A resume and an adoption run no promote hook, so the keeper learns here that this member leads. */
+void floating_ips_update(struct node *n)
+{
+    if (n->lease.role == LEASE_LEADER && n->floating_ips.order.task != IP_KEEPER_LEAD)
+        give_order(n, IP_KEEPER_LEAD);
+}
+
+static void log_network(const struct node *n, const struct uplink_report *before)
+{
+    const struct uplink_report *now = &n->floating_ips.report.network;
+
+    if (now->silent & ~before->silent)
+        log_warning("network", "No neighbour answers in the network of a floating IP",
+                    advise("{list} shows whether the other members are answered"), "lease=%s neighbours=%s",
+                    n->config->name, LOG_QUOTE(now->neighbours));
+    else if (before->silent != 0 && now->silent == 0)
+        log_info("network", "No network of a floating IP is silent any more", NULL, "lease=%s",
+                 n->config->name);
+    if (now->conflict[0] && !before->conflict[0])
+        log_error("network", "Another machine answers for a floating IP. This member keeps it",
+                  "Remove the address from that machine", "lease=%s conflict=%s", n->config->name,
+                  LOG_QUOTE(now->conflict));
+}
+
+/* The follower with the highest priority among those that are ready and better connected; NULL: none. */
+static const struct rows_member *find_answered_follower(const struct node *n)
+{
+    const struct lease *l = &n->lease;
+    const struct rows_member *best = NULL;
+
+    if (l->role != LEASE_LEADER || l->handover.active || n->floating_ips.report.network.silent == 0)
+        return NULL;
+    for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
+        const struct rows_member *m = client_member_info(n->client, p->member.name);
+
+        if (m && lease_peer_alive(l, p) && rows_member_has_role(m, "follower") &&
+            m->member.priority > (best ? best->member.priority : 0) &&
+            !(m->differs & 1U << SETTING_ADDRESSES) &&
+            uplink_is_better(n->floating_ips.report.network.silent, m->detail.network.answered,
+                             m->detail.network.silent))
+            best = m;
+    }
+    return best;
+}
+
+/* The machine that answers for a withheld address may be the leader, which has just added it. */
+bool floating_ips_needs_members(const struct node *n)
+{
+    return find_answered_follower(n) != NULL || n->floating_ips.report.why_withheld.reason[0];
+}
+
+void floating_ips_compare_networks(struct node *n)
+{
+    struct floating_ips *f = &n->floating_ips;
+    const struct rows_member *m = find_answered_follower(n);
+    const struct uplink_comparison comparison = {.now_ns = clocks_boot_ns(),
+                                                 .round = f->report.network.silent_rounds,
+                                                 .follower = m ? hash_text(m->member.name) : 0,
+                                                 .heartbeat = m ? m->member.heartbeat : 0,
+                                                 .blocked = lease_hold_left_ns(&n->lease) != 0 ||
+                                                            lease_stalled(&n->lease)};
+    struct lease_event e = {.type = LEASE_EVENT_REQUEST,
+                            .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_ADDRESS}};
+
+    if (!uplink_move_decide(&f->move, &comparison) || !m)
+        return;
+    log_warning("network", "The neighbours answer another member, but not this one. It hands over",
+                "Check this host's switch and its uplink", "lease=%s neighbours=%s to=%s", n->config->name,
+                LOG_QUOTE(f->report.network.neighbours), m->member.name);
+    strcpy(e.request.target, m->member.name);
+    event_queue_push(&n->events, &e);
+}
+
+void floating_ips_take_report(struct node *n)
+{
+    struct floating_ips *f = &n->floating_ips;
+    bool was_lost = f->report.lost && f->report.problem.reason[0];
+    const struct uplink_report network = f->report.network;
+    const struct problem withheld = f->report.why_withheld;
+    eventfd_t count;
+
+    eventfd_read(f->fd, &count);
+    if (f->keeper)
+        ip_keeper_get_report(f->keeper, &f->report);
+    n->status_due = true;
+    log_network(n, &network);
+    if (f->report.why_withheld.reason[0] && strcmp(f->report.why_withheld.reason, withheld.reason) != 0)
+        log_warning("floating-ip", "A new floating IP is withheld. This member checks it again by itself",
+                    f->report.why_withheld.remedy, "lease=%s why=%s", n->config->name,
+                    LOG_QUOTE(f->report.why_withheld.reason));
+    floating_ips_observe_use(n);
+    if (f->report.network.silent == 0)
+        f->move.first.follower = 0;
+    if (!f->report.lost) {
+        f->lost_since_ns = 0;
+        f->lost_for_good = false;
+    } else if (!was_lost && f->report.problem.reason[0] && n->lease.role == LEASE_LEADER) {
+        log_error("floating-ip",
+                  "A floating IP cannot be restored. If that lasts, and another member can lead, "
+                  "this member hands over",
+                  f->report.problem.remedy, "lease=%s why=%s", n->config->name,
+                  LOG_QUOTE(f->report.problem.reason));
+    }
+}
+
+enum floating_ips_result floating_ips_add(struct node *n)
+{
+    const struct floating_ips *f = &n->floating_ips;
+
+    if (f->order.task != IP_KEEPER_START)
+        give_order(n, IP_KEEPER_START);
+    if (!f->keeper)
+        return f->order.ips.count == 0 ? FLOATING_IPS_DONE : FLOATING_IPS_FAILED;
+    if (f->report.order_id != f->order.id)
+        return FLOATING_IPS_PENDING;
+    if (f->report.done)
+        return FLOATING_IPS_DONE;
+    return f->report.problem.reason[0] ? FLOATING_IPS_FAILED : FLOATING_IPS_PENDING;
+}
+
+bool floating_ips_remove(struct node *n)
+{
+    const struct floating_ips *f = &n->floating_ips;
+
+    if (f->order.task != IP_KEEPER_REMOVE)
+        give_order(n, IP_KEEPER_REMOVE);
+    return !f->keeper || (f->report.order_id == f->order.id && f->report.done);
+}
+
+bool floating_ips_unchecked(const struct floating_ips *f)
+{
+    return f->order.ips.count > 0 && f->report.order_id == 0;
+}
+
+/* Only the end of a hold shortens a lease. A write that does not shorten it can only help. */
+bool floating_ips_admit_write(struct floating_ips *f, uint32_t ttl_ms)
+{
+    uint64_t end_ns = clocks_boot_ns() + ttl_ms * NS_PER_MS;
+
+    if (f->keeper && end_ns + SAME_END_NS < f->lease_end_ns && end_ns < ip_keeper_gone_by_ns(f->keeper))
+        return false;
+    f->lease_end_ns = end_ns;
+    return true;
+}
+
+void floating_ips_follow_earlier_deadline(struct floating_ips *f)
+{
+    if (f->keeper)
+        ip_keeper_wake(f->keeper);
+}
+
+/*
+ * An address counts as lost only while renewals commit. If the database is behind the same lost link, the
+ * deadline stops the controller.
+ */
+void floating_ips_count_renewal(struct floating_ips *f)
+{
+    if (!f->report.lost)
+        return;
+    if (f->lost_since_ns == 0)
+        f->lost_since_ns = clocks_boot_ns();
+    f->lost_for_good = clocks_boot_ns() - f->lost_since_ns >= LOSS_TOLERANCE_NS;
+}
+
+void floating_ips_status(const struct floating_ips *f, struct view_floating_ips *ret)
+{
+    _Static_assert(FLOATING_IPS_MAX <= VIEW_FLOATING_IPS_MAX, "the view has room for all");
+    const struct problem *problem =
+        f->report.problem.reason[0] ? &f->report.problem : &f->report.why_withheld;
+
+    ret->count = f->report.count;
+    for (size_t i = 0; i < ret->count; i++) {
+        const struct ip_keeper_address *from = &f->report.addresses[i];
+
+        address_format(&from->address, ret->list[i].address);
+        utf8_copy(ret->list[i].interface, sizeof ret->list[i].interface, from->interface);
+        ret->list[i].present = from->present;
+    }
+    utf8_copy(ret->problem, sizeof ret->problem, problem->reason);
+    utf8_copy(ret->remedy, sizeof ret->remedy, problem->remedy);
+}

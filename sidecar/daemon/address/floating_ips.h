@@ -1,0 +1,61 @@
+#pragma once
+/* Ties the floating IPs to the start and the stop of the controller (R19). ip_keeper.h does the work. */
+#include "daemon/address/ip_keeper.h"
+#include "daemon/address/used_ips.h"
+#include "optional/address/uplink_move.h"
+#include "report/view.h"
+
+struct node;
+
+struct floating_ips {
+    struct ip_keeper *keeper; /* NULL: none was needed so far */
+    int fd;                   /* readable when the keeper has a new report */
+    struct ip_keeper_order order;
+    struct ip_keeper_report report;
+    uint64_t lease_end_ns;  /* the lease's end according to the last write sent; CLOCK_BOOTTIME */
+    uint64_t lost_since_ns; /* the first renewal that was confirmed while an address was lost; 0: none */
+    bool lost_for_good;
+    struct uplink_move move;
+    struct used_ips used;
+};
+
+int floating_ips_init(struct node *node); /* 0 or -errno */
+void floating_ips_reload(struct node *node);
+void floating_ips_update(struct node *node); /* after each step */
+void floating_ips_take_report(struct node *node);
+
+/* Takes note of the addresses that the lease uses now. Call it after each read of the members. */
+void floating_ips_observe_use(struct node *node);
+
+/* Is it known whether this member would add @address? Until then, other members must not count on it. */
+bool floating_ips_is_decided(const struct floating_ips *floating_ips, const struct address *address);
+
+/*
+ * Would this host keep an address that @target adds? "": any member. floating_ips_seek_kept() returns false
+ * if it surely would not. Otherwise floating_ips_kept() has the answer after the keeper's report; NULL: not
+ * yet.
+ */
+bool floating_ips_seek_kept(struct node *node, const char *target);
+const struct problem *floating_ips_kept(const struct floating_ips *floating_ips);
+
+/* R27: hands over if the neighbours answer only another member. Call it after each read of the members. */
+void floating_ips_compare_networks(struct node *node);
+bool floating_ips_needs_members(const struct node *node); /* after a report: read the members now? */
+
+/*
+ * floating_ips_add() and floating_ips_remove() give the keeper their order only once. Call them again after
+ * each report, for the result.
+ */
+enum floating_ips_result { FLOATING_IPS_DONE, FLOATING_IPS_PENDING, FLOATING_IPS_FAILED };
+enum floating_ips_result floating_ips_add(struct node *node);
+bool floating_ips_remove(struct node *node); /* true: no address is on this host, or can still be added */
+
+/* Is it still unknown whether this host could add its floating IPs? */
+bool floating_ips_unchecked(const struct floating_ips *floating_ips);
+
+/* False: with @ttl_ms the lease could end before the kernel removes an address. */
+bool floating_ips_admit_write(struct floating_ips *floating_ips, uint32_t ttl_ms);
+
+void floating_ips_follow_earlier_deadline(struct floating_ips *floating_ips);
+void floating_ips_count_renewal(struct floating_ips *floating_ips);
+void floating_ips_status(const struct floating_ips *floating_ips, struct view_floating_ips *ret);

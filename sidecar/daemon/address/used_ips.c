@@ -1,0 +1,72 @@
+#include "daemon/address/used_ips.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "util/fsio.h"
+#include "util/log.h"
+#include "util/thread.h"
+#include "util/wordlist.h"
+
+#define RECORD(c) FSIO_PATH((c)->state_dir, "used-ips")
+
+static void save(const struct config *c, const char *list)
+{
+    int r = fsio_replace(RECORD(c), list, strlen(list), 0644, false);
+
+    if (r < 0 && list[0])
+        log_warning("floating-ip", "Cannot record which floating IPs are in use. The lease is not affected",
+                    "Repair state_dir", "lease=%s folder=%s error=\"%s\"", c->name, c->state_dir,
+                    strerror(-r));
+}
+
+static void *save_thread(void *userdata)
+{
+    struct used_ips *u = userdata;
+    char list[sizeof u->list];
+
+    pthread_mutex_lock(&u->lock);
+    while (u->changed) {
+        u->changed = false;
+        strcpy(list, u->list);
+        pthread_mutex_unlock(&u->lock);
+        save(u->config, list);
+        pthread_mutex_lock(&u->lock);
+    }
+    u->saving = false;
+    pthread_mutex_unlock(&u->lock);
+    return NULL;
+}
+
+void used_ips_load(struct used_ips *u, const struct config *c, bool refused)
+{
+    const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
+
+    *u = (struct used_ips){.config = c, .lock = PTHREAD_MUTEX_INITIALIZER};
+    int r = fsio_read(RECORD(c), u->list, sizeof u->list, NULL);
+
+    if (r < 0)
+        u->list[0] = '\0';
+    if (r != -ENOENT)
+        return;
+    for (size_t i = 0; !refused && i < ips.count; i++)
+        wordlist_add(u->list, sizeof u->list, ADDRESS_TEXT(&ips.list[i].address));
+    save(c, u->list);
+}
+
+bool used_ips_has(const struct used_ips *u, const struct address *address)
+{
+    return wordlist_has(u->list, ADDRESS_TEXT(address));
+}
+
+bool used_ips_set(struct used_ips *u, const char *list)
+{
+    if (strcmp(u->list, list) == 0)
+        return false;
+    pthread_mutex_lock(&u->lock);
+    strcpy(u->list, list);
+    u->changed = true;
+    u->saving = u->saving || thread_start_detached(save_thread, u, THREAD_DEFAULT_STACK) == 0;
+    pthread_mutex_unlock(&u->lock);
+    return true;
+}

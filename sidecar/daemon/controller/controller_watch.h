@@ -1,0 +1,40 @@
+#pragma once
+/*
+ * Watches the process trees (controller/proc/tree.h) that the last promote hook started. Notices their end at
+ * once, and logs their output.
+ *
+ * Thread: the loop's. No function blocks.
+ */
+#include "controller/controller.h"
+#include "controller/hook/hook.h"
+
+struct node;
+
+struct watched_tree {
+    struct node *node;
+    struct child child; /* the outer supervisor; pidfd -1: none; pid 0: a child of the previous sidecar */
+    uint64_t standby;   /* pidref of the outer supervisor */
+    struct hook_output output;
+    bool main_end_logged;
+};
+
+struct controller_watch {
+    uint64_t output_since_ns; /* output is counted from this time on */
+    int main_fd;              /* pidfd of the main process (controller/process.h); -1: none */
+    struct watched_tree trees[TREE_MAX];
+};
+
+/* Also takes over the processes that the previous sidecar left running. */
+void controller_watch_init(struct node *node);
+
+/* Call before a promote, when no process of the last promote is left. */
+void controller_watch_reset(struct node *node);
+
+/* After a promote: takes over the surviving processes from @run. */
+void controller_watch_take_trees(struct node *node, struct hook_run *run);
+
+/* The processes of the promote hook have ended. Records how, unless we stopped them. */
+void controller_watch_record_exit(const struct node *node);
+
+struct controller_ref controller_watch_ref(const struct node *node); /* for the probe and the kill */
+bool controller_watch_any_left(const struct node *node);             /* may any process be left? */

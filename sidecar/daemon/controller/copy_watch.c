@@ -1,0 +1,154 @@
+#include "daemon/controller/copy_watch.h"
+
+#include <errno.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "controller/copies.h"
+#include "controller/pid_file.h"
+#include "controller/proc/pidref.h"
+#include "daemon/sidecar.h"
+#include "util/advice.h"
+#include "util/format.h"
+#include "util/thread.h"
+
+#define STACK_SIZE     ((size_t)256 * 1024)
+#define TICKS_PER_PASS 3
+#define HANG_TICKS     30
+#define REPORT_AGE_MS  3000 /* a younger copy may still write its pid file, and is then stopped */
+
+struct copy_watch {
+    /* The thread owns `search` and `error` while `busy` is set. */
+    struct copy_search search;
+    int error;
+    atomic_bool busy;
+
+    unsigned ticks; /* since the last pass began */
+    bool adopts;    /* a daemon from before this sidecar may still run (R14) */
+    bool has_result;
+    pid_t alarmed_pid;
+    struct copies reported;
+};
+
+/* The search needs the pid that the kernel gave out last. This new thread's id is that pid. */
+static void *search_thread(void *userdata)
+{
+    struct copy_watch *w = userdata;
+
+    pid_file_make_directory(w->search.pid_file, w->search.run_as, w->search.run_dir, false);
+    w->error = copies_search(&w->search, gettid());
+    w->busy = false;
+    return NULL;
+}
+
+static bool may_be_untracked(const struct node *n)
+{
+    return n->copy_watch->adopts || (config_has_own_fence(n->config) && n->lease.role != LEASE_FOLLOWER);
+}
+
+static void start_pass(struct node *n)
+{
+    struct copy_watch *w = n->copy_watch;
+
+    w->ticks = 0;
+    w->search.may_be_untracked = may_be_untracked(n);
+    w->has_result = true;
+    w->busy = true;
+    int r = thread_start_detached(search_thread, w, STACK_SIZE);
+
+    if (r < 0) {
+        w->error = r;
+        w->busy = false;
+    }
+}
+
+static void report_copies(struct node *n)
+{
+    struct copy_watch *w = n->copy_watch;
+    const struct copies *found = &w->search.found;
+    struct copies now = {0};
+
+    for (const struct copy *c = found->list; c < found->list + found->count; c++) {
+        if (pidref_age_ms(c->process) < REPORT_AGE_MS)
+            continue;
+        if (!copies_contain(&w->reported, c->process) && pidref_pid(c->process) != w->alarmed_pid)
+            escapes_report_copy(n, c->text);
+        now.list[now.count++] = *c;
+    }
+    w->reported = now;
+    if (now.count == 0)
+        condition_clear(n, CONDITION_ROGUE);
+    else
+        condition_set(n, CONDITION_ROGUE,
+                      FORMAT(PROBLEM_TEXT_SIZE, "%s%s", now.list[now.count - 1].text,
+                             now.count > 1 ? FORMAT(32, ", and %zu more", now.count - 1) : ""),
+                      advise(COPIES_REMEDY));
+}
+
+static void take_result(struct node *n)
+{
+    struct copy_watch *w = n->copy_watch;
+
+    if (!w->has_result)
+        return;
+    w->has_result = false;
+    if (may_be_untracked(n) && !w->search.may_be_untracked) { /* the pass may have seen our own start */
+        w->search.found = w->reported;
+        w->search.known_digest = 0;
+    }
+    report_copies(n);
+    if (w->error < 0)
+        condition_set(n, CONDITION_COPY_SEARCH, strerror(-w->error),
+                      "check the memory and the limits of its sidecar");
+    else
+        condition_clear(n, CONDITION_COPY_SEARCH);
+}
+
+void copy_watch_tick(struct node *n)
+{
+    struct copy_watch *w = n->copy_watch;
+
+    if (!w)
+        return;
+    w->adopts = w->adopts && n->lease.role != LEASE_FOLLOWER && !n->starts.promote_ran;
+    w->ticks++;
+    if (w->busy) {
+        if (w->ticks == HANG_TICKS)
+            condition_set(n, CONDITION_COPY_SEARCH, "the search hangs",
+                          "look for a process, a mount or a name service that hangs on that host");
+        return;
+    }
+    take_result(n);
+    if (w->ticks >= TICKS_PER_PASS)
+        start_pass(n);
+}
+
+void copy_watch_search_now(struct node *n)
+{
+    if (n->copy_watch && !n->copy_watch->busy) {
+        take_result(n);
+        start_pass(n);
+    }
+}
+
+void copy_watch_note_alarm(struct node *n, const char *text)
+{
+    if (n->copy_watch && sscanf(text, "process %d", &n->copy_watch->alarmed_pid) != 1)
+        n->copy_watch->alarmed_pid = 0;
+}
+
+int copy_watch_init(struct node *n, bool adopts)
+{
+    const struct config *c = n->config;
+
+    if (!config_driver(c)->wraps_scripts)
+        return 0;
+    n->copy_watch = calloc(1, sizeof *n->copy_watch); /* never freed: a thread may hang */
+    if (!n->copy_watch)
+        return -ENOMEM;
+    n->copy_watch->search = (struct copy_search){c->run_dir, c->scripts.pid_file, c->scripts.run_as};
+    n->copy_watch->adopts = adopts;
+    start_pass(n);
+    return 0;
+}

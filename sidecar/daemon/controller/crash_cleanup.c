@@ -1,0 +1,87 @@
+/*
+ * A dead sidecar can leave two things behind: an unfinished promote (R9), and a fence that its guardian
+ * finished later.
+ *
+ * When the sidecar dies, the supervisors kill the unfinished promote. Anything that still runs may be
+ * incomplete, so a resume must not treat it as a started controller. Therefore a file in run_dir marks a
+ * running promote, and the next start makes sure that none of its processes is left.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "controller/controller.h"
+#include "daemon/sidecar.h"
+#include "util/fsio.h"
+#include "util/log.h"
+
+#define KILL_WAIT_NS LEASE_NS_PER_S /* far longer than the kill needs */
+
+#define FENCE_REASON_MAX 31
+#define PROMOTE_MARKER   "promoting"
+
+void crash_cleanup_mark_promote(const struct node *n)
+{
+    const char *path = FSIO_PATH(n->config->run_dir, PROMOTE_MARKER);
+    char boot[CLOCKS_BOOT_ID_SIZE];
+    int r = clocks_boot_id(boot);
+
+    if (r == 0)
+        r = fsio_replace(path, boot, strlen(boot), 0600, false);
+    if (r < 0)
+        log_warning("hook-record",
+                    "Cannot record the running promote hook. If the sidecar is killed now, the next one does "
+                    "not know that the hook was unfinished",
+                    "Check run_dir", "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-r));
+}
+
+void crash_cleanup_unmark_promote(const struct node *n)
+{
+    unlink(FSIO_PATH(n->config->run_dir, PROMOTE_MARKER));
+}
+
+bool crash_cleanup_kill_promote(const struct node *n)
+{
+    char boot[CLOCKS_BOOT_ID_SIZE], this_boot[CLOCKS_BOOT_ID_SIZE];
+    int r = fsio_read(FSIO_PATH(n->config->run_dir, PROMOTE_MARKER), boot, sizeof boot, NULL);
+
+    if (r == -ENOENT)
+        return false;
+    if (r < 0 || clocks_boot_id(this_boot) < 0 || strcmp(boot, this_boot) != 0) {
+        crash_cleanup_unmark_promote(n); /* from another boot, or never written: no process can be left */
+        return false;
+    }
+    log_warning("hook-kill",
+                "Sidecar and guardian ended during the promote hook. Its remaining processes are killed",
+                NULL, "lease=%s hook=promote", n->config->name);
+    const struct controller_ref ref = {.run_dir = n->config->run_dir,
+                                       .lease = n->config->name,
+                                       .cgroup = n->cgroups.controller,
+                                       .promote_begun = true};
+
+    controller_kill_wait(&ref, KILL_WAIT_NS); /* the first check confirms the stop */
+    crash_cleanup_unmark_promote(n);
+    return true;
+}
+
+/* The event gets the time of the fence, because the history is sorted by time. */
+void crash_cleanup_report_fence(struct node *n)
+{
+    const char *path = FSIO_PATH(n->config->run_dir, PAGE_FENCE_FILE);
+    char text[128], reason[FENCE_REASON_MAX + 1];
+    struct statement_event event = {.what = "fenced", .reason = reason};
+    uint64_t at_s;
+
+    if (fsio_read(path, text, sizeof text, NULL) < 0)
+        return;
+    unlink(path);
+    if (sscanf(text, "%" SCNu64 " %" SCNu64 " %31[a-z-]", &event.epoch, &at_s, reason) != 3)
+        return;
+    event.at_ms = at_s * 1000;
+    log_warning("fenced", "The guardian fenced the controller after the previous sidecar had ended",
+                "See the log of that sidecar for the cause", "lease=%s member=%s reason=%s epoch=%" PRIu64,
+                n->config->name, n->config->member, reason, event.epoch);
+    history_add(n, &event);
+}

@@ -1,0 +1,61 @@
+#include "daemon/controller/crashes.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "controller/controller.h"
+#include "daemon/sidecar.h"
+#include "util/fsio.h"
+#include "util/log.h"
+#include "util/utf8.h"
+
+void crashes_read_exit_status(const char *run_dir, uint64_t epoch, char *ret, size_t size)
+{
+    const char *path = FSIO_PATH(run_dir, CONTROLLER_EXIT_FILE);
+    char line[1024], prefix[32];
+    size_t length, prefix_length = (size_t)snprintf(prefix, sizeof prefix, "%" PRIu64 " ", epoch);
+
+    ret[0] = '\0';
+    if (fsio_read(path, line, sizeof line, &length) < 0 || strncmp(line, prefix, prefix_length) != 0)
+        return;
+    line[strcspn(line, "\n")] = '\0';
+    utf8_copy(ret, size, line + prefix_length);
+}
+
+static void report_crash(struct node *n, uint64_t at_ms)
+{
+    const char *cause = lease_reason_name(n->crashes.failed_reason);
+    char status[ROWS_TEXT_MAX + 1], reason[ROWS_TEXT_MAX + 1];
+    struct statement_event event = {
+        .at_ms = at_ms, .epoch = n->crashes.failed_epoch, .what = CRASH_LOOP_EVENT, .reason = reason};
+
+    crashes_read_exit_status(n->config->run_dir, event.epoch, status, sizeof status);
+    snprintf(reason, sizeof reason, "%s%s%s", cause, status[0] ? ": " : "", status);
+    utf8_sanitise(reason); /* a character may have been cut */
+    log_warning("crashed", "The controller ended by itself, failed its checks or did not start",
+                "Read the controller's log", "lease=%s member=%s reason=%s epoch=%" PRIu64 " exit=%s",
+                n->config->name, n->config->member, cause, event.epoch,
+                LOG_QUOTE(status[0] ? status : "unknown"));
+    history_add(n, &event);
+}
+
+/* A follower whose check hook fails also demotes as "unhealthy", but it has no controller. */
+static bool is_crash(const struct lease_command *c)
+{
+    return c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_DEMOTING &&
+           (c->note.from == LEASE_LEADER || c->note.from == LEASE_PROMOTING) &&
+           (c->note.reason == LEASE_REASON_UNHEALTHY || c->note.reason == LEASE_REASON_PROMOTE_FAILED);
+}
+
+/* The report waits for the confirmed stop, because the exit status may be written only then. */
+void crashes_detect_and_report(struct node *n, const struct lease_command *c, uint64_t at_ms)
+{
+    if (is_crash(c)) {
+        n->crashes.failed_epoch = c->note.epoch;
+        n->crashes.failed_reason = c->note.reason;
+    } else if (c->note.note == LEASE_NOTE_STOPPED && n->crashes.failed_epoch != 0) {
+        report_crash(n, at_ms);
+        n->crashes.failed_epoch = 0;
+    }
+}

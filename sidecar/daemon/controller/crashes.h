@@ -1,0 +1,21 @@
+#pragma once
+/* Writes each crash of the controller into the history. */
+#include <stdint.h>
+
+#include "database/facts/crash_loop.h"
+
+struct node;
+
+struct crashes {
+    uint64_t failed_epoch; /* of a failed controller whose stop is not confirmed yet; 0: none */
+    enum lease_reason failed_reason;
+};
+
+/* Call it for each note of the core. @at_ms is the note's wall time. */
+void crashes_detect_and_report(struct node *node, const struct lease_command *note, uint64_t at_ms);
+
+/*
+ * Reads how the controller of @epoch ended. The drivers write "EPOCH TEXT" into a file. With custom hooks the
+ * file is missing or older, and @ret is empty.
+ */
+void crashes_read_exit_status(const char *run_dir, uint64_t epoch, char *ret, size_t size);

@@ -1,0 +1,164 @@
+#include "daemon/controller/escapes.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "controller/proc/user.h"
+#include "controller/process.h"
+#include "controller/unit.h"
+#include "daemon/sidecar.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/log.h"
+#include "util/macro.h"
+#include "util/utf8.h"
+
+/* ---------------------------------------------------------------- a promote that leaves no process */
+
+static bool needs_no_process(const char *hook, const char *libexec_dir)
+{
+    _cleanup_(globfree) glob_t parts = {0};
+    struct stat st;
+
+    if (stat(hook, &st) < 0 || fsio_glob(hook, S_ISDIR(st.st_mode) ? "/*" : "", 0, &parts) != 0)
+        return false;
+    for (size_t i = 0; i < parts.gl_pathc; i++)
+        if (!driver_hook_is_shipped(parts.gl_pathv[i], libexec_dir) ||
+            driver_of_hook(parts.gl_pathv[i], libexec_dir) != DRIVER_HOOKS)
+            return false;
+    return true;
+}
+
+/* An adopted controller has had no promote, and so has no record of a tree. */
+static bool is_untracked(const struct node *n)
+{
+    const struct config *c = n->config;
+    const struct controller_ref ref = controller_watch_ref(n);
+
+    if (n->escapes.needs_no_process || !(config_has_own_check(c) || config_has_own_fence(c)))
+        return false;
+    return !process_running(&ref) && tree_probe_all(c->run_dir) == TREE_STOPPED &&
+           !unit_has_record(c->run_dir) && !unit_gate_is_open(c->run_dir);
+}
+
+static void update_untracked(struct node *n)
+{
+    bool untracked = is_untracked(n);
+
+    if (untracked && !n->escapes.untracked && !n->config->controller_untracked)
+        log_warning("untracked",
+                    "The promote hook has left no process. Only the fence hook can stop this controller",
+                    "For a systemd unit, use controller_unit. Else prove the fence, and set "
+                    "controller_untracked = true",
+                    "lease=%s member=%s", n->config->name, n->config->member);
+    n->escapes.untracked = untracked;
+}
+
+/* ---------------------------------------------------------------- rogues */
+
+void escapes_begin_hook(struct node *n)
+{
+    n->escapes.rogue[0] = n->escapes.notice[0] = '\0';
+    n->escapes.untracked = n->escapes.untracked && n->lease.role == LEASE_LEADER;
+}
+
+void escapes_take_line(struct node *n, const char *line)
+{
+    if (!config_driver(n->config)->wraps_scripts || !starts_with(line, SCRIPTS_NOTICE))
+        return;
+    if (starts_with(line, SCRIPTS_ROGUE_NOTICE))
+        utf8_copy(n->escapes.rogue, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_ROGUE_NOTICE));
+    utf8_copy(n->escapes.notice, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_NOTICE));
+}
+
+static void queue_alarm(struct node *n)
+{
+    n->escapes.alarm_due = true;
+    strcpy(n->escapes.alarm_text, n->escapes.rogue);
+}
+
+void escapes_report_copy(struct node *n, const char *text)
+{
+    n->escapes.alarm_due = n->escapes.only_reported = true;
+    utf8_copy(n->escapes.alarm_text, DETAIL_TEXT_SIZE, text);
+}
+
+static void on_line(void *userdata, const char *line)
+{
+    escapes_take_line(userdata, line);
+}
+
+static bool expects_controller(const struct lease_saved_state *saved)
+{
+    static const struct lease_nonce none;
+
+    return saved->adopt || saved->mid_promote || saved->fencing ||
+           (!saved->rebooted && memcmp(&saved->nonce, &none, sizeof none) != 0);
+}
+
+/* R13.4. The record of a unit outlasts its stop, so only an open gate shows that we have let it run. */
+static bool may_find_rogue(const struct config *c)
+{
+    if (config_driver(c)->needs_drop_ins)
+        return !unit_gate_is_open(c->run_dir) && !unit_is_detached(c->run_dir);
+    return (config_driver(c)->wraps_scripts || config_has_own_check(c)) &&
+           controller_probe(&(struct controller_ref){.run_dir = c->run_dir}) == CONTROLLER_STOPPED;
+}
+
+void escapes_init(struct node *n, const struct lease_saved_state *saved)
+{
+    const struct config *c = n->config;
+    const struct hook_spec spec = {.kind = HOOK_CHECK,
+                                   .path = c->check,
+                                   .launcher = n->launcher_path,
+                                   .page_fd = -1,
+                                   .budget_ns = c->timing.check_budget_ns};
+    struct hook_facts facts = config_hook_facts(c);
+
+    if (!expects_controller(saved) || saved->adopt)
+        user_forget(c->run_dir);
+    n->escapes.needs_no_process =
+        config_has_own_check(c) && needs_no_process(c->promote, config_libexec_dir(c));
+    facts.promote_cgroup = n->cgroups.controller;
+    facts.role = lease_role_name(LEASE_BOOT);
+    facts.reason = lease_reason_name(LEASE_REASON_START);
+    if (saved->fencing && config_driver(c)->wraps_scripts) /* the hook prints why the stop is unconfirmed */
+        hook_run_blocking(&spec, &facts, on_line, n);
+    if (expects_controller(saved) || n->escapes.needs_no_process || !may_find_rogue(c))
+        return;
+    if (hook_run_blocking(&spec, &facts, on_line, n) == HOOK_OK)
+        queue_alarm(n);
+}
+
+void escapes_end_hook(struct node *n, enum hook_outcome outcome)
+{
+    bool checks_leader = n->hooks.kind == LEASE_HOOK_CHECK && n->lease.role == LEASE_LEADER;
+
+    if (checks_leader && outcome == HOOK_OK)
+        update_untracked(n);
+    n->escapes.pid_file_lost =
+        checks_leader && outcome == HOOK_OK && starts_with(n->escapes.notice, SCRIPTS_LOST_PID_FILE);
+    if (!n->escapes.rogue[0] || outcome != HOOK_FAILED ||
+        !(checks_leader || n->hooks.kind == LEASE_HOOK_PROMOTE))
+        return;
+    queue_alarm(n);
+    if (checks_leader) /* both copies are stopped at once, and ours starts again */
+        event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
+                                                           .ended = {.parts_left = true, .dead = true}});
+}
+
+/* ---------------------------------------------------------------- identities */
+
+bool escapes_observe_members(struct node *n)
+{
+    size_t count;
+    const struct rows_member *members = client_members(n->client, &count);
+    const char *identity = rows_controller_identity(members, count);
+
+    if (!config_driver(n->config)->wraps_scripts || !identity[0] || strlen(identity) >= IDENTITY_TEXT_SIZE ||
+        strcmp(identity, n->escapes.holder_identity) == 0 ||
+        fsio_replace_printf(FSIO_PATH(n->config->run_dir, IDENTITY_HOLDER_FILE), 0644, "%s", identity) < 0)
+        return false;
+    strcpy(n->escapes.holder_identity, identity);
+    return true;
+}

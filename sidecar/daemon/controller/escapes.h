@@ -1,0 +1,41 @@
+#pragma once
+/*
+ * Reports controllers that our supervisors do not track (R13, R32). The core finds a rogue controller only
+ * while ours is confirmed stopped. This part also finds one at the sidecar's start, at a promote, and beside
+ * the leader's own controller.
+ */
+#include <stdbool.h>
+
+#include "controller/hook/hook.h"
+#include "controller/identity.h"
+#include "database/sql/member_detail.h"
+#include "lease/core/lease.h"
+
+struct node;
+
+struct escapes {
+    char rogue[DETAIL_TEXT_SIZE];  /* what the last hook printed about a rogue controller, or empty */
+    char notice[DETAIL_TEXT_SIZE]; /* the last SCRIPTS_NOTICE of that hook */
+    bool alarm_due;                /* for report_rogue_if_due() */
+    char alarm_text[DETAIL_TEXT_SIZE];
+    bool only_reported;    /* the due alarm is for a copy that nothing stops */
+    bool needs_no_process; /* the promote hook has only shipped parts that start no process */
+    bool untracked;        /* the last good check found no process of the promote hook */
+    bool pid_file_lost;    /* the last good check found that the pid file does not name the daemon */
+    char holder_identity[IDENTITY_TEXT_SIZE]; /* as saved in IDENTITY_HOLDER_FILE */
+};
+
+/* Looks for a rogue controller. Call before the core's first demote. Blocks for check_budget at most. */
+void escapes_init(struct node *node, const struct lease_saved_state *saved);
+
+void escapes_begin_hook(struct node *node);
+void escapes_take_line(struct node *node, const char *line);
+void escapes_end_hook(struct node *node, enum hook_outcome outcome);
+
+/* Queues the alarm for a copy that nothing stops (R13.5). */
+void escapes_report_copy(struct node *node, const char *text);
+
+/*
+ * Records the daemon's identity that the last holder has published (controller/identity.h). True: it is new.
+ */
+bool escapes_observe_members(struct node *node);

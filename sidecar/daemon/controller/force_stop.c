@@ -1,0 +1,154 @@
+#include "daemon/controller/force_stop.h"
+
+#include "daemon/sidecar.h"
+#include "database/sql/drill.h"
+#include "optional/files/local.h"
+#include "util/advice.h"
+#include "util/format.h"
+#include "util/log.h"
+#include "util/macro.h"
+#include "util/utf8.h"
+
+#define TEXT_SIZE (ROWS_TEXT_MAX + 1)
+
+#define EXIT_SYNTAX  2   /* a shell's exit code for a syntax error */
+#define EXIT_TIMEOUT 124 /* from timeout(1). Higher codes: the command could not be run, or was killed */
+
+static bool syncs(const struct node *n)
+{
+    return n->config->sync.count > 0 && n->sync.report.status.state != SYNC_STATE_OFF;
+}
+
+void force_stop_begin(struct node *n)
+{
+    n->force_stop = (struct force_stop){.phase = FORCE_STOP_STORING, .since_ns = clocks_boot_ns()};
+    if (syncs(n))
+        local_tell_worker(n->config->run_dir, SYNC_FIFO_PUSH); /* without a worker, the time runs out */
+}
+
+static bool refuse(char outcome[TEXT_SIZE], const char *why, const char *detail)
+{
+    utf8_copy(outcome, TEXT_SIZE, FORMAT(512, "refused: nothing was killed, because %s%s", why, detail));
+    return true;
+}
+
+static bool leads_undisturbed(const struct node *n)
+{
+    const struct lease *l = &n->lease;
+    const struct rows_request *q = &n->requests.current;
+
+    return l->role == LEASE_LEADER && l->own.epoch == q->epoch && strcmp(q->target, n->config->member) == 0 &&
+           !l->handover.active && l->election.fit && l->guardian.up && !lease_stalled(l);
+}
+
+static bool stop_once_stored(struct node *n, char outcome[TEXT_SIZE])
+{
+    static const char no_snapshot[] = "no whole snapshot was stored. ";
+    const struct sync_status *files = &n->sync.report.status;
+    const struct lease_event e = {
+        .type = LEASE_EVENT_REQUEST,
+        .request = {.id = n->requests.id, .kind = LEASE_REQUEST_RESTART, .forced = true}};
+    struct force_stop *f = &n->force_stop;
+    bool answered = files->request_ns >= f->since_ns;
+
+    if (!leads_undisturbed(n))
+        return refuse(outcome, "the controller might not start here again. ", advise("See {check}"));
+    if (syncs(n)) {
+        if (!answered && clocks_boot_ns() - f->since_ns < LEASE_FLUSH_NS)
+            return false;
+        if (!answered || !files->request_ok)
+            return refuse(outcome, no_snapshot,
+                          files->problem.reason[0] ? files->problem.reason : advise("See {files}"));
+        if (files->torn)
+            return refuse(outcome, no_snapshot, advise("The files keep changing: see {files}"));
+        f->snapshot = files->snapshot;
+    }
+    f->phase = FORCE_STOP_ASKED;
+    f->since_ns = clocks_boot_ns();
+    f->fences = atomic_load(&n->guardian.page->fences);
+    event_queue_push(&n->events, &e);
+    return false;
+}
+
+/* ---- the verdict ---- */
+
+/*
+ * The guardian kills the controller before the fence hook runs. So a correct hook may find nothing to kill,
+ * and fail, as pkill does.
+ */
+static bool is_broken(const struct page_hook *fence)
+{
+    return fence->outcome == HOOK_NOT_RUN || fence->script_error || fence->code == EXIT_SYNTAX ||
+           fence->code >= EXIT_TIMEOUT;
+}
+
+static enum drill_verdict judge(const struct page_fence *f, bool in_time)
+{
+    if (f->fence.outcome == HOOK_TIMED_OUT)
+        return VERDICT_FENCE_SLOW;
+    if (is_broken(&f->fence))
+        return VERDICT_FENCE_BROKEN;
+    if (f->check.outcome == HOOK_TIMED_OUT)
+        return VERDICT_CHECK_SLOW;
+    if (f->check.outcome != HOOK_STOPPED)
+        return f->check.outcome == HOOK_OK ? VERDICT_RUNNING : VERDICT_CHECK_FAILED;
+    if (!f->confirmed)
+        return VERDICT_LEFTOVER;
+    return in_time ? VERDICT_PASSED : VERDICT_LATE;
+}
+
+static const char *describe_hook(const struct page_hook *h, char ret[TEXT_SIZE])
+{
+    if (h->outcome == HOOK_NOT_RUN)
+        return "could not be run";
+    return format_text(ret, TEXT_SIZE, "%s after %" PRIu64 " ms",
+                       h->outcome == HOOK_TIMED_OUT ? "timed out" : FORMAT(16, "exit %d", h->code),
+                       h->took_ns / NS_PER_MS);
+}
+
+static void report_verdict(const struct node *n, char outcome[TEXT_SIZE])
+{
+    const struct page_fence *f = &n->guardian.page->last_fence;
+    uint64_t took_ns = sub_u64(f->ended_ns, n->force_stop.since_ns);
+    uint64_t budget_ns = n->guardian.page->config.kill_budget_ns;
+    struct drill_answer a = {.verdict = judge(f, took_ns <= budget_ns),
+                             .snapshot = n->force_stop.snapshot,
+                             .hooks = config_fence_digest(n->config)};
+    const struct page_hook *blamed = a.verdict == VERDICT_CHECK_FAILED ? &f->check : &f->fence;
+    const char *line = blamed->outcome != HOOK_OK || blamed->script_error ? blamed->line : "";
+    char fence[TEXT_SIZE], check[TEXT_SIZE];
+
+    format_text(a.text, sizeof a.text, "%" PRIu64 " ms of kill_budget %s (fence: %s; check: %s)%s%s",
+                took_ns / NS_PER_MS, FORMAT_DURATION(budget_ns), describe_hook(&f->fence, fence),
+                describe_hook(&f->check, check), line[0] ? ": " : "", line);
+    drill_answer_encode(&a, outcome);
+    log_emit(a.verdict == VERDICT_PASSED ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING, "request",
+             "A drill has tested the fence", NULL, "lease=%s outcome=%s", n->config->name,
+             LOG_QUOTE(outcome));
+}
+
+static bool advance(struct node *n, char outcome[TEXT_SIZE])
+{
+    struct force_stop *f = &n->force_stop;
+
+    if (f->phase == FORCE_STOP_STORING)
+        return stop_once_stored(n, outcome);
+    if (f->phase == FORCE_STOP_ASKED && n->lease.role != LEASE_LEADER) {
+        if (!n->lease.restart.forced)
+            return refuse(outcome, "another stop came first. ", advise("See {history}"));
+        f->phase = FORCE_STOP_FENCING;
+    }
+    if (f->phase != FORCE_STOP_FENCING || atomic_load(&n->guardian.page->fences) == f->fences)
+        return false;
+    report_verdict(n, outcome);
+    return true;
+}
+
+bool force_stop_advance(struct node *n, char ret_outcome[ROWS_TEXT_MAX + 1])
+{
+    bool ended = advance(n, ret_outcome);
+
+    if (ended)
+        n->force_stop.phase = FORCE_STOP_NONE;
+    return ended;
+}

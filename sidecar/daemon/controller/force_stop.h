@@ -1,0 +1,20 @@
+#pragma once
+/*
+ * The leader's part of `drill --force-stop` (R33): it has the files stored, asks the core for a restart by
+ * the fence, and judges the guardian's first attempt.
+ */
+#include "database/sql/rows.h"
+
+struct node;
+
+struct force_stop {
+    enum { FORCE_STOP_NONE, FORCE_STOP_STORING, FORCE_STOP_ASKED, FORCE_STOP_FENCING } phase;
+    uint64_t since_ns; /* when the push began, and later the stop; CLOCK_BOOTTIME */
+    uint64_t snapshot; /* 0: no files are synced */
+    uint64_t fences;   /* page.fences before the stop */
+};
+
+void force_stop_begin(struct node *node); /* for the current request */
+
+/* Call after each step of the core, and each callback. True: the forced stop has ended, with @ret_outcome. */
+bool force_stop_advance(struct node *node, char ret_outcome[ROWS_TEXT_MAX + 1]);

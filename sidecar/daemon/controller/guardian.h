@@ -1,0 +1,48 @@
+#pragma once
+/* The sidecar's link to its guardian: starts and restarts it, passes on commands, and reports its fences. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "controller/guardian/page.h"
+#include "controller/guardian/process.h"
+#include "lease/core/lease.h"
+#include "report/view.h"
+
+struct node;
+
+struct guardian_link {
+    struct page *page;
+    int page_fd;
+    struct guardian_process process;
+    uint64_t predecessor; /* pidref of the previous guardian, while that has the lock (R7.7); else 0 */
+    uint64_t started_ns, deadline_ns;
+    uint64_t attempts, idle_ticks;  /* the guardian's fence attempts, and the ticks since the last one */
+    unsigned logged_watchdog_state; /* enum device_state */
+};
+
+int guardian_init(struct node *node); /* 0 or an exit code */
+
+void guardian_arm(struct node *node, const struct lease_command *command);
+void guardian_extend(struct node *node, const struct lease_command *command);
+void guardian_disarm(struct node *node);
+void guardian_fence(struct node *node, uint64_t epoch);
+
+void guardian_start(void *node); /* retried while it fails, or while the predecessor lives */
+
+/* Call when the guardian's descriptor is readable. False: there was no report. */
+bool guardian_read_report(struct node *node);
+void guardian_queue_fencing(struct node *node);
+void guardian_queue_if_stopped(struct node *node); /* only if the guardian has confirmed the stop */
+
+/*
+ * Call every second. Kills a guardian that ignores an order to fence, so that a new guardian fences. A leader
+ * without its required watchdog steps down.
+ */
+void guardian_supervise(struct node *node);
+
+/* Why the configured watchdog cannot be used; NULL: it can, or there is none. */
+const char *guardian_watchdog_fault(const struct node *node);
+void guardian_watchdog_status(const struct node *node, struct view_watchdog *ret);
+
+/* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
+void guardian_mark_stop_confirmed(struct node *node);

@@ -1,0 +1,50 @@
+#pragma once
+/* Runs the promote, demote and check hooks for the core, one at a time. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "controller/hook/hook.h"
+#include "daemon/controller/quick_check.h"
+#include "lease/core/lease.h"
+
+struct node;
+
+/* What a check hook must answer, for people. */
+#define CHECK_EXIT_CODES_TEXT "exit code 0: the controller runs; 3: nothing of it is left"
+
+struct hooks {
+    uint32_t id; /* the core's number of the running hook; 0: none runs */
+    enum lease_hook kind;
+    struct hook_run run;
+    uint64_t until_fast_ns; /* the end of its budget */
+    int end_fd, out_fd;
+    bool killing_leftovers; /* the check said "stopped", and the remaining processes are being killed */
+    int bad_check_code;     /* the last check's exit code if that was neither 0 nor 3; else 0 */
+    char last_line[256];    /* the last line that the shipped promote hook for units printed */
+
+    bool extra_hooks_done;   /* the extra hooks succeeded in the last demote, and no start has followed */
+    bool extra_hooks_missed; /* a reload has added extra hooks since the controller's start */
+
+    bool start_waits;         /* the promote hook in deferred_command waits for the floating IPs */
+    uint32_t waiting_stop_id; /* the check whose "stopped" waits until the floating IPs are gone; 0: none */
+
+    struct quick_check quick_check;
+    bool check_works;         /* the check hook has run, and its last answer was running or stopped */
+    bool quick_check_running; /* the hook runs only if the quick check cannot tell */
+    struct lease_command deferred_command; /* the hook that waits for a quick check or the floating IPs */
+    unsigned follower_checks;
+};
+
+int hooks_init(struct node *node); /* 0 or -errno */
+void hooks_reload(struct node *node);
+void hooks_start(struct node *node, const struct lease_command *command);
+void hooks_kill(struct node *node, uint32_t id);
+void hooks_continue(struct node *node); /* continues a hook that waits for floating IPs or a hold */
+
+/* What all hooks share, also precheck and notify. Any thread: a reload changes none of it. */
+struct hook_facts hooks_make_facts(const struct node *node);
+struct hook_spec hooks_make_spec(const struct node *node, enum hook_kind kind, const char *path,
+                                 const char *cgroup, uint64_t budget_ns);
+
+/* Follows the core when a write stall pauses the promote hook's budget (R15). */
+void hooks_sync_budget(struct node *n);

@@ -1,0 +1,28 @@
+#pragma once
+/* The alarm for a stop that was not confirmed before the lease ended (R5.14, R5.15). */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lease/core/lease.h"
+
+struct node;
+
+struct late_fence {
+    uint64_t epoch;            /* of the controller that may run; 0: none */
+    uint64_t overdue_since_ns; /* when we first saw that its lease had ended; 0: not yet */
+    bool overdue_reported;
+    bool exit_logged;
+    uint64_t kept_deadline_ns; /* fast clock; the last deadline written for the previous guardian */
+};
+
+/* The member whose lease has expired before our start. */
+struct lost_holder {
+    char name[LEASE_NAME_MAX + 1]; /* empty: none, or the alarm is already decided */
+    uint64_t epoch;
+};
+
+void late_fence_update(struct node *node);        /* after each step of the core */
+void late_fence_report_record(struct node *node); /* at the start: reports a guardian's saved alarm */
+
+void late_fence_note_takeover(struct node *node); /* when we claim an expired lease */
+void late_fence_observe_members(struct node *node);

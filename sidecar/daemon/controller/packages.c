@@ -1,0 +1,215 @@
+#include "daemon/controller/packages.h"
+
+#include <inttypes.h>
+#include <sys/socket.h>
+
+#include "controller/proc/pidref.h"
+#include "controller/process.h"
+#include "controller/record.h"
+#include "controller/systemd/package.h"
+#include "controller/systemd/package_stop.h"
+#include "controller/unit.h"
+#include "daemon/sidecar.h"
+#include "util/advice.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+#include "util/log.h"
+#include "util/thread.h"
+#include "util/utf8.h"
+#include "util/wordlist.h"
+
+#define STACK_SIZE ((size_t)512 * 1024)
+
+/* ---------------------------------------------------------------- the wait */
+
+/* Owned by the thread. */
+struct wait_task {
+    int fd;
+    const char *units; /* no reload changes them */
+};
+
+static void *wait_thread(void *userdata)
+{
+    _cleanup_(freep) struct wait_task *t = userdata;
+
+    package_await_start(t->units, t->fd);
+    close(t->fd);
+    return NULL;
+}
+
+void packages_end_wait(struct node *n)
+{
+    struct packages *p = &n->packages;
+
+    if (p->waits_since_ns == 0)
+        return;
+    loop_unwatch(n->loop, p->wait_fd);
+    close(p->wait_fd);
+    p->waits_since_ns = 0;
+    package_stop_unmark(n->config->run_dir, PACKAGE_AWAITED);
+}
+
+static void on_wait_end(void *userdata)
+{
+    struct node *n = userdata;
+
+    if (lease_awaits_package(&n->lease))
+        log_info("package", "The package has started the controller, or the package manager has ended", NULL,
+                 "lease=%s waited_ms=%" PRIu64, n->config->name,
+                 (clocks_boot_ns() - n->packages.waits_since_ns) / NS_PER_MS);
+    packages_end_wait(n);
+    event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_TICK});
+}
+
+/* If this fails, the controller starts at once. A replaced program is still reported. */
+void packages_begin_wait(struct node *n)
+{
+    struct packages *p = &n->packages;
+    struct wait_task *t = p->waits_since_ns == 0 ? malloc(sizeof *t) : NULL;
+    int fds[2];
+
+    if (!t || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0) {
+        free(t);
+        return;
+    }
+    *t = (struct wait_task){fds[1], n->config->controller_unit};
+    p->wait_fd = fds[0];
+    p->waits_since_ns = clocks_boot_ns();
+    p->restarts = true;
+    package_stop_mark(n->config->run_dir, PACKAGE_AWAITED);
+    if (loop_watch(n->loop, fds[0], on_wait_end, n) < 0 ||
+        thread_start_detached(wait_thread, t, STACK_SIZE) < 0) {
+        packages_end_wait(n);
+        close(fds[1]);
+        free(t);
+    }
+}
+
+/* A holder that loses the lease keeps waiting as a follower, and is not eligible meanwhile. */
+void packages_update(struct node *n)
+{
+    bool runs = n->lease.role == LEASE_PROMOTING || n->lease.role == LEASE_LEADER;
+
+    if (runs && !n->packages.controller_runs)
+        package_stop_clear(n->config->run_dir);
+    n->packages.controller_runs = runs;
+    if (n->lease.role == LEASE_BOOT || n->lease.role == LEASE_DEMOTING || n->lease.role == LEASE_ACQUIRING)
+        return;
+    if (runs)
+        packages_end_wait(n);
+    n->packages.restarts = false;
+}
+
+bool packages_wait_is_overdue(const struct node *n)
+{
+    uint64_t since_ns = n->packages.waits_since_ns;
+
+    return since_ns != 0 && clocks_until_ns(since_ns + n->config->start_timeout_ns) == 0;
+}
+
+/* ---------------------------------------------------------------- in the poller's thread */
+
+/* A program that runs from memory, or that has removed its own file, was not replaced. */
+static bool runs_replaced_program(uint64_t process, char ret[PATH_MAX])
+{
+    static const char mark[] = " (deleted)";
+    ssize_t length = readlink(FORMAT(64, "/proc/%d/exe", (int)pidref_pid(process)), ret, PATH_MAX - 1);
+
+    length -= (ssize_t)strlen(mark);
+    if (length <= 0 || strncmp(ret + length, mark, strlen(mark)) != 0)
+        return false;
+    ret[length] = '\0';
+    return pidref_alive(process) && access(ret, F_OK) == 0;
+}
+
+static bool find_old_program(const char *run_dir, char ret[PATH_MAX])
+{
+    _cleanup_(fclosep) FILE *record = NULL;
+    struct record_entry e;
+
+    if (record_open(run_dir, UNIT_RECORD, &record) < 0)
+        return runs_replaced_program(process_read_main(run_dir), ret);
+    while (record_next(record, &e) > 0)
+        if (e.kind == RECORD_DAEMON && runs_replaced_program(e.main, ret))
+            return true;
+    return false;
+}
+
+/* The first unit that has a package counts. */
+static void read_version_if_changed(struct packages *p, const char *units)
+{
+    uint64_t fingerprint = units[0] ? package_fingerprint_database() : 0;
+
+    if (fingerprint == p->polled_fingerprint || package_manager_runs())
+        return;
+    WORDLIST_FOREACH (unit, units) {
+        if (!package_read_version(unit.word, p->polled_version, sizeof p->polled_version))
+            return;
+        if (p->polled_version[0])
+            break;
+    }
+    p->polled_fingerprint = fingerprint;
+}
+
+/*
+ * Many packages restart their service only at the end. So an old program counts once the package manager has
+ * ended.
+ */
+static void poll_package(void *userdata, struct poller_result *ret)
+{
+    struct node *n = userdata;
+    const struct config *c = n->config;
+    char program[PATH_MAX];
+
+    read_version_if_changed(&n->packages, c->controller_unit);
+    ret->tag = atomic_load(&n->guardian.page->epoch);
+    ret->ok = !find_old_program(c->run_dir, program) || package_manager_runs();
+    snprintf(ret->text, sizeof ret->text, "%s\n%.*s", n->packages.polled_version, DETAIL_TEXT_SIZE,
+             ret->ok ? "" : program);
+}
+
+/* ---------------------------------------------------------------- the poller's results */
+
+static void on_poll(void *userdata)
+{
+    struct node *n = userdata;
+    struct packages *p = &n->packages;
+    struct poller_result result;
+    char *program = result.text;
+    bool was_old = packages_old_program(n)[0];
+
+    if (!poller_take_result(p->poller, &result))
+        return;
+    utf8_copy(p->version, sizeof p->version, strsep(&program, "\n"));
+    utf8_copy(p->old_program, sizeof p->old_program, program);
+    p->old_program_epoch = result.tag;
+    if (!was_old && packages_old_program(n)[0])
+        log_warning("package", "The controller's program was replaced, and the old one still runs",
+                    advise("Run {restart}"), "lease=%s program=%s", n->config->name,
+                    LOG_QUOTE(p->old_program));
+}
+
+const char *packages_version(const struct node *n)
+{
+    return n->config->controller_version[0] ? n->config->controller_version : n->packages.version;
+}
+
+const char *packages_old_program(const struct node *n)
+{
+    bool still_runs = n->lease.role == LEASE_LEADER && n->lease.own.epoch == n->packages.old_program_epoch;
+
+    return still_runs ? n->packages.old_program : "";
+}
+
+void packages_start(struct node *n)
+{
+    if (package_stop_has(n->config->run_dir, PACKAGE_AWAITED)) /* the previous sidecar was waiting */
+        packages_begin_wait(n);
+    monitors_start_poller(n, "package", poll_package, on_poll, &n->packages.poller);
+}
+
+void packages_end(struct packages *p)
+{
+    if (p->poller)
+        poller_stop_and_free(p->poller, MONITORS_END_TIMEOUT_NS);
+}

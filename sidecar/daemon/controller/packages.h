@@ -1,0 +1,41 @@
+#pragma once
+/*
+ * The controller's package (R25): waits while a package manager has stopped the controller, and finds the
+ * installed version and a program that was replaced while it ran.
+ *
+ * Thread: the loop's. No function blocks.
+ */
+#include "database/sql/rows.h"
+#include "optional/web/monitor/poller.h"
+
+struct node;
+
+struct packages {
+    uint64_t waits_since_ns; /* when the wait for a package began; 0: no wait */
+    int wait_fd;             /* a socket to the waiting thread. Either side ends the wait by closing it */
+    bool restarts;           /* true from the beginning of the wait until the next promote hook */
+    bool controller_runs;    /* at the last update */
+
+    struct poller *poller;
+    char version[ROWS_WORD_MAX + 1];
+    char old_program[DETAIL_TEXT_SIZE];
+    uint64_t old_program_epoch;
+
+    /* the poller's own */
+    uint64_t polled_fingerprint;
+    char polled_version[ROWS_WORD_MAX + 1];
+};
+
+void packages_start(struct node *node);
+void packages_end(struct packages *packages);
+
+/* The core hears of the wait from fitness_report_if_changed(), which also follows each step. */
+void packages_begin_wait(struct node *node);
+void packages_end_wait(struct node *node);
+
+void packages_update(struct node *node); /* after each step */
+bool packages_wait_is_overdue(const struct node *node);
+
+/* Each returns "" if the version is unknown, or if no replaced program was found. */
+const char *packages_version(const struct node *node);
+const char *packages_old_program(const struct node *node);

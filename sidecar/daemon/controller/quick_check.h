@@ -1,0 +1,39 @@
+#pragma once
+/*
+ * Lets the driver answer a routine check, without a process. Checks run all day, and a hook costs more CPU
+ * time than everything else on an idle member. A custom hook always runs. A shipped hook runs if the driver
+ * does not give the expected answer. The quick check has its own thread, because it may block on a process
+ * that hangs.
+ *
+ * Thread: the loop's. No function blocks.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "config/config.h"
+#include "controller/command.h"
+#include "controller/controller.h"
+#include "controller/hook/hook.h"
+
+struct quick_check {
+    int fd;
+    bool busy; /* until the answer is taken; meanwhile checks run the hook */
+    uint32_t id;
+    enum driver_id driver; /* of the check hook */
+    struct command command;
+    const struct hook_scripts *scripts;
+    enum hook_outcome outcome; /* owned by the thread until fd is readable */
+};
+
+/* 0 or -errno. @config must stay valid for ever. */
+int quick_check_init(struct quick_check *quick_check, const struct config *config);
+
+/*
+ * Starts a quick check; quick_check.fd becomes readable when it ends. @expected is HOOK_OK or HOOK_STOPPED.
+ * False: run the hook instead.
+ */
+bool quick_check_start(struct quick_check *quick_check, uint32_t id, enum hook_outcome expected,
+                       bool scan_rogue);
+
+/* Takes the answer; false if there is none. @ret_id: the id of the check. HOOK_NOT_RUN: run the hook. */
+bool quick_check_take(struct quick_check *quick_check, uint32_t *ret_id, enum hook_outcome *ret_outcome);

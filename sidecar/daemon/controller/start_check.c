@@ -1,0 +1,138 @@
+#include "daemon/controller/start_check.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "controller/command.h"
+#include "controller/hook/hook.h"
+#include "lease/state/state.h"
+#include "util/executable.h"
+#include "util/fsio.h"
+
+#define AMPLE_FREE_BYTES  (UINT64_C(1) << 20)
+#define AMPLE_FREE_INODES 16
+#define SHELL_SAFE_CHARS  "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
+
+/* ---------------------------------------------------------------- directories */
+
+/* Writes nothing, so an idle disk stays idle. */
+static bool seems_writable(const char *directory)
+{
+    struct statvfs v;
+
+    return statvfs(directory, &v) == 0 && access(directory, W_OK) == 0 &&
+           (v.f_blocks == 0 || (uint64_t)v.f_bavail * v.f_frsize >= AMPLE_FREE_BYTES) &&
+           (v.f_files == 0 || v.f_favail >= AMPLE_FREE_INODES);
+}
+
+/* Only a write is proof: root has reserved blocks, and some file systems only estimate their free space. */
+static bool test_write_fails(const char *option, const char *directory, struct problem *ret)
+{
+    static const char text[STATE_TEXT_MAX] = "galera-lease tests whether it can write here\n";
+    const char *path = FSIO_PATH(directory, "probe");
+    int r = fsio_replace(path, text, sizeof text, 0600, true);
+
+    unlink(path);
+    switch (-r) {
+    case ENOSPC:
+    case EDQUOT:
+        return problem_set(ret, "%s %s is full\nfree some space in %s", option, directory, directory);
+    case EROFS:
+        return problem_set(ret, "%s %s is read-only\nfind the cause in the kernel log, then remount it",
+                           option, directory);
+    case EACCES:
+    case EPERM:
+    case ENOENT:
+    case EIO:
+        return problem_set(ret, "%s %s cannot be written: %s\nrepair that directory", option, directory,
+                           strerror(-r));
+    default: return false;
+    }
+}
+
+/* R8: the epoch is saved before each start. Only a failed save shows a quota or a broken disk. */
+static bool state_dir_broken(struct start_check *s, const struct config *c, struct problem *ret)
+{
+    if (!atomic_exchange(&s->save_failed, false) && seems_writable(c->state_dir))
+        return false;
+    if (!test_write_fails("state_dir", c->state_dir, ret))
+        return false;
+    atomic_store(&s->save_failed, true);
+    return true;
+}
+
+static bool run_dir_broken(const struct config *c, struct problem *ret)
+{
+    return !seems_writable(c->run_dir) && test_write_fails("run_dir", c->run_dir, ret);
+}
+
+/* The process hook overwrites its record in place. That works in a full run_dir. */
+static bool has_process_record(const struct config *c)
+{
+    const char *path = FSIO_PATH(c->run_dir, COMMAND_STARTED_FILE);
+    struct stat st;
+
+    return stat(path, &st) == 0 && st.st_size > 0 && access(path, W_OK) == 0;
+}
+
+/* ---------------------------------------------------------------- programs */
+
+static bool log_unwritable(const char *path, struct problem *ret)
+{
+    int r = fsio_check_writable(path);
+
+    return r < 0 && problem_set(ret,
+                                "the controller's log %s cannot be written: %s\n"
+                                "move it away, or repair its directory",
+                                path, strerror(-r));
+}
+
+/*
+ * As in hooks/process: process.conf replaces the command, and a name with special characters needs a shell.
+ * Neither case is checked.
+ */
+static bool command_would_fail(const struct config *c, struct problem *ret)
+{
+    const char *line = c->controller_command + strspn(c->controller_command, " \t");
+    size_t length = strspn(line, SHELL_SAFE_CHARS);
+    const char *conf = FSIO_PATH(c->state_dir, "process.conf");
+    char program[sizeof c->controller_command];
+
+    if (access(conf, F_OK) == 0)
+        return false;
+    if (log_unwritable(FSIO_PATH(c->run_dir, "controller.log"), ret))
+        return true;
+    if (length == 0 || !strchr(" \t", line[length]))
+        return false;
+    snprintf(program, sizeof program, "%.*s", (int)length, line);
+    const char *fault = executable_find_problem(program);
+
+    return fault && problem_set(ret,
+                                "controller_command runs %s, which %s\n"
+                                "install %s on this host, and make it executable",
+                                program, fault, program);
+}
+
+/* A custom hook may mount, install or unmask what it starts. So only shipped hooks get further checks. */
+bool start_check_fails(struct start_check *s, const struct config *c, struct problem *ret)
+{
+    if (state_dir_broken(s, c, ret) || hook_promote_would_fail(c->promote, s->extra_hooks, ret))
+        return true;
+    if (c->driver == DRIVER_UNIT)
+        return run_dir_broken(c, ret) ||
+               start_watch_find_problem(&s->units, c->controller_unit, c->run_dir, ret);
+    if (scripts_find_problem(&c->scripts, ret))
+        return true;
+    if (c->driver == DRIVER_COMMAND)
+        return (!has_process_record(c) && run_dir_broken(c, ret)) || command_would_fail(c, ret);
+    return c->driver != DRIVER_HOOKS && run_dir_broken(c, ret);
+}
+
+void start_check_deinit(struct start_check *s)
+{
+    start_watch_deinit(&s->units);
+}

@@ -1,0 +1,292 @@
+#include "daemon/controller/starts.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "controller/command.h"
+#include "daemon/sidecar.h"
+#include "database/facts/reason.h"
+#include "report/member_status.h"
+#include "util/format.h"
+#include "util/fsio.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+#include "util/utf8.h"
+#include "util/wordlist.h"
+
+/* ---------------------------------------------------------------- when a controller worked last */
+
+static void mark_up(struct starts *s, uint64_t epoch)
+{
+    s->up_epoch = epoch;
+    s->up_ns = clocks_boot_ns();
+}
+
+/* A stop within its time limit is no outage. */
+static bool holder_is_up(const struct node *n, const struct rows_member *m)
+{
+    if (rows_member_silent(m, n->config->timing.ttl_ns / LEASE_NS_PER_MS, &n->lease.row))
+        return false;
+    if (rows_member_has_role(m, "demoting"))
+        return m->member.epoch_seen == n->starts.up_epoch && rows_member_reason(m) != ROWS_REASON_UNSTOPPED;
+    return rows_member_has_role(m, "leader") && !member_status_unproven(m);
+}
+
+void starts_observe_members(struct node *n)
+{
+    struct starts *s = &n->starts;
+    uint64_t epoch = n->lease.row.version.epoch;
+    size_t count;
+    const struct rows_member *members = client_members(n->client, &count);
+
+    for (const struct rows_member *m = members; m < members + count; m++) {
+        const struct member_start *start = &m->detail.start;
+
+        if (m->held_last && !n->lease.holding && holder_is_up(n, m))
+            mark_up(s, m->member.epoch_seen);
+        /* A controller may have run well between two of our reads. */
+        if (start->result == START_GOOD && start->epoch > s->up_epoch)
+            mark_up(s, start->epoch);
+        /* The outage may have begun before this sidecar started. */
+        if (start->result == START_FAILED && start->epoch == epoch && epoch != 0) {
+            s->up_epoch = min_u64(s->up_epoch, epoch - 1);
+            s->up_ns = min_u64(s->up_ns, 1 + sub_u64(clocks_boot_ns(), m->detail.down_ms * LEASE_NS_PER_MS));
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- causes */
+
+const char *starts_timeout_hint(const struct node *n, const struct hook_run *run)
+{
+    const struct config *c = n->config;
+
+    if (n->hooks.kind != LEASE_HOOK_PROMOTE || run->current_part + 1 != run->part_count ||
+        (c->is_shipped[SCRIPT_PROMOTE] && !config_driver(c)->wraps_scripts))
+        return NULL;
+    return "A start must return: if it is slow, raise promote_budget. For a program that stays in the "
+           "foreground, use --command (controller_command)";
+}
+
+void starts_record_hook(struct node *n, const struct hook_run *run, enum hook_outcome outcome,
+                        const char *detail)
+{
+    const char *path = run && run->current_part < run->part_count ? run->parts[run->current_part] : NULL;
+    const char *extra = n->config->extra_hooks;
+    char *text = n->hooks.kind == LEASE_HOOK_PROMOTE ? n->starts.start_failure : n->starts.stop_failure;
+    bool is_extra = path && extra[0] && config_paths_overlap(extra, path);
+
+    text[0] = '\0';
+    if (n->hooks.kind == LEASE_HOOK_PROMOTE)
+        n->starts.promote_ran = outcome == HOOK_OK || (path && !is_extra && outcome != HOOK_NOT_RUN);
+    if (outcome == HOOK_OK)
+        return;
+    if (path) {
+        if (config_driver(n->config)->wraps_scripts && !is_extra)
+            snprintf(text, DETAIL_TEXT_SIZE, "%s ", hook_kind_name(run->kind));
+        else
+            snprintf(text, DETAIL_TEXT_SIZE, "the %s hook %s ",
+                     is_extra ? "extra" : hook_kind_name(run->kind), path);
+        if (outcome == HOOK_FAILED)
+            strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, "failed with exit status %d", run->code);
+        else
+            strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, "%s",
+                                 outcome == HOOK_TIMED_OUT ? "did not end in time" : "could not be run");
+        if (outcome == HOOK_TIMED_OUT && !detail[0] && starts_timeout_hint(n, run))
+            strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, ". %s", starts_timeout_hint(n, run));
+    }
+    strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, "%s%s", path && detail[0] ? ": " : "", detail);
+    utf8_sanitise(text);
+}
+
+void starts_record_timeout(struct node *n)
+{
+    const struct hooks *h = &n->hooks;
+    bool runs = h->id != 0 && h->kind != LEASE_HOOK_CHECK && !h->start_waits;
+
+    if (runs && n->lease.now.fast_ns >= h->until_fast_ns)
+        starts_record_hook(n, &h->run, HOOK_TIMED_OUT, "");
+}
+
+static const char *find_cause(const struct node *n, enum lease_reason reason)
+{
+    const struct poller_result *health = &n->monitors.last_health;
+    const char *files = n->sync.report.status.problem.reason;
+
+    if (reason == LEASE_REASON_SYNC && files[0])
+        return files;
+    if (reason != LEASE_REASON_UNHEALTHY)
+        return reason_explain(reason);
+    return health->tag == n->starts.last.epoch && !health->ok
+               ? "health_url did not report a healthy controller"
+               : "the controller did not pass its check";
+}
+
+/* The sidecar's log has all that a hook prints. */
+static void name_sidecar_log(const struct node *n, char ret[DETAIL_TEXT_SIZE])
+{
+    if (getenv("INVOCATION_ID"))
+        snprintf(ret, DETAIL_TEXT_SIZE, "journalctl -u galera-lease@%s", n->config->name);
+    else
+        strcpy(ret, "the output of galera-lease run");
+}
+
+static void name_controller_log(const struct node *n, char log[DETAIL_TEXT_SIZE])
+{
+    char path[DETAIL_TEXT_SIZE];
+    struct strbuf command;
+
+    if (n->config->controller_unit[0]) {
+        strbuf_init(&command, log, DETAIL_TEXT_SIZE);
+        strbuf_add(&command, "journalctl -u galera-lease@%s", n->config->name);
+        WORDLIST_FOREACH (unit, n->config->controller_unit)
+            strbuf_add(&command, " -u %s", unit.word);
+    } else if (fsio_read(FSIO_PATH(n->config->run_dir, COMMAND_LOG_PATH_FILE), path, sizeof path, NULL) ==
+                   0 &&
+               path[0] == '/') {
+        path[strcspn(path, "\n")] = '\0';
+        utf8_copy(log, DETAIL_TEXT_SIZE, path);
+    }
+}
+
+/* The exit status that a driver has recorded says more than the failure of its hook. */
+static void refine_cause(struct node *n)
+{
+    struct member_start *last = &n->starts.last;
+    char status[DETAIL_TEXT_SIZE];
+
+    if (n->starts.start_failure[0])
+        strcpy(last->cause, n->starts.start_failure);
+    crashes_read_exit_status(n->config->run_dir, last->epoch, status, sizeof status);
+    if (!status[0])
+        return;
+    utf8_copy(last->cause, sizeof last->cause,
+              n->config->controller_unit[0] ? status
+                                            : FORMAT(DETAIL_TEXT_SIZE, "the controller ended: %s", status));
+    name_controller_log(n, last->log);
+}
+
+/* ---------------------------------------------------------------- results */
+
+static void set_result(struct starts *s, enum start_result result, uint64_t epoch)
+{
+    s->last = (struct member_start){.result = result, .epoch = epoch};
+    format_utc_ms(clocks_wall_ms(), ' ', s->last.at);
+    s->open_epoch = 0;
+}
+
+static void record_failure(struct node *n, uint64_t epoch, enum lease_reason reason)
+{
+    struct starts *s = &n->starts;
+
+    starts_record_timeout(n); /* the hook is killed only after the heartbeat that reports this failure */
+    set_result(s, START_FAILED, epoch);
+    s->last.repeated = epoch > s->up_epoch + 1;
+    s->failed_after_ns = clocks_boot_ns() - s->opened_ns;
+    s->down_since_ns = s->up_ns;
+    s->promote_ran =
+        s->promote_ran && (reason == LEASE_REASON_PROMOTE_FAILED || reason == LEASE_REASON_UNHEALTHY);
+    s->awaits_exit_status = true;
+    utf8_copy(s->last.cause, sizeof s->last.cause, find_cause(n, reason));
+    name_sidecar_log(n, s->last.log);
+    if (reason == LEASE_REASON_UNHEALTHY || n->config->controller_unit[0])
+        name_controller_log(n, s->last.log);
+    refine_cause(n);
+}
+
+/* A holder that knows that it cannot start makes no attempt (R9). It is reported as unfit. */
+static bool is_failure(const struct node *n, const struct lease_command *c)
+{
+    enum lease_reason reason = c->note.reason;
+
+    if (c->note.role != LEASE_DEMOTING)
+        return false;
+    if (c->note.from == LEASE_ACQUIRING)
+        return reason == LEASE_REASON_SYNC || reason == LEASE_REASON_GUARDIAN ||
+               (reason == LEASE_REASON_UNVERIFIED && !n->lease.restart.impossible);
+    if (c->note.from == LEASE_LEADER)
+        return n->lease.verdict.failed;
+    return c->note.from == LEASE_PROMOTING &&
+           (reason == LEASE_REASON_PROMOTE_FAILED || reason == LEASE_REASON_DEADLINE);
+}
+
+/* R22.3: a drill leaves a failed host at once. The restart there may have passed a check, but proves nothing.
+ */
+static bool drill_cuts_retry_short(const struct node *n, const struct lease_command *c)
+{
+    const struct starts *s = &n->starts;
+
+    return c->note.from == LEASE_LEADER && c->note.reason == LEASE_REASON_SWITCHOVER &&
+           n->requests.current.origin == ORIGIN_DRILL && s->failure.result == START_FAILED &&
+           s->failure.epoch + 1 == c->note.epoch && clocks_boot_ns() - s->opened_ns < s->failed_after_ns;
+}
+
+/* down_since_ns must be set before a heartbeat tells of the failure. */
+static void track_failed_stop(struct node *n)
+{
+    const struct lease *l = &n->lease;
+
+    if (l->stop.phase == LEASE_STOP_FENCE && l->holding && !rows_lease_is_barred(&l->row))
+        n->starts.down_since_ns = n->starts.up_ns;
+}
+
+void starts_apply_note(struct node *n, const struct lease_command *c)
+{
+    struct starts *s = &n->starts;
+
+    if (c->note.note == LEASE_NOTE_STOPPED) {
+        if (s->awaits_exit_status)
+            refine_cause(n);
+        s->awaits_exit_status = false;
+        s->start_failure[0] = s->stop_failure[0] = '\0';
+    }
+    track_failed_stop(n);
+    if (c->note.note != LEASE_NOTE_ROLE)
+        return;
+    bool resumes = c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_LEADER &&
+                   c->note.reason == LEASE_REASON_RESUME;
+
+    if (c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_DEMOTING &&
+        c->note.reason == LEASE_REASON_RESTART)
+        mark_up(s, c->note.epoch); /* R14.8: the controller has worked until this restart */
+    if (c->note.role == LEASE_PROMOTING || resumes) {
+        s->open_epoch = c->note.epoch;
+        s->opened_ns = clocks_boot_ns();
+        if (s->last.result == START_FAILED)
+            s->failure = s->last;
+        s->resumed = resumes;
+        s->awaits_exit_status = false;
+    } else if (is_failure(n, c)) {
+        record_failure(n, c->note.epoch, c->note.reason);
+    } else if (c->note.role != LEASE_LEADER) {
+        s->open_epoch = 0;
+        if (drill_cuts_retry_short(n, c))
+            s->last = s->failure;
+    }
+}
+
+bool starts_is_unproven(const struct node *n)
+{
+    return n->lease.role == LEASE_LEADER && n->starts.open_epoch != 0 && !n->starts.resumed;
+}
+
+void starts_update(struct node *n)
+{
+    const struct lease *l = &n->lease;
+    struct starts *s = &n->starts;
+    bool stop_failed = l->stop.phase == LEASE_STOP_FENCE;
+
+    if (s->open_epoch != 0 && l->role == LEASE_LEADER && l->verdict.good_fast_ns != 0) {
+        set_result(s, START_GOOD, s->open_epoch);
+        s->down_since_ns = 0;
+        n->heartbeat_due = n->status_due = true;
+    }
+    bool works = l->role == LEASE_LEADER && !starts_is_unproven(n);
+    bool stops = l->role == LEASE_DEMOTING && l->holding && l->own.epoch == s->up_epoch && !stop_failed;
+
+    if (works || stops)
+        mark_up(s, l->own.epoch);
+    else if (l->watch.row_known && (s->up_ns == 0 || rows_lease_is_barred(&l->row)))
+        mark_up(s, l->row.version.epoch);
+    track_failed_stop(n);
+}

@@ -1,0 +1,42 @@
+#pragma once
+/*
+ * Records each start on this host, and names the cause of a start or stop that has failed (R22). The core
+ * judges a controller that runs. A start that is stopped on request before its first check has no result.
+ */
+#include "controller/hook/hook.h"
+#include "database/sql/member_detail.h"
+#include "lease/core/lease.h"
+
+struct node;
+
+struct starts {
+    struct member_start last; /* START_NEVER: none since this sidecar began */
+    uint64_t down_since_ns;   /* up_ns at the last failure; 0: there was none */
+    uint64_t open_epoch;      /* of the start that has no result yet; 0: none */
+    bool resumed;             /* an earlier sidecar began the start of open_epoch */
+    bool promote_ran;         /* false: the last start failed before a controller could read its files */
+    bool awaits_exit_status;  /* the failed start's exit status is known once the stop is confirmed */
+
+    struct member_start failure;         /* the last failed start; a good start does not clear it */
+    uint64_t opened_ns, failed_after_ns; /* when the last start began; how long the last failed start took */
+
+    /* How the promote and the demote hook have failed, until the stop is confirmed. Empty: they have not. */
+    char start_failure[DETAIL_TEXT_SIZE], stop_failure[DETAIL_TEXT_SIZE];
+
+    uint64_t up_epoch, up_ns; /* the last sign of a working controller on any host; CLOCK_BOOTTIME */
+};
+
+void starts_apply_note(struct node *node, const struct lease_command *note);
+void starts_update(struct node *node);          /* after the steps of the core */
+void starts_observe_members(struct node *node); /* after each read of the members */
+
+/* For a promote or demote hook that has ended, or could not begin (@run is NULL). @detail may be empty. */
+void starts_record_hook(struct node *node, const struct hook_run *run, enum hook_outcome outcome,
+                        const char *detail);
+void starts_record_timeout(struct node *node); /* records the running hook if it is out of time */
+
+/* This member leads, and its start has no result yet. */
+bool starts_is_unproven(const struct node *node);
+
+/* The likely mistake behind a hook that has not ended in time; NULL: none. */
+const char *starts_timeout_hint(const struct node *node, const struct hook_run *run);

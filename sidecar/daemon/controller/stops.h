@@ -1,0 +1,29 @@
+#pragma once
+/* How a stop goes: whether a graceful one still waits (R5.11), and whether it needed force (R5.13). */
+#include "controller/hook/hook.h"
+#include "database/sql/member_detail.h"
+#include "lease/core/lease.h"
+
+struct node;
+
+struct stops {
+    struct current_stop {
+        bool graceful;
+        bool untracked; /* no tracked process ran when the stop began */
+        bool waits;     /* a check after the demote hook has found the controller */
+        bool wait_logged;
+        uint64_t epoch, began_ns;
+        uint64_t leftovers_since_ns; /* when the check first said "stopped" during the wait; 0: never */
+        char force[DETAIL_TEXT_SIZE];
+    } current;
+    bool any_confirmed;                /* a stop was confirmed since this sidecar started */
+    char last_force[DETAIL_TEXT_SIZE]; /* why the last stop needed force; empty: none, or not graceful */
+};
+
+void stops_begin_demote(struct node *node);
+
+/* Does this @outcome of the check hook mean that a graceful stop goes on waiting? */
+bool stops_keeps_waiting(struct node *node, enum hook_outcome outcome);
+
+void stops_record_killed_leftovers(struct node *node);
+void stops_apply_note(struct node *node, const struct lease_command *note);

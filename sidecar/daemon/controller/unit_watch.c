@@ -1,0 +1,184 @@
+#include "daemon/controller/unit_watch.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "controller/controller.h"
+#include "controller/systemd/package_stop.h"
+#include "controller/systemd/watch.h"
+#include "controller/unit.h"
+#include "daemon/sidecar.h"
+#include "util/advice.h"
+#include "util/cleanup.h"
+#include "util/log.h"
+#include "util/thread.h"
+
+#define STACK_SIZE       ((size_t)512 * 1024)
+#define REPORT_REPEAT_MS 1000
+#define KEEP_LOADED_MS   5000 /* keep the units loaded until the wait for the package references them */
+
+/* Owned by the thread. */
+struct watch_task {
+    int fd;
+    uint64_t epoch;
+    char unit_names[CONFIG_UNITS_SIZE], run_dir[CONFIG_PATH_MAX], sidecar_unit[UNIT_NAME_SIZE];
+    struct health health;
+};
+
+struct watch_report {
+    enum watch_result result; /* WATCH_CANCELLED: the units still run */
+    bool stopping, stopped_cleanly;
+    char text[HEALTH_TEXT_SIZE];
+};
+
+static void report_stopping(const struct watch_spec *spec, bool stopping)
+{
+    struct watch_report m = {.result = WATCH_CANCELLED, .stopping = stopping};
+
+    send(spec->cancel_fd, &m, sizeof m, MSG_NOSIGNAL);
+}
+
+static void *watch_thread(void *userdata)
+{
+    _cleanup_(freep) struct watch_task *t = userdata;
+    _cleanup_(closep) int fd = t->fd;
+    struct pollfd closed = {.fd = fd, .events = POLLIN};
+    _cleanup_(job_watch_close) struct job_watch references = {0};
+    const struct watch_spec spec = {t->unit_names,   t->run_dir, t->sidecar_unit, fd,
+                                    report_stopping, &references};
+    enum watch_result result;
+
+    /* The loop closes the socket when this member stops leading. */
+    while ((result = watch_units(&spec, &t->health)) != WATCH_CANCELLED && poll(&closed, 1, 0) == 0) {
+        struct watch_report m = {.result = result, .stopped_cleanly = t->health.stopped_cleanly};
+
+        strcpy(m.text, t->health.text);
+        if (result == WATCH_DEAD)
+            controller_record_exit(t->run_dir, t->epoch, m.text);
+        send(fd, &m, sizeof m, MSG_NOSIGNAL);
+        poll(&closed, 1, REPORT_REPEAT_MS);
+    }
+    if (references.bus)
+        poll(NULL, 0, KEEP_LOADED_MS);
+    return NULL;
+}
+
+static const char *describe_stop(enum watch_result result)
+{
+    if (result == WATCH_UPGRADING)
+        return "The controller was stopped while a package manager runs. It stays stopped until the package "
+               "starts it, or that manager ends";
+    return result == WATCH_STOPPED
+               ? "systemd has stopped the controller on request"
+               : "systemd has stopped the controller, and it cannot start here now. The lease is handed over";
+}
+
+static void apply_requested_stop(struct node *n, enum watch_result result, const char *text)
+{
+    bool stays = result == WATCH_STOPPED || result == WATCH_UPGRADING;
+    struct lease_event leave = {
+        .type = LEASE_EVENT_REQUEST,
+        .request = {.kind = LEASE_REQUEST_LEAVE,
+                    .reason = result == WATCH_SHUTDOWN ? LEASE_REASON_SHUTDOWN : LEASE_REASON_STEP_DOWN}};
+
+    log_info("controller", describe_stop(result), stays ? advise(HEALTH_RESTART_HINT) : NULL,
+             "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, n->lease.own.epoch, LOG_QUOTE(text));
+    if (result == WATCH_UPGRADING) {
+        /* The unit's own ExecStopPost= may not have recorded the stop. */
+        package_stop_mark(n->config->run_dir, PACKAGE_STOPPED);
+        packages_begin_wait(n);
+    }
+    if (!stays)
+        event_queue_push(&n->events, &leave);
+    event_queue_push(&n->events,
+                     &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
+                                           .ended = {.parts_left = true,
+                                                     .dead = true,
+                                                     .requested = true,
+                                                     .upgrading = n->packages.waits_since_ns != 0}});
+}
+
+void unit_watch_explain_failed_start(struct node *n)
+{
+    if (n->lease.role != LEASE_PROMOTING || !n->config->controller_unit[0] ||
+        !unit_start_was_cancelled(n->config->run_dir, n->lease.own.epoch))
+        return;
+    packages_begin_wait(n); /* without a package manager, the wait ends at once */
+    apply_requested_stop(n, WATCH_STOPPED, "it was stopped during its start");
+}
+
+static void on_watch_report(void *userdata)
+{
+    struct node *n = userdata;
+    struct unit_watch *w = &n->unit_watch;
+    struct watch_report m;
+    ssize_t size = read(w->fd, &m, sizeof m);
+
+    if (size == 0) /* there is nothing to watch */
+        loop_unwatch(n->loop, w->fd);
+    if (size != (ssize_t)sizeof m)
+        return;
+    w->stopping = m.stopping;
+    if (m.result == WATCH_CANCELLED)
+        return;
+    bool dead = m.result == WATCH_DEAD;
+
+    if (!dead && m.result != WATCH_LEGACY_CGROUP_EMPTY) {
+        apply_requested_stop(n, m.result, m.text);
+        return;
+    }
+    if (dead && !w->death_logged)
+        log_warning("controller", "The controller has ended. What is left of it is stopped",
+                    m.stopped_cleanly ? advise(HEALTH_RESTART_HINT)
+                                      : "journalctl -u with the unit's name says why",
+                    "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, w->epoch, LOG_QUOTE(m.text));
+    w->death_logged = true;
+    event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
+                                                       .ended = {.parts_left = dead, .dead = dead}});
+}
+
+static void stop_thread(struct node *n)
+{
+    loop_unwatch(n->loop, n->unit_watch.fd);
+    close(n->unit_watch.fd);
+    n->unit_watch = (struct unit_watch){0};
+}
+
+/* If this fails, the next step tries again. Meanwhile the routine check sees a dead daemon. */
+static void start_thread(struct node *n, uint64_t epoch)
+{
+    struct watch_task *t = calloc(1, sizeof *t);
+    int fds[2];
+
+    if (!t || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) < 0) {
+        free(t);
+        return;
+    }
+    n->unit_watch = (struct unit_watch){.epoch = epoch, .fd = fds[0]};
+    t->fd = fds[1];
+    t->epoch = epoch;
+    strcpy(t->unit_names, n->config->controller_unit);
+    strcpy(t->run_dir, n->config->run_dir);
+    snprintf(t->sidecar_unit, sizeof t->sidecar_unit, "galera-lease@%s.service", n->config->name);
+    if (loop_watch(n->loop, fds[0], on_watch_report, n) < 0 ||
+        thread_start_detached(watch_thread, t, STACK_SIZE) < 0) {
+        stop_thread(n);
+        close(fds[1]);
+        free(t);
+    }
+}
+
+void unit_watch_update(struct node *n)
+{
+    uint64_t epoch = n->lease.role == LEASE_LEADER && n->config->controller_unit[0] ? n->lease.own.epoch : 0;
+
+    if (epoch == n->unit_watch.epoch)
+        return;
+    if (n->unit_watch.epoch != 0)
+        stop_thread(n);
+    if (epoch != 0)
+        start_thread(n, epoch);
+}

@@ -1,0 +1,24 @@
+#pragma once
+/*
+ * Tells the core when the leader's units have died, or were stopped on request. Each epoch gets its own
+ * thread (controller/systemd/watch.h), because systemd may hang.
+ *
+ * Thread: the loop's. No function blocks.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+struct node;
+
+struct unit_watch {
+    uint64_t epoch; /* 0: no thread runs */
+    int fd;         /* a socket to the thread, which ends when we close it */
+    bool death_logged;
+    bool stopping; /* systemd is stopping one of the units on request */
+};
+
+/* Call after each step: starts or ends the thread as the role demands. */
+void unit_watch_update(struct node *node);
+
+/* Call before the core hears that the promote hook has failed. */
+void unit_watch_explain_failed_start(struct node *node);

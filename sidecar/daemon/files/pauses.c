@@ -1,0 +1,139 @@
+#include "daemon/files/pauses.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+
+#include "controller/freezer.h"
+#include "daemon/sidecar.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+#include "util/log.h"
+#include "util/macro.h"
+
+/* The sidecar and the guardian both thaw before the limit, because they may have to wait for a CPU. */
+#define OWN_LIMIT_NS      (SYNC_PAUSE_MAX_NS - 50 * NS_PER_MS)
+#define GUARDIAN_LIMIT_NS (SYNC_PAUSE_MAX_NS - 30 * NS_PER_MS)
+#define THAW_RETRY_NS     (10 * NS_PER_MS)
+
+static void count_pause(struct node *n)
+{
+    const struct sync_pause *last = &n->pauses.last;
+
+    n->counters.pauses.count++;
+    n->counters.pauses.timeouts += last->length_ns >= OWN_LIMIT_NS;
+    n->counters.pauses.total_ns += last->length_ns;
+    n->counters.pauses.max_ns = max_u64(n->counters.pauses.max_ns, last->length_ns);
+    n->status_due = true;
+}
+
+static void end_pause(void *userdata)
+{
+    struct node *n = userdata;
+    struct pauses *p = &n->pauses;
+
+    if (p->began_ns == 0)
+        return;
+    p->last.result = SYNC_PAUSE_MISSED;
+    if (!freezer_end(n->config->run_dir)) {
+        if (!errors_throttle(n, "a pause of the controller cannot be ended"))
+            log_error("sync", "A pause of the controller cannot be ended, retrying. This member still leads",
+                      "Check the limit on open files", "lease=%s", n->config->name);
+        loop_set_timer(n->loop, NODE_TIMER_PAUSE, THAW_RETRY_NS, end_pause, n);
+        return;
+    }
+    atomic_store(&n->guardian.page->thaw_due_ns, 0);
+    uint64_t by_guardian_ns = atomic_load(&n->guardian.page->thawed_ns);
+    uint64_t ended_ns = by_guardian_ns > p->began_ns ? by_guardian_ns : clocks_boot_ns();
+
+    p->last.length_ns = ended_ns - p->began_ns;
+    p->allowed_ns = ended_ns + sync_pause_gap_ns(p->last.length_ns);
+    p->began_ns = 0;
+    count_pause(n);
+}
+
+/* A start or a stop is never paused. A pause also needs a guardian, which thaws if the sidecar hangs. */
+static bool may_pause(const struct node *n)
+{
+    return n->lease.role == LEASE_LEADER && !n->lease.handover.active && n->guardian.process.pid != 0 &&
+           !page_is_fencing(n->guardian.page);
+}
+
+static enum sync_pause_result begin_pause(struct node *n)
+{
+    uint64_t now_ns = clocks_boot_ns();
+
+    if (!n->config->sync_pause || n->lease.controller.stopped)
+        return SYNC_PAUSE_IMPOSSIBLE;
+    if (!may_pause(n) || n->pauses.began_ns != 0 || now_ns < n->pauses.allowed_ns)
+        return SYNC_PAUSE_NONE;
+    atomic_store(&n->guardian.page->thaw_due_ns, now_ns + GUARDIAN_LIMIT_NS);
+    guardian_process_wake(&n->guardian.process);
+    int r = loop_set_timer(n->loop, NODE_TIMER_PAUSE, clocks_until_ns(now_ns + OWN_LIMIT_NS), end_pause, n);
+
+    if (r >= 0)
+        r = freezer_freeze(n->config->run_dir, n->cgroups.controller);
+    if (r > 0) {
+        n->pauses.began_ns = now_ns;
+        return SYNC_PAUSE_HELD;
+    }
+    atomic_store(&n->guardian.page->thaw_due_ns, 0);
+    if (r < 0 && !errors_throttle(n, FORMAT(ERRORS_TEXT_SIZE, "a pause of the controller: %s", strerror(-r))))
+        log_warning("sync", "The controller cannot be paused, so files that keep changing are not stored",
+                    "Check run_dir", "lease=%s error=\"%s\"", n->config->name, strerror(-r));
+    return r < 0 ? SYNC_PAUSE_MISSED : SYNC_PAUSE_IMPOSSIBLE;
+}
+
+static void on_request(void *userdata)
+{
+    struct node *n = userdata;
+    struct pauses *p = &n->pauses;
+    char request;
+    ssize_t size = recv(p->socket_fd, &request, 1, MSG_DONTWAIT);
+
+    if (size <= 0) {
+        if (size == 0 || errno != EAGAIN)
+            pauses_disconnect(n);
+        return;
+    }
+    if (request == SYNC_PAUSE_BEGIN) {
+        p->last.length_ns = 0;
+        p->last.result = begin_pause(n);
+    } else if (p->began_ns != 0) {
+        bool in_time = p->last.result == SYNC_PAUSE_HELD && clocks_boot_ns() - p->began_ns < OWN_LIMIT_NS;
+
+        end_pause(n);
+        p->last.result = in_time ? SYNC_PAUSE_HELD : SYNC_PAUSE_MISSED;
+    }
+    if (send(p->socket_fd, &p->last, sizeof p->last, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+        pauses_disconnect(n);
+}
+
+int pauses_connect(struct node *n)
+{
+    int ends[2];
+
+    pauses_disconnect(n);
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+        return -errno;
+    _cleanup_(closep) int ours = ends[0], theirs = ends[1];
+    int r = loop_watch(n->loop, ours, on_request, n);
+
+    if (r < 0)
+        return r;
+    n->pauses.socket_fd = steal_fd(&ours);
+    return steal_fd(&theirs);
+}
+
+void pauses_disconnect(struct node *n)
+{
+    end_pause(n);
+    if (n->pauses.socket_fd >= 0)
+        loop_unwatch(n->loop, n->pauses.socket_fd);
+    closep(&n->pauses.socket_fd);
+}
+
+void pauses_update(struct node *n)
+{
+    if (n->pauses.began_ns != 0 && !may_pause(n))
+        end_pause(n);
+}

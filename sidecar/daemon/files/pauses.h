@@ -1,0 +1,18 @@
+#pragma once
+/* Pauses the controller when the worker for files asks for it, and ends each pause in time (R23). */
+#include "optional/files/pause.h"
+
+struct node;
+
+struct pauses {
+    int socket_fd;          /* to the worker */
+    uint64_t began_ns;      /* 0: the controller is not paused */
+    uint64_t allowed_ns;    /* when the next pause may begin */
+    struct sync_pause last; /* the answer to the worker */
+};
+
+/* Returns the worker's end of a new socket, or a negative errno. */
+int pauses_connect(struct node *node);
+void pauses_disconnect(struct node *node);
+
+void pauses_update(struct node *node); /* after each step of the core */

@@ -1,0 +1,33 @@
+#pragma once
+/*
+ * Starts and watches the worker that syncs files (sync_messages.h). Passes the core's orders to it, and its
+ * answers, notes and status back. The loop never waits for it.
+ */
+#include "daemon/child_process.h"
+#include "daemon/files/sync_messages.h"
+
+struct node;
+
+struct sync_child {
+    struct child_process process;
+    uint64_t started_ns, heard_ns;
+    uint64_t published_ns;         /* when the sidecar last reported unstored files for its worker */
+    struct lease_sync_order order; /* the core's last order */
+    bool order_due;                /* the order is not sent to the worker yet */
+    struct sync_report report;     /* the worker's last report */
+    const char *last_push;         /* the result of the last planned stop; NULL: none since the last start */
+    bool missed_flush;             /* a planned stop could not store all files, and they are still unstored */
+    bool silent;
+    unsigned deaths; /* workers in a row that died soon after their start */
+};
+
+void sync_child_init(struct node *node);
+void sync_child_update(struct node *node);    /* after the core's steps */
+void sync_child_supervise(struct node *node); /* once a second */
+void sync_child_reload(struct node *node);    /* when an option of the worker has changed */
+void sync_child_end(struct node *node);
+
+static inline bool sync_child_allows_election(const struct sync_child *child)
+{
+    return child->report.status.state == SYNC_STATE_NONE || child->report.status.fit;
+}

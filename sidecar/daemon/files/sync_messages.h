@@ -1,0 +1,43 @@
+#pragma once
+/*
+ * What the sidecar (sync_child.c) and its worker for files (sync_main.c) send each other. The worker is the
+ * sidecar's own program under another name, so both are always of the same build.
+ *
+ * The sidecar sends a struct lease_sync_order whenever that changes. The worker sends reports.
+ */
+#include "database/facts/sync_summary.h"
+#include "optional/files/protocol.h"
+
+#define SYNC_PROGRAM "galera-lease-sync"
+
+/* The worker's descriptors. */
+enum {
+    SYNC_CONFIG_FD = 3, /* a struct config */
+    SYNC_PAUSE_FD,
+    SYNC_SOCKET_FD,
+};
+
+/* The worker sends one of these bytes to SYNC_PAUSE_FD. The sidecar answers with a struct sync_pause. */
+enum { SYNC_PAUSE_BEGIN, SYNC_PAUSE_END };
+
+/* The worker reports at least this often, but only between two steps. */
+#define SYNC_REPORT_EVERY_NS (5 * LEASE_NS_PER_S)
+
+struct sync_report {
+    struct sync_status status;
+    uint32_t answered_id;
+    bool answered_ok;
+    bool corrected; /* see struct sync_edits */
+    char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
+    struct sync_member unstored; /* unstored files, as the holder or the owner has published them */
+    struct sync_usage usage;
+    bool published; /* the database has this host's report of unstored changes */
+
+    bool has_note, alarm;
+    enum sync_note note;
+    struct problem text;
+    uint64_t files_age_ms; /* of SYNC_NOTE_OLD, if the history has a column for it; else 0 */
+};
+
+/* The main() of SYNC_PROGRAM. */
+_Noreturn void sync_main(void);

@@ -1,0 +1,257 @@
+#include "daemon/notes.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/sidecar.h"
+#include "database/facts/reason.h"
+#include "util/advice.h"
+#include "util/clocks.h"
+#include "util/log.h"
+#include "util/utf8.h"
+
+/* The notes that are missing here have log lines with more fields. */
+static const struct note_text {
+    enum log_level level;
+    const char *msg, *hint;
+} note_texts[LEASE_NOTE_LAST + 1] = {
+    [LEASE_NOTE_ACQUIRED] = {LOG_LEVEL_INFO, "This member has acquired the lease"},
+    [LEASE_NOTE_RELEASED] = {LOG_LEVEL_INFO, "This member has released the lease"},
+    [LEASE_NOTE_LOST] = {LOG_LEVEL_WARNING,
+                         "The lease is lost, and another member may lead. The controller is stopped by force",
+                         "{history} shows who took it"},
+    [LEASE_NOTE_STOPPED] = {LOG_LEVEL_INFO, "The controller has stopped"},
+    [LEASE_NOTE_ROGUE] = {LOG_LEVEL_ERROR,
+                          "A controller runs here although this member does not lead. It is being stopped",
+                          "Find what starts it: an enabled unit, cron, a person"},
+    [LEASE_NOTE_REGRESSION] =
+        {LOG_LEVEL_ERROR,
+         "The database went back to an older epoch. The next start takes an epoch above all known ones",
+         "Find the restore or crash, then run {alarm ack} --reason TEXT"},
+    [LEASE_NOTE_NO_ROW] = {LOG_LEVEL_ERROR, "The row of this lease is gone. No member can lead",
+                           "Find the cause, then run {init}"},
+    [LEASE_NOTE_UNSTOPPED] =
+        {LOG_LEVEL_ERROR,
+         "The stop is not confirmed. The guardian fences the controller before the lease is released",
+         "See the line event=hook-end of the check hook. Expected is " CHECK_EXIT_CODES_TEXT},
+    [LEASE_NOTE_HOLD] = {LOG_LEVEL_INFO, "The hold is in effect"},
+    [LEASE_NOTE_UNHOLD] = {LOG_LEVEL_INFO, "The hold has ended"},
+    [LEASE_NOTE_STARTING] =
+        {LOG_LEVEL_INFO,
+         "The controller runs, but check or health_url does not pass yet. It has start_timeout for that"},
+    [LEASE_NOTE_STARTED] = {LOG_LEVEL_INFO, "The controller is healthy"},
+    [LEASE_NOTE_START_TIMEOUT] = {LOG_LEVEL_WARNING,
+                                  "check or health_url did not pass within start_timeout. The controller is "
+                                  "stopped, and another member may lead",
+                                  "See event=controller-output and event=health. If it only needs more time, "
+                                  "raise start_timeout and reload"},
+    [LEASE_NOTE_STALLED] = {LOG_LEVEL_WARNING, "Writes are stalled; this member keeps leading",
+                            "If no schema change or backup is planned, run SHOW PROCESSLIST on every node"},
+    [LEASE_NOTE_STALL_ENDED] = {LOG_LEVEL_INFO, "Writes commit again"},
+    [LEASE_NOTE_STALL_TIMEOUT] =
+        {LOG_LEVEL_WARNING,
+         "Writes have been stalled for stall_timeout. The controller is stopped when the lease runs out",
+         "End the stall. For longer schema changes, raise stall_timeout and reload"},
+};
+
+/* The history event for a role change; NULL: other notes already cover it. */
+static const char *const role_events[LEASE_ROLES] = {[LEASE_PROMOTING] = "promoting",
+                                                     [LEASE_LEADER] = "leading",
+                                                     [LEASE_DEMOTING] = "demoting",
+                                                     [LEASE_FENCED] = "fenced"};
+
+/* An alarm stays open in the database until an operator acknowledges it. */
+static bool is_alarm(const struct lease_command *c)
+{
+    enum lease_note note = c->note.note;
+
+    if (note == LEASE_NOTE_LOST)
+        return c->note.reason == LEASE_REASON_TWIN || c->note.reason == LEASE_REASON_ROW_MISSING;
+    return note == LEASE_NOTE_ROGUE || note == LEASE_NOTE_REGRESSION || note == LEASE_NOTE_NO_ROW ||
+           note == LEASE_NOTE_DUPLICATE;
+}
+
+/* Names the two hosts that use the same member name (R10). Without an address, uses this host's name. */
+static void get_host_names(const struct node *n, char *own_host, size_t size, const char **ret_other_host)
+{
+    if (n->config->address[0])
+        snprintf(own_host, size, "%s", n->config->address);
+    else if (gethostname(own_host, size) < 0)
+        snprintf(own_host, size, "this host");
+    *ret_other_host = n->members.duplicate_address[0] ? n->members.duplicate_address
+                                                      : "a host whose configuration has no address";
+}
+
+static bool is_requested(const struct node *n, enum lease_reason reason)
+{
+    return n->requests.id != 0 &&
+           (reason == LEASE_REASON_STEP_DOWN || reason == LEASE_REASON_SWITCHOVER ||
+            reason == LEASE_REASON_HOLD ||
+            (reason == LEASE_REASON_RESTART && n->requests.current.action == ACTION_RESTART));
+}
+
+static const char *describe_rogue(const struct node *n)
+{
+    return n->escapes.alarm_due ? n->escapes.alarm_text : n->escapes.rogue;
+}
+
+/* Formats the note's reason. For a request, it adds who asked. */
+static void format_reason(const struct node *n, const struct lease_command *c, char *buf, size_t size)
+{
+    enum lease_reason reason = c->note.reason;
+
+    if (is_requested(n, reason))
+        snprintf(buf, size, "%s, asked by %s%s%s%s", lease_reason_name(reason), n->requests.current.who,
+                 reason_origin_mark(n->requests.current.origin), n->requests.current.reason[0] ? ": " : "",
+                 n->requests.current.reason);
+    else if (c->note.note == LEASE_NOTE_DUPLICATE) {
+        char own_host[sizeof n->config->address];
+        const char *other_host;
+
+        get_host_names(n, own_host, sizeof own_host, &other_host);
+        snprintf(buf, size, "%s: on %s and on %s", lease_reason_name(reason), own_host, other_host);
+    } else if (c->note.note == LEASE_NOTE_ROGUE && describe_rogue(n)[0]) {
+        snprintf(buf, size, "%s: %s", lease_reason_name(reason), describe_rogue(n));
+    } else if (c->note.note == LEASE_NOTE_STALLED) {
+        snprintf(buf, size, "writes are stalled; %s keeps %s", n->config->member,
+                 n->lease.role == LEASE_DEMOTING ? "the lease while it stops" : "leading");
+    } else if (c->note.note == LEASE_NOTE_STALL_ENDED || c->note.note == LEASE_NOTE_STALL_TIMEOUT) {
+        snprintf(buf, size, "after %" PRIu64 " s",
+                 (n->lease.now.fast_ns - n->stall_status.began_fast_ns) / LEASE_NS_PER_S);
+    } else {
+        snprintf(buf, size, "%s", lease_reason_name(reason));
+    }
+    utf8_sanitise(buf); /* a character may have been cut */
+}
+
+static void log_duplicate(const struct node *n)
+{
+    char own_host[sizeof n->config->address];
+    const char *other_host;
+
+    get_host_names(n, own_host, sizeof own_host, &other_host);
+    log_error("double",
+              n->lease.name.state == LEASE_NAME_DUPLICATE
+                  ? "Another sidecar has this member's name. This one ends"
+                  : "Another sidecar has this member's name. This one leads and keeps the name",
+              "Give each member its own name", "lease=%s member=%s this_host=%s other_host=%s",
+              n->config->name, n->config->member, LOG_QUOTE(own_host), LOG_QUOTE(other_host));
+}
+
+/* Is this member stopping its controller without a request to do so? */
+static bool is_unplanned_stop(const struct lease_command *c)
+{
+    bool requested = c->note.reason == LEASE_REASON_STEP_DOWN || c->note.reason == LEASE_REASON_SWITCHOVER ||
+                     c->note.reason == LEASE_REASON_SHUTDOWN || c->note.reason == LEASE_REASON_START ||
+                     c->note.reason == LEASE_REASON_RESTART;
+
+    return (c->note.role == LEASE_DEMOTING || c->note.role == LEASE_FENCED) && !requested;
+}
+
+static void log_role(const struct node *n, const struct lease_command *c)
+{
+    bool unplanned = is_unplanned_stop(c);
+
+    log_emit(unplanned ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, "role",
+             unplanned ? "This member must stop its controller" : "The role changed",
+             unplanned ? advise("Run {check}. galera-lease-sql(7) explains the reasons") : NULL,
+             "lease=%s member=%s from=%s to=%s reason=%s epoch=%" PRIu64, n->config->name, n->config->member,
+             lease_role_name(c->note.from), lease_role_name(c->note.role), lease_reason_name(c->note.reason),
+             c->note.epoch);
+}
+
+static void log_note(const struct node *n, const struct lease_command *c)
+{
+    struct note_text text = note_texts[c->note.note];
+
+    if (c->note.note == LEASE_NOTE_STALLED && c->note.role == LEASE_DEMOTING)
+        text.msg = "Writes are stalled; this member keeps the lease while it stops";
+    if (c->note.note == LEASE_NOTE_ROGUE && n->lease.holding)
+        text.msg = "A controller runs here that this member has not started. It is being stopped";
+    if (c->note.note == LEASE_NOTE_ROLE)
+        log_role(n, c);
+    else if (c->note.note == LEASE_NOTE_DUPLICATE)
+        log_duplicate(n);
+    else if (c->note.note == LEASE_NOTE_ROGUE && n->escapes.only_reported)
+        log_error("rogue", "A copy of the controller runs here outside the lease. Two may act until it ends",
+                  "Stop it, and find what has started it: logrotate, cron, a person",
+                  "lease=%s member=%s reason=rogue epoch=%" PRIu64 " copy=%s", n->config->name,
+                  n->config->member, c->note.epoch, LOG_QUOTE(describe_rogue(n)));
+    else if (c->note.note == LEASE_NOTE_NOT_ADOPTED)
+        log_warning("not-adopted",
+                    "The running controller is not taken over. It is stopped, and the leader starts it",
+                    advise("{list} shows who leads"),
+                    "lease=%s member=%s reason=%s epoch=%" PRIu64 " why=\"%s\"", n->config->name,
+                    n->config->member, lease_reason_name(c->note.reason), c->note.epoch,
+                    lease_adoption_refusal(&n->lease));
+    else
+        log_emit(text.level, lease_note_name(c->note.note), text.msg ? text.msg : "",
+                 text.hint ? advise(text.hint) : NULL, "lease=%s member=%s reason=%s epoch=%" PRIu64,
+                 n->config->name, n->config->member, lease_reason_name(c->note.reason), c->note.epoch);
+}
+
+void report_note(struct node *n, const struct lease_command *c)
+{
+    bool role = c->note.note == LEASE_NOTE_ROLE;
+    char reason[ROWS_TEXT_MAX + 1];
+    struct statement_event event = {.at_ms = clocks_wall_ms(),
+                                    .epoch = c->note.epoch != 0 ? c->note.epoch : n->lease.epoch_seen,
+                                    .what = role ? role_events[c->note.role] : lease_note_name(c->note.note),
+                                    .reason = reason,
+                                    .alarm = is_alarm(c)};
+
+    history_defer_in_handover(n, c);
+    crashes_detect_and_report(n, c, event.at_ms);
+    stops_apply_note(n, c);
+    starts_apply_note(n, c);
+    log_note(n, c);
+    if (c->note.note == LEASE_NOTE_ROGUE)
+        copy_watch_note_alarm(n, describe_rogue(n));
+    counters_count_note(&n->counters, c->note.note, c->note.role, event.alarm);
+    format_reason(n, c, reason, sizeof reason);
+    if (is_requested(n, c->note.reason))
+        event.request_origin = action_origin_names[n->requests.current.origin];
+    if (c->note.note == LEASE_NOTE_RELEASED && n->lease.config.settings.syncs)
+        event.last_push = n->sync.last_push ?: "unknown";
+    if (role && c->note.role == LEASE_PROMOTING) /* a claim whose answer was lost has no note "acquired" */
+        history_add_lost_leader(n, c->note.reason);
+    if (role && c->note.role == LEASE_ACQUIRING && c->note.reason == LEASE_REASON_EXPIRED)
+        late_fence_note_takeover(n);
+    history_add(n, &event);
+    notifications_queue_note(n, c, &event);
+    bool startup = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
+
+    if (role || startup)
+        members_send_heartbeat(n);
+    if (role || startup || c->note.note == LEASE_NOTE_HOLD || c->note.note == LEASE_NOTE_UNHOLD)
+        status_write(n); /* before the request is answered: its sender reads the status next */
+    requests_apply_note(n, c);
+    if (c->note.note == LEASE_NOTE_STOPPED)
+        guardian_mark_stop_confirmed(n);
+}
+
+void report_rogue_if_due(struct node *n)
+{
+    if (!n->escapes.alarm_due)
+        return;
+    report_note(n, &(struct lease_command){.type = LEASE_COMMAND_NOTE,
+                                           .note = {.note = LEASE_NOTE_ROGUE,
+                                                    .reason = LEASE_REASON_ROGUE,
+                                                    .from = n->lease.role,
+                                                    .role = n->lease.role}});
+    n->escapes.alarm_due = n->escapes.only_reported = false;
+}
+
+/* If it started no controller, the sidecar ends even though the check hook has not confirmed a stop. */
+void report_exit(const struct node *n)
+{
+    if (!n->lease.controller.stopped)
+        log_error("unstopped",
+                  "The sidecar ends as requested. It has started no controller, but its check hook never "
+                  "confirmed that none runs",
+                  "Fix the check hook", "lease=%s check=%s code=%d expected=\"" CHECK_EXIT_CODES_TEXT "\"",
+                  n->config->name, n->config->check, n->hooks.bad_check_code);
+}

@@ -1,0 +1,267 @@
+#include "daemon/status/detail.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "controller/hook/backup.h"
+#include "daemon/sidecar.h"
+#include "util/format.h"
+#include "util/fsio.h"
+#include "util/hash.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+#include "util/utf8.h"
+
+#define PROGRAM_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
+
+static void set_text(struct member_setting *setting, const char *text)
+{
+    member_setting_set(setting, &text, 1);
+}
+
+/* Only the program's name: its arguments may differ by host, and may have secrets. */
+static void describe_command(const char *line, struct member_setting *ret)
+{
+    char program[CONFIG_URL_MAX];
+
+    line += strspn(line, " \t");
+    size_t length = strspn(line, PROGRAM_CHARS);
+
+    snprintf(program, sizeof program, "%.*s", (int)length, line);
+    set_text(ret, length > 0 && strchr(" \t", line[length]) ? basename(program) : "a shell command");
+}
+
+/*
+ * Without a unit or controller_command, a shipped hook reads its own configuration. Then the controller is
+ * unknown here.
+ */
+static void describe_controller(const struct config *c, struct member_setting *ret)
+{
+    const char *units[CONFIG_UNITS_MAX];
+    char list[CONFIG_UNITS_SIZE], *rest = NULL;
+    size_t count = 0;
+
+    strcpy(list, config_is_address_only(c) ? c->track_unit : c->controller_unit);
+    for (const char *unit = strtok_r(list, " ", &rest); unit && count < ARRAY_SIZE(units);
+         unit = strtok_r(NULL, " ", &rest))
+        units[count++] = unit;
+    if (count > 0)
+        member_setting_set(ret, units, count);
+    else if (c->controller_command[0])
+        describe_command(c->controller_command, ret);
+    else if (!config_driver(c)->has_conf_file)
+        set_text(ret, "its own hooks");
+}
+
+static void describe_scripts(const struct node *n, struct member_setting *ret)
+{
+    char own[IDENTITY_TEXT_SIZE];
+    bool has_own = fsio_read(FSIO_PATH(n->config->run_dir, IDENTITY_OWN_FILE), own, sizeof own, NULL) == 0;
+
+    member_setting_set_scripts(ret, has_own ? own : n->escapes.holder_identity);
+}
+
+/* Lists the floating IPs without their interfaces, whose names may differ by host. */
+static void describe_addresses(const struct node *n, struct member_setting *ret)
+{
+    const struct floating_ip_list ips = config_floating_ips(&n->config->floating_ip);
+    char texts[FLOATING_IPS_MAX][ADDRESS_TEXT_SIZE + 4];
+    const char *items[FLOATING_IPS_MAX] = {0};
+    size_t count = 0;
+
+    for (size_t i = 0; i < ips.count; i++) {
+        snprintf(texts[i], sizeof texts[i], "%s/%u", ADDRESS_TEXT(&ips.list[i].address), ips.list[i].bits);
+        if (floating_ips_is_decided(&n->floating_ips, &ips.list[i].address))
+            items[count++] = texts[i];
+    }
+    member_setting_set(ret, items, count);
+}
+
+static void describe_sync(const struct config *c, struct member_setting *ret)
+{
+    const char *items[CONFIG_LIST_MAX] = {0};
+
+    for (size_t i = 0; i < c->sync.count; i++)
+        items[i] = c->sync.text[i];
+    member_setting_set(ret, items, c->sync.count);
+}
+
+static void describe_sync_state(const struct node *n, struct member_sync *ret)
+{
+    const struct sync_status *s = &n->sync.report.status;
+
+    if (n->config->priority != 0)
+        strcpy(ret->access, s->access_warning);
+    if (s->edited.count > 0 && n->config->priority != 0) {
+        utf8_copy(ret->edited, sizeof ret->edited, s->edited.text);
+        ret->edited_digest = s->edited_digest;
+    }
+    if (n->starts.last.result == START_FAILED && n->starts.promote_ran) {
+        ret->suspects_since = s->suspects.since;
+        strcpy(ret->suspects, s->suspects.names.text);
+        strcpy(ret->suspect_paths, s->suspects.settings);
+    }
+}
+
+static void describe_network(const struct uplink_report *r, struct member_network *ret)
+{
+    ret->answered = r->answered;
+    ret->silent = r->silent;
+    utf8_copy(ret->neighbours, sizeof ret->neighbours, r->neighbours);
+    utf8_copy(ret->conflict, sizeof ret->conflict, r->conflict);
+}
+
+/* R19: reports the new floating IPs that this member withholds. */
+static void update_withheld(struct node *n)
+{
+    const struct ip_keeper_report *r = &n->floating_ips.report;
+    char list[DETAIL_TEXT_SIZE] = "";
+
+    for (const struct ip_keeper_address *a = r->addresses; a < r->addresses + r->count; a++)
+        if (a->withheld)
+            strbuf_append_item(list, sizeof list, ADDRESS_TEXT(&a->address));
+    condition_set_if(n, list[0], CONDITION_WITHHELD, list);
+}
+
+/* R18.28: publishes what file sync would miss or damage, one condition for each kind. */
+static void update_gaps(struct node *n)
+{
+    static const enum condition_code codes[] = {[SYNC_GAP_LINK] = CONDITION_LINK,
+                                                [SYNC_GAP_PATH] = CONDITION_SEED,
+                                                [SYNC_GAP_EXCLUDE] = CONDITION_EXCLUDE,
+                                                [SYNC_GAP_DATABASE] = CONDITION_DATABASE};
+    const struct sync_status *s = &n->sync.report.status;
+
+    for (enum sync_gap_kind kind = 0; kind < SYNC_GAP_KINDS; kind++) {
+        const char *text = n->config->priority != 0 || s->owner ? s->gap.text[kind] : "";
+
+        if (kind == SYNC_GAP_PATH && s->unseeded_path[0] && n->lease.role == LEASE_LEADER)
+            text = s->unseeded_path;
+        condition_set_if(n, text[0], codes[kind], text);
+    }
+}
+
+/* These conditions only warn. They depend on the role and the configuration, too, so no event sets them. */
+static void update_warnings(struct node *n)
+{
+    update_withheld(n);
+    update_gaps(n);
+    condition_set_if(n, n->escapes.untracked && !n->config->controller_untracked, CONDITION_DECLARATION,
+                     "controller_untracked");
+    condition_set_if(n, n->escapes.pid_file_lost, CONDITION_PID_FILE, n->config->scripts.pid_file);
+    condition_set_if(n, n->hooks.extra_hooks_missed && n->lease.role == LEASE_LEADER,
+                     CONDITION_CONTROLLER_RESTART, "extra_hooks");
+}
+
+/*
+ * In an overload each member's database node is silent now and then. So the stored conditions are kept: their
+ * changes must not add writes.
+ */
+static void describe_conditions(const struct node *n, const struct rows_member *stored,
+                                struct member_detail *d)
+{
+    const struct condition *step = conditions_first(&n->conditions, EFFECT_STEP);
+
+    d->pending.step = step ? step->code : CONDITION_NONE;
+    utf8_copy(d->pending.what, sizeof d->pending.what, step ? step->text : "");
+    d->has_conditions_column = client_can_publish_conditions(n->client);
+    if (stored && client_overload_pause_ns(n->client) != 0)
+        strcpy(d->conditions, stored->detail.conditions);
+    else if (d->has_conditions_column)
+        conditions_encode(&n->conditions, d->conditions);
+}
+
+static uint64_t find_down_since_ns(const struct node *n)
+{
+    if (lease_awaits_package(&n->lease))
+        return n->packages.waits_since_ns;
+    return n->lease.role == LEASE_LEADER && n->tracking.down ? n->tracking.since_ns : n->starts.down_since_ns;
+}
+
+void detail_list_extra_hooks(const char *path, struct member_setting *ret)
+{
+    const char *names[HOOK_PARTS_MAX] = {0};
+    char original[NAME_MAX + 1];
+    glob_t parts = {0};
+    size_t count = 0;
+    struct stat st;
+
+    *ret = (struct member_setting){0};
+    if (!path[0] || stat(path, &st) < 0) {
+        ret->known = !path[0] || errno == ENOENT;
+        return;
+    }
+    if (!S_ISDIR(st.st_mode)) {
+        set_text(ret, basename(path));
+        return;
+    }
+    int r = fsio_glob(path, "/*", GLOB_ERR, &parts);
+
+    for (size_t i = 0; r == 0 && i < parts.gl_pathc && count < ARRAY_SIZE(names); i++)
+        if (!backup_parse_name(basename(parts.gl_pathv[i]), original))
+            names[count++] = basename(parts.gl_pathv[i]);
+    if (r == 0 || r == GLOB_NOMATCH)
+        member_setting_set(ret, names, count);
+    globfree(&parts);
+}
+
+static uint64_t add_text(uint64_t hash, const char *text)
+{
+    return hash_bytes(hash, text, strlen(text) + 1);
+}
+
+static uint64_t digest_of(const struct member_detail *d, uint64_t down_since_ns)
+{
+    uint64_t hash =
+        hash_text(FORMAT(80, "%" PRIu64 " %" PRIu64 " %s %" PRIu64, d->failover_ms, d->start.epoch,
+                         start_result_name(d->start.result), down_since_ns / LEASE_NS_PER_S));
+
+    for (size_t i = 0; i < SETTINGS; i++)
+        hash = add_text(hash + d->settings[i].known, d->settings[i].text);
+    hash = add_text(hash + d->files.edited_digest, d->files.edited);
+    hash = add_text(hash + d->files.suspects_since, d->files.suspects);
+    hash = add_text(hash, d->files.access);
+    hash = add_text(hash, d->old_program);
+    hash = add_text(hash, d->conditions);
+    hash = add_text(hash + d->pending.step, d->pending.what);
+    hash = add_text(hash + d->network.answered, d->network.neighbours);
+    hash = add_text(hash + d->network.silent, d->network.conflict);
+    return add_text(add_text(hash, d->start.cause), d->start.log);
+}
+
+void detail_publish(struct node *n)
+{
+    const struct config *c = n->config;
+    const struct rows_member *stored = client_member_info(n->client, c->member);
+    uint64_t now_ns = clocks_boot_ns(), down_since_ns = find_down_since_ns(n);
+    struct member_detail d = {.failover_ms = lease_timing_failover_ns(&c->timing) / LEASE_NS_PER_MS,
+                              .settings[SETTING_EXTRA_HOOKS] = n->fitness.extra_hooks,
+                              .start = n->starts.last,
+                              .down_ms = down_since_ns ? 1 + (now_ns - down_since_ns) / LEASE_NS_PER_MS : 0};
+
+    if (n->lease.name.state != LEASE_NAME_OURS) /* R10: the row may belong to another sidecar with our name */
+        return;
+    if (config_driver(c)->wraps_scripts)
+        describe_scripts(n, &d.settings[SETTING_CONTROLLER]);
+    else
+        describe_controller(c, &d.settings[SETTING_CONTROLLER]);
+    describe_addresses(n, &d.settings[SETTING_ADDRESSES]);
+    describe_sync(c, &d.settings[SETTING_SYNC]);
+    describe_sync_state(n, &d.files);
+    describe_network(&n->floating_ips.report.network, &d.network);
+    update_warnings(n);
+    describe_conditions(n, stored, &d);
+    strcpy(d.old_program, packages_old_program(n));
+    d.digest = digest_of(&d, down_since_ns);
+    bool is_stored =
+        stored && stored->detail.digest == d.digest && strcmp(stored->detail.conditions, d.conditions) == 0;
+    bool is_under_way = now_ns - n->detail.sent_ns < 2 * lease_timing_heartbeat_ns(&c->timing);
+
+    if (d.digest == n->detail.sent_digest && (is_stored || is_under_way))
+        return;
+    if (client_send_detail(n->client, &d) == 0)
+        n->detail = (struct detail){.sent_digest = d.digest, .sent_ns = now_ns};
+}

@@ -1,0 +1,28 @@
+#pragma once
+/* Keeps the last error for the status, and keeps repeated errors out of the log. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "database/client/client.h"
+
+struct node;
+
+#define ERRORS_RECENT_MAX 16
+#define ERRORS_TEXT_SIZE  256
+
+struct errors {
+    char last[ERRORS_TEXT_SIZE];
+    int64_t last_at_s;      /* seconds since 1970; 0: there was none */
+    unsigned database_code; /* of the last database error */
+    struct {
+        char text[ERRORS_TEXT_SIZE];
+        uint64_t at_ns;
+    } recent[ERRORS_RECENT_MAX];
+};
+
+void errors_set_last(struct node *node, const char *format, ...) __attribute__((format(printf, 2, 3)));
+bool errors_throttle(struct node *node, const char *text); /* true: a repeat; false: log it now */
+void errors_report_if_failed(struct node *node, const struct client_answer *answer);
+void errors_report_timeout(struct node *node,
+                           /* Reports that @endpoint did not answer in time. Does nothing for NULL. */
+                           const char *endpoint);

@@ -1,0 +1,28 @@
+#pragma once
+/* What this sidecar knows about a write stall, for its status, HTTP and the log. It decides nothing. */
+#include "database/facts/freshness.h"
+
+struct client_answer;
+struct node;
+
+#define STALL_LOG_REPEAT_NS (600 * LEASE_NS_PER_S)
+
+struct stall_status {
+    uint64_t written_fast_ns;          /* when a write last ended without waiting for the cluster */
+    uint64_t holder_heartbeat_slow_ns; /* the holder's last heartbeat as leader; 0: none */
+    uint64_t began_fast_ns;            /* when the last stall began in which we held the lease */
+    uint64_t logged_fast_ns;           /* when the current stall was last logged; 0: not yet */
+    bool holder_pulsing;               /* as the status file has it */
+};
+
+void stall_status_track_writes(struct node *node, const struct client_answer *answer); /* after the step */
+void stall_status_track_holder(struct node *node);
+void stall_status_update(struct node *node);
+
+struct freshness stall_status_freshness(const struct node *node);
+
+/* The holder's last sign of life, on the slow clock: a renewal, a pulse or a heartbeat. */
+uint64_t stall_status_holder_seen_ns(const struct node *node);
+
+/* Does a write stall cause this database error? */
+bool stall_status_is_stall_error(unsigned error);

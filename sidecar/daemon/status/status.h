@@ -1,0 +1,35 @@
+#pragma once
+/*
+ * Collects the status snapshot (report/view.h), and passes it to the HTTP process, status.json and the
+ * service manager. Nothing here waits for the HTTP process.
+ *
+ * The view's details take locks and format texts, so they are not collected for each step.
+ */
+#include "report/view.h"
+
+struct node;
+
+struct status {
+    int leader_fd;                /* see lease/state/leader_file.h; open while leader_until_ns is not 0 */
+    uint64_t leader_until_ns;     /* the end of our leadership, as written to leader_fd */
+    struct view view;             /* as collected last */
+    uint64_t db_answered_fast_ns; /* when a lease statement was last answered; 0: never */
+    uint64_t written_report;      /* a digest of the findings in status.json */
+    char service_text[ROWS_TEXT_MAX + 64]; /* as last sent to the service manager */
+};
+
+/* Collects the whole view, and passes it to all readers. */
+void status_write(struct node *node);
+
+/* Call after new facts. status.json is rewritten only if the findings have changed. */
+void status_update_report(struct node *node);
+
+/*
+ * These two post the view to the HTTP process, if there is one. status_post() also updates the file for
+ * `status --is-leader` (R34).
+ */
+void status_post(struct node *node);              /* all but the details */
+void status_post_with_details(struct node *node); /* the whole view; call it once a second */
+
+/* For the answer to a lease statement. True: read the member table now. */
+bool status_record_answer(struct node *node, const struct client_answer *answer);

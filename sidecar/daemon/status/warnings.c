@@ -1,0 +1,71 @@
+/* Logs once each setting that is allowed but risky. */
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/sidecar.h"
+#include "database/sql/version.h"
+#include "util/advice.h"
+#include "util/log.h"
+
+void warnings_check_config(const struct config *c)
+{
+    if (config_unencrypted_endpoint(c))
+        log_warning("tls", "tls = false: traffic to other hosts can be read and changed",
+                    "Set tls_ca instead", "lease=%s endpoint=%s", c->name, config_unencrypted_endpoint(c));
+    if (c->address_network[0] && !c->address[0])
+        log_warning("address", "This host has no address in the network, so the list shows none",
+                    "Fix the option address, unless the host is about to get one", "lease=%s network=%s",
+                    c->name, c->address_network);
+    if (c->experimental_pxc)
+        log_warning("server", "Percona XtraDB Cluster is " DIALECT_PXC_LABEL,
+                    advise("Run {hold --for 1h} --reason TEXT before each long schema change"), "lease=%s",
+                    c->name);
+    if (c->standalone)
+        log_warning(
+            "standalone",
+            "standalone = true: one server decides, without a quorum. While it is down, no member leads",
+            NULL, "lease=%s endpoint=%s", c->name, c->endpoints[0]);
+}
+
+static void warn_about_version(struct node *n, const char *endpoint, const char *version)
+{
+    const char *wanted = "";
+    enum version_result r = version_check(version, &wanted);
+    char text[96];
+
+    snprintf(text, sizeof text, "The server is older than %s, and has known bugs that affect leases", wanted);
+    if (r == VERSION_TOO_OLD)
+        log_warning("server", text, "Upgrade the server", "lease=%s endpoint=%s version=%s", n->config->name,
+                    endpoint, LOG_QUOTE(version));
+    else if (r == VERSION_FOREIGN)
+        log_warning("server",
+                    "The server is not a known MariaDB version. galera-lease is tested with MariaDB only",
+                    NULL, "lease=%s endpoint=%s version=%s", n->config->name, endpoint, LOG_QUOTE(version));
+}
+
+static void warn_about_schema(struct node *n, const char *endpoint, uint32_t revision)
+{
+    if (revision >= SCHEMA_REVISION || n->warnings.old_schema_logged)
+        return;
+    n->warnings.old_schema_logged = true;
+    log_warning("schema", "The database schema is old or incomplete. The lease still works",
+                advise("On any host, run {init} once"), "lease=%s endpoint=%s revision=%u wanted=%u",
+                n->config->name, endpoint, revision, (unsigned)SCHEMA_REVISION);
+}
+
+void warnings_check_servers(struct node *n)
+{
+    const struct client_status *s = &n->status.view.details.database;
+
+    for (unsigned role = 0; role < CLIENT_CONNECTIONS; role++) {
+        size_t endpoint = s->connections[role].endpoint;
+        const char *version = s->connections[role].version;
+
+        if (s->connections[role].connected)
+            warn_about_schema(n, s->endpoints[endpoint].text, s->connections[role].revision);
+        if (!s->connections[role].connected || strcmp(n->warnings.versions[endpoint], version) == 0)
+            continue;
+        snprintf(n->warnings.versions[endpoint], sizeof n->warnings.versions[endpoint], "%s", version);
+        warn_about_version(n, s->endpoints[endpoint].text, version);
+    }
+}

@@ -1,0 +1,17 @@
+#pragma once
+/* Warns about configurations and servers that work, but are risky. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "config/config.h"
+#include "database/client/client.h"
+
+struct node;
+
+struct warnings {
+    char versions[CLIENT_ENDPOINTS_MAX][64]; /* of the servers, as last checked */
+    bool old_schema_logged;
+};
+
+void warnings_check_config(const struct config *config);
+void warnings_check_servers(struct node *node); /* checks the servers in the last status */

@@ -1,0 +1,266 @@
+#include "daemon/web/http_child.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include "controller/proc/confine.h"
+#include "daemon/sidecar.h"
+#include "daemon/web/http_protocol.h"
+#include "optional/web/http/keypair.h"
+#include "optional/web/http/server.h"
+#include "util/fsio.h"
+#include "util/log.h"
+#include "util/parse.h"
+
+#define REPORTS_PER_TICK_MAX  1000 /* more than the socket collects while the loop hangs */
+#define OUTCOMES_PER_TICK_MAX 4
+
+/* After this uptime, a restart has no pause. */
+#define STABLE_UPTIME_NS (HTTP_START_RETRY_S * LEASE_NS_PER_S)
+#define HISTORY_EVERY_NS LEASE_NS_PER_S
+
+/* ---------------------------------------------------------------- reports */
+
+/* The port may be in use, or the address may not exist yet. Any thread. */
+static void log_failure(void *userdata, int error)
+{
+    struct node *n = userdata;
+    const struct config *c = n->config;
+
+    pthread_mutex_lock(&n->config_lock);
+    const char *listen = strdupa(c->http_listen);
+
+    pthread_mutex_unlock(&n->config_lock);
+    log_error("http",
+              "Cannot set up HTTP, retrying. It is off, or keeps its previous certificate. The lease is "
+              "not affected",
+              "Check http_listen, http_tls_cert and http_tls_key",
+              "lease=%s listen=%s error=\"%s\" retry_s=%d", c->name, listen,
+              error == -EKEYREJECTED ? "http_tls_cert and http_tls_key are no certificate and its key"
+                                     : strerror(-error),
+              HTTP_START_RETRY_S);
+}
+
+static void on_outcome(struct node *n, int error)
+{
+    struct http_child *h = &n->http_child;
+    const struct config *c = n->config;
+
+    if (error == 0)
+        log_info("http", "The HTTP server listens", NULL, "lease=%s listen=%s tls=%s", c->name,
+                 c->http_listen, c->http_tls_cert[0] ? "yes" : "no");
+    else if (error != h->outcome)
+        log_failure(n, error);
+    h->outcome = error;
+    if (error == 0 && !h->serves) {
+        h->serves = true;
+        n->heartbeat_due = true; /* the heartbeat publishes the port */
+    }
+}
+
+static void log_confine_gaps(struct node *n, int gaps)
+{
+    if (n->http_child.gaps_logged)
+        return;
+    n->http_child.gaps_logged = true;
+    if (gaps & CONFINE_STILL_ROOT)
+        log_warning("http", "The HTTP process cannot change its user. It runs as root, without capabilities",
+                    "Give the sidecar CAP_SETUID and CAP_SETGID, or run it as another user", "lease=%s",
+                    n->config->name);
+    if (gaps & CONFINE_NO_FILTER)
+        log_warning("http", "The HTTP process runs without a system call filter: this host has none for it",
+                    NULL, "lease=%s", n->config->name);
+}
+
+static void read_history_if_due(struct node *n)
+{
+    uint64_t now = clocks_boot_ns();
+
+    if (n->exiting || now - n->http_child.history_read_ns < HISTORY_EVERY_NS)
+        return;
+    n->http_child.history_read_ns = now;
+    client_read_for_dashboard(n->client);
+}
+
+/* False: the report is invalid, or exceeds a rate limit. */
+static bool handle_report(struct node *n, const struct http_report *r)
+{
+    struct http_child *h = &n->http_child;
+
+    if (++h->report_count > REPORTS_PER_TICK_MAX)
+        return false;
+    if (r->kind == HTTP_REPORT_VIEWER)
+        read_history_if_due(n);
+    else if (r->kind == HTTP_REPORT_CONFINE_GAPS)
+        log_confine_gaps(n, r->value);
+    else if (r->kind == HTTP_REPORT_OUTCOME && r->value <= 0 && r->value >= -EHWPOISON &&
+             ++h->outcome_count <= OUTCOMES_PER_TICK_MAX)
+        on_outcome(n, r->value);
+    else
+        return false;
+    return true;
+}
+
+static void on_reports(void *userdata)
+{
+    struct node *n = userdata;
+    struct http_child *h = &n->http_child;
+    struct http_report r;
+    ssize_t size;
+
+    do
+        size = recv(h->process.socket_fd, &r, sizeof r, MSG_DONTWAIT | MSG_TRUNC);
+    while (size == sizeof r && handle_report(n, &r));
+    if (size < 0 && errno == EAGAIN)
+        return;
+    child_process_kill(&h->process); /* the process is ending, or it misbehaves */
+    child_process_close_socket(&h->process);
+}
+
+/* ---------------------------------------------------------------- start and restart */
+
+/* The process is gone. Sets the time of the next start. */
+static void schedule_restart(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+    uint64_t now = clocks_boot_ns();
+
+    if (now - h->started_ns >= STABLE_UPTIME_NS)
+        h->pause_s = 0;
+    h->restart_ns = now + h->pause_s * LEASE_NS_PER_S;
+    h->pause_s += h->pause_s + 1 < HTTP_START_RETRY_S; /* the next tick comes up to a second later */
+    h->serves = false;
+}
+
+static void log_end(struct node *n, const char *how, const char *detail)
+{
+    char text[ERRORS_TEXT_SIZE];
+
+    snprintf(text, sizeof text, "the HTTP process: %s %s", how, detail);
+    if (!errors_throttle(n, text))
+        log_error(
+            "http",
+            "The HTTP process has ended or cannot start, retrying. HTTP is off until then. The lease is "
+            "not affected",
+            "If it repeats, check the limits on memory and processes, and restart the sidecar",
+            "lease=%s error=\"%s %s\"", n->config->name, how, detail);
+}
+
+static void start_if_due(struct node *n);
+
+static void on_end(void *userdata)
+{
+    struct node *n = userdata;
+    struct http_child *h = &n->http_child;
+    char number[16];
+
+    if (h->process.socket_fd >= 0)
+        on_reports(n);
+    int status = child_process_reap(&h->process);
+
+    snprintf(number, sizeof number, "%d", WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
+    /* Log nothing if a reload has ended the process, or if the process has reported its own error. */
+    if (h->started_ns != 0 && (h->serves || h->outcome == 0 || !WIFEXITED(status)))
+        log_end(n, WIFEXITED(status) ? "exit" : "signal", number);
+    schedule_restart(n);
+    start_if_due(n);
+}
+
+static void start_if_due(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+
+    if (!h->double_buffer || h->process.pid != 0 || clocks_boot_ns() < h->restart_ns)
+        return;
+    h->started_ns = clocks_boot_ns();
+    const struct child_program program = {.name = HTTP_PROGRAM,
+                                          .fds = {h->buffer_fd, h->page_fd},
+                                          .on_readable = on_reports,
+                                          .on_end = on_end,
+                                          .userdata = n};
+    int r = child_process_start(&h->process, n->loop, &program);
+
+    if (r >= 0)
+        return;
+    log_end(n, "start:", strerror(-r));
+    schedule_restart(n);
+}
+
+/* ---------------------------------------------------------------- begin and end */
+
+static int set_up(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+    int r = 0;
+
+    if (h->page_fd < 0)
+        r = h->page_fd = fsio_reopen_read_only(n->guardian.page_fd);
+    if (r >= 0 && !h->mapped)
+        r = double_buffer_create(&h->mapped, &h->buffer_fd);
+    if (r >= 0 && !h->keypair && n->config->http_tls_cert[0])
+        r = keypair_reader_new(
+            &(struct keypair_config){.double_buffer = h->mapped, .on_error = log_failure, .userdata = n},
+            &h->keypair);
+    return r;
+}
+
+void http_child_reload(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+    const struct config *c = n->config;
+    int r = c->http_listen[0] ? set_up(n) : 0;
+
+    if (r < 0)
+        log_error("http", "HTTP is off. The lease is not affected",
+                  "Check the limits on processes and open files, then restart the sidecar",
+                  "lease=%s error=\"%s\"", c->name, strerror(-r));
+    if (h->keypair)
+        keypair_reader_set_paths(h->keypair, c->http_tls_cert, c->http_tls_key);
+    h->double_buffer = r >= 0 && c->http_listen[0] ? h->mapped : NULL;
+    h->started_ns = h->restart_ns = 0; /* restart at once, and do not log the kill as an error */
+    h->outcome = 0;
+    h->serves = false;
+    child_process_kill(&h->process);
+}
+
+void http_child_init(struct node *n)
+{
+    n->http_child.process = CHILD_PROCESS_NONE;
+    n->http_child.page_fd = -1;
+    http_child_reload(n);
+}
+
+void http_child_supervise(struct node *n)
+{
+    n->http_child.report_count = n->http_child.outcome_count = 0;
+    start_if_due(n);
+}
+
+/* The loop has ended. The short wait frees the port for the next sidecar. */
+void http_child_end(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+
+    h->keypair = keypair_reader_free(h->keypair);
+    h->double_buffer = NULL; /* it stays mapped: the certificate reader may still write to it */
+    if (h->process.pid == 0)
+        return;
+    child_process_kill(&h->process);
+    child_process_await_end(&h->process);
+    child_process_reap(&h->process);
+    schedule_restart(n);
+}
+
+uint16_t http_child_port(const struct node *n)
+{
+    struct sockaddr_storage address;
+    socklen_t size;
+
+    if (!n->http_child.serves || parse_socket_address(n->config->http_listen, &address, &size) < 0)
+        return 0;
+    return ntohs(((struct sockaddr_in *)&address)->sin_port); /* same offset in IPv4 and IPv6 */
+}

@@ -1,0 +1,39 @@
+#pragma once
+/*
+ * Starts the HTTP process, and starts it again when it has ended. That process parses what any client sends,
+ * so nothing here trusts it or waits for it. Its reports can only cause a log line, a heartbeat or a read of
+ * the history, each at a limited rate.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "daemon/child_process.h"
+#include "optional/web/http/double_buffer.h"
+
+struct keypair_reader;
+struct node;
+
+struct http_child {
+    struct double_buffer *double_buffer; /* NULL: HTTP is off */
+    struct double_buffer *mapped;        /* the same buffer; it stays mapped while HTTP is off */
+    int buffer_fd, page_fd;              /* read-only */
+    struct keypair_reader *keypair;
+
+    struct child_process process;
+    bool serves;
+    uint64_t started_ns, restart_ns;
+    unsigned pause_s;                     /* before the next start */
+    unsigned report_count, outcome_count; /* since the last tick */
+    int outcome;                          /* the last HTTP_REPORT_OUTCOME */
+    bool gaps_logged;
+    uint64_t history_read_ns; /* when the history was last read for the dashboard */
+};
+
+/* Without http_listen all of these do nothing. */
+void http_child_init(struct node *node);      /* creates the double buffer */
+void http_child_supervise(struct node *node); /* once a second, after a view is posted */
+void http_child_reload(struct node *node);    /* ends the process; the next one has the new options */
+void http_child_end(struct node *node);
+
+/* The HTTP port to publish in the member table; 0: HTTP is not served. */
+uint16_t http_child_port(const struct node *node);

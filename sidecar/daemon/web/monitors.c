@@ -1,0 +1,269 @@
+#include "daemon/web/monitors.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/sidecar.h"
+#include "optional/web/monitor/drift.h"
+#include "optional/web/monitor/health_probe.h"
+#include "util/log.h"
+
+void monitors_start_poller(struct node *n, const char *what, poller_check_fn check, loop_fn on_result,
+                           struct poller **ret)
+{
+    int r = poller_new(check, n, n->config->timing.check_interval_ns, ret);
+
+    if (r == 0)
+        r = loop_watch(n->loop, poller_fd(*ret), on_result, n);
+    if (r < 0)
+        log_error("watch", "Cannot start this monitor. Its check does not run",
+                  "Check the limit on processes, then restart the sidecar", "lease=%s what=%s error=\"%s\"",
+                  n->config->name, what, strerror(-r));
+}
+
+/* ---------------------------------------------------------------- health URL */
+
+struct probe_context {
+    const struct node *node;
+    uint64_t epoch, version;
+};
+
+/* Cancels the request when its epoch is over, its options change, or the sidecar ends. */
+static bool is_probe_cancelled(void *userdata)
+{
+    const struct probe_context *q = userdata;
+    const struct monitors *m = &q->node->monitors;
+
+    return atomic_load(&m->ending) || atomic_load(&m->leading_epoch) != q->epoch ||
+           atomic_load(&m->health_version) != q->version;
+}
+
+/* Runs in the poller's thread. While this member does not lead, it sends no request and the tag is 0. */
+static void run_health_probe(void *userdata, struct poller_result *ret)
+{
+    struct node *n = userdata;
+    const struct config *c = n->config;
+    struct probe_context context = {.node = n,
+                                    .epoch = atomic_load(&n->monitors.leading_epoch),
+                                    .version = atomic_load(&n->monitors.health_version)};
+
+    pthread_mutex_lock(&n->config_lock);
+    const char *pin = strdupa(c->health_pin), *text = strdupa(c->health_text);
+    const char *url = strdupa(c->health_url), *ca_file = strdupa(c->health_ca);
+    const struct http_client_request request = {.url = url,
+                                                .ca_file = ca_file,
+                                                .timeout_ns = c->health_timeout_ns,
+                                                .is_cancelled = is_probe_cancelled,
+                                                .userdata = &context};
+
+    pthread_mutex_unlock(&n->config_lock);
+    if (context.epoch == 0 || !url[0])
+        return;
+    ret->ok = health_probe_run(request, pin, text, ret->text, sizeof ret->text) == HEALTH_PROBE_PASSED;
+    ret->tag = is_probe_cancelled(&context) ? 0 : context.epoch;
+}
+
+static void on_health(void *userdata)
+{
+    struct node *n = userdata;
+    struct monitors *m = &n->monitors;
+    struct poller_result result;
+
+    if (!poller_take_result(m->health, &result) || result.tag == 0)
+        return;
+    if (!result.ok && n->unit_watch.stopping) /* R9: a daemon may close its port long before it exits */
+        return;
+    bool changed = result.tag != m->last_health.tag || result.ok != m->last_health.ok ||
+                   strcmp(result.text, m->last_health.text) != 0;
+    struct lease_event e = {.type = LEASE_EVENT_HEALTH,
+                            .health = {.epoch = result.tag, .healthy = result.ok}};
+
+    m->last_health = result;
+    if (result.ok)
+        n->counters.healthy_answers++;
+    else
+        n->counters.unhealthy_answers++;
+    if (changed && result.ok)
+        log_info("health", "health_url reports a healthy controller", NULL,
+                 "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", n->config->name, n->config->member,
+                 result.tag);
+    else if (changed)
+        log_warning("health", "The check of health_url failed", NULL,
+                    "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", n->config->name,
+                    n->config->member, result.tag, LOG_QUOTE(result.text));
+    if (result.ok)
+        m->grace_until_ns = 0;
+    if (clocks_boot_ns() >= m->grace_until_ns)
+        event_queue_push(&n->events, &e);
+    if (changed)
+        n->status_due = true;
+}
+
+void monitors_update_epoch(struct node *n)
+{
+    atomic_store(&n->monitors.leading_epoch, n->lease.role == LEASE_LEADER ? n->lease.own.epoch : 0);
+    if (n->lease.role != LEASE_LEADER)
+        n->monitors.grace_until_ns = 0;
+}
+
+/* A typo must not restart a good controller at once. So new options get start_timeout, like a start (R9). */
+void monitors_reload_health(struct node *n)
+{
+    struct monitors *m = &n->monitors;
+    struct lease_event forget_failures = {.type = LEASE_EVENT_HEALTH,
+                                          .health = {.epoch = n->lease.own.epoch, .healthy = true}};
+
+    atomic_fetch_add(&m->health_version, 1);
+    if (m->health)
+        poller_take_result(m->health, &m->last_health);
+    else if (n->config->health_url[0])
+        monitors_start_poller(n, "health", run_health_probe, on_health, &m->health);
+    m->last_health = (struct poller_result){0};
+    if (n->lease.role != LEASE_LEADER || n->lease.startup.active)
+        return;
+    m->grace_until_ns = clocks_boot_ns() + n->config->start_timeout_ns;
+    event_queue_push(&n->events, &forget_failures);
+}
+
+enum view_health monitors_health(const struct node *n)
+{
+    const struct monitors *m = &n->monitors;
+
+    if (!m->health || n->lease.role != LEASE_LEADER || m->last_health.tag != n->lease.own.epoch)
+        return VIEW_HEALTH_UNKNOWN;
+    return m->last_health.ok ? VIEW_HEALTHY : VIEW_UNHEALTHY;
+}
+
+/* ---------------------------------------------------------------- files */
+
+static void renew_drift(struct node *n)
+{
+    const struct config *c = n->config;
+    const char *paths[CONFIG_LIST_MAX] = {0}, *patterns[CONFIG_LIST_MAX] = {0};
+
+    n->monitors.drift = drift_free(n->monitors.drift);
+    pthread_mutex_lock(&n->config_lock);
+    for (size_t i = 0; i < c->drift_paths.count; i++)
+        paths[i] = c->drift_paths.text[i];
+    for (size_t i = 0; i < c->ignore_lines.count; i++)
+        patterns[i] = c->ignore_lines.text[i];
+    int r = drift_new(paths, c->drift_paths.count, patterns, c->ignore_lines.count, &n->monitors.drift);
+
+    for (size_t i = 0; r == 0 && i < c->sync.count; i++)
+        r = drift_skip_synced(n->monitors.drift, c->sync.text[i]);
+    pthread_mutex_unlock(&n->config_lock);
+    if (r == 0)
+        return;
+    n->monitors.drift = drift_free(n->monitors.drift);
+    log_error("watch", "The controller's files are not compared", NULL, "lease=%s what=files error=\"%s\"",
+              c->name, strerror(-r));
+}
+
+/* Runs in the poller's thread. The tag is the version of the options. */
+static void compute_drift_digest(void *userdata, struct poller_result *ret)
+{
+    struct node *n = userdata;
+    struct monitors *m = &n->monitors;
+
+    ret->tag = atomic_load(&m->drift_options_version);
+    if (ret->tag != m->drift_version)
+        renew_drift(n);
+    m->drift_version = ret->tag;
+    if (m->drift)
+        drift_compute_digest(m->drift, ret->text);
+    else
+        strcpy(ret->text, DRIFT_UNREAD);
+}
+
+/* Partial hashes came in the same schema revision as the details of a member. */
+static bool schema_knows_partial_hashes(const struct node *n)
+{
+    const struct rows_member *own = client_member_info(n->client, n->config->member);
+
+    return own && own->detail.known;
+}
+
+/*
+ * Sidecars before 0.5.0 call file_drift(). In an older schema it would take partial hashes for a difference.
+ */
+static void drop_partial_hashes(char *digest)
+{
+    char *to = digest, *rest = NULL;
+
+    for (char *entry = strtok_r(digest, ",", &rest); entry; entry = strtok_r(NULL, ",", &rest)) {
+        size_t length = strlen(entry);
+
+        if (strstr(entry, ":" DRIFT_PARTIAL))
+            continue;
+        if (to > digest)
+            *to++ = ',';
+        to = (char *)memmove(to, entry, length) + length;
+    }
+    *to = '\0';
+}
+
+static void on_drift_digest(void *userdata)
+{
+    struct node *n = userdata;
+    struct monitors *m = &n->monitors;
+    struct poller_result result;
+
+    if (!poller_take_result(m->drift_poller, &result) || result.tag != atomic_load(&m->drift_options_version))
+        return;
+    if (!schema_knows_partial_hashes(n))
+        drop_partial_hashes(result.text);
+    if (strcmp(result.text, m->digest) == 0)
+        return;
+    memcpy(m->digest, result.text, sizeof m->digest);
+    log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
+             n->config->name, n->config->member, m->digest);
+    n->heartbeat_due = true; /* drift affects the ranking */
+}
+
+void monitors_set_drift(struct node *n, const char *drift)
+{
+    struct monitors *m = &n->monitors;
+
+    if (!drift || strcmp(drift, m->drift_list) == 0)
+        return;
+    snprintf(m->drift_list, sizeof m->drift_list, "%s", drift);
+    if (drift[0])
+        log_warning("drift",
+                    n->config->require_match
+                        ? "This member's files differ from the leader's. It does not lead until they match"
+                        : "This member's files differ from the leader's. It is elected last",
+                    "Copy the files from the leader", "lease=%s member=%s what=%s", n->config->name,
+                    n->config->member, LOG_QUOTE(drift));
+    else
+        log_info("drift", "This member's files match the leader's", NULL, "lease=%s member=%s",
+                 n->config->name, n->config->member);
+}
+
+void monitors_reload_drift(struct node *n)
+{
+    struct monitors *m = &n->monitors;
+
+    atomic_fetch_add(&m->drift_options_version, 1);
+    if (m->drift_poller || n->config->drift_paths.count == 0)
+        return;
+    strcpy(m->digest, DRIFT_UNREAD);
+    monitors_start_poller(n, "files", compute_drift_digest, on_drift_digest, &m->drift_poller);
+}
+
+/* ---------------------------------------------------------------- start and end */
+
+void monitors_start(struct node *n)
+{
+    monitors_reload_health(n);
+    monitors_reload_drift(n);
+}
+
+void monitors_end(struct monitors *m)
+{
+    atomic_store(&m->ending, true);
+    if (m->health)
+        poller_stop_and_free(m->health, MONITORS_END_TIMEOUT_NS);
+    if (!m->drift_poller || poller_stop_and_free(m->drift_poller, MONITORS_END_TIMEOUT_NS))
+        m->drift = drift_free(m->drift); /* only once the poller's thread has ended */
+}

@@ -1,0 +1,44 @@
+#pragma once
+/* Polls the controller's health URL and hashes its files, outside the loop. */
+#include <stdatomic.h>
+
+#include "optional/web/monitor/poller.h"
+#include "report/view.h"
+#include "util/loop.h"
+
+#define MONITORS_END_TIMEOUT_NS (100 * LEASE_NS_PER_MS) /* the wait for a poller to end */
+
+struct node;
+
+struct monitors {
+    struct poller *health;            /* NULL: there has been no health URL */
+    struct poller_result last_health; /* tag: the epoch of that answer; 0: none */
+    uint64_t grace_until_ns; /* after a reload of the URL, ignore failures until then, or until it passes */
+    struct poller *drift_poller; /* NULL: no files have been compared */
+    struct drift *drift;         /* drift_poller's thread owns this and drift_version */
+    uint64_t drift_version;
+    char digest[POLLER_TEXT_MAX + 1]; /* of the files, as published; "": none are compared */
+    char drift_list[256];             /* files that differ from the leader's (our member row); "": none */
+
+    _Atomic uint64_t leading_epoch; /* for the pollers: the epoch while this member leads, else 0 */
+    _Atomic uint64_t health_version, drift_options_version; /* count the reloads of each poller's options */
+    atomic_bool ending;                                     /* tells the pollers that the sidecar ends */
+};
+
+void monitors_start(struct node *node);
+void monitors_reload_health(struct node *node);
+void monitors_reload_drift(struct node *node);
+void monitors_end(struct monitors *monitors);
+
+/* After each step of the core: tells the pollers whether this member leads. */
+void monitors_update_epoch(struct node *node);
+
+/* @drift: the differing files, from our member row; NULL: the row is missing. */
+void monitors_set_drift(struct node *node, const char *drift);
+
+/* The last result of the health URL. */
+enum view_health monitors_health(const struct node *node);
+
+/* Runs @check every check_interval, and calls @on_result in the loop. Logs if that cannot start. */
+void monitors_start_poller(struct node *node, const char *what, poller_check_fn check, loop_fn on_result,
+                           struct poller **ret);

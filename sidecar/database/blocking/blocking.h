@@ -1,0 +1,184 @@
+#pragma once
+/*
+ * Blocking database access for the verbs and for file sync; the daemon's loop never uses it.
+ * Same connection rules as worker.h, same time limits, in the caller's thread.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "database/facts/crash_loop.h"
+#include "database/facts/sightings.h"
+#include "database/link/endpoint.h"
+#include "database/link/worker.h"
+#include "database/sql/rows.h"
+#include "database/sql/table.h"
+#include "lease/core/lease.h"
+
+struct blocking_error {
+    unsigned error;
+    enum lease_result outcome; /* REFUSED or UNKNOWN */
+    bool non_primary;
+    char endpoint[ENDPOINT_TEXT_MAX + 1];
+    char text[WORKER_TEXT_MAX + 1]; /* sanitised */
+};
+
+struct blocking_config {
+    struct endpoint endpoints[LEASE_ENDPOINTS_MAX];
+    size_t endpoint_count;
+    const char *user;
+    const char *lease, *member;   /* for the admission tag (admission.h); NULL: no limit */
+    struct endpoint local_socket; /* see struct worker_config */
+    const char *run_dir;          /* for backoff.h; NULL: no back-off */
+    const char *password;         /* NULL: none (unix_socket authentication) */
+    struct endpoint_tls tls;
+    uint64_t limit_ns;          /* for everything together: connecting and all queries */
+    bool require_lease_support; /* demand a Galera node with a schema that this program knows */
+    bool standalone;            /* ... but accept a server without Galera */
+    bool experimental_pxc;      /* accept Percona XtraDB Cluster */
+    bool dirty_reads;           /* read also where there is no quorum; what is read may be old */
+    bool prefer_writable;       /* prefer an endpoint that is writable and has caught up */
+    bool bulk;                  /* for file sync: see struct worker_config. It has its own admission lane. */
+    bool for_sidecar;           /* back off as the sidecar does, not as a command */
+    struct blocking_error *errors; /* NULL, or one entry per endpoint: why it failed */
+};
+
+/* The statement lost a conflict. It changed nothing, unless its node has lost the cluster meanwhile. */
+bool blocking_is_conflict(const struct blocking_error *error);
+
+enum blocking_result {
+    BLOCKING_OK = 0,
+    BLOCKING_UNREACHABLE, /* no endpoint answered; @ret_error has the last error */
+    BLOCKING_FAILED,      /* the statement failed */
+    BLOCKING_TIMEOUT,     /* the limit passed; a write may be applied or not */
+    BLOCKING_MALFORMED,   /* the answer has an unexpected format */
+};
+
+struct blocking;
+
+/*
+ * Connects to the first suitable endpoint. If there is none, falls back to another endpoint that answers.
+ * Returns 0, enum blocking_result, or -errno.
+ */
+int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
+                  struct blocking_error *ret_error);
+struct blocking *blocking_close(struct blocking *db); /* takes NULL, returns NULL */
+static inline void blocking_closep(struct blocking **db)
+{
+    *db = blocking_close(*db);
+}
+
+uint64_t blocking_time_left_ns(const struct blocking *db);
+
+/* From now on, reads of the lease and the members extend the local sidecar's observations (sightings.h). */
+void blocking_keep_sightings(struct blocking *db, const char *run_dir, uint64_t heartbeat_ns,
+                             uint64_t renew_ns);
+const struct sightings *blocking_sightings(const struct blocking *db);
+
+const struct worker_facts *blocking_facts(const struct blocking *db);
+const struct dialect *blocking_dialect(const struct blocking *db);
+const char *blocking_endpoint(const struct blocking *db);
+
+/* A statement with rows. @causal first waits until the node has applied all earlier commits. */
+int blocking_query(struct blocking *db, bool causal, const char *sql, struct table **ret_table,
+                   struct blocking_error *ret_error);
+
+/* A plain read that is not repeated after a conflict, and waits at most @limit_ns. */
+int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql, struct table **ret_table,
+                        struct blocking_error *ret_error);
+
+/* From now on a read is also repeated after a lock timeout, within the time limit. */
+void blocking_wait_for_locks(struct blocking *db);
+
+/*
+ * A failed read must not count as an empty answer. As with ferror(), the connection remembers the first
+ * failure of blocking_query_or_null(), and of a read of the lease, the members or the crash loop. What is
+ * absent (answer_absent()) is no failure. Ask before you act on what you have read, or report it.
+ *
+ * Returns BLOCKING_OK and leaves @ret_error alone, or returns the result of that read.
+ */
+int blocking_failed_read(const struct blocking *db, struct blocking_error *ret_error);
+/* Like blocking_failed_read(), and clears the failure. For a caller that reports it. */
+int blocking_take_failed_read(struct blocking *db, struct blocking_error *ret_error);
+/* While @required, a missing or denied object is a failed read, too. For reads that fit every schema. */
+void blocking_require_objects(struct blocking *db, bool required);
+
+/* A plain read. NULL: an object is missing, or see blocking_failed_read(). The caller frees the table. */
+struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* A procedure that writes, and answers with a row that begins with a number. */
+int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
+                  struct blocking_error *ret_error);
+
+/* Like blocking_call(), but retries conflicts until the time limit. For a row that renewals write, too. */
+int blocking_call_until_done(struct blocking *db, const char *sql, uint64_t *ret_number,
+                             struct blocking_error *ret_error);
+
+/* A statement without rows; @ret_changed may be NULL. */
+int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
+                  struct blocking_error *ret_error);
+
+/*
+ * Tests whether a lease write through this endpoint would reach the cluster (replication.h). Leaves no rows
+ * behind. Needs require_lease_support. Waits at most @limit_ns, because commits may hang. If writes are not
+ * replicated, returns BLOCKING_FAILED with WORKER_ERROR_NOT_REPLICATED or WORKER_ERROR_ENGINE.
+ */
+int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error);
+
+/* What `list`, `status` and `step-down` need, decoded; @causal as above. Lists are malloc'ed: free(). */
+int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
+                        bool *ret_found, struct blocking_error *ret_error);
+int blocking_read_members(struct blocking *db, bool causal, const char *lease,
+                          struct rows_member **ret_members, size_t *ret_count,
+                          struct blocking_error *ret_error);
+int blocking_read_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
+                             struct crash_loop *ret, struct blocking_error *ret_error);
+/* Writes a request (CALL step_down, switchover, hold…). The leader or the database acts on it. */
+struct blocking_request_args {
+    enum action action;
+    const char *lease;
+    const char *target; /* for a switchover */
+    uint64_t hold_s;    /* for a hold */
+    uint64_t epoch;     /* for a release: the epoch of the stopped controller */
+    const char *reason; /* for all actions except unhold */
+    bool starts;        /* this hold ends a stop */
+};
+int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
+                            uint64_t *ret_request, struct blocking_error *ret_error);
+/* Did the database refuse a submitted request because the lease is free? */
+bool blocking_request_found_no_holder(int result, const struct blocking_error *error);
+/* Calls stop, start or files_off. @reason may be NULL. */
+int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,
+                           uint64_t *ret_changed, struct blocking_error *ret_error);
+/* Removes a dead member from the list. The database first checks for some seconds that it is dead. */
+int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
+                           struct blocking_error *ret_error);
+/* Sets a new time limit, counted from now. It replaces the limit of blocking_open(). */
+void blocking_set_timeout(struct blocking *db, uint64_t limit_ns);
+/*
+ * Reads the state of a request. @ret_claimed_by and @ret_outcome (ROWS_*_MAX + 1 bytes) are "" until the
+ * request is claimed or finished. Returns BLOCKING_TIMEOUT after @limit_ns. Returns BLOCKING_MALFORMED also
+ * if this node has not applied the request yet.
+ */
+int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
+                          char *ret_outcome, struct blocking_error *ret_error);
+
+/* Who leads after a step-down or switchover. */
+struct blocking_successor {
+    char member[LEASE_NAME_MAX + 1]; /* "": there is no leader yet */
+    uint64_t from_epoch, epoch;
+    bool in_history;      /* the history has the old controller's stop and the new one's start */
+    bool gap_known;       /* ... and they give a valid gap */
+    uint64_t gap_ms;      /* from stop to start; each host uses its own wall clock */
+    uint64_t downtime_ms; /* for the result of blocking_read_downtime() */
+};
+/* Waits at most @limit_ns. A member leads as soon as its promote hook has ended. */
+int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
+                            struct blocking_successor *ret, struct blocking_error *ret_error);
+
+/* The downtime of the view handovers, also for a restart or across failed starts. 0: it is not known. */
+int blocking_read_downtime(struct blocking *db, const char *lease, const struct rows_outage *outage,
+                           uint64_t limit_ns, uint64_t *ret_ms, struct blocking_error *ret_error);
+
+/* The procedures record @login beside the account, for the rest of this connection. */
+int blocking_set_login(struct blocking *db, const char *login, struct blocking_error *ret_error);

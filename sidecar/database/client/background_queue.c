@@ -1,0 +1,293 @@
+#include "database/client/background_queue.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "database/client/route_slow.h"
+#include "database/client/route_stall.h"
+#include "database/link/remedy.h"
+#include "database/sql/version.h"
+#include "util/clocks.h"
+
+#define RETRIES_MAX    60 /* for an event or outcome that a working server refuses, about a second apart */
+#define SILENCE_MIN_NS (1500 * LEASE_NS_PER_MS) /* since_ns is up to a tick early */
+#define RESERVED_SLOTS 8                        /* slots that low-priority entries may not use */
+
+void background_queue_init(struct background_queue *queue, struct route *route, client_callback callback,
+                           void *userdata)
+{
+    queue->route = route;
+    queue->config = route->config;
+    queue->callback = callback;
+    queue->userdata = userdata;
+}
+
+/* ------------------------------------------------------------------ the queue */
+
+static struct background_queue_entry take_first(struct background_queue *queue)
+{
+    struct background_queue_entry first = queue->entries[0];
+
+    memmove(queue->entries, queue->entries + 1, --queue->count * sizeof(first));
+    queue->entries[queue->count] = (struct background_queue_entry){};
+    queue->first_sent = false;
+    return first;
+}
+
+/*
+ * Low-priority entries go last; with @again, before the other low-priority entries. A running entry stays
+ * first. The caller ensures that there is room.
+ */
+static void insert(struct background_queue *queue, const struct background_queue_entry *entry, bool again)
+{
+    size_t at = queue->first_sent ? 1 : 0;
+
+    while (at < queue->count && (!queue->entries[at].low_priority || (entry->low_priority && !again)))
+        at++;
+    memmove(queue->entries + at + 1, queue->entries + at, (queue->count++ - at) * sizeof(*entry));
+    queue->entries[at] = *entry;
+}
+
+static bool is_read(enum client_kind kind)
+{
+    return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_UNFINISHED_REQUESTS ||
+           kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS || kind == CLIENT_FAILBACK_FACTS;
+}
+
+static bool is_queued_only_once(enum client_kind kind)
+{
+    return kind == CLIENT_HEARTBEAT || kind == CLIENT_DETAIL || kind == CLIENT_SYNC_REPORT ||
+           kind == CLIENT_ABANDON_REQUESTS || is_read(kind);
+}
+
+/* Updates an unsent heartbeat or detail. The last heartbeat of a sidecar must say that it has ended. */
+static int replace_sql(struct background_queue_entry *entry, const char *sql)
+{
+    char *copy = strdup(sql);
+
+    if (!copy)
+        return -ENOMEM;
+    free(entry->sql);
+    entry->sql = copy;
+    return 0;
+}
+
+int background_queue_push(struct background_queue *queue, enum client_kind kind, uint64_t request,
+                          bool causal, const char *sql)
+{
+    struct background_queue_entry entry = {
+        .kind = kind,
+        .request = request,
+        .causal = causal,
+        .deferred = queue->deferred,
+        .low_priority = kind == CLIENT_EVENT || kind == CLIENT_PRUNE || kind == CLIENT_ABANDON_REQUESTS ||
+                        kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS};
+
+    for (size_t i = 0; is_queued_only_once(kind) && i < queue->count; i++) {
+        if (queue->entries[i].kind != kind)
+            continue;
+        if (kind != CLIENT_HEARTBEAT && kind != CLIENT_DETAIL)
+            return -EALREADY;
+        if (i > 0 || !queue->first_sent)
+            return replace_sql(&queue->entries[i], sql);
+    }
+    if (queue->count >= CLIENT_QUEUE_MAX - (entry.low_priority ? RESERVED_SLOTS : 0)) {
+        queue->dropped++;
+        return -ENOBUFS;
+    }
+    /* A verb reads the history once it sees its outcome. So the outcome must not overtake deferred events. */
+    if (queue->deferred && kind == CLIENT_EVENT && !queue->low_priority_paused)
+        entry.low_priority = false;
+    entry.sql = strdup(sql);
+    if (!entry.sql)
+        return -ENOMEM;
+    insert(queue, &entry, false);
+    return 0;
+}
+
+void background_queue_defer(struct background_queue *queue, bool defer)
+{
+    queue->deferred = defer;
+    for (size_t i = 0; defer && !queue->low_priority_paused && i < queue->count; i++)
+        queue->entries[i].low_priority = false; /* queued entries stay ahead of deferred ones */
+}
+
+void background_queue_deinit(struct background_queue *queue)
+{
+    while (queue->count)
+        free(take_first(queue).sql);
+}
+
+void background_queue_send(struct background_queue *queue)
+{
+    struct background_queue_entry *first = &queue->entries[0];
+
+    if (queue->count == 0 || queue->first_sent || queue->paused || (queue->deferred && first->deferred) ||
+        (first->low_priority && queue->low_priority_paused))
+        return;
+    int r = route_submit(queue->route, CLIENT_BACKGROUND, 0,
+                         is_read(first->kind) ? WORKER_READ : WORKER_WRITE, first->causal, first->sql);
+    queue->first_sent = r == 0;
+    if (r < 0 && r != -EBUSY)
+        queue->paused = true; /* no thread or descriptor left: retry later */
+}
+
+/* ------------------------------------------------------------------ answers and time */
+
+static void decode_members(struct background_queue *queue, const struct table *table,
+                           struct client_answer *answer)
+{
+    uint64_t now_ms = clocks_boot_ns() / LEASE_NS_PER_MS;
+    size_t count = rows_members_decode(table, queue->member_rows, LEASE_MEMBERS_MAX);
+
+    queue->has_details = rows_members_have_details(table);
+    queue->has_event_codes = queue->has_event_codes || rows_events_have_codes(table);
+    answer->lacks_details = queue->has_details && table->columns <= ROWS_COLUMN_DETAIL;
+    for (size_t i = 0; i < count; i++) {
+        const struct rows_member *row = &queue->member_rows[i];
+
+        if (strcmp(row->member.name, queue->config->member) == 0) {
+            /* We wrote this row, or another sidecar with the same name did. */
+            bool ours = memcmp(&row->member.incarnation, &queue->config->incarnation, LEASE_NONCE_SIZE) == 0;
+
+            answer->foreign_incarnation = !ours;
+            answer->duplicate_address = !ours && row->address[0] ? row->address : NULL;
+            answer->drift = ours ? row->drift : NULL;
+        }
+        queue->has_pulse_column = row->has_pulse_column;
+        queue->has_ready_column = row->has_ready_column;
+        queue->has_conditions = queue->has_conditions || row->detail.has_conditions_column;
+        queue->members[i] = row->member;
+    }
+    shared_time_update(&queue->shared_time, table, ROWS_MEMBER_COLUMNS, now_ms);
+    sightings_record_members(&queue->sightings, queue->member_rows, count, now_ms);
+    for (size_t i = 0; i < count; i++)
+        sightings_correct_member(&queue->sightings, &queue->member_rows[i]);
+    answer->members = queue->members;
+    answer->member_count = queue->member_count = count;
+}
+
+static size_t decode_requests(struct background_queue *queue, const struct table *table)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < table->rows && count < CLIENT_REQUESTS_MAX; i++)
+        if (rows_request_decode(table, i, &queue->requests[count]))
+            count++;
+    return count;
+}
+
+/* Operators will want to read events and outcomes later. */
+static bool must_be_stored(enum client_kind kind)
+{
+    return kind == CLIENT_EVENT || kind == CLIENT_FINISH_REQUEST;
+}
+
+/*
+ * Events and outcomes are retried until they are stored, because operators need them most after an outage.
+ * Both are safe to send twice, so they are also retried after a lost answer.
+ */
+static bool should_retry(struct background_queue_entry *entry, const struct worker_result *result)
+{
+    if (!must_be_stored(entry->kind))
+        return false;
+    if (worker_result_suspects_node(result))
+        return true;
+    if (result->outcome == LEASE_RESULT_OK || result->outcome == LEASE_RESULT_MISMATCH ||
+        answer_permanent(result->error))
+        return false;
+    if (result->error == WORKER_ERROR_STALLED || result->error == ER_LOCK_WAIT_TIMEOUT)
+        return true; /* a stall or a backup may last for hours */
+    return answer_must_close(result->error) || entry->tries++ < RETRIES_MAX;
+}
+
+static void complete_first(struct background_queue *queue, size_t endpoint, struct worker_result *result)
+{
+    struct background_queue_entry entry = take_first(queue);
+    struct client_answer answer = {.kind = entry.kind, .request = entry.request, .causal = entry.causal};
+
+    if (should_retry(&entry, result)) {
+        entry.low_priority = true;
+        queue->low_priority_paused = true;
+        insert(queue, &entry, true);
+        return;
+    }
+    free(entry.sql);
+    route_fill_answer(queue->route, endpoint, result, &answer);
+    answer.table = &result->table;
+    if (result->table && entry.kind == CLIENT_MEMBERS) {
+        decode_members(queue, result->table, &answer);
+    } else if (result->table && (entry.kind == CLIENT_REQUESTS || entry.kind == CLIENT_UNFINISHED_REQUESTS)) {
+        answer.requests = queue->requests;
+        answer.request_count = decode_requests(queue, result->table);
+    }
+    queue->callback(&answer, queue->userdata);
+}
+
+void background_queue_on_result(struct background_queue *queue, struct worker_result *result)
+{
+    size_t endpoint = queue->route->connections[CLIENT_BACKGROUND].endpoint;
+    bool moves =
+        answer_must_close(result->error) && worker_error_scope(result->error) == WORKER_SCOPE_ENDPOINT;
+
+    route_record_result(queue->route, endpoint, result);
+    if (answer_column_missing(result->error))
+        queue->has_pulse_column = queue->has_ready_column = queue->has_details = queue->has_event_codes =
+            queue->has_conditions = false;
+    if (answer_absent(result->error) && queue->entries[0].kind == CLIENT_MEMBERS)
+        queue->has_details = false;
+    /* R36.8: the search for these columns needs a file in the server's tmpdir. Go by the revision then. */
+    if (remedy_for_server_fault(result->error) && result->facts.revision >= SCHEMA_REVISION_FOR_EVENT_CODES)
+        queue->has_details = queue->has_event_codes = true;
+    if (worker_result_suspects_node(result) || moves) {
+        route_close_role(queue->route, CLIENT_BACKGROUND);
+        queue->route->connections[CLIENT_BACKGROUND].endpoint = route_next_endpoint(queue->route, endpoint);
+        queue->paused = true; /* all endpoints may be down: avoid a reconnect loop */
+    } else if (result->error == WORKER_ERROR_STALLED) {
+        route_stall_move_away(queue->route, CLIENT_BACKGROUND);
+    } else if (result->error == ER_LOCK_WAIT_TIMEOUT && queue->first_sent &&
+               queue->entries[0].kind == CLIENT_HEARTBEAT) {
+        /* A donor or a backup locks the whole node. If we stayed, this member would seem gone. */
+        route_stall_set_suspect(queue->route, endpoint);
+        route_stall_move_away(queue->route, CLIENT_BACKGROUND);
+    }
+    if (queue->first_sent)
+        complete_first(queue, endpoint, result);
+}
+
+void background_queue_end_if_cut_off(struct background_queue *queue)
+{
+    const struct route_connection *c = &queue->route->connections[CLIENT_BACKGROUND];
+    struct worker_result result = worker_cut_off_result(!is_read(queue->entries[0].kind));
+
+    if (queue->first_sent && !c->worker)
+        complete_first(queue, c->endpoint, &result);
+}
+
+size_t background_queue_unstored_count(const struct background_queue *queue)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < queue->count; i++)
+        count += must_be_stored(queue->entries[i].kind);
+    return count;
+}
+
+void background_queue_tick(struct background_queue *queue)
+{
+    struct route_connection *c = &queue->route->connections[CLIENT_BACKGROUND];
+    uint64_t silent_ns = route_slow_silence_ns(queue->route, c);
+
+    queue->paused = queue->low_priority_paused = false;
+    if (queue->first_sent && silent_ns > route_slow_timeout_ns(queue->route) && silent_ns > SILENCE_MIN_NS) {
+        struct worker_result result = worker_timeout_result(!is_read(queue->entries[0].kind));
+
+        queue->dropped++;
+        if (result.outcome == LEASE_RESULT_UNKNOWN)
+            route_slow_set_write_hangs(queue->route, true);
+        route_stall_set_suspect(queue->route, c->endpoint);
+        background_queue_on_result(queue, &result);
+        queue->paused = false;
+    }
+    background_queue_send(queue);
+}

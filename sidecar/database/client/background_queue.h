@@ -1,0 +1,76 @@
+#pragma once
+/*
+ * The queue for all statements except those on the lease row: heartbeat, members, requests, history. They run
+ * one at a time on a separate connection. They must not delay the lease row, and history must not delay the
+ * other entries. Thread: the loop's.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "database/client/client.h"
+#include "database/client/route.h"
+#include "database/sql/shared_time.h"
+
+struct background_queue_entry {
+    enum client_kind kind;
+    uint64_t request;
+    unsigned tries;
+    bool causal;       /* a read that waits for what was committed before it on any node */
+    bool low_priority; /* events, retried outcomes or those of an earlier run, history reads */
+    bool deferred;     /* queued during client_defer_background() */
+    char *sql;
+};
+
+struct background_queue {
+    struct route *route;
+    const struct client_config *config;
+    client_callback callback;
+    void *userdata;
+    /* The first entry is next or running. Low-priority entries are last. */
+    struct background_queue_entry entries[CLIENT_QUEUE_MAX];
+    size_t count;
+    bool first_sent;                                /* the worker has the first entry */
+    bool deferred;                                  /* see client_defer_background() */
+    bool paused;                                    /* send nothing until the next tick */
+    bool low_priority_paused;                       /* the same, for low-priority entries only */
+    uint64_t dropped;                               /* queue full, or timed out */
+    struct lease_member members[LEASE_MEMBERS_MAX]; /* as last read */
+    struct rows_member member_rows[LEASE_MEMBERS_MAX];
+    size_t member_count;
+    struct sightings sightings;
+    struct shared_time shared_time;
+    bool has_pulse_column, has_ready_column; /* as last read: see rows_member */
+    bool has_details;                        /* see rows_members_have_details() */
+    bool has_conditions;                     /* the table member_detail has the column `conditions` */
+    bool has_event_codes;                    /* see rows_events_have_codes() */
+    struct rows_request requests[CLIENT_REQUESTS_MAX];
+};
+
+void background_queue_init(struct background_queue *queue, struct route *route, client_callback callback,
+                           void *userdata);
+void background_queue_deinit(struct background_queue *queue);
+
+/*
+ * Queues one statement. A heartbeat replaces an unsent heartbeat. Returns 0, -EALREADY (this kind is already
+ * queued), -ENOBUFS or -ENOMEM.
+ */
+int background_queue_push(struct background_queue *queue, enum client_kind kind, uint64_t request,
+                          bool causal, const char *sql);
+
+/* Sends the first entry, if possible. */
+void background_queue_send(struct background_queue *queue);
+
+/* Handles a result from the background connection. */
+void background_queue_on_result(struct background_queue *queue, struct worker_result *result);
+
+/* Ends the running statement if its connection was closed. */
+void background_queue_end_if_cut_off(struct background_queue *queue);
+
+/* See client_unstored_count(). */
+size_t background_queue_unstored_count(const struct background_queue *queue);
+
+/* Handles timeouts and retries. */
+void background_queue_tick(struct background_queue *queue);
+
+void background_queue_defer(struct background_queue *queue, bool defer); /* see client_defer_background() */

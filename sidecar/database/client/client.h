@@ -1,0 +1,303 @@
+#pragma once
+/*
+ * The database client of the sidecar's loop. Calls never block; results arrive by callback.
+ *
+ * There is one connection for the lease row, a connected spare on the next endpoint, one connection for the
+ * background queue (members, requests, events), and one to the controller's endpoint (controller_node.h).
+ * Surveys and rounds have their own connections (pulse_sender.h), and so have rehearsals and the dashboard.
+ *
+ * Endpoints are in order of preference. After an endpoint error, an UNKNOWN or a cancel, the next lease
+ * statement goes to another endpoint at once. Two endpoints are tried, including the spare's, and the first
+ * to answer is used. The client never repeats a lease write. When idle, it returns to the first endpoint if
+ * that node is Primary, Synced and writable. It waits longer each time that the node fails again.
+ *
+ * The client decides nothing about the lease and never logs. The core runs one lease statement at a time
+ * (otherwise client_read_lease and client_write_lease return -EBUSY), and calls client_cancel() on a timeout.
+ *
+ * Background statements are queued, and client_tick() times them out. Events have the lowest priority and get
+ * -ENOBUFS before they can fill the queue. After a temporary error, an event or outcome is retried about once
+ * a second. A permanent error is reported at once.
+ *
+ * Each accepted call gets exactly one callback, unless its id is cancelled. Callbacks come from
+ * client_dispatch() or client_tick(), never from the call itself. A callback may call any function here
+ * except client_free().
+ *
+ * Thread: the loop's. Texts are bounded and sanitised.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "database/facts/lease_summary.h"
+#include "database/facts/sightings.h"
+#include "database/link/endpoint.h"
+#include "database/sql/pulse.h"
+#include "database/sql/rows.h"
+#include "database/sql/statement.h"
+#include "lease/core/lease.h"
+
+#define CLIENT_PING_INTERVAL_NS (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
+
+#define CLIENT_ENDPOINTS_MAX LEASE_ENDPOINTS_MAX
+#define CLIENT_QUEUE_MAX     64
+#define CLIENT_REQUESTS_MAX  16
+#define CLIENT_TEXT_MAX      255
+
+struct client_config {
+    char lease[LEASE_NAME_MAX + 1];
+    char member[LEASE_NAME_MAX + 1];
+    struct lease_nonce incarnation; /* identifies this start of the sidecar */
+    struct endpoint endpoints[CLIENT_ENDPOINTS_MAX];
+    size_t endpoint_count; /* at least 1 */
+    bool standalone;       /* the one endpoint need not be a Galera node */
+    bool experimental_pxc;
+    size_t controller; /* index of the endpoint that the controller uses */
+    char user[ENDPOINT_USER_MAX + 1];
+    char password_file[ENDPOINT_PATH_MAX]; /* read at each connect; empty: none */
+    struct endpoint_tls tls;
+    char run_dir[ENDPOINT_PATH_MAX]; /* for backoff.h; empty: no back-off */
+    uint64_t silence_ns;    /* per endpoint: connect and background timeout; fallback for lease statements */
+    uint64_t hedge_ns;      /* a plain read over TCP goes to the spare, too, after this time; 0: never */
+    uint64_t probe_idle_ns; /* an unused probe connection is closed after this time */
+};
+
+enum client_kind {
+    CLIENT_READ,
+    CLIENT_WRITE,
+    CLIENT_HEARTBEAT,
+    CLIENT_DETAIL,
+    CLIENT_SYNC_REPORT,
+    CLIENT_MEMBERS,
+    CLIENT_REQUESTS,
+    CLIENT_CLAIM_REQUEST,
+    CLIENT_FINISH_REQUEST,
+    CLIENT_UNFINISHED_REQUESTS,
+    CLIENT_ABANDON_REQUESTS,
+    CLIENT_EVENT,
+    CLIENT_PRUNE,
+    CLIENT_HISTORY,
+    CLIENT_HANDOVERS,
+    CLIENT_CRASH_LOOP,
+    CLIENT_ALARMS,
+    CLIENT_FAILBACK_FACTS,
+    CLIENT_FAILBACK_REQUEST,
+    CLIENT_PROBE,
+};
+
+struct client_answer {
+    enum client_kind kind;
+    uint32_t id; /* the caller's id of a read, write or probe; else 0 */
+    /*
+     * read: OK, NO_ROW, REFUSED. write: OK, MISMATCH, REFUSED, UNKNOWN.
+     * heartbeat: OK, or MISMATCH if another incarnation has our name.
+     * claim: OK if we got the request, or MISMATCH if it was already claimed.
+     */
+    enum lease_result outcome;
+    bool non_primary;
+    unsigned error;   /* server, connector or WORKER_ERROR_*; 0: none */
+    const char *text; /* the error's text, or "" */
+    const char *endpoint;
+    uint64_t instance; /* identifies the server process; 0: none answered */
+    uint64_t instance_up_ns;
+    struct lease_row row; /* for a read that answered OK */
+    struct pulse_answer probe;
+    uint32_t probe_endpoint;            /* index of the endpoint that answered the probe */
+    bool denied;                        /* for a write: refused for a reason that all nodes share */
+    bool requests_known;                /* for a write: requests_open is valid */
+    bool requests_open;                 /* there are unclaimed requests */
+    uint64_t request;                   /* the id of the claimed or finished request */
+    const struct lease_member *members; /* during the callback only */
+    size_t member_count;
+    bool causal;        /* for members: the read waited for all earlier commits of the cluster */
+    bool lacks_details; /* ... this read has just found the table of details; the next read includes them */
+    bool foreign_incarnation; /* ... another incarnation wrote the row of our name */
+    const char
+        *duplicate_address; /* address of another sidecar with our name, or NULL; during the callback only */
+    const char *drift;      /* for members: our files that differ (see rows_member); NULL: we have no row */
+    const struct rows_request *requests; /* unclaimed or unfinished, oldest first; during the callback only */
+    size_t request_count;
+    struct table **table; /* raw result of members and history. To keep it, take it and store NULL */
+};
+
+typedef void (*client_callback)(const struct client_answer *answer, void *userdata);
+
+enum client_connection_role {
+    CLIENT_LEASE,
+    CLIENT_SPARE,
+    CLIENT_BACKGROUND,
+    CLIENT_CONTROLLER,
+    CLIENT_FAILBACK, /* tests the first endpoint before the lease connection returns to it */
+    CLIENT_DASHBOARD,
+    CLIENT_CONNECTIONS
+};
+
+/* For status and metrics. */
+struct client_status {
+    struct {
+        bool open; /* there is such a connection, or one is being made */
+        bool connected;
+        bool busy;
+        size_t endpoint; /* index into `endpoints` */
+        char version[64];
+        uint32_t revision; /* the schema's revision */
+    } connections[CLIENT_CONNECTIONS];
+    size_t endpoint_count;
+    struct {
+        char text[ENDPOINT_TEXT_MAX + 1];
+        uint64_t failures; /* since the start */
+        unsigned error;    /* the last error; 0: the last statement succeeded */
+        char error_text[CLIENT_TEXT_MAX + 1];
+        char unusable[CLIENT_TEXT_MAX + 1]; /* recent reason why it is unusable for leading, or empty */
+    } endpoints[CLIENT_ENDPOINTS_MAX];
+    uint64_t statements; /* sent since the start, including background statements */
+    uint64_t switches;   /* times the lease connection moved */
+    uint64_t dropped;    /* background statements dropped: queue full, or timeout */
+    size_t queued;
+};
+
+/* Decides when and how this member rehearses a takeover (R36). */
+struct client_rehearsal_plan {
+    bool paused, holds;
+    bool often; /* this member leads, or is among the first candidates */
+    size_t members;
+    uint32_t others_failing; /* the other live members with a failed rehearsal */
+    bool marks;              /* set by the client: a claim also writes the columns for pulses (R15) */
+};
+
+struct client_rehearsal_report {
+    bool all_failed;
+    size_t count;
+    struct problem failures[CLIENT_ENDPOINTS_MAX]; /* one for each error, with its endpoints */
+    struct problem lookup; /* the host names whose lookup fails, so that old addresses are used */
+};
+
+struct client;
+
+/* 0 or -errno. Starts connecting in the background. */
+int client_new(const struct client_config *config, client_callback callback, void *userdata,
+               struct client **ret_client);
+
+#define CLIENT_ENDPOINT_GONE SIZE_MAX
+
+/* The index in @config of the current endpoint @index. CLIENT_ENDPOINT_GONE: removed, or TLS has changed. */
+size_t client_find_endpoint(const struct client *client, size_t index, const struct client_config *config);
+
+/*
+ * Changes to the endpoints and TLS files of @config. Connections to endpoints that stay are kept. A statement
+ * on any other one ends like a lost connection, and its callback comes from this call.
+ */
+void client_set_endpoints(struct client *client, const struct client_config *config);
+
+/* Never blocks: threads that are stuck are left to end by themselves. Returns NULL. */
+struct client *client_free(struct client *client);
+
+/* One descriptor for poll (readable); then call client_dispatch(). */
+int client_fd(const struct client *client);
+int client_dispatch(struct client *client);
+
+/*
+ * Call about once a second, with any monotonic clock. Handles background timeouts, reconnects, and the return
+ * to the preferred endpoint.
+ */
+int client_tick(struct client *client, uint64_t now_ns);
+
+/* Read and write the lease row. They return 0, -EBUSY or -EINVAL. */
+int client_read_lease(struct client *client, uint32_t id, bool causal, bool controller_endpoint);
+int client_write_lease(struct client *client, uint32_t id, enum lease_write kind,
+                       const struct lease_version *expected, const struct lease_row *wanted,
+                       const char *hold_reason);
+
+/*
+ * Cancels a lease statement. It gets no callback, and the next statement uses another connection, unless all
+ * are slow (route_slow.h). Unknown ids are ignored. Returns the silent endpoint, or NULL.
+ */
+const char *client_cancel(struct client *client, uint32_t id);
+
+/*
+ * Sends a *probe* to @endpoints (one bit each): a round of pulses for @nonce, or with NULL a survey of the
+ * nodes (R15). It replaces the last probe. Each endpoint gives at most one callback. 0 or -errno.
+ */
+int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
+
+/* See rehearsal.h. Call client_rehearse() after each client_tick(). */
+void client_rehearse(struct client *client, struct client_rehearsal_plan *plan);
+void client_repeat_rehearsal(struct client *client);
+bool client_rehearses(const struct client *client);
+void client_get_rehearsal_report(const struct client *client, struct client_rehearsal_report *ret);
+
+/* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
+int client_send_heartbeat(struct client *client, const struct statement_heartbeat *heartbeat);
+int client_send_detail(struct client *client, const struct member_detail *detail); /* or -ENOTSUP */
+int client_report_sync(struct client *client, const struct statement_sync_report *report);
+int client_read_members(struct client *client, bool causal);
+int client_read_requests(struct client *client, bool causal);
+int client_claim_request(struct client *client, uint64_t request); /* before acting on it */
+int client_finish_request(struct client *client, uint64_t request, const char *outcome);
+/* Requests that our name has claimed, still without an outcome. A causal read: the claim may have gone
+ * through another node. */
+int client_read_unfinished(struct client *client);
+/* Sets @outcome for those @requests that still have none. No retry: check with client_read_unfinished(). */
+int client_abandon_requests(struct client *client, const uint64_t *requests, size_t count,
+                            const char *outcome);
+int client_send_event(struct client *client, const struct statement_event *event);
+int client_prune_events(struct client *client, uint32_t days); /* deletes some older events; leaders only */
+int client_read_crash_loop(struct client *client, struct crash_loop_window window);
+int client_read_alarms(struct client *client);         /* for open_alarms_decode() */
+int client_read_failback_facts(struct client *client); /* see database/sql/failback.h */
+int client_request_failback(struct client *client, bool has_procedure);
+
+/* Asks for the answers CLIENT_HANDOVERS and CLIENT_HISTORY. Either may be left out: see dashboard_reads.h. */
+void client_read_for_dashboard(struct client *client);
+
+/* Is the schema known to have the column for a member's conditions? */
+bool client_can_publish_conditions(const struct client *client);
+
+/* True if no background statement is queued or running. Used for a clean shutdown. */
+bool client_queue_is_empty(const struct client *client);
+
+/* Does a connection wait for the server? */
+bool client_awaits_answer(const struct client *client);
+
+/* While @defer is true, new entries of the background queue wait. client_retry_now() ends that, too. */
+void client_defer_background(struct client *client, bool defer);
+
+/* Runs pending retries now, because there may be no next tick. */
+void client_retry_now(struct client *client);
+
+/* How much longer to wait between routine statements, because the nodes are overloaded; mostly 0. */
+uint64_t client_overload_pause_ns(const struct client *client);
+
+/* The lease connection is open and idle, so the database seems to be available. */
+bool client_connected(const struct client *client);
+
+/*
+ * Why causal reads fail on the controller's endpoint; no controller can start here then (R9). Returns "" if
+ * not tested yet, NULL if they work.
+ */
+const char *client_unreachable_reason(const struct client *client);
+
+/* R21: the cluster needs a passed selftest, and has none. */
+bool client_lacks_selftest(const struct client *client);
+
+/* The controller's endpoint answers, but has read_only on. */
+bool client_controller_node_read_only(const struct client *client);
+
+/*
+ * Why this member cannot lead although endpoints answer: they do not replicate writes, are in another
+ * cluster, or reject this account. NULL: at least one endpoint may be usable.
+ */
+const char *client_unusable_reason(const struct client *client);
+/* Advice for that problem; NULL if the text of client_unusable_reason() includes it. */
+const char *client_unusable_remedy(const struct client *client);
+
+/* Entries of the history, and outcomes of requests, that the database does not have yet. */
+size_t client_unstored_count(const struct client *client);
+
+void client_get_status(const struct client *client, struct client_status *ret_status);
+
+/* A member's row as last read; NULL: there is none. Valid until the next answer to client_read_members(). */
+const struct rows_member *client_member_info(const struct client *client, const char *member);
+const struct rows_member *client_members(const struct client *client, size_t *ret_count); /* all members */
+
+/* The client records each read of the members here, once the caller has called sightings_set_timing(). */
+struct sightings *client_sightings(struct client *client);

@@ -1,0 +1,206 @@
+/* The calls of client.h that use the background queue. */
+#include <errno.h>
+#include <string.h>
+
+#include "database/client/client_internal.h"
+#include "database/sql/failback.h"
+#include "database/sql/statement.h"
+#include "util/build_version.h"
+#include "util/clocks.h"
+
+/* Sent by the next dispatch: a callback never comes from the call itself. */
+static int enqueue(struct client *client, enum client_kind kind, uint64_t request, bool causal,
+                   const char *sql)
+{
+    int r = background_queue_push(&client->background, kind, request, causal, sql);
+    if (r == 0)
+        client_wake(client);
+    return r;
+}
+
+/* The time on the members' shared clock (shared_time.h). 0: unknown, or the schema has no column for it. */
+static uint64_t shared_now_ms(const struct client *client)
+{
+    const struct background_queue *queue = &client->background;
+
+    return queue->has_ready_column
+               ? shared_time_now_ms(&queue->shared_time, clocks_boot_ns() / LEASE_NS_PER_MS)
+               : 0;
+}
+
+int client_send_heartbeat(struct client *client, const struct statement_heartbeat *heartbeat)
+{
+    char sql[WORKER_SQL_MAX];
+    struct statement_heartbeat beat = *heartbeat;
+
+    beat.reads_pulse = client->background.has_pulse_column;
+    beat.has_ready_column = client->background.has_ready_column;
+    beat.reason_code = client->background.has_details ? beat.reason_code : NULL;
+    beat.shared_ms = shared_now_ms(client);
+    int r = statement_write_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
+                                      &client->config.incarnation, &beat);
+    return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, false, sql);
+}
+
+int client_send_detail(struct client *client, const struct member_detail *detail)
+{
+    char sql[WORKER_SQL_MAX];
+
+    if (!client->background.has_details)
+        return -ENOTSUP;
+    int r = member_detail_statement(sql, sizeof(sql), client->config.lease, client->config.member,
+                                    build_version, detail, shared_now_ms(client));
+    return r < 0 ? r : enqueue(client, CLIENT_DETAIL, 0, false, sql);
+}
+
+int client_report_sync(struct client *client, const struct statement_sync_report *report)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_report_sync(sql, sizeof(sql), client->config.lease, client->config.member, report);
+    return r < 0 ? r : enqueue(client, CLIENT_SYNC_REPORT, 0, false, sql);
+}
+
+int client_read_members(struct client *client, bool causal)
+{
+    const struct background_queue *queue = &client->background;
+    unsigned schema = (queue->has_pulse_column ? STATEMENT_HAS_PULSE : 0) |
+                      (queue->has_ready_column ? STATEMENT_HAS_READY : 0) |
+                      (queue->has_details ? STATEMENT_HAS_DETAILS : 0) |
+                      (queue->has_conditions ? STATEMENT_HAS_CONDITIONS : 0) |
+                      (queue->has_event_codes ? 0 : STATEMENT_FIND_EVENT_CODES);
+    char sql[WORKER_SQL_MAX];
+    int r = statement_read_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX, schema);
+    return r < 0 ? r : enqueue(client, CLIENT_MEMBERS, 0, causal, sql);
+}
+
+int client_read_requests(struct client *client, bool causal)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_read_requests(sql, sizeof(sql), client->config.lease, "", CLIENT_REQUESTS_MAX);
+    return r < 0 ? r : enqueue(client, CLIENT_REQUESTS, 0, causal, sql);
+}
+
+int client_claim_request(struct client *client, uint64_t request)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_claim_request(sql, sizeof(sql), client->config.lease, request, client->config.member);
+    return r < 0 ? r : enqueue(client, CLIENT_CLAIM_REQUEST, request, false, sql);
+}
+
+int client_finish_request(struct client *client, uint64_t request, const char *outcome)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_finish_request(sql, sizeof(sql), client->config.lease, request, client->config.member,
+                                     outcome);
+    return r < 0 ? r : enqueue(client, CLIENT_FINISH_REQUEST, request, false, sql);
+}
+
+int client_read_unfinished(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_read_requests(sql, sizeof(sql), client->config.lease, client->config.member,
+                                    CLIENT_REQUESTS_MAX);
+    return r < 0 ? r : enqueue(client, CLIENT_UNFINISHED_REQUESTS, 0, true, sql);
+}
+
+int client_abandon_requests(struct client *client, const uint64_t *requests, size_t count,
+                            const char *outcome)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_abandon_requests(sql, sizeof(sql), client->config.lease, requests, count,
+                                       client->config.member, outcome);
+    return r < 0 ? r : enqueue(client, CLIENT_ABANDON_REQUESTS, 0, false, sql);
+}
+
+int client_send_event(struct client *client, const struct statement_event *event)
+{
+    char sql[WORKER_SQL_MAX];
+    struct statement_event stamped = *event;
+    uint64_t shared_ms = shared_now_ms(client);
+
+    if (!client->background.has_event_codes)
+        stamped.request_origin = stamped.last_push = NULL;
+    stamped.clock_offset_ms = shared_ms == 0 ? 0 : (int64_t)shared_ms - (int64_t)clocks_wall_ms();
+    int r = statement_insert_event(sql, sizeof(sql), client->config.lease,
+                                   event->member ? event->member : client->config.member,
+                                   &client->config.incarnation, &stamped);
+    return r < 0 ? r : enqueue(client, CLIENT_EVENT, 0, false, sql);
+}
+
+int client_prune_events(struct client *client, uint32_t days)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_prune_events(sql, sizeof(sql), client->server, client->config.lease, days);
+    return r < 0 ? r : enqueue(client, CLIENT_PRUNE, 0, false, sql);
+}
+
+int client_read_crash_loop(struct client *client, struct crash_loop_window window)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = crash_loop_statement(sql, sizeof(sql), client->config.lease, window);
+    return r < 0 ? r : enqueue(client, CLIENT_CRASH_LOOP, 0, false, sql);
+}
+
+int client_read_alarms(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_format(sql, sizeof(sql), OPEN_ALARM_KINDS_SQL, client->config.lease);
+    return r < 0 ? r : enqueue(client, CLIENT_ALARMS, 0, false, sql);
+}
+
+int client_read_failback_facts(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = failback_read_statement(sql, sizeof(sql), client->config.lease, client->config.member);
+    return r < 0 ? r : enqueue(client, CLIENT_FAILBACK_FACTS, 0, true, sql);
+}
+
+int client_request_failback(struct client *client, bool has_procedure)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = failback_request_statement(sql, sizeof(sql), client->config.lease, client->config.member,
+                                       has_procedure);
+    return r < 0 ? r : enqueue(client, CLIENT_FAILBACK_REQUEST, 0, false, sql);
+}
+
+const struct rows_member *client_member_info(const struct client *client, const char *member)
+{
+    for (size_t i = 0; i < client->background.member_count; i++)
+        if (strcmp(client->background.members[i].name, member) == 0)
+            return &client->background.member_rows[i];
+    return NULL;
+}
+
+const struct rows_member *client_members(const struct client *client, size_t *ret_count)
+{
+    *ret_count = client->background.member_count;
+    return client->background.member_rows;
+}
+
+struct sightings *client_sightings(struct client *client)
+{
+    return &client->background.sightings;
+}
+
+bool client_can_publish_conditions(const struct client *client)
+{
+    return client->background.has_conditions;
+}
+
+bool client_queue_is_empty(const struct client *client)
+{
+    return client->background.count == 0;
+}
+
+void client_defer_background(struct client *client, bool defer)
+{
+    background_queue_defer(&client->background, defer);
+    client_wake(client);
+}
+
+void client_retry_now(struct client *client)
+{
+    client->background.deferred = false;
+    client->background.paused = client->background.low_priority_paused = false;
+    background_queue_send(&client->background);
+}

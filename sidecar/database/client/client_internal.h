@@ -1,0 +1,52 @@
+#pragma once
+/* The state of a client, for client.c and client_background.c. */
+#include <sys/eventfd.h>
+
+#include "database/client/background_queue.h"
+#include "database/client/controller_node.h"
+#include "database/client/dashboard_reads.h"
+#include "database/client/pulse_mark.h"
+#include "database/client/pulse_sender.h"
+#include "database/client/rehearsal.h"
+#include "database/client/route.h"
+#include "database/client/write_plan.h"
+
+/* The lease statement under way. */
+struct client_lease_op {
+    bool active;
+    bool sent;          /* false: waits for its connection */
+    bool submit_failed; /* submitting failed: client_dispatch() reports it */
+    bool is_write, causal;
+    enum { HEDGE_NONE, HEDGE_ARMED, HEDGE_SENT } hedge;
+    uint32_t id;
+    enum client_connection_role role;
+    struct write_plan write;
+    unsigned earlier_error; /* the error of this write's previous statement; 0: none */
+    char earlier_text[WORKER_TEXT_MAX + 1];
+    char sql[WORKER_SQL_MAX + 1];
+};
+
+struct client {
+    struct client_config config;
+    client_callback callback;
+    void *userdata;
+    int epoll_fd, wake_fd, hedge_fd;
+    struct route route;
+    struct controller_node controller_node;
+    struct client_lease_op op;
+    bool outcome_unknown; /* the outcome of the last lease statement is unknown */
+    struct background_queue background;
+    struct dashboard_reads dashboard_reads;
+    struct pulse_sender pulse_sender;
+    struct pulse_mark pulse_mark;
+    struct rehearsal rehearsal;
+    enum server server;  /* the kind of server that answered last */
+    bool lacks_selftest; /* see struct worker_facts */
+    uint64_t selftest_read_ns;
+    bool has_all_columns; /* the last read found all its columns */
+};
+
+static inline void client_wake(struct client *client)
+{
+    eventfd_write(client->wake_fd, 1);
+}

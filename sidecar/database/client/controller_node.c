@@ -1,0 +1,97 @@
+#include "database/client/controller_node.h"
+
+#include <stdio.h>
+
+#include "database/client/route_slow.h"
+#include "database/client/route_stall.h"
+#include "database/link/session.h"
+
+#define TEST_SQL     "SELECT MAX(version), @@read_only FROM galera_lease.schema_version"
+#define TEST_COLUMNS 2 /* a read of the lease has more columns */
+
+#define TEST_INTERVAL_NS (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
+#define COMMIT_VALID_NS  (4 * LEASE_NS_PER_S)  /* how long a commit replaces the test, plus one tick */
+#define IDLE_CLOSE_NS    (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
+
+static bool has_recent_commit(const struct controller_node *node, const struct route *route)
+{
+    return node->committed_ns != 0 &&
+           route->now_ns - node->committed_ns < COMMIT_VALID_NS + route_slow_extra_ns(route);
+}
+
+/*
+ * A recent write replaces the test read only if the lease uses the same endpoint. Otherwise the connection
+ * must stay open, because a controller start needs it.
+ */
+static bool commit_replaces_test(const struct controller_node *node, const struct route *route)
+{
+    return has_recent_commit(node, route) &&
+           route->connections[CLIENT_LEASE].endpoint == route->config->controller;
+}
+
+static void record_timeout(struct controller_node *node)
+{
+    node->tested = true;
+    node->reachable = false;
+    snprintf(node->reason, sizeof(node->reason), WORKER_TIMEOUT_TEXT);
+}
+
+void controller_node_tick(struct controller_node *node, struct route *route, bool in_use)
+{
+    struct route_connection *c = &route->connections[CLIENT_CONTROLLER];
+
+    if (in_use)
+        return;
+    if (commit_replaces_test(node, route)) {
+        if (route->now_ns - c->since_ns >= IDLE_CLOSE_NS)
+            route_close_role(route, CLIENT_CONTROLLER);
+        return;
+    }
+    if (c->worker && worker_busy(c->worker)) {
+        /* Keep the connection: a late answer then counts at once. */
+        if (route_slow_silence_ns(route, c) > route_slow_timeout_ns(route))
+            record_timeout(node);
+        return;
+    }
+    if (!route_stall_has_room(route, CLIENT_CONTROLLER, route->config->controller)) {
+        /* The background connection is on that server. Its next commit replaces the test. */
+        if (route->now_ns - node->committed_ns > COMMIT_VALID_NS + route_slow_timeout_ns(route))
+            record_timeout(node);
+        return;
+    }
+    if (c->worker && node->reachable && !node->read_only &&
+        route->now_ns - c->since_ns < TEST_INTERVAL_NS + route_slow_extra_ns(route))
+        return;
+    c->endpoint = route->config->controller;
+    route_submit(route, CLIENT_CONTROLLER, 0, WORKER_READ, true, TEST_SQL);
+}
+
+void controller_node_record_read(struct controller_node *node, const struct route *route,
+                                 const struct worker_result *result)
+{
+    bool conflict = result->error && worker_error_scope(result->error) == WORKER_SCOPE_NONE;
+
+    if (conflict || (!result->error && result->kind != WORKER_READ))
+        return; /* a conflict or a connect says nothing about reads */
+    node->tested = true;
+    node->reachable = !result->error;
+    snprintf(node->reason, sizeof(node->reason), "%s", result->text);
+    if (result->table && result->table->columns == TEST_COLUMNS)
+        node->read_only =
+            !session_parse_writable(table_text(result->table, 0, 1)) && !has_recent_commit(node, route);
+}
+
+void controller_node_record_background_result(struct controller_node *node, const struct route *route,
+                                              const struct worker_result *result)
+{
+    if (route->connections[CLIENT_BACKGROUND].endpoint != route->config->controller)
+        return;
+    if (answer_must_close(result->error))
+        node->committed_ns = 0; /* test at the next tick */
+    if (result->kind != WORKER_WRITE || result->error || result->changed_rows == 0)
+        return;
+    node->committed_ns = route->now_ns;
+    node->tested = node->reachable = true;
+    node->read_only = false;
+    node->reason[0] = '\0';
+}

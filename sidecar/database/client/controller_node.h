@@ -1,0 +1,37 @@
+#pragma once
+/*
+ * Checks whether this member could start its controller now. Before each start, a causal read must see the
+ * new epoch on the controller's endpoint (R9). So such a read is tried there every few seconds. If it fails,
+ * an elected member would keep the lease for a whole ttl and start nothing.
+ *
+ * No extra read is needed while heartbeats use that endpoint. Galera commits in one order, so a node that has
+ * committed a heartbeat has applied all earlier writes. A causal read waits for the same thing.
+ *
+ * The test also reads read_only: a controller cannot work on such a node (R11). A recent commit there counts
+ * as proof that the node is writable.
+ *
+ * Thread: the loop's.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "database/client/route.h"
+
+struct controller_node {
+    bool tested;    /* a read was answered or timed out */
+    bool reachable; /* the endpoint answers causal reads */
+    bool read_only; /* as of the last test or commit there */
+    char reason[WORKER_TEXT_MAX + 1];
+    uint64_t committed_ns; /* tick time of the last write committed there; 0: never */
+};
+
+/* Once a second. @in_use: the connection is needed for a statement of the lease. */
+void controller_node_tick(struct controller_node *node, struct route *route, bool in_use);
+
+/* Handles a result from the connection to the controller's endpoint. */
+void controller_node_record_read(struct controller_node *node, const struct route *route,
+                                 const struct worker_result *result);
+
+/* Handles a result from the background connection. */
+void controller_node_record_background_result(struct controller_node *node, const struct route *route,
+                                              const struct worker_result *result);

@@ -1,0 +1,81 @@
+#include "database/client/dashboard_reads.h"
+
+#include "database/client/route_stall.h"
+#include "database/sql/handover_sql.h"
+#include "database/sql/statement.h"
+#include "util/clocks.h"
+#include "util/macro.h"
+
+#define IDLE_CLOSE_NS (10 * LEASE_NS_PER_S)
+#define PAUSE_FACTOR  4 /* times the last read's duration: the slow view of 0.4.0 must not hog a core */
+
+/* CLIENT_ENDPOINT_GONE: no endpoint may be used now. */
+static size_t choose_endpoint(const struct route *route)
+{
+    static const enum client_connection_role roles[] = {CLIENT_BACKGROUND, CLIENT_LEASE, CLIENT_SPARE};
+
+    for (size_t i = 0; i < ARRAY_SIZE(roles) && !route_stall_any_full(route); i++) {
+        const struct route_connection *c = &route->connections[roles[i]];
+
+        if (c->worker && worker_connected(c->worker) &&
+            route_stall_has_room(route, CLIENT_DASHBOARD, c->endpoint))
+            return c->endpoint;
+    }
+    return CLIENT_ENDPOINT_GONE;
+}
+
+static void send_read(struct dashboard_reads *reads, enum client_kind kind)
+{
+    const char *lease = reads->route->config->lease;
+    char sql[WORKER_SQL_MAX];
+    int r = kind == CLIENT_HISTORY
+                ? statement_read_history(sql, sizeof sql, lease)
+                : statement_format(sql, sizeof sql, HANDOVERS_SQL, lease, "", STATEMENT_HANDOVERS_MAX);
+
+    if (r < 0 || route_submit(reads->route, CLIENT_DASHBOARD, 0, WORKER_READ, false, sql) < 0)
+        return;
+    reads->kind = kind;
+    reads->sent_ns = clocks_boot_ns();
+}
+
+/* The history comes last, because the dashboard's first reply waits for it. */
+void dashboard_reads_start(struct dashboard_reads *reads, bool has_handovers)
+{
+    struct route_connection *c = &reads->route->connections[CLIENT_DASHBOARD];
+    size_t endpoint = choose_endpoint(reads->route);
+    bool owes_history = reads->kind == CLIENT_HANDOVERS; /* the connection ended before the history read */
+    bool handovers_due = has_handovers && !owes_history && clocks_boot_ns() >= reads->handovers_due_ns;
+
+    if (endpoint != c->endpoint)
+        route_close(reads->route, c);
+    if (endpoint == CLIENT_ENDPOINT_GONE)
+        return;
+    c->endpoint = endpoint;
+    send_read(reads, handovers_due ? CLIENT_HANDOVERS : CLIENT_HISTORY);
+}
+
+void dashboard_reads_on_result(struct dashboard_reads *reads, struct worker_result *result)
+{
+    struct client_answer answer = {.kind = reads->kind, .table = &result->table};
+    uint64_t now_ns = clocks_boot_ns();
+
+    route_fill_answer(reads->route, reads->route->connections[CLIENT_DASHBOARD].endpoint, result, &answer);
+    if (answer.kind == CLIENT_HANDOVERS)
+        reads->handovers_due_ns = now_ns + PAUSE_FACTOR * (now_ns - reads->sent_ns);
+    if (!result->connected)
+        route_close_role(reads->route, CLIENT_DASHBOARD);
+    else if (answer.kind == CLIENT_HANDOVERS)
+        send_read(reads, CLIENT_HISTORY);
+    reads->callback(&answer, reads->userdata);
+}
+
+/* A silent read ends by the connector's time-out, or when the other connections leave its node. */
+void dashboard_reads_tick(struct dashboard_reads *reads)
+{
+    struct route *route = reads->route;
+    bool is_idle = route_connected(route, CLIENT_DASHBOARD) &&
+                   route->now_ns - route->connections[CLIENT_DASHBOARD].since_ns >= IDLE_CLOSE_NS;
+
+    if (is_idle || route_stall_any_full(route))
+        route_close_role(route, CLIENT_DASHBOARD);
+}

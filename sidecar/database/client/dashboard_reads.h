@@ -1,0 +1,29 @@
+#pragma once
+/*
+ * Reads the handovers and the history for the dashboard. Their time grows with the history, so they have
+ * their own connection: no heartbeat waits for them, and the route learns nothing from their answers.
+ *
+ * The connection exists only while the dashboard is open. It goes to a node that another connection has
+ * reached, and it is the first to close on a stalled or full server. Thread: the loop's.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "database/client/route.h"
+
+struct dashboard_reads {
+    struct route *route;
+    client_callback callback;
+    void *userdata;
+    enum client_kind kind;     /* the last read that was sent ... */
+    uint64_t sent_ns;          /* ... and when, as clocks_boot_ns() */
+    uint64_t handovers_due_ns; /* the earliest next read of the handovers; same clock */
+};
+
+/* Does nothing while the last reads still run. */
+void dashboard_reads_start(struct dashboard_reads *reads, bool has_handovers);
+
+void dashboard_reads_on_result(struct dashboard_reads *reads, struct worker_result *result);
+
+/* Once a second. */
+void dashboard_reads_tick(struct dashboard_reads *reads);

@@ -1,0 +1,23 @@
+#pragma once
+/* Tracks whether the lease row is marked for pulses (R15), and whether all nodes reject our writes. Pure. */
+#include "database/client/client.h"
+
+struct pulse_mark {
+    bool ever_marked;            /* the row has had a mark, so writes must set or clear it */
+    bool held;                   /* the last answer was a read of a row that is not free */
+    bool marked;                 /* the last answer was a read of a marked row ... */
+    uint64_t counter;            /* ... with this counter ... */
+    uint64_t counter_changed_ns; /* ... which was first seen at this time */
+    uint64_t last_accepted_ns;   /* when a statement last succeeded, or failed only because of a stall */
+};
+
+void pulse_mark_record_answer(struct pulse_mark *mark, const struct client_answer *answer, uint64_t now_ns);
+
+/* True while a marked row stays unchanged. Switching servers would restart the wait for its expiry. */
+bool pulse_mark_is_stagnant(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns);
+
+/*
+ * All nodes reject our writes, as after a change of the password. That is no stall, and a leader must not
+ * hide it by pulses on connections that are still logged in.
+ */
+bool pulse_mark_locked_out(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns);

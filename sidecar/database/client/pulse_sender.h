@@ -1,0 +1,34 @@
+#pragma once
+/*
+ * Sends the core's node surveys and rounds of pulses (R15), on one connection for each endpoint they name.
+ *
+ * A connection stays open while surveys use it, because waiting applications may fill max_connections in a
+ * stall. Rounds name one endpoint for each node, and close the other connections. Thread: the loop's.
+ */
+#include "database/client/client.h"
+#include "database/client/route.h"
+
+struct pulse_sender {
+    struct route *route;
+    client_callback callback;
+    void *userdata;
+    struct route_connection connections[CLIENT_ENDPOINTS_MAX];
+    uint32_t id;
+    uint32_t unsent; /* endpoints whose connection is still busy with an earlier probe */
+    char sql[2048];
+};
+
+void pulse_sender_deinit(struct pulse_sender *sender);
+
+/* See route_renumber(). Also cancels the last probe. */
+void pulse_sender_renumber(struct pulse_sender *sender, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
+
+/* See client_probe(). */
+int pulse_sender_send(struct pulse_sender *sender, uint32_t id, uint32_t endpoints,
+                      const struct lease_nonce *nonce);
+
+/* Passes the answers that have arrived to the callback. */
+void pulse_sender_dispatch(struct pulse_sender *sender);
+
+/* Closes connections that are silent or unused. */
+void pulse_sender_tick(struct pulse_sender *sender);

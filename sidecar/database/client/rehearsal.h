@@ -1,0 +1,56 @@
+#pragma once
+/*
+ * Rehearses a takeover on each endpoint (R36): a lookup, a new login, and the statements of a claim. The
+ * procedure write_lease claims a scratch lease, and rolls that back.
+ *
+ * A login costs several times as much as a claim. So the leader and the first candidates keep a connection
+ * for three rehearsals. These connections have their own back-off, and their errors move no other connection.
+ *
+ * Thread: the loop's.
+ */
+#include "database/client/route.h"
+
+enum rehearsal_verdict { REHEARSAL_UNKNOWN, REHEARSAL_PASSED, REHEARSAL_FAILED };
+
+/* Times are as of the last tick. */
+struct rehearsal_endpoint {
+    struct route_connection connection;
+    enum statement_rehearsal step; /* the statement under way */
+    uint64_t began_ns, login_ns;   /* when the last rehearsal began, and the last one with a login */
+    uint64_t retry_ns;             /* the delay until the next rehearsal; 0: the usual interval */
+    struct worker_facts facts;     /* from the last login that worked */
+
+    enum rehearsal_verdict verdict;
+    struct worker_result failure;    /* the last refusal, even if no second one has confirmed it yet */
+    struct worker_result call;       /* the procedure's error, while the lease table's layout is read */
+    uint64_t lost_ns, lost_instance; /* the last login got no connection: when, and which server ran there */
+};
+
+struct rehearsal {
+    struct route *route;
+    struct client_rehearsal_plan plan;
+    struct rehearsal_endpoint endpoints[CLIENT_ENDPOINTS_MAX];
+};
+
+/* Once a second. */
+void rehearsal_tick(struct rehearsal *rehearsal, const struct client_rehearsal_plan *plan);
+void rehearsal_dispatch(struct rehearsal *rehearsal);
+bool rehearsal_is_running(const struct rehearsal *rehearsal); /* on any endpoint */
+
+/* The next tick rehearses on all endpoints, with new logins. */
+void rehearsal_repeat(struct rehearsal *rehearsal);
+
+/* A real lease write was refused at @endpoint: rehearse there at the next tick, unless that fails already. */
+void rehearsal_suspect(struct rehearsal *rehearsal, size_t endpoint);
+
+/* Has the rehearsal failed on @endpoint, and passed on another one? */
+bool rehearsal_knows_better(const struct rehearsal *rehearsal, size_t endpoint);
+
+void rehearsal_get_report(const struct rehearsal *rehearsal, struct client_rehearsal_report *ret);
+
+/* See route_renumber(). */
+void rehearsal_renumber(struct rehearsal *rehearsal, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
+void rehearsal_deinit(struct rehearsal *rehearsal);
+
+/* Pure: does this error show that a claim would fail? An outage, a conflict and a time-out do not. */
+bool rehearsal_is_refusal(const struct worker_result *result);

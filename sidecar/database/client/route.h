@@ -1,0 +1,152 @@
+#pragma once
+/*
+ * Assigns the client's connections to endpoints. Moves them after a failure, and back later. It sends
+ * statements, but interprets neither them nor their answers for the lease. Thread: the loop's.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "database/client/client.h"
+#include "database/link/worker.h"
+
+struct route_connection {
+    struct worker *worker;
+    size_t endpoint;
+    uint64_t since_ns; /* last submit or answer, as of the last tick */
+};
+
+/*
+ * Why an endpoint that answers is unusable for leading: it does not replicate writes, is in another cluster,
+ * or rejects this account.
+ */
+struct route_unusable {
+    unsigned error;       /* 0: no such problem */
+    bool on_write;        /* a write failed; a successful read does not clear this */
+    bool on_lease;        /* the cause may be the lease table or its privileges; no heartbeat clears this */
+    uint64_t at_ns;       /* as of the last tick */
+    size_t prefix_length; /* length of the endpoint prefix that was added to text */
+    char text[ENDPOINT_TEXT_MAX + 2 + WORKER_TEXT_MAX + 1];
+};
+
+/* What route_stall.c knows about an endpoint. Times are as of the last tick; 0: never. */
+struct route_server {
+    uint64_t instance; /* equal for endpoints that lead to one server */
+    uint64_t stalled_ns;
+    uint64_t failed_ns, answered_ns;
+};
+
+/* What route_slow.c knows about the time that statements take. */
+struct route_latency {
+    uint64_t read_ns;
+    uint64_t write_ns, earlier_write_ns; /* durations of the last two background writes */
+    bool write_hangs;                    /* the last write hung, and nothing has been seen to commit since */
+};
+
+struct route {
+    const struct client_config *config;         /* the client's; outlives the route */
+    int epoll_fd;                               /* the client's: workers are added to it */
+    char extra_condition[WORKER_CONDITION_MAX]; /* SQL condition, evaluated with each lease write */
+    struct route_connection connections[CLIENT_CONNECTIONS];
+    bool racing_with_spare;      /* lease connection and spare compete: the first to answer wins */
+    uint64_t now_ns;             /* as of the last tick; 0: none yet */
+    uint64_t lease_moved_ns;     /* last move of the lease connection, or last try to return */
+    uint64_t failback_ns;        /* when the lease connection last returned to the first endpoint; 0: never */
+    uint64_t background_back_ns; /* the same for the background connection */
+    unsigned failback_doublings; /* how often the pause before a return was doubled */
+    bool first_was_down;         /* see route_track_recovery() */
+    unsigned early_failbacks;    /* how many more tries to return need no pause (R17.8) */
+    struct client_status status; /* counters and endpoints' errors */
+    struct route_unusable unusable[CLIENT_ENDPOINTS_MAX];
+    struct route_server servers[CLIENT_ENDPOINTS_MAX];
+    uint64_t server_full_ns; /* when a server last had no free connection */
+    struct route_latency latency;
+};
+
+/* Starts to connect the spare. @extra_condition: see struct worker_config. */
+void route_init(struct route *route, const struct client_config *config, int epoll_fd,
+                const char *extra_condition);
+void route_deinit(struct route *route);
+
+/* Call when the endpoints have changed. @indexes: for each old index, what client_find_endpoint() gave. */
+void route_renumber(struct route *route, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
+
+size_t route_next_endpoint(const struct route *route, size_t endpoint);
+
+/* Drops the connection. Its thread ends by itself, even if it is stuck now. */
+void route_close_role(struct route *route, enum client_connection_role role);
+
+/* For the connections of pulse_sender.h and rehearsal.h, which never move. 0 or -errno. */
+int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint);
+int route_open_rehearsal(struct route *route, struct route_connection *c, size_t endpoint,
+                         uint32_t password_tries);
+void route_close(struct route *route, struct route_connection *c);
+
+/* Connects where that is needed. 0, -EBUSY (still connecting, or another answer is awaited), or -errno. */
+int route_submit(struct route *route, enum client_connection_role role, uint32_t id, enum worker_kind kind,
+                 bool causal, const char *sql);
+
+bool route_connected(const struct route *route, enum client_connection_role role);
+
+/*
+ * Is another endpoint worth trying after an error that all nodes probably share? Only if the spare found a
+ * valid schema and the lease connection has not moved recently. This avoids constant switching.
+ */
+bool route_worth_switching(const struct route *route);
+
+/*
+ * Replaces a suspect lease connection. Pings the spare and opens another connection. The first to answer
+ * becomes the lease connection. If servers are full and there is no spare, the suspect connection stays.
+ */
+void route_replace_suspect(struct route *route);
+
+/* The lease connection's node is stalled. It changes roles with the spare, and both stay open. */
+void route_swap_with_spare(struct route *route);
+
+/*
+ * The lease connection failed while no statement was waiting. The next statement reopens it on the next
+ * endpoint. This avoids a reconnect loop when all endpoints refuse.
+ */
+void route_defer_reconnect(struct route *route);
+
+/* The spare answered a read first, and becomes the lease connection. The old one closes if still silent. */
+void route_replace_with_spare(struct route *route);
+
+/* Can a ping of the spare show whether only the lease connection's endpoint is silent? Not during a race. */
+bool route_spare_can_decide(const struct route *route);
+
+/* The lease connection is busy and slow, but it stays open. The spare takes its role if it answers first. */
+void route_race_with_spare(struct route *route);
+
+/* Remembers what an endpoint answered. */
+void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result);
+
+/* Why this member cannot lead; NULL: at least one endpoint may be usable. */
+const struct route_unusable *route_why_unusable(const struct route *route);
+
+/* Fills the fields that all answers share, for the callback. @answer points into @result. */
+void route_fill_answer(const struct route *route, size_t endpoint, const struct worker_result *result,
+                       struct client_answer *answer);
+
+/* Handles a result from the spare. True: the spare is now the lease connection. */
+bool route_on_spare_result(struct route *route, const struct worker_result *result);
+
+/* Handles the first endpoint's test result. A good connection waits a while for route_fail_back(). */
+void route_on_failback_result(struct route *route, const struct worker_result *result);
+
+/*
+ * Moves the lease statements to the tested connection to the first endpoint. Returns false if no such
+ * connection waits. Call it only while no lease statement runs.
+ */
+bool route_fail_back(struct route *route);
+
+/*
+ * Call once a second. Keeps a spare connected, and returns to the first endpoint when possible.
+ * @background_queue_busy: a background statement is queued or running.
+ */
+void route_tick(struct route *route, uint64_t now_ns, bool can_move, bool background_queue_busy);
+
+/* Before each tick. @is_down: the controller's node fails its test. @follows: another member has the row. */
+void route_track_recovery(struct route *route, bool is_down, bool follows);
+
+void route_get_status(const struct route *route, struct client_status *ret_status);

@@ -1,0 +1,40 @@
+#pragma once
+/*
+ * The route's choices while writes are stalled. A member holds at most eight threads on a stalled server:
+ *
+ *   3  wait for the cluster, with or without a client (admission.h);
+ *   2  connections of the route, in this order: lease, background, controller, spare, failback, dashboard;
+ *   1  probe connection;
+ *   2  connections of a running command: check opens one for each endpoint, and a node may be listed twice.
+ *
+ * File sync adds two: its worker's connection, and one statement that waits in its own lane.
+ *
+ * A sidecar learns of a stall by its first timeout or refusal there, and then closes the surplus.
+ * A refused connection stays open. It moves only to an endpoint that has not failed lately.
+ *
+ * Thread: the loop's.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "database/client/route.h"
+
+/* Learns from each result which server an endpoint leads to, and whether it is stalled or full. */
+void route_stall_record_result(struct route *route, size_t endpoint, const struct worker_result *result);
+
+/* A statement got no answer in time, so its server thread may stay. */
+void route_stall_set_suspect(struct route *route, size_t endpoint);
+
+bool route_stall_known(const struct route *route, size_t endpoint);
+
+/* A server had no free connection lately. We may not get back a connection that we close. */
+bool route_stall_any_full(const struct route *route);
+
+/* May this role have a connection to that endpoint? */
+bool route_stall_has_room(const struct route *route, enum client_connection_role role, size_t endpoint);
+
+/* Closes connections above the limit of a stalled server. @controller_in_use: keep CLIENT_CONTROLLER. */
+void route_stall_close_excess(struct route *route, bool controller_in_use);
+
+/* Moves this connection from a stalled server to one that may work: closes it, and sets its next endpoint. */
+void route_stall_move_away(struct route *route, enum client_connection_role role);

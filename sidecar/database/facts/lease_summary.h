@@ -1,0 +1,31 @@
+#pragma once
+/* What a report needs to know of a lease, besides its row and its members. Pure. Thread: any. */
+#include "database/facts/crash_loop.h"
+
+#define OPEN_ALARM_KINDS_MAX 16
+
+struct open_alarms {
+    size_t kind_count;
+    struct {
+        char what[ROWS_WORD_MAX + 1];
+        uint64_t count;
+    } kinds[OPEN_ALARM_KINDS_MAX];
+    uint64_t total;
+};
+
+/* Texts are sanitised. Empty: there is none, or the reader does not know it. */
+struct lease_summary {
+    uint64_t unrenewed_ms; /* time since the last renewal, or since the lease was created */
+    struct rows_hold hold;
+    char stopped_at[ROWS_WORD_MAX + 1], stopped_by[ROWS_TEXT_MAX + 1], stop_reason[ROWS_TEXT_MAX + 1];
+    char retired_at[ROWS_WORD_MAX + 1];
+    struct open_alarms alarms;
+    struct crash_loop crash_loop;
+};
+
+/* Takes the lease's name. */
+#define OPEN_ALARM_KINDS_SQL                                                                                 \
+    "SELECT what, COUNT(*) FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL "   \
+    "GROUP BY what ORDER BY what LIMIT 100"
+
+void open_alarms_decode(const struct table *table, struct open_alarms *ret);

@@ -1,0 +1,17 @@
+#pragma once
+/* Explains the core's reasons in words, for the dashboard and `history`. Pure. Thread: any. */
+#include "database/sql/action.h"
+#include "lease/core/lease.h"
+
+/* Continues a sentence about a member: "it took the free lease". "" for LEASE_REASON_NONE. */
+const char *reason_explain(enum lease_reason reason);
+
+/*
+ * The same for a row of the history, whose @reason begins with a reason's name: "free", "unhealthy: exit 1".
+ * "" for other texts, and for a request (@who is not empty), whose reason an operator wrote.
+ * @origin: its column request_origin.
+ */
+const char *reason_explain_row(const char *reason, const char *who, const char *origin);
+
+/* The label after the account in an event's reason: "switchover, asked by sidecar@h1 (drill): ...". */
+const char *reason_origin_mark(enum action_origin origin);

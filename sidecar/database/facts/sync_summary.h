@@ -1,0 +1,67 @@
+#pragma once
+/*
+ * The state of the synced files (R18), for `list`, `check` and the dashboard. Nothing here is authenticated,
+ * so it serves only displays. An old snapshot is healthy: what a failover loses are the unstored changes.
+ * Pure. Thread: any.
+ */
+#include "database/sql/rows.h"
+
+#define SYNC_SUMMARY_TEXT_SIZE 512
+
+/* Unstored changes count as late after this time. A usual push ends much sooner. */
+#define SYNC_SUMMARY_LATE_MS 10000
+
+/* An owner reports only the changes that have waited for this long. */
+#define SYNC_SUMMARY_USUAL_MS 3000
+
+#define SYNC_SUMMARY_SEED_REMEDY "run {files seed} on the host that has the right files"
+#define SYNC_SUMMARY_JOIN_REMEDY "copy /etc/galera-lease from the leader, and run {enable}"
+
+enum sync_mode {
+    SYNC_MODE_UNKNOWN,  /* not read, or neither the lease nor this host syncs */
+    SYNC_MODE_UNSEEDED, /* nothing was ever stored */
+    SYNC_MODE_ON,
+    SYNC_MODE_OFF,
+};
+
+/* What a member says about its files. Texts are sanitised. */
+struct sync_member {
+    char name[LEASE_NAME_MAX + 1];
+    bool unstored;
+    uint64_t unstored_ms;
+    char problem[ROWS_TEXT_MAX + 1], remedy[ROWS_TEXT_MAX + 1]; /* empty: none */
+};
+
+/* What file sync costs. The view `files` explains the columns. */
+struct sync_usage {
+    bool known; /* a schema before revision 13 has only table_bytes */
+    uint64_t table_bytes, bytes_per_day, rate_percent;
+    bool has_directories;
+    uint64_t directories;
+};
+
+struct sync_summary {
+    enum sync_mode mode;
+    uint64_t snapshot, proven; /* 0: none */
+    uint64_t age_ms, files, bytes;
+    bool torn, restore_asked;
+    char owner[LEASE_NAME_MAX + 1];
+    struct sync_usage usage;
+    char busiest[ROWS_TEXT_MAX + 1]; /* the most written file; empty: none, or no key. Never sent by HTTP */
+    size_t member_count;             /* only those with a problem or with unstored changes */
+    struct sync_member members[LEASE_MEMBERS_MAX];
+};
+
+/* Takes the answer to SYNC_USAGE_SQL, or NULL. Leaves table_bytes alone. */
+void sync_usage_decode(const struct table *table, struct sync_usage *usage);
+
+/* Adds @member, or replaces the entry with its name. */
+void sync_summary_set_member(struct sync_summary *summary, const struct sync_member *member);
+const struct sync_member *sync_summary_find(const struct sync_summary *summary, const char *name);
+
+/* The holder or the owner, if it has unstored changes; else NULL. Other members have set theirs aside. */
+const struct sync_member *sync_summary_unstored(const struct sync_summary *summary,
+                                                const struct lease_row *row);
+
+/* "snapshot 7, stored 3h ago: 12 file(s), 39.1 KB". Returns @ret. */
+const char *sync_summary_describe(const struct sync_summary *summary, char ret[SYNC_SUMMARY_TEXT_SIZE]);

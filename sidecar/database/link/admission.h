@@ -1,0 +1,49 @@
+#pragma once
+/*
+ * Limits the server threads that a member leaves behind in a write stall.
+ *
+ * A write or a causal read waits for the cluster. Its server thread stays when we close the connection, and
+ * KILL does not end it. So each such statement carries a *tag*, a comment that names member and lane. It is
+ * sent only when SHOW PROCESSLIST shows no statement with that tag. The server keeps that list, so the limit
+ * also holds across restarts, commands, and endpoints that lead to one node.
+ *
+ * A write skips the query if the previous write of its connection has just succeeded. So the limit costs
+ * no statement at rest, and a node has these waiting threads:
+ *
+ *   1  in the lease lane, which has one statement at a time;
+ *   2  in the other lane: one that has run the query, and one of the background queue that has not;
+ *   1  in the lane of file sync, if that is on.
+ *
+ * The list shows no tag for a statement inside a procedure. A claim that waits for its commit keeps the lease
+ * row locked, so a node has at most one such claim besides.
+ *
+ * Query and statement are not atomic: commands that query within the same round trip can all pass. If the
+ * server refuses the list, the statement is sent. The lease never depends on this file for its safety.
+ *
+ * GET_LOCK() would be atomic. But any account could take that lock, and a dead connection could keep it.
+ *
+ * Thread: the worker's. Any thread may call admission_format_tag().
+ */
+#include <stdbool.h>
+
+#include "database/link/worker.h"
+
+struct link;
+
+enum admission_lane {
+    ADMISSION_LEASE, /* the lease connection: nothing else may delay it */
+    ADMISSION_OTHER, /* the background queue, the controller's endpoint, and commands */
+    ADMISSION_SYNC,  /* file sync: no heartbeat waits for it */
+};
+
+void admission_format_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char *member,
+                          enum admission_lane lane);
+
+/*
+ * Call before a write or a causal read. Waits until the lane is free. False: the statement must not be sent,
+ * and @result is REFUSED. After WORKER_ERROR_STALLED the connection is still usable.
+ */
+bool admission_wait(struct link *link, bool writes, struct worker_result *result);
+
+/* Call after each write. */
+void admission_record_write(struct link *link, bool succeeded);

@@ -1,0 +1,25 @@
+#pragma once
+/* What a connection needs to compare its node with the cluster that init accepted
+ * (database/blocking/cluster.h). */
+#include <string.h>
+
+#include "database/link/worker.h"
+
+#define CLUSTER_ACCEPTED_SQL "SELECT uuid FROM galera_lease.cluster WHERE id = 1"
+
+/*
+ * During DDL, Galera erases the uuid in grastate.dat. If all nodes crash then, they recover as a cluster
+ * without a uuid. They transfer no state, although each has stopped at another commit.
+ */
+static inline bool cluster_lacks_uuid(const struct worker_facts *facts)
+{
+    /* A node that has not joined yet has no uuid either. */
+    return facts->primary && strcmp(facts->cluster, "00000000-0000-0000-0000-000000000000") == 0;
+}
+
+#define CLUSTER_LACKS_UUID_TEXT                                                                              \
+    "this cluster has no uuid, as after a crash of all nodes during a schema change. The nodes' data may "   \
+    "differ, so no member leads through it"
+#define CLUSTER_LACKS_UUID_REMEDY                                                                            \
+    "make sure that all nodes are off, also those that this host cannot reach. Remove their grastate.dat. "  \
+    "Bootstrap the node with the best data, and start the others. Then: {init --accept-cluster}"

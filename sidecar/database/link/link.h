@@ -1,0 +1,66 @@
+#pragma once
+/*
+ * One connection, with the connector's blocking calls: open, run a statement, close. Only link.c sends
+ * statements through the connector. It knows nothing about leases and never retries. Only workers own
+ * links.
+ *
+ * Thread: the worker's. Any thread may call link_cancel() and link_clear_cancel(), and read login_step_ns.
+ */
+#include <mysql.h>
+#include <pthread.h>
+#include <stdbool.h>
+
+#include "database/link/answer.h"
+#include "database/link/worker.h"
+#include "database/sql/table.h"
+
+struct link {
+    const struct worker_config *config; /* the owner's; outlives the link */
+    MYSQL *mysql;                       /* NULL: not connected */
+    struct worker_facts facts;          /* from the last login */
+    bool causal;                        /* the session waits before each read (causal_switch in dialect.h) */
+    bool replication_proven;            /* its writes are replicated (replication.h) */
+    char last_gtid[64];                 /* GTID of its last write; empty: another write followed */
+    uint64_t admitted_until_ns;         /* until then, a write needs no admission (admission.h) */
+    bool admission_refused;             /* the last admission was refused */
+    _Atomic uint64_t login_step_ns;     /* when a running login last got an answer; 0: none runs */
+
+    pthread_mutex_t lock; /* protects the fields below */
+    int cancel_fd;        /* duplicate of the connection's socket; -1: none */
+    bool cancelled;       /* connecting is no longer wanted */
+};
+
+static inline const struct dialect *link_dialect(const struct link *link)
+{
+    return dialect_of(link->facts.server);
+}
+
+void link_init(struct link *link, const struct worker_config *config);
+void link_deinit(struct link *link);
+
+/* Connects, sets up the session and reads the facts. False: the link is closed; @result says why. */
+bool link_open(struct link *link, struct worker_result *result);
+void link_close(struct link *link);
+
+/* Sends one statement; the first result set goes to @ret_table, others are read and dropped. */
+bool link_run_submitted(struct link *link, enum answer_stage stage, const char *sql,
+                        struct worker_result *result, struct table **ret_table);
+/* The same for the worker's own statements around an operation. Their errors are REFUSED. */
+bool link_run_auxiliary(struct link *link, const char *sql, struct worker_result *result,
+                        struct table **ret_table);
+
+/* Swaps two new connections to one server. A cancel of @link stays in effect. No other thread uses @other. */
+void link_exchange(struct link *link, struct link *other);
+
+/* Aborts the running call, and refuses to connect until link_clear_cancel(). */
+void link_cancel(struct link *link);
+void link_clear_cancel(struct link *link);
+
+/* Writes the connector's last error into @result. Returns false. */
+bool link_set_error(struct link *link, enum answer_stage stage, struct worker_result *result);
+/* Writes an error that certainly changed nothing into @result, as REFUSED. Returns false. */
+bool link_set_refused(struct worker_result *result, unsigned error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Resets @result after an optional statement has failed. Returns true. */
+bool link_ignore_error(struct worker_result *result);

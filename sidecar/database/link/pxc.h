@@ -1,0 +1,24 @@
+#pragma once
+/*
+ * What a node of Percona XtraDB Cluster must show before we use it (R21).
+ *
+ * By its source, PXC replicates a transaction whose rows the binary log has filtered out, and its appliers
+ * obey replicate-* options. So a GTID does not prove that the other nodes have a write, and any filter is
+ * refused.
+ *
+ * On other servers the checks do nothing. False: the node must not be used, and @result says why.
+ * Thread: the worker's.
+ */
+#include "database/link/link.h"
+
+#define PXC_FILTER_TEXT                                                                                      \
+    "this node has a replication filter (replicate-*): it may miss writes of the cluster, so no member "     \
+    "leads through it. Remove the filter"
+
+/* Reads the answer to SHOW BINARY LOG STATUS. NULL: no problem. Pure. */
+const char *pxc_binary_log_problem(const struct table *status);
+
+bool pxc_check_at_connect(struct link *link, struct worker_result *result);
+
+/* Checks what can change while a server runs, and updates facts.lacks_selftest. */
+bool pxc_check_again(struct link *link, struct worker_result *result);

@@ -1,0 +1,55 @@
+#pragma once
+/*
+ * Checks that a write is replicated (R3). Galera also answers OK to a write that it does not replicate. This
+ * happens if binlog_ignore_db or binlog_do_db excludes the schema, wsrep_on is OFF, or the table is not
+ * InnoDB. Then every member could lead at the same time.
+ *
+ * WSREP_LAST_WRITTEN_GTID() changes exactly when a write of the session was replicated (measured, with and
+ * without a binary log and wsrep_gtid_mode). We read it after every lease write, which costs one round trip.
+ * Reading the options at each connect would not work: that needs privileges, and they can change while the
+ * connection is open.
+ *
+ * Before its first write, a connection also makes a test write that leaves no rows. Rows that exist on only
+ * one node would force nodes out of the cluster once the option is corrected.
+ *
+ * Thread: the worker's.
+ */
+#include <stdbool.h>
+
+#include "database/link/link.h"
+#include "database/link/worker.h"
+
+/* Error texts for operators. */
+#define REPLICATION_OFF_TEXT                                                                                 \
+    "wsrep_on is OFF for sessions on this node: what is written here does not reach the cluster, so no "     \
+    "member leads through it. SET GLOBAL wsrep_on = ON, and check init_connect"
+#define REPLICATION_FILTER_TEXT                                                                              \
+    "binlog_ignore_db or binlog_do_db of this server leaves out galera_lease: what is written here does "    \
+    "not reach the cluster, so no member leads through it. Change the option and restart the server"
+
+/*
+ * One transaction that inserts a row and deletes it: it is replicated and leaves nothing. It returns the last
+ * written GTID before and after. Equal values mean that it was not replicated. The handler rolls back on
+ * errors, because a session with an open transaction would never commit the lease. The process list
+ * shows only the current part of the block, so the commit needs its own @tag (admission.h).
+ * A commit that Galera replays keeps the GTID, too, so it is tried three times.
+ */
+#define REPLICATION_PROOF_SQL(insert, remove, tag)                                                           \
+    "BEGIN NOT ATOMIC DECLARE before_it TEXT DEFAULT WSREP_LAST_WRITTEN_GTID(); DECLARE tries INT DEFAULT "  \
+    "0; "                                                                                                    \
+    "DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END; REPEAT START TRANSACTION; " insert \
+    "; " remove "; COMMIT " tag "WORK; SET tries = tries + 1; "                                              \
+    "UNTIL tries = 3 OR before_it <> WSREP_LAST_WRITTEN_GTID() END REPEAT; "                                 \
+    "SELECT before_it, WSREP_LAST_WRITTEN_GTID(); END"
+
+/*
+ * Call before any write; tests once per connection. False: writes are not replicated, or the test failed.
+ * Then @result says why, and the write must not be sent. Always true without a cluster.
+ */
+bool replication_test_before_write(struct link *link, bool is_lease, struct worker_result *result);
+
+/*
+ * Call after a lease write was answered. False: the write does not count. Then @result is REFUSED (nothing
+ * changed) or UNKNOWN (the row changed on this node, and maybe on others).
+ */
+bool replication_confirm_write(struct link *link, struct worker_result *result);

@@ -1,0 +1,27 @@
+#pragma once
+/*
+ * Looks up the name of an endpoint, and keeps its last addresses (R36.8). A login uses them if the lookup
+ * fails, or takes longer than 0.25 s. They are stored in run_dir, so the worker for files, the verbs and the
+ * next sidecar have them, too.
+ *
+ * The connector takes one host, which it both resolves and expects in the certificate. So it must get the
+ * name, and this file replaces getaddrinfo() for that one call. All other calls reach the C library.
+ *
+ * Thread: the worker's; any for the last two functions.
+ */
+#include "database/link/worker.h"
+
+/*
+ * Call these around mysql_real_connect(). False: the name has no address, not even an old one, and @result
+ * says why. A socket or an address needs no lookup.
+ */
+bool resolver_begin_connect(const struct worker_config *config, struct worker_result *result);
+void resolver_end_connect(void);
+
+/* Why the last lookup of @host has failed, if its old addresses are used instead. Else NULL. */
+const char *resolver_failure(const char *host);
+
+#define RESOLVER_SILENT_TEXT "the name service gives no answer in time"
+
+/* Does a lookup of @host still run? @has_addresses selects a name with old addresses, or one without. */
+bool resolver_is_waiting(const char *host, bool has_addresses);

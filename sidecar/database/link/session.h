@@ -1,0 +1,18 @@
+#pragma once
+/*
+ * The first statements on a new connection. They set up the session for the lease rules and read facts about
+ * the server. Other files interpret these facts. Thread: the worker's.
+ */
+#include "database/link/link.h"
+
+/* Interprets @@read_only: a number or, since MariaDB 12.0.1, the name of a level. */
+bool session_parse_writable(const char *read_only);
+
+/* Fills link->facts. Returns false if the connection is unusable; @result says why. */
+bool session_start(struct link *link, struct worker_result *result);
+
+/* Call before each operation. False: the setting could not be changed, so the link was closed. */
+bool session_set_causal(struct link *link, bool causal, struct worker_result *result);
+
+/* Fetches the full text of an error that was cut to MySQL's limit: see fail() in sql/20_dialect.sql. */
+void session_complete_error(struct link *link, struct worker_result *result);

@@ -1,0 +1,193 @@
+#pragma once
+/*
+ * One database connection in its own thread, where the connector's calls may block.
+ *
+ * A worker runs one operation at a time and decides nothing. The owner submits an operation, waits for the
+ * eventfd, and takes the result. The worker connects when needed, but never reconnects during an operation,
+ * so no statement is sent twice. It reads no option file (a ~/.my.cnf must not redirect a lease). It never
+ * sets CLIENT_FOUND_ROWS (a no-op UPDATE would report a row: measured). It sets wsrep_retry_autocommit to 0.
+ *
+ * Time: the owner's loop enforces all deadlines. worker_cancel() ends a blocked call at once (measured).
+ * The connector's timeouts are only a fallback. Name resolution cannot be cancelled, so use
+ * worker_abandon(): the thread then frees everything when the call returns.
+ *
+ * Cancelling: the link calls shutdown() on a close-on-exec duplicate of the socket. It makes the duplicate
+ * after connecting, and a lock protects it against close(). mariadb_cancel() is unsafe, even with a lock
+ * around mysql_close(). A failing call frees the connector's socket object (end_server, connector 3.3)
+ * outside our locks, and mariadb_cancel() would use the freed object.
+ *
+ * Descriptors: the connector does not set close-on-exec (measured, unix and TCP), so the worker does.
+ * Signals: the connector's initialisation ignores SIGPIPE for the whole process. It sends with MSG_NOSIGNAL,
+ * so we can restore the old disposition at once (measured).
+ *
+ * Thread: the owner's. Only worker_free() blocks (it joins; cancel first).
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "database/link/answer.h"
+#include "database/link/endpoint.h"
+#include "database/sql/table.h"
+
+#define WORKER_SQL_MAX           16384
+#define WORKER_BULK_SQL_MAX      ((size_t)600 * 1024)
+#define WORKER_TEXT_MAX          255
+#define WORKER_CLUSTER_UUID_SIZE 37 /* a cluster's uuid, with the NUL */
+#define WORKER_CONDITION_MAX     256
+#define WORKER_TAG_SIZE          24
+#define WORKER_TIMEOUT_TEXT      "no answer in time"
+#define WORKER_SCHEMA_NONE       0 /* the schema's version could not be read: no schema, or no privilege */
+
+struct worker_config {
+    struct endpoint endpoint;
+    struct endpoint local_socket; /* the listed socket, if there is one (local_account.h) */
+    char user[ENDPOINT_USER_MAX + 1];
+    char password[ENDPOINT_PASSWORD_MAX + 1];
+    char password_file[ENDPOINT_PATH_MAX]; /* if set, read at each connect instead, to allow rotation */
+    struct endpoint_tls tls;
+    uint32_t connect_timeout_s; /* only a fallback; at least 1 */
+    uint32_t io_timeout_s;
+    bool require_lease_support; /* demand a Galera node and a known schema; false for init and the doctor */
+    bool standalone;            /* ... but accept a single server without Galera */
+    bool experimental_pxc;      /* accept Percona XtraDB Cluster */
+    bool dirty_reads;           /* read also where there is no quorum, for the doctor */
+    bool for_background_queue;  /* background connection: never writes the lease */
+    bool bulk;                  /* for file sync: long statements, and large cells in answers */
+    char extra_condition[WORKER_CONDITION_MAX]; /* SQL, evaluated with each lease write; empty: none */
+    char tag[WORKER_TAG_SIZE];   /* from admission_format_tag(); empty: every statement is sent at once */
+    uint64_t admission_wait_ns;  /* a statement is refused after this wait; 0: it waits until cancelled */
+    uint64_t admission_poll_ns;  /* the longest pause between two queries of that wait, if above 0.1 s */
+    uint64_t admission_valid_ns; /* a successful write admits the next one for this long */
+    char backoff_dir[ENDPOINT_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
+    bool for_command;                    /* the connection belongs to a command, not to the sidecar */
+    bool for_rehearsal;                  /* the connection commits nothing, and has its own back-off */
+    uint32_t password_tries;             /* ... which allows so many refused passwords in a row */
+};
+
+/* Facts about the server, read when we connected. Only up_ns and lacks_selftest change later. */
+struct worker_facts {
+    uint64_t instance; /* identity of this start of the server: hash of its wsrep_gcomm_uuid; 0: not Galera */
+    /*
+     * A lower bound of the server's uptime that does not depend on its wall clock. It is the smaller of
+     * Uptime and the InnoDB master thread's loops (active + idle), minus 2 s, minus 10 % for a slewed clock.
+     * Measured when idle, under load and under DDL: the loops exceed the true age by up to 0.8 s, never 1 s,
+     * because the first loop counts at once. A frozen process does not catch up on missed loops.
+     * We add the age of the connection, on our RAW clock. Otherwise a spare that connected to a newly started
+     * server would always report it as newly started (R4).
+     */
+    uint64_t up_ns;
+    enum server server;
+    bool lacks_selftest;       /* R21: no member is eligible without a passed selftest */
+    uint64_t selftest_read_ns; /* clocks_boot_ns() when lacks_selftest was read; 0: no selftest is needed */
+    bool galera;
+    bool wsrep_off; /* a provider is set but wsrep_on is OFF: counts as no cluster */
+    bool primary;
+    bool writable;
+    bool synced;                  /* the node has caught up with the cluster */
+    uint32_t schema;              /* the schema's version, or WORKER_SCHEMA_NONE */
+    uint32_t revision;            /* the schema's revision; 0: none is recorded */
+    bool revision_unknown;        /* the query for the revision has failed */
+    bool limits_connections;      /* this account has a max_user_connections */
+    uint32_t max_password_errors; /* 0: the server has no such setting */
+    bool auth_restricted;         /* only safe login plugins are allowed, so TCP needs no TLS (link_open.c) */
+    char version[64];             /* sanitised */
+    char cluster_status[32];      /* wsrep_cluster_status, sanitised */
+    char node_name[64];           /* wsrep_node_name, sanitised */
+    char cluster[WORKER_CLUSTER_UUID_SIZE]; /* wsrep_cluster_state_uuid, sanitised */
+};
+
+enum worker_kind {
+    WORKER_CONNECT, /* only connect */
+    WORKER_READ,
+    WORKER_WRITE,
+    WORKER_LEASE_WRITE, /* a write that counts only if it was replicated (R3) */
+    WORKER_EMPTY_WRITE, /* a write that can change no row; its errors are classed like a read's */
+    WORKER_CALL,        /* classed like a write, but answers with rows */
+    WORKER_CLOSE,       /* close the connection; the thread stays */
+};
+
+struct worker_result {
+    uint32_t id;
+    enum worker_kind kind;
+    enum lease_result outcome; /* OK: done (a read: see @table; a write: changed rows > 0) */
+    bool non_primary;
+    bool connected;                 /* the connection is open after the operation */
+    unsigned error;                 /* 0: none */
+    char text[WORKER_TEXT_MAX + 1]; /* the error's text, sanitised */
+    uint64_t changed_rows;
+    uint64_t took_ns; /* the duration of a successful plain read or write; else 0 */
+    bool extra_condition_known;
+    bool extra_condition; /* for a lease write: the value of config.extra_condition */
+    struct worker_facts facts;
+    struct table *table; /* the rows of a read; the caller of worker_take_result() owns them */
+};
+
+struct worker;
+
+/* Starts the thread, without connecting. 0 or -errno; -EAGAIN: too many abandoned workers are stuck. */
+int worker_new(const struct worker_config *config, struct worker **ret_worker);
+
+/* Cancels, joins, frees. Returns NULL. */
+struct worker *worker_free(struct worker *worker);
+
+/* Cancels the worker without waiting. It frees itself when its call returns. Returns NULL. */
+struct worker *worker_abandon(struct worker *worker);
+
+/*
+ * Waits at most @limit_ns for all abandoned workers to end. False: some are still in a call. Then use
+ * _exit(), because OpenSSL's exit handlers free memory that a closing connection uses.
+ */
+bool worker_wait_abandoned(uint64_t limit_ns);
+
+/* Readable when a result is ready. */
+int worker_fd(const struct worker *worker);
+
+/* -EBUSY: the last operation was not taken yet. -E2BIG: @sql exceeds WORKER_SQL_MAX, or the bulk limit. */
+int worker_submit(struct worker *worker, uint32_t id, enum worker_kind kind, bool causal, const char *sql);
+
+/* 1: filled @ret_result; 0: nothing there. */
+int worker_take_result(struct worker *worker, struct worker_result *ret_result);
+
+/* Aborts the running call. The result follows soon: UNKNOWN (write) or REFUSED. */
+void worker_cancel(struct worker *worker);
+
+/* What an error applies to. Another endpoint may work if it applies only to this one. */
+enum worker_scope {
+    WORKER_SCOPE_NONE,     /* no error, or a lost conflict */
+    WORKER_SCOPE_DATABASE, /* schema, privileges, or the statement: the same everywhere, unless this endpoint
+                              belongs to another database than the others */
+    WORKER_SCOPE_ENDPOINT,
+};
+enum worker_scope worker_error_scope(unsigned error);
+
+/* For how long a running login has had no answer. UINT64_MAX: no login runs, or it is in its handshake. */
+uint64_t worker_login_silence_ns(const struct worker *worker);
+
+bool worker_busy(const struct worker *worker);
+bool worker_awaits_answer(struct worker *worker);   /* busy, and there is no result yet */
+bool worker_connected(const struct worker *worker); /* as of the last result taken */
+const struct worker_facts *worker_facts(const struct worker *worker);
+const struct worker_config *worker_config(const struct worker *worker);
+
+/* The result of an operation that the owner gave up on. */
+static inline struct worker_result worker_timeout_result(bool writes)
+{
+    return (struct worker_result){.outcome = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED,
+                                  .error = CR_SERVER_LOST,
+                                  .text = WORKER_TIMEOUT_TEXT};
+}
+
+/* May the write still wait on its node? Then the next write needs another node. A conflict ends the wait. */
+static inline bool worker_result_suspects_node(const struct worker_result *result)
+{
+    return result->outcome == LEASE_RESULT_UNKNOWN &&
+           (result->error != ER_LOCK_DEADLOCK || result->changed_rows > 0);
+}
+
+void worker_result_deinit(struct worker_result *result);
+
+/* For a statement whose connection we have closed ourselves. No endpoint is at fault, so it has no error. */
+static inline struct worker_result worker_cut_off_result(bool may_be_applied)
+{
+    return (struct worker_result){.outcome = may_be_applied ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED};
+}

@@ -1,0 +1,314 @@
+/* Runs a schema_plan, one init at a time in the whole cluster. */
+#include <stdio.h>
+#include <string.h>
+
+#include "database/blocking/cluster.h"
+#include "database/schema/work.h"
+#include "util/cleanup.h"
+#include "util/utf8.h"
+
+#define STABLE_POLLS 10 /* an init without the lock counts as finished after this many unchanged polls */
+
+/* Version 0: the schema is missing or incomplete. */
+static int read_version(struct sink *sink, uint64_t *ret_version)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+
+    *ret_version = WORKER_SCHEMA_NONE;
+    int r = blocking_query(sink->db, false, SCHEMA_VERSION_SQL, &t, sink->error);
+    if (r == BLOCKING_OK)
+        table_u64(t, 0, 0, ret_version);
+    else if (r == BLOCKING_FAILED && (answer_table_missing(sink->error->error) || sink_denied(sink)))
+        return 0;
+    return sink_result(r);
+}
+
+/* Reads values that change while an older init, which takes no lock, creates the schema. */
+static void read_progress(struct sink *sink, char ret[static 128])
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
+        sink->db, "SELECT CONCAT_WS(' ', "
+                  "(SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'), "
+                  "(SELECT COUNT(*) FROM information_schema.triggers WHERE trigger_schema = 'galera_lease'), "
+                  "(SELECT CONCAT(COUNT(*), ' ', MAX(modified)) FROM mysql.proc WHERE db = 'galera_lease'), "
+                  "(SELECT COUNT(*) FROM mysql.tables_priv WHERE Db = 'galera_lease'), "
+                  "(SELECT COUNT(*) FROM mysql.procs_priv WHERE Db = 'galera_lease'))");
+
+    utf8_copy(ret, 128, table_text(t, 0, 0));
+}
+
+/* Polls three times to detect an older init. If one is running, waits until it ends. */
+static void wait_for_legacy_init(struct sink *sink)
+{
+    char before[128], now[128];
+    unsigned unchanged = 0, wanted = 3;
+
+    read_progress(sink, before);
+    while (unchanged < wanted && blocking_endpoint(sink->db)[0]) {
+        struct blocking_error error;
+
+        sink_pause();
+        if (sink->lock && schema_lock_renew(sink->lock, &error) != BLOCKING_OK)
+            return;
+        read_progress(sink, now);
+        unchanged++;
+        if (strcmp(before, now) != 0) {
+            unchanged = 0;
+            wanted = STABLE_POLLS;
+            strcpy(before, now);
+        }
+    }
+}
+
+/* Needed even for a complete schema: it may be an older version without this part, or a restored copy. */
+static int accept_cluster(struct sink *sink)
+{
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
+
+    if (cluster_is_accepted(sink->db))
+        return 0;
+    cluster_read_accepted(sink->db, accepted);
+    int r = sink_run_file(sink, SCHEMA_FILE_CLUSTER, true);
+
+    /* An administrator who only manages accounts cannot create the table or row. They are optional. */
+    bool optional = !accepted[0] && (sink_denied(sink) || sink->error->error == ER_NO_SUCH_TABLE);
+
+    return r == SCHEMA_FAILED && optional ? 0 : r;
+}
+
+/* Optional: this part needs a privilege that not every administrator may grant. */
+static int install_log_less(struct schema_work *w)
+{
+    if (!w->needs_log_less)
+        return 0;
+    int r = schema_work_run(w, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
+
+    if (r == 0)
+        r = schema_work_record_revision(w);
+    bool refused = w->sink->error->outcome == LEASE_RESULT_REFUSED && !sink_lost_race(w->sink);
+
+    return r == SCHEMA_FAILED && refused ? 0 : r;
+}
+
+/* Also in the table epoch. */
+static bool lease_row_exists(const struct sink *sink, const struct schema_plan *plan)
+{
+    struct lease_row row = {0};
+    struct blocking_error error;
+    bool found = !plan->lease;
+
+    return found ||
+           (blocking_read_lease(sink->db, false, plan->lease, &row, &found, &error) != BLOCKING_FAILED &&
+            found && (row.epoch_table != 0 || row.version.epoch == 0));
+}
+
+/* The pulse table is created before the lease row, so that the first leader can use it. */
+static int create_pulse(struct schema_work *w)
+{
+    if (w->skip_schema || schema_pulse_ready(w->sink, w->plan))
+        return 0;
+    int r = schema_pulse_create(w->sink, w->plan);
+
+    if (r == 0 && w->plan->on_change && lease_row_exists(w->sink, w->plan) &&
+        schema_pulse_ready(w->sink, w->plan))
+        w->plan->on_change(w->plan->context, "added the pulse table of this lease, and its privileges");
+    return r;
+}
+
+/* Runs under the lock. The version is written last, so the next init completes a partial schema. */
+static int install(struct schema_work *w)
+{
+    enum schema_file from = SCHEMA_FILE_LOCK;
+    int r = 0;
+
+    if (w->version != SCHEMA_VERSION) {
+        r = schema_work_run(w, from, SCHEMA_FILE_TABLES); /* safe if two inits run them */
+        if (r == 0 && w->sink->server == SERVER_MARIADB)
+            wait_for_legacy_init(w->sink);
+        if (r == 0)
+            r = read_version(w->sink, &w->version);
+        if (r == 0)
+            r = schema_work_survey(w);
+        from = SCHEMA_FILE_DIALECT;
+    }
+    if (r == 0 && !w->skip_schema)
+        r = schema_work_run(w, from, SCHEMA_FILE_CLUSTER);
+    if (r == 0 && !w->skip_schema)
+        r = schema_work_record_revision(w);
+    if (r == 0)
+        r = accept_cluster(w->sink);
+    if (r == 0)
+        r = create_pulse(w);
+    if (r == 0)
+        r = sink_insert_lease(w->sink, w->plan);
+    if (r == 0)
+        r = schema_accounts_set_up(w->sink, w->plan);
+    if (r == 0 && !w->skip_schema)
+        r = schema_work_grant_triggers(w);
+    if (r == 0 && !w->skip_schema && !schema_form_ready(w))
+        r = schema_form_set(w);
+    return r == 0 ? install_log_less(w) : r; /* last: a refusal replaces the connection */
+}
+
+static bool is_up_to_date(const struct schema_work *w)
+{
+    bool lacks_trigger_grant = w->survey.ungranted_tables && w->survey.ungranted_tables->rows > 0;
+    bool schema_ok = w->version == SCHEMA_VERSION &&
+                     (w->skip_schema ||
+                      (!w->parts_missing && !w->parts_differ && !w->older_revision && !lacks_trigger_grant &&
+                       schema_form_ready(w) && schema_pulse_ready(w->sink, w->plan)));
+
+    return schema_ok && !w->needs_log_less && cluster_is_accepted(w->sink->db) &&
+           lease_row_exists(w->sink, w->plan) && schema_accounts_ready(w->sink, w->plan);
+}
+
+/* Tries once to get the lock. The first init on a cluster creates the lock table. */
+static int try_lock(struct sink *sink, struct schema_lock *lock)
+{
+    int r = schema_lock_try(lock, sink->error);
+    if (r == BLOCKING_MALFORMED || (r == BLOCKING_FAILED && answer_table_missing(sink->error->error))) {
+        r = sink_run_file(sink, SCHEMA_FILE_LOCK, true);
+        if (r != 0)
+            return r;
+        r = schema_lock_try(lock, sink->error);
+    }
+    if (r == BLOCKING_OK && !lock->held) {
+        snprintf(sink->step, SCHEMA_STEP_SIZE, "waiting for the init of %.60s", lock->who);
+        sink_pause();
+    }
+    return sink_result(r);
+}
+
+/* Only an operator can know whether the other cluster still runs a controller. */
+static int check_cluster(struct schema_work *w)
+{
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
+
+    if (w->plan->accept_cluster || w->plan->standalone || !cluster_is_other(w->sink->db, accepted))
+        return 0;
+    snprintf(w->sink->step, SCHEMA_STEP_SIZE, "%s", accepted);
+    return SCHEMA_WRONG_CLUSTER;
+}
+
+/* The nodes of a cluster without a uuid may have different data, and no option overrides this. */
+static int check_uuid(const struct schema_work *w)
+{
+    struct blocking *db = w->sink->db;
+    bool refused = !w->plan->standalone && cluster_lacks_uuid(blocking_facts(db)) && !cluster_is_accepted(db);
+
+    return refused ? SCHEMA_WRONG_CLUSTER : 0;
+}
+
+/* A damaged schema may not show the lease. An account that may repair it may also insert the row. */
+static int check_lease_privileges(struct schema_work *w)
+{
+    bool repairs = !w->skip_schema && (w->parts_missing || w->parts_differ || w->older_revision);
+
+    return schema_work_check_lease_privileges(w, repairs || lease_row_exists(w->sink, w->plan));
+}
+
+/* Checks all reasons to refuse before anything is changed. */
+static int check_preconditions(struct schema_work *w)
+{
+    int r = read_version(w->sink, &w->version);
+
+    if (r == 0 && w->version > SCHEMA_VERSION)
+        r = SCHEMA_TOO_NEW;
+    if (r == 0)
+        r = check_cluster(w);
+    if (r == 0)
+        r = check_uuid(w);
+    if (r == 0)
+        r = schema_accounts_check_logins(w->sink, w->plan);
+    if (r == 0)
+        r = schema_work_survey(w);
+    if (r == 0)
+        r = schema_work_check_privileges(w);
+    if (r == 0 && w->version == SCHEMA_VERSION)
+        r = check_lease_privileges(w);
+    if (r == 0 && !w->skip_schema && schema_roles_are_unsafe(w->sink->db))
+        r = SCHEMA_ROLES_UNSAFE;
+    return r == 0 ? schema_accounts_check_plan_roles(w->sink, w->plan) : r;
+}
+
+/* Writes only if something is missing, because DDL blocks all writes in a Galera cluster. */
+static int apply_missing(struct schema_work *w, struct schema_lock *lock)
+{
+    bool proven = false;
+
+    for (;;) {
+        int verdict = check_preconditions(w);
+        int r = sink_require_reads(w->sink) ?: verdict;
+
+        if (r == 0 && !proven)
+            r = schema_proof_test_replication(w->sink, w->plan);
+        proven = true;
+        if (r != 0 || is_up_to_date(w))
+            return r;
+        if (lock->held) {
+            w->sink->lock = lock;
+            r = install(w);
+            w->sink->lock = NULL;
+            if (r != SCHEMA_LOCK_LOST)
+                return r;
+            continue;
+        }
+        r = try_lock(w->sink, lock);
+        if (r == SCHEMA_FAILED && sink_denied(w->sink)) /* this user only manages accounts */
+            return install(w);
+        if (r != 0)
+            return r;
+    }
+}
+
+int schema_preview(struct blocking *db, const struct schema_plan *plan, enum schema_change *ret,
+                   char *ret_step, struct blocking_error *ret_error)
+{
+    struct sink sink = {.server = blocking_facts(db)->server, .db = db, .error = ret_error, .step = ret_step};
+    struct schema_work work = {.sink = &sink, .plan = plan};
+
+    ret_step[0] = '\0';
+    int r = schema_plan_ok(plan) ? check_preconditions(&work) : SCHEMA_BAD_PLAN;
+
+    if (r == 0 && work.version != SCHEMA_VERSION)
+        *ret = SCHEMA_CHANGE_FIRST_INSTALLATION;
+    else if (r == 0 && !work.skip_schema && schema_survey_changes_protection(&work.survey))
+        *ret = SCHEMA_CHANGE_PROTECTION;
+    else if (r == 0)
+        *ret = is_up_to_date(&work) ? SCHEMA_CHANGE_NONE : SCHEMA_CHANGE_SOME;
+    schema_survey_deinit(&work.survey);
+    return sink_require_reads(&sink) ?: r;
+}
+
+int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_step,
+                 struct blocking_error *ret_error)
+{
+    struct sink sink = {.server = blocking_facts(db)->server,
+                        .db = db,
+                        .error = ret_error,
+                        .step = ret_step,
+                        .warn = plan->warn};
+    struct schema_work work = {.sink = &sink, .plan = plan, .unrecorded_code.server = sink.server};
+    struct schema_lock lock;
+
+    ret_step[0] = '\0';
+    if (!schema_plan_ok(plan))
+        return SCHEMA_BAD_PLAN;
+    blocking_wait_for_locks(db); /* another init may have locked what we read */
+    int r = schema_lock_init(&lock, db);
+
+    /* Needed even if the schema exists: accounts must be created on every node. */
+    if (r == 0 && sink_dialect(&sink)->has_wsrep)
+        r = sink_run(&sink, "session", "SET SESSION wsrep_OSU_method = 'TOI'");
+    if (r == 0)
+        r = apply_missing(&work, &lock);
+    if (r == 0)
+        schema_password_others_report(&sink, plan);
+    schema_survey_deinit(&work.survey);
+    schema_lock_release(&lock);
+    int read_failure = sink_require_reads(&sink);
+
+    if (read_failure != 0)
+        return read_failure;
+    return r == 0 ? schema_proof_test_guard(&sink) : r;
+}

@@ -1,0 +1,248 @@
+/*
+ * Changes the form of the lease table (R31). After each statement a claim has its fence, so init may be
+ * killed at any time. No DDL here can fail on a valid row: Galera's nodes would vote on that error.
+ *
+ * DDL on another table can abort a reader while it parses the triggers, and leave them broken in that node's
+ * cache (link_set_error()). So that DDL comes first, and an ALTER of lease then empties the cache.
+ */
+#include "database/schema/form.h"
+
+#include <string.h>
+
+#include "database/schema/work.h"
+#include "database/sql/rows.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+#include "util/utf8.h"
+
+/* As in sql/00_lock.sql and sql/10_tables.sql. */
+#define INIT_BAR  "init_needs_galera_lease_0_5_0"
+#define CLAIM_BAR "claim_needs_galera_lease_0_5_0"
+#define NO_NONCE  "x'00000000000000000000000000000000'"
+
+#define ADD_INIT_BAR                                                                                         \
+    "ADD CONSTRAINT " INIT_BAR " CHECK (LEFT(nonce, 4) IN (x'00000000', x'" SCHEMA_LOCK_NONCE_PREFIX "'))"
+
+/* The CHECK passes a row whose claimed_nonce is NULL. So it refuses no claim yet. */
+#define ADD_CLAIM_BAR                                                                                        \
+    "ADD claimed_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0, ADD claimed_nonce BINARY(4) NULL, "               \
+    "ADD CONSTRAINT " CLAIM_BAR " CHECK (claimed_nonce IS NULL OR nonce = " NO_NONCE                         \
+    " OR (LEFT(nonce, 4) = claimed_nonce AND epoch <= claimed_epoch))"
+#define BAR_NEW_LEASES     "ALTER claimed_nonce SET DEFAULT ''"
+#define DROP_CLAIM_COLUMNS "DROP claimed_epoch, DROP claimed_nonce"
+
+#define BAR_FREE_LEASES_SQL                                                                                  \
+    "UPDATE galera_lease.lease SET claimed_nonce = '' WHERE claimed_nonce IS NULL AND nonce = " NO_NONCE
+#define UNBARRED_LEASES_SQL "SELECT name FROM galera_lease.lease WHERE claimed_nonce IS NULL"
+
+/* A lease row is written while it is held, and while a sidecar may claim it. */
+#define BUSY_LEASES_SQL                                                                                      \
+    "SELECT name FROM galera_lease.lease l WHERE nonce <> " NO_NONCE " OR (stopped_at IS NULL AND "          \
+    "(retired_at IS NULL OR reviving) AND EXISTS (SELECT 1 FROM galera_lease.member m "                      \
+    "WHERE m.lease = l.name AND m.role <> 'ended'))"
+
+#define MEMBERS_SQL                                                                                          \
+    "SELECT CONCAT(m.name, ' of lease ', m.lease) FROM galera_lease.member m JOIN galera_lease.lease l "     \
+    "ON l.name = m.lease WHERE "
+#define OLD_MEMBERS_SQL MEMBERS_SQL ROWS_CLAIMS_BY_UPDATE_SQL
+/* That version sends claims also for a stopped lease. */
+#define CLAIMING_MEMBERS_SQL MEMBERS_SQL "m.sidecar LIKE '0.1.%' AND m.role <> 'ended'"
+
+#define STEP "the form of the lease table"
+
+/* The triggers can write these tables. See sql/78_triggers.sql for their foreign keys. */
+static const char *const linked_tables[] = {"request", "epoch", "writer"};
+
+static bool has_link(const struct table *objects, const char *table)
+{
+    return schema_names_have(objects, FORMAT(64, "CONSTRAINT %s_lease_link", table));
+}
+
+/* Also the twin that an interrupted init can leave on MySQL. */
+static bool is_our_trigger(const char *object)
+{
+    SCHEMA_FOREACH_PART (part, SERVER_MARIADB)
+        if (part->file == SCHEMA_FILE_TRIGGERS &&
+            (strcmp(object, part->name) == 0 || strcmp(object, FORMAT(64, "%s_twin", part->name)) == 0))
+            return true;
+    return false;
+}
+
+enum schema_form schema_form_of(const struct table *objects)
+{
+    if (!schema_names_have(objects, "TABLE lease"))
+        return SCHEMA_FORM_NONE;
+    if (!schema_names_have(objects, "CONSTRAINT " CLAIM_BAR))
+        return SCHEMA_FORM_TRIGGERS;
+    for (size_t i = 0; i < ARRAY_SIZE(linked_tables); i++)
+        if (has_link(objects, linked_tables[i]))
+            return SCHEMA_FORM_MIXED;
+    for (size_t i = 0; i < objects->rows; i++)
+        if (is_our_trigger(table_text(objects, i, 0)))
+            return SCHEMA_FORM_MIXED;
+    return SCHEMA_FORM_PLAIN;
+}
+
+static int alter(struct schema_work *w, const char *table, const char *change)
+{
+    return sink_runf(w->sink, STEP, "ALTER TABLE galera_lease.%s %s", table, change);
+}
+
+/* Returns @refusal if the query finds names. The sink's step then lists them. */
+static int refuse_if_any(struct sink *sink, const char *sql, enum schema_result refusal)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+
+    strcpy(sink->step, STEP);
+    int r = blocking_query(sink->db, true, sql, &t, sink->error);
+
+    if (r != BLOCKING_OK || t->rows == 0)
+        return sink_result(r);
+    sink->step[0] = '\0';
+    for (size_t i = 0; i < t->rows; i++)
+        strbuf_append_item(sink->step, SCHEMA_STEP_SIZE, table_text(t, i, 0));
+    utf8_sanitise(sink->step);
+    return (int)refusal;
+}
+
+static int add_link(struct schema_work *w, const char *table)
+{
+    if (w->sink->server != SERVER_MARIADB || has_link(w->survey.objects, table))
+        return 0;
+    return alter(w, table,
+                 FORMAT(512,
+                        "ADD COLUMN IF NOT EXISTS lease_link VARCHAR(63) CHARACTER SET ascii COLLATE "
+                        "ascii_bin NULL INVISIBLE COMMENT 'always NULL', ADD CONSTRAINT %s_lease_link "
+                        "FOREIGN KEY (lease_link) REFERENCES galera_lease.lease (name)",
+                        table));
+}
+
+static int drop_links(struct schema_work *w)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < ARRAY_SIZE(linked_tables); i++)
+        if (has_link(w->survey.objects, linked_tables[i]))
+            r = alter(w, linked_tables[i],
+                      FORMAT(64, "DROP FOREIGN KEY %s_lease_link, DROP lease_link", linked_tables[i]));
+    return r;
+}
+
+/* A holder may have come since our check. Its row gets no bar, so it can go on renewing. */
+static int bar_old_claims(struct schema_work *w)
+{
+    bool lacks_bar = w->survey.form == SCHEMA_FORM_TRIGGERS;
+    int r = 0;
+
+    if (lacks_bar && schema_names_have(w->survey.columns, "lease.claimed_nonce")) /* dropped by hand */
+        r = alter(w, "lease", DROP_CLAIM_COLUMNS);
+    if (r == 0 && lacks_bar)
+        r = alter(w, "lease", ADD_CLAIM_BAR);
+    if (r == 0)
+        r = alter(w, "lease", BAR_NEW_LEASES);
+    if (r == 0)
+        r = sink_run(w->sink, STEP, BAR_FREE_LEASES_SQL);
+    return r == 0 ? refuse_if_any(w->sink, UNBARRED_LEASES_SQL, SCHEMA_LEASES_BUSY) : r;
+}
+
+static int drop_triggers(struct schema_work *w)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < w->survey.objects->rows; i++) {
+        const char *object = table_text(w->survey.objects, i, 0);
+
+        if (is_our_trigger(object))
+            r = sink_runf(w->sink, STEP, "DROP TRIGGER IF EXISTS galera_lease.%s", strchr(object, ' ') + 1);
+    }
+    return r;
+}
+
+/* The foreign keys go first: with them, DDL on lease waits for the locks of guarded transactions. */
+static int change_to_plain(struct schema_work *w)
+{
+    int r = refuse_if_any(w->sink, OLD_MEMBERS_SQL, SCHEMA_OLD_MEMBERS);
+
+    if (r == 0)
+        r = refuse_if_any(w->sink, BUSY_LEASES_SQL, SCHEMA_LEASES_BUSY);
+    if (r == 0)
+        r = drop_links(w);
+    if (r == 0)
+        r = bar_old_claims(w);
+    return r == 0 ? drop_triggers(w) : r;
+}
+
+/* The init of 0.4.0 would add the foreign keys beside running sidecars. It skips a table writer in use. */
+static int change_to_triggers(struct schema_work *w)
+{
+    int r = refuse_if_any(w->sink, CLAIMING_MEMBERS_SQL, SCHEMA_CLAIMING_MEMBERS);
+
+    if (r == 0)
+        r = refuse_if_any(w->sink, BUSY_LEASES_SQL, SCHEMA_LEASES_BUSY);
+    for (size_t i = 0; r == 0 && i < ARRAY_SIZE(linked_tables); i++)
+        if (!w->survey.has_writers || strcmp(linked_tables[i], "writer") != 0)
+            r = add_link(w, linked_tables[i]);
+    if (r == 0)
+        r = alter(w, "lease", BAR_NEW_LEASES); /* only to empty the cache */
+    w->survey.form = SCHEMA_FORM_TRIGGERS;     /* so the triggers count as missing */
+    if (r == 0)
+        r = schema_work_run(w, SCHEMA_FILE_TRIGGERS, SCHEMA_FILE_TRIGGERS);
+    if (r == 0)
+        r = schema_work_record_revision(w);
+    return r == 0 ? alter(w, "lease", "DROP CONSTRAINT " CLAIM_BAR ", " DROP_CLAIM_COLUMNS) : r;
+}
+
+static bool has_init_bar(const struct schema_work *w)
+{
+    return schema_survey_has_object(&w->survey, "CONSTRAINT " INIT_BAR);
+}
+
+/* A dump or a schema of the first release has no table schema_lock. So the two bars can disagree. */
+static bool init_bar_fits(const struct schema_work *w)
+{
+    return !w->survey.known || has_init_bar(w) == (w->survey.form != SCHEMA_FORM_TRIGGERS);
+}
+
+void schema_form_choose(struct schema_work *w)
+{
+    /* A lease table that was dropped is created in the plain form. That must not bar old sidecars. */
+    bool had_triggers = w->version == SCHEMA_VERSION && w->survey.known &&
+                        w->survey.form == SCHEMA_FORM_NONE && !has_init_bar(w);
+
+    if (w->plan->form != SCHEMA_FORM_NONE || had_triggers)
+        w->wanted_form = w->plan->form ?: SCHEMA_FORM_TRIGGERS;
+}
+
+bool schema_form_must_change(const struct schema_work *w)
+{
+    return w->wanted_form != SCHEMA_FORM_NONE && w->wanted_form != w->survey.form;
+}
+
+bool schema_form_ready(const struct schema_work *w)
+{
+    return !schema_form_must_change(w) && init_bar_fits(w);
+}
+
+int schema_form_link_requests(struct schema_work *w)
+{
+    return w->survey.form == SCHEMA_FORM_TRIGGERS ? add_link(w, "request") : 0;
+}
+
+int schema_form_set(struct schema_work *w)
+{
+    int r = schema_work_survey(w);
+
+    if (r == 0 && schema_form_must_change(w)) {
+        bool plain = w->wanted_form == SCHEMA_FORM_PLAIN;
+
+        r = plain ? change_to_plain(w) : change_to_triggers(w);
+        w->survey.form = w->wanted_form;
+        if (r == 0)
+            schema_work_report(w, "changed the form of TABLE lease to ", plain ? "plain" : "triggers");
+    }
+    if (r != 0 || init_bar_fits(w))
+        return r;
+    return alter(w, "schema_lock", has_init_bar(w) ? "DROP CONSTRAINT " INIT_BAR : ADD_INIT_BAR);
+}

@@ -1,0 +1,97 @@
+#pragma once
+/* Internal declarations for the files that run a schema_plan. */
+#include <stdio.h>
+
+#include "database/schema/lock.h"
+#include "database/schema/part.h"
+#include "database/schema/schema.h"
+
+#define SCHEMA_LOCK_LOST (SCHEMA_BAD_PLAN + 1) /* another init has taken the lock: start again */
+
+/* The target of a plan: a database or a file. Functions return 0, positive to stop, or -errno. */
+struct sink {
+    enum server server;
+    struct blocking *db;
+    struct blocking_error *error;
+    struct schema_lock *lock; /* NULL: none is needed */
+    FILE *file;               /* the caller checks ferror() */
+    char *step;
+    bool hide_passwords;
+    bool sent_password; /* in clear text */
+    void (*warn)(const char *text);
+};
+
+static inline const struct dialect *sink_dialect(const struct sink *sink)
+{
+    return dialect_of(sink->server);
+}
+
+/* Converts an enum blocking_result. */
+static inline int sink_result(int r)
+{
+    return r <= 0 ? r : SCHEMA_FAILED;
+}
+
+/* The last statement was denied. An administrator who only manages accounts gets this. */
+static inline bool sink_denied(const struct sink *sink)
+{
+    return sink->error->error == ER_DBACCESS_DENIED_ERROR ||
+           sink->error->error == ER_TABLEACCESS_DENIED_ERROR;
+}
+
+/* The last statement lost a conflict, or another init has just inserted the same row. It may be repeated. */
+static inline bool sink_lost_race(const struct sink *sink)
+{
+    return blocking_is_conflict(sink->error) || sink->error->error == ER_DUP_ENTRY;
+}
+
+/* SCHEMA_FAILED once a read has failed: what was decided since then rests on a missing answer. */
+int sink_require_reads(struct sink *sink);
+
+/* These send nothing after a failed read. */
+int sink_run(struct sink *sink, const char *step, const char *sql);
+int sink_runf(struct sink *sink, const char *step, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+int sink_run_part(struct sink *sink, const struct schema_part *part);
+int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows);
+int sink_insert_lease(struct sink *sink, const struct schema_plan *plan);
+void sink_warn(const struct sink *sink, const char *text);
+void sink_pause(void); /* between two polls or attempts */
+
+/* proof.c: returns 0, SCHEMA_NOT_REPLICATED or an error. Creates the lock table if it is missing. */
+int schema_proof_test_replication(struct sink *sink, const struct schema_plan *plan);
+/* Returns 0, SCHEMA_GUARD_BROKEN or an error. */
+int schema_proof_test_guard(struct sink *sink);
+
+/* roles.c: schema_roles_are_unsafe() as a statement for PXC. */
+void schema_roles_print_check(FILE *file);
+/* Returns SCHEMA_ROLE_DENIED or SCHEMA_ROLE_ORPHANED. */
+int schema_roles_refuse(struct sink *sink, const char *role);
+/* The same if @sql grants a role, and MariaDB would refuse that. Else 0. It needs no privilege. */
+int schema_roles_check_grant(struct sink *sink, const char *sql);
+void schema_roles_print_grant_check(FILE *file);
+
+/* summary.c */
+void schema_summary_print(const struct sink *sink, const struct schema_plan *plan);
+
+/* pulse.c */
+bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
+int schema_pulse_create(struct sink *sink, const struct schema_plan *plan);
+
+/* password.c. Printed SQL needs these two before schema_password_set(). */
+void schema_password_print_placeholder(const struct sink *sink);
+int schema_password_print_variables(struct sink *sink, const struct schema_account *account);
+/* @verb is CREATE USER or ALTER USER. */
+int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account);
+/* The sidecars' accounts for all hosts, also those of an earlier init: the server picks one at each login. */
+bool schema_password_others_ready(const struct sink *sink, const struct schema_plan *plan);
+int schema_password_others_change(struct sink *sink, const struct schema_plan *plan);
+void schema_password_others_report(const struct sink *sink, const struct schema_plan *plan);
+
+/* accounts.c */
+bool schema_plan_ok(const struct schema_plan *plan);
+int schema_accounts_check_grantable(struct sink *sink, const char *role); /* 0 or schema_roles_refuse() */
+int schema_accounts_check_plan_roles(struct sink *sink, const struct schema_plan *plan);
+int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *plan);
+bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan);
+int schema_accounts_set_up(struct sink *sink, const struct schema_plan *plan);

@@ -1,0 +1,63 @@
+#pragma once
+/* The statements of sql/, and what each one creates. sql/embed.py generates the tables. Thread: any. */
+#include <stddef.h>
+
+#include "database/sql/dialect.h"
+
+#define SCHEMA_PARTS_MAX 256
+
+/* In the order in which they run. */
+enum schema_file {
+    SCHEMA_FILE_LOCK,
+    SCHEMA_FILE_TABLES,
+    SCHEMA_FILE_DIALECT,
+    SCHEMA_FILE_FENCING,
+    SCHEMA_FILE_CLAIM,
+    SCHEMA_FILE_REPAIR,
+    SCHEMA_FILE_PROTECT,
+    SCHEMA_FILE_OPERATOR,
+    SCHEMA_FILE_VIEWS,
+    SCHEMA_FILE_HANDOVERS,
+    SCHEMA_FILE_SELFTEST,
+    SCHEMA_FILE_STOP,
+    SCHEMA_FILE_SYNC,
+    SCHEMA_FILE_COMPAT,
+    SCHEMA_FILE_TRIGGERS, /* only for that form of the lease table */
+    SCHEMA_FILE_ROLES,
+    SCHEMA_FILE_CLUSTER,
+    SCHEMA_FILE_LOG, /* the last one; optional */
+};
+
+enum schema_part_kind {
+    SCHEMA_PART_SESSION, /* a setting of the connection */
+    SCHEMA_PART_DATABASE,
+    SCHEMA_PART_TABLE,
+    SCHEMA_PART_COLUMNS, /* for a run by hand: init takes missing columns from CREATE TABLE */
+    SCHEMA_PART_CODE,    /* a view, procedure, function or trigger: it is replaced as a whole */
+    SCHEMA_PART_INDEX,
+    SCHEMA_PART_ACCOUNT,
+    SCHEMA_PART_GRANT,
+    SCHEMA_PART_ROWS,
+};
+
+struct schema_part {
+    enum schema_part_kind kind;
+    enum schema_file file;
+    const char *step;           /* like "10_tables.sql, statement 3" */
+    const char *name;           /* like "TABLE lease", "VIEW leader", "ROLE galera_lease_reader" */
+    const char *const *sql;     /* one statement, or on MySQL the steps that replace code; ends with NULL */
+    const char *permanent_body; /* SHA-256: a procedure with this body must not be dropped; mostly NULL */
+    const char *digest;         /* of its text in sql/ */
+    const char *table;          /* of an index: like "TABLE request" */
+    const char *const *columns; /* of a table: definitions that begin with the name; ends with NULL */
+};
+
+struct schema_text {
+    const struct schema_part *parts; /* in order; ends with a NULL sql */
+    const char *const *files;        /* by enum schema_file: scripts, with comments */
+};
+
+extern const struct schema_text schema_texts[SERVER_KINDS];
+
+#define SCHEMA_FOREACH_PART(part, server)                                                                    \
+    for (const struct schema_part *part = schema_texts[server].parts; (part)->sql; (part)++)

@@ -1,0 +1,95 @@
+/* Prints a schema_plan as SQL for a command-line client. */
+#include <errno.h>
+#include <string.h>
+
+#include "database/schema/internal.h"
+#include "database/schema/survey.h"
+#include "util/format.h"
+
+/* The script keeps a permanent routine that exists. If its body is not ours, init must replace it later. */
+static void print_permanent_checks(FILE *file, const struct schema_part_set *code)
+{
+    const struct schema_part *parts = schema_texts[code->server].parts;
+
+    for (size_t i = 0; parts[i].sql; i++) {
+        if (!code->has[i] || !parts[i].permanent_body)
+            continue;
+        fprintf(file, "UPDATE galera_lease.schema_code SET source = '' WHERE object = '%s' AND 0 = (%s);\n",
+                parts[i].name,
+                FORMAT(1024, dialect_of(code->server)->schema->has_body, strchr(parts[i].name, ' ') + 1,
+                       parts[i].permanent_body));
+    }
+}
+
+/* Records the revision and digests of the code, for the next init and for check. */
+static int print_revision_record(FILE *file, enum server server, enum schema_file from, enum schema_file to)
+{
+    struct schema_part_set code = schema_survey_pending_code(server, NULL, from, to);
+    char sql[WORKER_SQL_MAX];
+    int r = schema_survey_record_sql(sql, sizeof sql, &code, true);
+
+    if (r > 0)
+        fprintf(file, "-- which texts these are\n%s%s;\n\n", sql,
+                from == SCHEMA_FILE_TRIGGERS ? " WHERE @galera_lease_triggers" : "");
+    print_permanent_checks(file, &code);
+    return r < 0 ? r : 0;
+}
+
+/* If a file has code, its revision is recorded first (see claim_revision() in work.c). */
+static int print_file(FILE *file, enum server server, enum schema_file index)
+{
+    struct schema_part_set code = schema_survey_pending_code(server, NULL, index, index);
+    char claim[WORKER_SQL_MAX];
+    int r = schema_survey_claim_sql(claim, sizeof claim, &code);
+
+    if (r < 0)
+        return r;
+    if (r > 0 && index != SCHEMA_FILE_TRIGGERS) /* the script may leave them as they are */
+        fprintf(file, "%s;\n", claim);
+    fprintf(file, "%s\n", schema_texts[server].files[index]);
+    return 0;
+}
+
+static int print_lease_and_accounts(struct sink *sink, const struct schema_plan *plan)
+{
+    fputs("-- the lease and the accounts\n", sink->file);
+    int r = sink_insert_lease(sink, plan);
+
+    if (r == 0)
+        r = schema_pulse_create(sink, plan);
+    if (r == 0)
+        r = schema_accounts_set_up(sink, plan);
+    fputs("\n", sink->file);
+    return r;
+}
+
+/* Statements that need special privileges come last, because the client stops at the first error. */
+int schema_print(const struct schema_plan *plan, enum server server, bool hide_passwords, FILE *file)
+{
+    struct blocking_error error = {0};
+    struct sink sink = {.server = server, .error = &error, .file = file, .hide_passwords = hide_passwords};
+    int r = 0;
+
+    if (!schema_plan_ok(plan))
+        return SCHEMA_BAD_PLAN;
+    schema_summary_print(&sink, plan);
+    if (server == SERVER_MARIADB)
+        schema_roles_print_grant_check(file);
+    if (server == SERVER_PXC)
+        schema_roles_print_check(file);
+    if (hide_passwords && plan->sidecar.password)
+        schema_password_print_placeholder(&sink);
+    for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG; i++)
+        r = print_file(file, server, i);
+    if (r == 0)
+        r = print_lease_and_accounts(&sink, plan);
+    if (r == 0)
+        r = print_revision_record(file, server, SCHEMA_FILE_LOCK, SCHEMA_FILE_CLUSTER);
+    if (r == 0 && server == SERVER_MARIADB)
+        r = print_revision_record(file, server, SCHEMA_FILE_TRIGGERS, SCHEMA_FILE_TRIGGERS);
+    if (r == 0)
+        r = print_file(file, server, SCHEMA_FILE_LOG);
+    if (r == 0)
+        r = print_revision_record(file, server, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
+    return ferror(file) ? -EIO : r;
+}

@@ -1,0 +1,46 @@
+/* Creates the pulse table of a lease (database/sql/pulse.h). sql/ cannot: its name depends on the lease. */
+
+#include "database/schema/internal.h"
+#include "database/sql/pulse.h"
+#include "util/cleanup.h"
+#include "util/macro.h"
+
+/* SELECT is granted first: the leader marks the row once it may insert, and followers must then read. */
+static const struct {
+    const char *before, *after;
+} steps[] = {
+    {"CREATE TABLE IF NOT EXISTS",
+     "(id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY) ENGINE = InnoDB STATS_PERSISTENT = 0 "
+     "COMMENT ''always empty; a leader raises its AUTO_INCREMENT while writes are stalled''"},
+    {"GRANT SELECT ON", "TO galera_lease_reader"},
+    {"GRANT INSERT ON", "TO galera_lease_sidecar"},
+};
+
+bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan)
+{
+    static const char sql[] = "SELECT " PULSE_READ_SQL " IS NOT NULL AND COUNT(*) = 2 FROM mysql.tables_priv "
+                              "WHERE Db = 'galera_lease' AND Table_name = " PULSE_TABLE_SQL " AND Host = '' "
+                              "AND FIND_IN_SET(CASE User WHEN 'galera_lease_reader' THEN 'Select' "
+                              "WHEN 'galera_lease_sidecar' THEN 'Insert' END, Table_priv)";
+
+    if (!plan->lease || plan->standalone || !sink_dialect(sink)->has_pulses)
+        return true;
+    _cleanup_(table_freep) struct table *t =
+        sink->db ? blocking_query_or_null(sink->db, sql, plan->lease, plan->lease) : NULL;
+
+    return table_equals(t, 0, 0, "1");
+}
+
+int schema_pulse_create(struct sink *sink, const struct schema_plan *plan)
+{
+    int r = 0;
+
+    if (schema_pulse_ready(sink, plan))
+        return 0;
+    for (size_t i = 0; r == 0 && i < ARRAY_SIZE(steps); i++)
+        r = sink_runf(sink, "the pulse table",
+                      "EXECUTE IMMEDIATE CONCAT('%s galera_lease.', " PULSE_TABLE_SQL ", ' %s')",
+                      steps[i].before, plan->lease, steps[i].after);
+    /* Without the privileges for this table, the lease still works, but has no pulses. check reports that. */
+    return r == SCHEMA_FAILED && sink_denied(sink) ? 0 : r;
+}

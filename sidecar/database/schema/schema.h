@@ -1,0 +1,81 @@
+#pragma once
+/*
+ * The built-in database schema, and how `init` installs it. Idempotent: existing parts stay, missing parts
+ * are added, and code that differs is replaced. A second run changes nothing. The plan can also be printed
+ * for an administrator to run.
+ *
+ * In Galera, DDL blocks all writes while it runs. On empty tables that takes milliseconds.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include "database/blocking/blocking.h"
+#include "database/schema/form.h"
+#include "database/sql/version.h"
+
+#define SCHEMA_STEP_SIZE 384 /* also holds the list of all privileges that init needs */
+
+struct schema_account {
+    const char *user;     /* NULL: none is created */
+    const char *host;     /* as in MariaDB accounts, e.g. "localhost", "10.0.0.%" */
+    const char *password; /* NULL: unix_socket authentication for the OS user of that name */
+};
+
+struct schema_plan {
+    const char *lease; /* NULL: no lease row */
+    uint32_t ttl_ms;
+    struct schema_account sidecar, sidecar_local; /* for unix sockets, if the host of sidecar excludes them */
+    struct schema_account operator_, reader;
+    bool change_logins;  /* also change the logins of existing accounts */
+    bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
+    bool standalone;     /* a single server: no replication needed */
+    enum schema_form form;
+    /* Called for each part that is added or replaced in an existing schema. May be NULL. */
+    void (*on_change)(void *context, const char *what);
+    void *context;
+    void (*warn)(const char *text); /* about passwords; may be NULL */
+};
+
+enum schema_result {
+    SCHEMA_OK = 0,
+    SCHEMA_FAILED, /* see the error and @ret_step */
+    /* With the next eight, nothing was changed. */
+    SCHEMA_TOO_NEW,         /* the database has a version that this program does not know */
+    SCHEMA_FOREIGN_ACCOUNT, /* the account in @ret_step is used for something else */
+    SCHEMA_LOGIN_DIFFERS,   /* the account in @ret_step has other credentials */
+    SCHEMA_NO_SOCKET_LOGIN, /* the account in @ret_step needs a plugin that is not loaded */
+    SCHEMA_NO_PRIVILEGE,    /* parts are missing, and the account lacks what @ret_step names */
+    SCHEMA_ROLE_DENIED,     /* the account may not give the role that @ret_step names */
+    SCHEMA_ROLE_ORPHANED,   /* nor may any other account */
+    SCHEMA_ROLES_UNSAFE,    /* see schema_roles_are_unsafe() */
+    SCHEMA_WRONG_CLUSTER,   /* the leases belong to cluster @ret_step, or this one has no uuid */
+    SCHEMA_NOT_REPLICATED,  /* the error names the option at fault. No lease or account was changed */
+    SCHEMA_GUARD_BROKEN,    /* all is installed, but guard() does not work; see the error */
+    /* With the next three, all is installed but the form. @ret_step names the members or leases. */
+    SCHEMA_OLD_MEMBERS,
+    SCHEMA_CLAIMING_MEMBERS,
+    SCHEMA_LEASES_BUSY,
+    SCHEMA_BAD_PLAN, /* a name, user, host or password that may not be used */
+};
+
+/* Would init create a role that this node may not replicate? Ask blocking_failed_read() afterwards. */
+bool schema_roles_are_unsafe(struct blocking *db);
+
+/* Writes the whole plan as SQL for the client of @server. @hide_passwords puts a placeholder instead. */
+int schema_print(const struct schema_plan *plan, enum server server, bool hide_passwords, FILE *file);
+
+enum schema_change {
+    SCHEMA_CHANGE_NONE,
+    SCHEMA_CHANGE_SOME,
+    SCHEMA_CHANGE_PROTECTION, /* among them a procedure that the triggers of protected tables call */
+    SCHEMA_CHANGE_FIRST_INSTALLATION,
+};
+
+/* Only reads. Returns each refusal of schema_apply() that needs no write. */
+int schema_preview(struct blocking *db, const struct schema_plan *plan, enum schema_change *ret,
+                   char *ret_step, struct blocking_error *ret_error);
+
+/* Runs it. 0, enum schema_result, or -errno. @ret_step (SCHEMA_STEP_SIZE bytes) says which part failed. */
+int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_step,
+                 struct blocking_error *ret_error);

@@ -1,0 +1,126 @@
+/* Sends the statements of a plan to a database, or prints them. */
+#include <inttypes.h>
+#include <poll.h>
+
+#include "database/schema/internal.h"
+#include "database/sql/statement.h"
+#include "util/utf8.h"
+
+#define ATTEMPTS_MAX 20 /* of one statement */
+#define PAUSE_MS     100
+
+void sink_pause(void)
+{
+    poll(NULL, 0, PAUSE_MS);
+}
+
+void sink_warn(const struct sink *sink, const char *text)
+{
+    if (sink->warn)
+        sink->warn(text);
+}
+
+int sink_require_reads(struct sink *sink)
+{
+    if (blocking_failed_read(sink->db, sink->error) == BLOCKING_OK)
+        return 0;
+    strcpy(sink->step, "a query for what exists already");
+    return SCHEMA_FAILED;
+}
+
+/*
+ * A replica's replicate-ignore-db and replicate-do-db judge DDL by the default database. It is set before
+ * each statement, because any error can replace the connection. Before CREATE DATABASE there is none to set.
+ */
+static int use_our_database(struct sink *sink)
+{
+    int r = blocking_exec(sink->db, "USE galera_lease", NULL, sink->error);
+    bool absent = r == BLOCKING_FAILED && (sink->error->error == ER_BAD_DB_ERROR || sink_denied(sink));
+
+    return absent ? BLOCKING_OK : r;
+}
+
+int sink_run(struct sink *sink, const char *step, const char *sql)
+{
+    if (sink->file) {
+        fprintf(sink->file, "%s;\n", sql);
+        return 0;
+    }
+    int refusal = schema_roles_check_grant(sink, sql);
+
+    if (sink_require_reads(sink) != 0)
+        return SCHEMA_FAILED;
+    if (refusal != 0)
+        return refusal;
+    utf8_copy(sink->step, SCHEMA_STEP_SIZE, step);
+    for (unsigned attempt = 1;; attempt++) {
+        int r = sink->lock ? schema_lock_renew(sink->lock, sink->error) : BLOCKING_OK;
+
+        if (r == BLOCKING_OK && sink->lock && !sink->lock->held)
+            return SCHEMA_LOCK_LOST;
+        if (r == BLOCKING_OK)
+            r = use_our_database(sink);
+        if (r == BLOCKING_OK)
+            r = blocking_exec(sink->db, sql, NULL, sink->error);
+        /* DDL that fails for a broken trigger has removed it from the server's cache. */
+        bool repeat = r == BLOCKING_FAILED &&
+                      (sink_lost_race(sink) || sink->error->error == WORKER_ERROR_BROKEN_TRIGGER);
+
+        if (!repeat || attempt == ATTEMPTS_MAX)
+            return sink_result(r);
+        sink_pause();
+    }
+}
+
+int sink_runf(struct sink *sink, const char *step, const char *format, ...)
+{
+    char sql[WORKER_SQL_MAX];
+    va_list args;
+
+    va_start(args, format);
+    int r = statement_vformat(sql, sizeof sql, format, args);
+
+    va_end(args);
+    return r < 0 ? r : sink_run(sink, step, sql);
+}
+
+int sink_run_part(struct sink *sink, const struct schema_part *part)
+{
+    int r = 0;
+
+    for (const char *const *sql = part->sql; r == 0 && *sql; sql++)
+        r = sink_run(sink, part->step, *sql);
+    return r;
+}
+
+int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows)
+{
+    int r = 0;
+
+    SCHEMA_FOREACH_PART (part, sink->server)
+        if (r == 0 && part->file == file && (with_rows || part->kind != SCHEMA_PART_ROWS))
+            r = sink_run_part(sink, part);
+    return r;
+}
+
+/*
+ * Some administrators may only insert the row. The first claim then adds its epoch. Not INSERT IGNORE: that
+ * would hide real errors.
+ */
+int sink_insert_lease(struct sink *sink, const struct schema_plan *plan)
+{
+    char step[SCHEMA_STEP_SIZE];
+
+    if (!plan->lease)
+        return 0;
+    snprintf(step, sizeof step, "lease row %s", plan->lease);
+    int r =
+        sink_runf(sink, step, "CALL galera_lease.add_lease('%s', %" PRIu32 ")", plan->lease, plan->ttl_ms);
+
+    if (r != SCHEMA_FAILED || !answer_procedure_missing(sink->error->error))
+        return r;
+    return sink_runf(sink, step,
+                     "INSERT INTO galera_lease.lease (name, ttl_ms) SELECT '%s', %" PRIu32
+                     " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s')",
+                     plan->lease, plan->ttl_ms, plan->lease);
+}

@@ -1,0 +1,394 @@
+#include "database/schema/survey.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "database/schema/grants.h"
+#include "database/schema/schema.h"
+#include "database/sql/statement.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/format.h"
+#include "util/macro.h"
+
+/* While an ALTER swaps a table for its copy, the server lists neither that table nor its constraints. */
+#define LIST_TRIES    3
+#define LIST_PAUSE_NS (100 * LEASE_NS_PER_MS)
+
+#define EXCEPT_PULSE_TABLES " AND table_name NOT LIKE 'pulse\\_%'" /* one for each lease */
+
+#define OTHER_OBJECTS_SQL                                                                                    \
+    "SELECT "                                                                                                \
+    "CONCAT('TABLE ', table_name), '' FROM information_schema.tables WHERE table_schema = 'galera_lease' "   \
+    "AND table_type = 'BASE TABLE'" EXCEPT_PULSE_TABLES                                                      \
+    " UNION ALL SELECT DISTINCT CONCAT('INDEX ', index_name), '' FROM "                                      \
+    "information_schema.statistics WHERE table_schema = 'galera_lease' "                                     \
+    "UNION ALL SELECT CONCAT('CONSTRAINT ', constraint_name), '' FROM information_schema.table_constraints " \
+    "WHERE table_schema = 'galera_lease'" EXCEPT_PULSE_TABLES
+
+#define COLUMNS_SQL                                                                                          \
+    "SELECT CONCAT(table_name, '.', column_name) FROM information_schema.columns WHERE table_schema = "      \
+    "'galera_lease'" EXCEPT_PULSE_TABLES
+
+/* If the owner account was dropped, it lost its privileges, and all writes to protected tables fail. */
+#define WRITERS_SQL "SELECT 1 FROM galera_lease.writer LIMIT 1" /* empty if no table is protected */
+#define UNGRANTED_TABLES_SQL                                                                                 \
+    "SELECT t.s, t.t FROM (SELECT DISTINCT event_object_schema AS s, event_object_table AS t FROM "          \
+    "information_schema.triggers WHERE trigger_name LIKE 'galera\\_lease\\_%' AND definer = "                \
+    "'galera_lease_owner@localhost' AND event_object_schema <> 'galera_lease') t WHERE NOT EXISTS (SELECT "  \
+    "1 FROM mysql.tables_priv p WHERE p.User = 'galera_lease_owner' AND p.Host = 'localhost' AND p.Db = "    \
+    "t.s AND p.Table_name = t.t AND FIND_IN_SET('Trigger', p.Table_priv)) LIMIT 1000"
+
+/* A restore can remove the row that add_exempt_epoch has inserted. */
+#define LACKS_EXEMPT_EPOCH_SQL                                                                               \
+    "SELECT 1 FROM galera_lease.writer WHERE member = '' AND NOT EXISTS "                                    \
+    "(SELECT 1 FROM galera_lease.epoch WHERE name = '' AND epoch = 0) LIMIT 1"
+
+static const char *const grantees[SCHEMA_GRANTEES] = {"galera_lease_owner@localhost", "galera_lease_reader",
+                                                      "galera_lease_operator", "galera_lease_sidecar",
+                                                      "galera_lease_controller"};
+
+static int survey_grants(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
+{
+    char sql[96];
+
+    for (size_t i = 0; i < SCHEMA_GRANTEES; i++) {
+        snprintf(sql, sizeof sql, "SHOW GRANTS FOR %s", grantees[i]);
+        int r = blocking_query(db, false, sql, &ret->grants[i], error);
+        if (r != BLOCKING_OK && (r != BLOCKING_FAILED || error->error != ER_NONEXISTING_GRANT))
+            return r;
+    }
+    return BLOCKING_OK;
+}
+
+static int survey_ungranted_tables(struct blocking *db, struct schema_survey *ret,
+                                   struct blocking_error *error)
+{
+    _cleanup_(table_freep) struct table *writers = NULL;
+    int r = blocking_query(db, false, WRITERS_SQL, &writers, error);
+
+    if (r == BLOCKING_FAILED && answer_table_missing(error->error))
+        return BLOCKING_OK;
+    ret->has_writers = r == BLOCKING_OK && writers->rows > 0;
+    return ret->has_writers ? blocking_query(db, false, UNGRANTED_TABLES_SQL, &ret->ungranted_tables, error)
+                            : r;
+}
+
+static int survey_exempt_epoch(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    int r = blocking_query(db, false, LACKS_EXEMPT_EPOCH_SQL, &t, error);
+
+    ret->lacks_exempt_epoch = r != BLOCKING_OK || t->rows > 0;
+    return r == BLOCKING_FAILED && answer_table_missing(error->error) ? BLOCKING_OK : r;
+}
+
+/* A plain table without its CHECK would get the triggers. A causal read waits for the end of an ALTER. */
+static int survey_objects(struct blocking *db, const char *sql, struct table **ret,
+                          struct blocking_error *error)
+{
+    for (unsigned tries = 1;; tries++) {
+        int r = blocking_query(db, tries > 1, sql, ret, error);
+
+        if (r != BLOCKING_OK || tries == LIST_TRIES || schema_form_of(*ret) != SCHEMA_FORM_TRIGGERS ||
+            schema_names_have(*ret, "TRIGGER lease_moves_epoch"))
+            return r;
+        *ret = table_free(*ret);
+    }
+}
+
+/* With an old or damaged mysql.proc, our DDL would fail on this node, and succeed on the others. */
+static int survey_routine_table(struct blocking *db, struct blocking_error *error)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    int r = blocking_query(db, false, "SHOW CREATE PROCEDURE galera_lease.no_such_procedure", &t, error);
+
+    return r == BLOCKING_FAILED && answer_absent(error->error) ? BLOCKING_OK : r;
+}
+
+int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
+{
+    *ret = (struct schema_survey){0};
+    const struct dialect *dialect = blocking_dialect(db);
+    /* Digests detect manual edits. The server rewrites the text of a view, so we cannot compute them. */
+    const char *sql = FORMAT(WORKER_SQL_MAX, "%s UNION ALL %s UNION ALL %s", dialect->schema->digests,
+                             dialect->schema->accounts, OTHER_OBJECTS_SQL);
+    int r = survey_routine_table(db, error);
+
+    if (r == BLOCKING_OK)
+        r = survey_objects(db, sql, &ret->objects, error);
+    if (r == BLOCKING_OK)
+        r = blocking_query(db, false, COLUMNS_SQL, &ret->columns, error);
+    if (r == BLOCKING_OK)
+        r = blocking_query(db, false, "SELECT object, revision, source, shown FROM galera_lease.schema_code",
+                           &ret->code, error);
+    if (r == BLOCKING_FAILED && answer_table_missing(error->error))
+        r = BLOCKING_OK;
+    if (r == BLOCKING_OK)
+        r = survey_grants(db, ret, error);
+    if (r == BLOCKING_OK && dialect->has_protected_tables)
+        r = survey_ungranted_tables(db, ret, error);
+    if (r == BLOCKING_OK && ret->has_writers)
+        r = survey_exempt_epoch(db, ret, error);
+    ret->known = r == BLOCKING_OK;
+    ret->form = schema_form_of(ret->objects);
+    return r == BLOCKING_FAILED && answer_permanent(error->error) ? BLOCKING_OK : r;
+}
+
+void schema_survey_deinit(struct schema_survey *s)
+{
+    table_free(s->objects);
+    table_free(s->columns);
+    table_free(s->code);
+    table_free(s->ungranted_tables);
+    for (size_t i = 0; i < SCHEMA_GRANTEES; i++)
+        table_free(s->grants[i]);
+    *s = (struct schema_survey){0};
+}
+
+/* The row whose first column is @name, or the number of rows. */
+static size_t find_row(const struct table *t, const char *name)
+{
+    size_t i = 0;
+
+    while (t && i < t->rows && !table_equals(t, i, 0, name))
+        i++;
+    return i;
+}
+
+bool schema_names_have(const struct table *names, const char *name)
+{
+    return names && find_row(names, name) < names->rows;
+}
+
+bool schema_survey_has_object(const struct schema_survey *s, const char *object)
+{
+    return schema_names_have(s->objects, object);
+}
+
+bool schema_survey_needs_column(const struct schema_survey *s, const struct schema_part *table,
+                                const char *definition, char ret_name[static SCHEMA_NAME_SIZE])
+{
+    snprintf(ret_name, SCHEMA_NAME_SIZE, "%s.%.*s", table->name + strlen("TABLE "),
+             (int)strcspn(definition, " "), definition);
+    if (starts_with(ret_name, "lease.claimed_")) /* they belong to the form */
+        return false;
+    return !schema_names_have(s->columns, ret_name);
+}
+
+static bool has_all_columns(const struct schema_survey *s, const struct schema_part *table)
+{
+    char name[SCHEMA_NAME_SIZE];
+
+    for (const char *const *column = table->columns; *column; column++)
+        if (schema_survey_needs_column(s, table, *column, name))
+            return false;
+    return true;
+}
+
+/* True if the object differs from our text, according to schema_code, and is not from a later revision. */
+static bool is_outdated(const struct table *code, const struct schema_part *part, const char *shown)
+{
+    size_t row = find_row(code, part->name);
+    uint64_t revision;
+
+    if (!table_u64(code, row, 1, &revision))
+        return true;
+    return revision <= SCHEMA_REVISION &&
+           ((shown && !table_equals(code, row, 3, shown)) || !table_equals(code, row, 2, part->digest));
+}
+
+static bool belongs_to_form(const struct schema_part *part, enum schema_form form)
+{
+    return part->file != SCHEMA_FILE_TRIGGERS || form == SCHEMA_FORM_TRIGGERS;
+}
+
+enum schema_part_state schema_survey_part_state(const struct schema_survey *s, const struct schema_part *part)
+{
+    bool exists = schema_names_have(s->objects, part->name);
+    const char *shown = table_text(s->objects, find_row(s->objects, part->name), 1);
+
+    if (!belongs_to_form(part, s->form))
+        return SCHEMA_PRESENT;
+    switch (part->kind) {
+    case SCHEMA_PART_TABLE: return exists && has_all_columns(s, part) ? SCHEMA_PRESENT : SCHEMA_MISSING;
+    case SCHEMA_PART_CODE:
+        if (!exists)
+            return SCHEMA_MISSING;
+        return is_outdated(s->code, part, shown) ? SCHEMA_DIFFERS : SCHEMA_PRESENT;
+    case SCHEMA_PART_INDEX:
+    case SCHEMA_PART_ACCOUNT: return exists ? SCHEMA_PRESENT : SCHEMA_MISSING;
+    case SCHEMA_PART_GRANT:
+        for (size_t i = 0; i < SCHEMA_GRANTEES; i++)
+            if (schema_grants_cover_statement(part->sql[0], s->grants[i]))
+                return SCHEMA_PRESENT;
+        return SCHEMA_MISSING;
+    case SCHEMA_PART_COLUMNS:
+    case SCHEMA_PART_SESSION:
+    case SCHEMA_PART_DATABASE: break;
+    case SCHEMA_PART_ROWS:
+        if (s->lacks_exempt_epoch && strcmp(part->name, "ROWS exempt_epoch") == 0)
+            return SCHEMA_DIFFERS;
+        break;
+    }
+    return SCHEMA_PRESENT;
+}
+
+bool schema_survey_changes_protection(const struct schema_survey *s)
+{
+    SCHEMA_FOREACH_PART (part, SERVER_MARIADB) {
+        bool called = strstr(part->name, "PROCEDURE guard_") || strstr(part->name, "PROCEDURE write_receipt");
+
+        if (called && s->has_writers && schema_survey_part_state(s, part) == SCHEMA_DIFFERS)
+            return true;
+    }
+    return false;
+}
+
+uint64_t schema_survey_revision(const struct schema_survey *s)
+{
+    uint64_t revision = 0;
+
+    table_u64(s->code, find_row(s->code, "SCHEMA"), 1, &revision);
+    return revision;
+}
+
+void schema_part_set_add(struct schema_part_set *set, const struct schema_part *part)
+{
+    set->count += !set->has[part - schema_texts[set->server].parts];
+    set->has[part - schema_texts[set->server].parts] = true;
+}
+
+struct schema_part_set schema_survey_pending_code(enum server server, const struct schema_survey *s,
+                                                  enum schema_file from, enum schema_file to)
+{
+    struct schema_part_set code = {.server = server};
+
+    SCHEMA_FOREACH_PART (part, server)
+        if (part->kind == SCHEMA_PART_CODE && part->file >= from && part->file <= to &&
+            (s ? schema_survey_part_state(s, part) != SCHEMA_PRESENT
+               : part->file != SCHEMA_FILE_TRIGGERS || from == to))
+            schema_part_set_add(&code, part);
+    return code;
+}
+
+int schema_survey_claim_sql(char *sql, size_t size, const struct schema_part_set *code)
+{
+    const struct schema_part *parts = schema_texts[code->server].parts;
+    unsigned added = 0;
+    struct strbuf s;
+
+    strbuf_init(&s, sql, size);
+    strbuf_add(&s, "REPLACE INTO galera_lease.schema_code (object, revision) VALUES ");
+    for (size_t i = 0; parts[i].sql; i++)
+        if (code->has[i])
+            strbuf_add(&s, "%s('%s', %d)", added++ > 0 ? ", " : "", parts[i].name, SCHEMA_REVISION);
+    return added > 0 ? statement_end(&s) : 0;
+}
+
+int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_set *code, bool shown)
+{
+    const struct schema_part *parts = schema_texts[code->server].parts;
+    struct strbuf s;
+
+    strbuf_init(&s, sql, size);
+    strbuf_add(&s,
+               "REPLACE INTO galera_lease.schema_code (object, revision, source, shown) SELECT w.object, "
+               "w.revision, w.source, COALESCE(s.shown, '') FROM (SELECT 'SCHEMA' AS object, "
+               "GREATEST(%d, COALESCE(MAX(revision), 0)) AS revision, '' AS source FROM "
+               "galera_lease.schema_code WHERE object = 'SCHEMA'",
+               SCHEMA_REVISION);
+    for (size_t i = 0; parts[i].sql; i++)
+        if (code->has[i])
+            strbuf_add(&s, "\n UNION ALL SELECT '%s', %d, '%s'", parts[i].name, SCHEMA_REVISION,
+                       parts[i].digest);
+    strbuf_add(&s, ") w\n LEFT JOIN (%s) s ON s.object = w.object",
+               shown ? dialect_of(code->server)->schema->digests : "SELECT '' AS object, '' AS shown");
+    return statement_end(&s);
+}
+
+/* A schema before 0.5.0 has a function instead, which gives the names in one text, and no constraints. */
+static struct table *read_objects(struct blocking *db, bool *ret_has_constraints)
+{
+    struct table *objects = blocking_query_or_null(db, "CALL galera_lease.list_objects()");
+    _cleanup_(table_freep) struct table *list =
+        objects ? NULL : blocking_query_or_null(db, "SELECT galera_lease.schema_objects()");
+
+    *ret_has_constraints = objects != NULL;
+    if (!list)
+        return objects;
+    objects = table_new(1);
+    for (const char *rest = table_text(list, 0, 0); objects && *rest;) {
+        char name[SCHEMA_NAME_SIZE], *cell = name;
+        size_t span = strcspn(rest, ",");
+
+        snprintf(name, sizeof name, "%.*s", (int)span, rest);
+        if (!table_add_row(objects, &cell, &(unsigned long){strlen(name)}))
+            objects = table_free(objects);
+        rest += span + (rest[span] == ',');
+    }
+    return objects;
+}
+
+static void read_checksums(enum server server, const struct table *objects, uint32_t *ret)
+{
+    uint64_t checksum;
+
+    SCHEMA_FOREACH_PART (part, server)
+        if (table_u64(objects, find_row(objects, part->name), 1, &checksum))
+            ret[part - schema_texts[server].parts] = (uint32_t)checksum;
+}
+
+static void read_report(struct blocking *db, struct schema_report *ret)
+{
+    bool has_constraints;
+    _cleanup_(table_freep) struct table *objects = read_objects(db, &has_constraints);
+    _cleanup_(table_freep) struct table *code =
+        blocking_query_or_null(db, "SELECT object, revision, source FROM galera_lease.schema_code");
+    uint64_t revision = schema_survey_revision(&(struct schema_survey){.code = code});
+
+    *ret = (struct schema_report){.known = objects && code,
+                                  .lacks_list = !objects && revision >= SCHEMA_REVISION_FOR_DUMPS};
+    if (!ret->known)
+        return;
+    read_checksums(blocking_facts(db)->server, objects, ret->checksums);
+    ret->revision = revision;
+    ret->older_revision = ret->revision < SCHEMA_REVISION;
+    if (has_constraints || ret->revision < SCHEMA_REVISION_FOR_PLAIN)
+        ret->form = schema_form_of(objects);
+    SCHEMA_FOREACH_PART (part, blocking_facts(db)->server) {
+        if (part->file == SCHEMA_FILE_LOG || !belongs_to_form(part, ret->form) ||
+            (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))
+            continue;
+        bool exists = schema_names_have(objects, part->name);
+
+        if (!exists && !ret->older_revision) {
+            ret->missing_count++;
+            ret->missing_tables += part->kind == SCHEMA_PART_TABLE;
+            strbuf_append_item(ret->missing, sizeof ret->missing, part->name);
+        } else if (!exists || (part->kind == SCHEMA_PART_CODE && is_outdated(code, part, NULL))) {
+            ret->outdated_count++;
+            strbuf_append_item(ret->outdated, sizeof ret->outdated, part->name);
+        }
+    }
+}
+
+/* No causal read: check must also work while writes are stalled. */
+void schema_report_read(struct blocking *db, struct schema_report *ret)
+{
+    read_report(db, ret);
+    for (unsigned tries = 1; tries < LIST_TRIES && ret->missing_count > 0; tries++) {
+        clocks_sleep(LIST_PAUSE_NS);
+        read_report(db, ret);
+    }
+}
+
+struct schema_part_set schema_granted_parts(enum server server, const struct table *grants)
+{
+    struct schema_part_set granted = {.server = server};
+
+    SCHEMA_FOREACH_PART (part, server)
+        if (part->kind == SCHEMA_PART_GRANT && schema_grants_cover_statement(part->sql[0], grants))
+            schema_part_set_add(&granted, part);
+    return granted;
+}

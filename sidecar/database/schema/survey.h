@@ -1,0 +1,97 @@
+#pragma once
+/* Compares the schema in a database with the schema that this program would create. */
+#include "database/blocking/blocking.h"
+#include "database/schema/form.h"
+#include "database/schema/part.h"
+
+#define SCHEMA_NAME_SIZE 128
+#define SCHEMA_GRANTEES  5 /* the owner, and the four roles */
+
+struct schema_survey {
+    bool known;            /* false: the account may not read it */
+    struct table *objects; /* name, digest of the stored definition */
+    struct table *columns; /* "table.column" */
+    struct table *code;    /* object, revision, source, shown: as init left it */
+    enum schema_form form;
+    struct table *grants[SCHEMA_GRANTEES];
+    bool has_writers;               /* else no table is protected */
+    bool lacks_exempt_epoch;        /* see sql/37_protect.sql */
+    struct table *ungranted_tables; /* protected tables (schema, name) where the owner lacks TRIGGER */
+};
+
+enum schema_part_state {
+    SCHEMA_PRESENT = 0,
+    SCHEMA_MISSING, /* for a table: also if only a column is missing */
+    SCHEMA_DIFFERS, /* its text differs, and is not from a later revision */
+};
+
+/* Returns enum blocking_result. Always call schema_survey_deinit() afterwards. */
+int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *ret_error);
+void schema_survey_deinit(struct schema_survey *survey);
+
+/* Does the first column of @names have @name? @names may be NULL. */
+bool schema_names_have(const struct table *names, const char *name);
+
+/* Does the object exist, like "TABLE lease"? */
+bool schema_survey_has_object(const struct schema_survey *survey, const char *object);
+
+/* @definition is one of @table's columns. Sets @ret_name to "table.column". */
+bool schema_survey_needs_column(const struct schema_survey *survey, const struct schema_part *table,
+                                const char *definition, char ret_name[static SCHEMA_NAME_SIZE]);
+
+enum schema_part_state schema_survey_part_state(const struct schema_survey *survey,
+                                                const struct schema_part *part);
+
+/* Would init replace a procedure that the triggers of protected tables may be running? */
+bool schema_survey_changes_protection(const struct schema_survey *survey);
+
+/* The revision that last completed the schema; 0: no revision is recorded. */
+uint64_t schema_survey_revision(const struct schema_survey *survey);
+
+/* Some parts of one server, by index. */
+struct schema_part_set {
+    enum server server;
+    bool has[SCHEMA_PARTS_MAX];
+    unsigned count;
+};
+
+void schema_part_set_add(struct schema_part_set *set, const struct schema_part *part);
+
+/* The code in these files that is missing or differs. @survey NULL: all of it, but the
+ * triggers only if they are the one file. */
+struct schema_part_set schema_survey_pending_code(enum server server, const struct schema_survey *survey,
+                                                  enum schema_file from, enum schema_file to);
+
+/* Builds the statement that records the revision before @code is replaced. The length, 0 (none) or -errno. */
+int schema_survey_claim_sql(char *sql, size_t size, const struct schema_part_set *code);
+
+/*
+ * Builds the statement that records revision and digests after @code was replaced. The length or -errno.
+ * @shown false: the account may not read mysql.proc. The next init with that right replaces the code.
+ */
+int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_set *code, bool shown);
+
+/*
+ * The names of missing and outdated objects, separated by ", ". Works with the limited privileges of a
+ * sidecar's account.
+ */
+struct schema_report {
+    bool known;          /* false: this schema revision cannot report them */
+    bool older_revision; /* earlier revision: absent objects count as outdated, not missing */
+    bool lacks_list;     /* it should, but the procedure for that is missing or denied */
+    uint64_t revision;
+    enum schema_form form;
+    unsigned missing_count, missing_tables, outdated_count;
+    char missing[300], outdated[300];     /* as many names as fit */
+    uint32_t checksums[SCHEMA_PARTS_MAX]; /* by part, to compare two nodes; 0: none */
+};
+
+static inline bool schema_report_is_before(const struct schema_report *r, unsigned revision)
+{
+    return !r->known || (r->older_revision && r->revision < revision);
+}
+
+void schema_report_read(struct blocking *db, struct schema_report *ret);
+
+/* Our GRANT statements that these lines of SHOW GRANTS cover. */
+struct schema_part_set schema_granted_parts(enum server server, const struct table *grants);

@@ -1,0 +1,337 @@
+#include "database/schema/work.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "database/schema/grants.h"
+#include "database/sql/statement.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+#include "util/macro.h"
+#include "util/utf8.h"
+
+/* Lists the privileges that sql/ needs and that neither the account nor its active role has. */
+static void list_missing_privileges(enum server server, const struct table *grants, const struct table *facts,
+                                    char *buf, size_t size)
+{
+    bool super_defines = table_equals(facts, 0, 0, "1"), needs_super = table_equals(facts, 0, 1, "1"),
+         exists = table_equals(facts, 0, 2, "1");
+    bool has_super = schema_grants_have_privilege("SUPER", NULL, grants);
+    bool mysql = server != SERVER_MARIADB, pxc = server == SERVER_PXC;
+    static const char ours[] = "galera_lease";
+    const struct {
+        const char *name, *schema; /* NULL: a privilege on *.* */
+        bool needed;
+    } privileges[] = {
+        {"ALTER", ours, exists},
+        {"ALTER ROUTINE", ours, true},
+        {"CREATE", ours, true},
+        {"CREATE ROUTINE", ours, true},
+        {"CREATE USER", NULL, true},
+        {"CREATE VIEW", ours, true},
+        {"DELETE", ours, true},
+        {"DROP", ours, true},
+        {"GRANT OPTION", ours, true},
+        {"INSERT", ours, true},
+        {"SELECT", ours, true},
+        {dialect_of(server)->schema->definer_privilege, NULL, !super_defines || !has_super},
+        {"SUPER", NULL, needs_super},
+        {"TRIGGER", ours, true},
+        {"UPDATE", "mysql", !exists && !mysql}, /* for the default role of the account */
+        {"EXECUTE", ours, true},
+        {"INDEX", ours, mysql},
+        {"REFERENCES", ours, mysql},
+        {"ROLE_ADMIN", NULL, mysql && !has_super},
+        {"SELECT", "*", mysql}, /* else it cannot read the routines of the owner */
+        {"SHOW VIEW", ours, mysql},
+        {"UPDATE", ours, true},
+        {"GRANT OPTION", "*", pxc},
+        {"REPLICATION CLIENT", NULL, pxc},
+    };
+
+    buf[0] = '\0';
+    for (size_t i = 0; i < ARRAY_SIZE(privileges); i++)
+        if (privileges[i].needed &&
+            !schema_grants_have_privilege(privileges[i].name, privileges[i].schema, grants))
+            strbuf_append_or_cut(buf, size, "%s%s%s", buf[0] ? ", " : "", privileges[i].name,
+                                 privileges[i].schema && privileges[i].schema != ours
+                                     ? FORMAT(16, " ON %s.*", privileges[i].schema)
+                                     : "");
+}
+
+int schema_work_survey(struct schema_work *w)
+{
+    schema_survey_deinit(&w->survey);
+    strcpy(w->sink->step, "the survey of the schema");
+    int r = schema_survey_read(w->sink->db, &w->survey, w->sink->error);
+
+    if (r != BLOCKING_OK)
+        return sink_result(r);
+    w->parts_missing = w->parts_differ = w->needs_log_less = false;
+    w->role_to_grant[0] = '\0';
+    schema_form_choose(w);
+    w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
+    w->older_revision = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
+    SCHEMA_FOREACH_PART (part, w->sink->server) {
+        enum schema_part_state need = schema_survey_part_state(&w->survey, part);
+
+        if (need == SCHEMA_MISSING && part->kind == SCHEMA_PART_GRANT && !strstr(part->name, " ON "))
+            snprintf(w->role_to_grant, sizeof w->role_to_grant, "%.*s", (int)strcspn(part->name, " "),
+                     part->name);
+        if (part->file == SCHEMA_FILE_LOG) {
+            w->needs_log_less |= need != SCHEMA_PRESENT && !w->skip_schema;
+        } else {
+            w->parts_missing |= need == SCHEMA_MISSING;
+            w->parts_differ |= need == SCHEMA_DIFFERS;
+        }
+    }
+    return 0;
+}
+
+void schema_work_report(const struct schema_work *w, const char *what, const char *name)
+{
+    char line[SCHEMA_NAME_SIZE + SCHEMA_STEP_SIZE];
+
+    if (!w->plan->on_change || w->version != SCHEMA_VERSION)
+        return;
+    snprintf(line, sizeof line, "%s%s", what, name);
+    line[strcspn(line, "\n")] = '\0';
+    utf8_sanitise(line); /* it may name a user's table */
+    w->plan->on_change(w->plan->context, line);
+}
+
+static void report_skip_once(struct schema_work *w, const char *what, const char *name)
+{
+    if (!w->skip_reported)
+        schema_work_report(w, what, name);
+    w->skip_reported = true;
+}
+
+int schema_work_check_privileges(struct schema_work *w)
+{
+    _cleanup_(table_freep) struct table *grants = NULL, *facts = NULL;
+
+    if (!w->survey.known && w->plan->form != SCHEMA_FORM_NONE) {
+        strcpy(w->sink->step, "SELECT ON mysql.*");
+        return SCHEMA_NO_PRIVILEGE;
+    }
+    if (!w->survey.known && w->skip_schema)
+        report_skip_once(w, "not checked: this account may not read ", "the database mysql");
+    bool grants_role = w->role_to_grant[0] && !w->skip_schema;
+    int r = grants_role ? schema_accounts_check_grantable(w->sink, w->role_to_grant) : 0;
+
+    if (r != 0)
+        return r;
+    if (w->skip_schema ||
+        (!w->parts_missing && !w->parts_differ && !w->older_revision && schema_form_ready(w)))
+        return 0;
+    grants = blocking_query_or_null(w->sink->db, "SHOW GRANTS");
+    facts = blocking_query_or_null(w->sink->db, "%s", sink_dialect(w->sink)->schema->privilege_facts);
+    if (!grants || !facts)
+        return sink_require_reads(w->sink);
+    list_missing_privileges(w->sink->server, grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
+    if (!w->sink->step[0])
+        return 0;
+    if (w->parts_missing || schema_form_must_change(w))
+        return SCHEMA_NO_PRIVILEGE;
+    w->skip_schema = true; /* the schema works without the update */
+    report_skip_once(w, "left as it is: this account lacks ", w->sink->step);
+    return 0;
+}
+
+/* Some administrators have only this privilege in our schema. */
+static bool may_insert_lease(const struct table *grants)
+{
+    char object[GRANT_OBJECT_SIZE];
+
+    for (size_t i = 0; i < grants->rows; i++) {
+        const char *line = table_text(grants, i, 0);
+        enum grant_scope scope = schema_grant_scope(line, object);
+
+        if ((scope >= GRANT_ON_SCHEMA || strcmp(object, "lease") == 0) &&
+            schema_grant_includes(line, "INSERT", "name"))
+            return true;
+    }
+    return false;
+}
+
+int schema_work_check_lease_privileges(struct schema_work *w, bool lease_exists)
+{
+    bool accounts_ready = schema_accounts_ready(w->sink, w->plan);
+    char *missing = w->sink->step;
+
+    if (lease_exists && accounts_ready)
+        return 0;
+    _cleanup_(table_freep) struct table *grants = blocking_query_or_null(w->sink->db, "SHOW GRANTS");
+
+    if (!grants)
+        return sink_require_reads(w->sink);
+    missing[0] = '\0';
+    if (w->plan->lease && !may_insert_lease(grants))
+        strbuf_append_item(missing, SCHEMA_STEP_SIZE, "INSERT");
+    if (!accounts_ready && !schema_grants_have_privilege("CREATE USER", NULL, grants) &&
+        !schema_grants_have_privilege("INSERT", "mysql", grants))
+        strbuf_append_item(missing, SCHEMA_STEP_SIZE, "CREATE USER");
+    if (!accounts_ready && w->sink->server == SERVER_MARIADB &&
+        !schema_grants_have_privilege("UPDATE", "mysql", grants))
+        strbuf_append_item(missing, SCHEMA_STEP_SIZE, "UPDATE ON mysql.*");
+    return missing[0] ? SCHEMA_NO_PRIVILEGE : 0;
+}
+
+/* Adds only the missing columns; rows are kept. */
+static int add_columns(struct schema_work *w, const struct schema_part *table)
+{
+    char name[SCHEMA_NAME_SIZE];
+
+    for (const char *const *column = table->columns; *column; column++) {
+        if (!schema_survey_needs_column(&w->survey, table, *column, name))
+            continue;
+        int r = sink_runf(w->sink, table->step, sink_dialect(w->sink)->schema->add_column,
+                          table->name + strlen("TABLE "), *column);
+
+        if (r != 0)
+            return r;
+        schema_work_report(w, "added COLUMN ", name);
+    }
+    return 0;
+}
+
+/* On MySQL a routine is dropped first, and loses its grants: also those that an administrator has made. */
+static int replace_code(struct sink *sink, const struct schema_part *part)
+{
+    const struct dialect_schema *d = sink_dialect(sink)->schema;
+    _cleanup_(table_freep) struct table *grants = NULL, *same = NULL;
+    const char *type = FORMAT(16, "%.*s", (int)strcspn(part->name, " "), part->name);
+    const char *name = part->name + strlen(type) + 1;
+    int r = BLOCKING_OK;
+
+    utf8_copy(sink->step, SCHEMA_STEP_SIZE, part->step);
+    if (part->permanent_body)
+        r = blocking_query(sink->db, false, FORMAT(1024, d->has_body, name, part->permanent_body), &same,
+                           sink->error);
+    if (r == BLOCKING_OK && d->routine_grants)
+        r = blocking_query(sink->db, false, FORMAT(1024, d->routine_grants, name, type), &grants,
+                           sink->error);
+    if (r != BLOCKING_OK || table_equals(same, 0, 0, "1"))
+        return sink_result(r);
+    r = sink_run_part(sink, part);
+    for (size_t i = 0; r == 0 && grants && i < grants->rows; i++)
+        r = sink_run(sink, part->step, table_text(grants, i, 0));
+    return r;
+}
+
+static int run_part(struct schema_work *w, const struct schema_part *part)
+{
+    bool exists = schema_survey_has_object(&w->survey, part->name);
+    /* The other rows are written by apply.c. */
+    bool sets_version = w->version != SCHEMA_VERSION && strcmp(part->name, "ROWS schema_version") == 0;
+
+    if (part->kind == SCHEMA_PART_SESSION || sets_version)
+        return sink_run_part(w->sink, part);
+    if (schema_survey_part_state(&w->survey, part) == SCHEMA_PRESENT)
+        return 0;
+    if (part->kind == SCHEMA_PART_INDEX && w->survey.known &&
+        !schema_survey_has_object(&w->survey, part->table))
+        return 0; /* CREATE TABLE has just made it */
+    if (part->kind == SCHEMA_PART_TABLE && exists)
+        return add_columns(w, part);
+    int r =
+        part->kind == SCHEMA_PART_CODE && exists ? replace_code(w->sink, part) : sink_run_part(w->sink, part);
+
+    if (r != 0)
+        return r;
+    if (part->kind == SCHEMA_PART_CODE)
+        schema_part_set_add(&w->unrecorded_code, part);
+    const char *verb = exists ? "replaced " : "added ";
+
+    schema_work_report(w, part->kind == SCHEMA_PART_GRANT ? "granted " : verb, part->name);
+    return 0;
+}
+
+/*
+ * Records the new revision, without a digest, before code is replaced. This matters if init is interrupted.
+ * An older init would otherwise treat the new code as edited and restore its own. An init of this revision
+ * sees the missing digest and replaces the code again.
+ */
+static int claim_revision(struct schema_work *w, enum schema_file file)
+{
+    struct schema_part_set code = schema_survey_pending_code(w->sink->server, &w->survey, file, file);
+    char sql[WORKER_SQL_MAX];
+    int r = schema_survey_claim_sql(sql, sizeof sql, &code);
+
+    return r > 0 ? sink_run(w->sink, "the revision of what is replaced next", sql) : r;
+}
+
+static bool alters_requests(const struct schema_work *w)
+{
+    static const char table[] = "TABLE request";
+
+    SCHEMA_FOREACH_PART (part, w->sink->server)
+        if (strcmp(part->table ?: part->name, table) == 0 &&
+            schema_survey_part_state(&w->survey, part) != SCHEMA_PRESENT)
+            return schema_survey_has_object(&w->survey, table);
+    return false;
+}
+
+int schema_work_run(struct schema_work *w, enum schema_file from, enum schema_file to)
+{
+    int r = from <= SCHEMA_FILE_TABLES && alters_requests(w) ? schema_form_link_requests(w) : 0;
+
+    for (enum schema_file file = from; r == 0 && file <= to; file++) {
+        r = claim_revision(w, file);
+        SCHEMA_FOREACH_PART (part, w->sink->server)
+            if (r == 0 && part->file == file)
+                r = run_part(w, part);
+    }
+    return r;
+}
+
+static void add_identifier(struct strbuf *s, const char *name)
+{
+    strbuf_add(s, "`");
+    for (; *name; name++)
+        strbuf_add(s, *name == '`' ? "%c`" : "%c", *name);
+    strbuf_add(s, "`");
+}
+
+int schema_work_grant_triggers(struct schema_work *w)
+{
+    const struct table *t = w->survey.ungranted_tables;
+    char sql[1024];
+    struct strbuf s;
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && t && i < t->rows; i++) {
+        strbuf_init(&s, sql, sizeof sql);
+        strbuf_add(&s, "GRANT TRIGGER ON ");
+        add_identifier(&s, table_text(t, i, 0));
+        strbuf_add(&s, ".");
+        add_identifier(&s, table_text(t, i, 1));
+        strbuf_add(&s, " TO galera_lease_owner@localhost");
+        r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(w->sink, sql, sql);
+        if (r == 0)
+            schema_work_report(w, "granted ", sql + strlen("GRANT "));
+    }
+    return r;
+}
+
+static int write_revision_record(struct schema_work *w, bool shown)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = schema_survey_record_sql(sql, sizeof sql, &w->unrecorded_code, shown);
+
+    return r < 0 ? r : sink_run(w->sink, "the revision of the schema", sql);
+}
+
+int schema_work_record_revision(struct schema_work *w)
+{
+    if (w->unrecorded_code.count == 0 && !w->older_revision)
+        return 0;
+    int r = write_revision_record(w, true);
+
+    if (r == SCHEMA_FAILED && sink_denied(w->sink))
+        r = write_revision_record(w, false);
+    w->unrecorded_code = (struct schema_part_set){.server = w->sink->server};
+    w->older_revision = false;
+    return r;
+}

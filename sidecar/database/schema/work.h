@@ -1,0 +1,51 @@
+#pragma once
+/* Finds and runs the schema statements that init needs. Only for apply.c and form.c. */
+#include "database/schema/internal.h"
+#include "database/schema/survey.h"
+
+struct schema_work {
+    struct sink *sink;
+    const struct schema_plan *plan;
+    uint64_t version; /* of the tables; set by the caller */
+
+    struct schema_survey survey;
+    bool parts_missing;     /* a required part is not there */
+    bool parts_differ;      /* a required part has another text */
+    bool older_revision;    /* the schema has an earlier revision */
+    bool needs_log_less;    /* a part of the optional file is missing or differs */
+    char role_to_grant[64]; /* a role to grant to another role; empty: none */
+    bool skip_schema;       /* this account may not read the schema, or not change it */
+    bool skip_reported;
+    enum schema_form wanted_form;
+
+    struct schema_part_set unrecorded_code; /* code that is not recorded yet */
+};
+
+/* Fills in all but the version. */
+int schema_work_survey(struct schema_work *work);
+
+/* Checks the account's privileges. SCHEMA_NO_PRIVILEGE: it may not make a required change. */
+int schema_work_check_privileges(struct schema_work *work);
+
+/* The same for what a complete schema may still need: the lease's row and the accounts. */
+int schema_work_check_lease_privileges(struct schema_work *work, bool lease_exists);
+
+/* Runs the needed statements of the files @from to @to. */
+int schema_work_run(struct schema_work *work, enum schema_file from, enum schema_file to);
+
+/* Grants the owner TRIGGER on the protected tables where that is missing. */
+int schema_work_grant_triggers(struct schema_work *work);
+
+/* Records the revision of the installed code. Runs last, so that interrupted work is repeated. */
+int schema_work_record_revision(struct schema_work *work);
+
+/* Tells the user of a change to an existing schema. */
+void schema_work_report(const struct schema_work *work, const char *what, const char *name);
+
+/* form.c. The first one sets wanted_form, after a survey. */
+void schema_form_choose(struct schema_work *work);
+bool schema_form_must_change(const struct schema_work *work);
+bool schema_form_ready(const struct schema_work *work);
+int schema_form_set(struct schema_work *work);
+/* Call before DDL on the table request. On the trigger form, each renewal locks that table. */
+int schema_form_link_requests(struct schema_work *work);

@@ -1,0 +1,45 @@
+#pragma once
+/*
+ * Tests on a running cluster what the rules assume about Galera (R21). It writes only its own scratch rows.
+ * It runs no DDL, locks no table and sets no global variable.
+ *
+ * Each node is B once, and its neighbour is A. Most cases need a B that *lags*: A commits its change in one
+ * transaction behind many other row changes, and B acts while it still applies those. A round in which B was
+ * too quick proves nothing, and is repeated with more of them. Each case has a *control*: the same steps
+ * without the protection, which must go the other way.
+ */
+#include "database/blocking/blocking.h"
+#include "database/facts/selftest_record.h"
+
+#define SELFTEST_LIMIT_S 50 /* a last statement and the clean-up may add 9 s */
+#define SELFTEST_CASES   7
+
+struct selftest_case_report {
+    const char *name, *claim;
+    enum selftest_verdict verdict;
+    unsigned rounds, controls; /* that went as they must */
+    char detail[ROWS_TEXT_MAX + 1];
+};
+
+struct selftest_node_report {
+    char version[64], provider[64];
+    uint64_t appliers;
+};
+
+/* It names nodes by their numbers, and has no address or account. So a user can publish it. */
+struct selftest_report {
+    enum selftest_verdict verdict;
+    char detail[ROWS_TEXT_MAX + 1]; /* why it has not passed */
+    bool stored;
+    enum server server;
+    uint32_t revision;
+    uint64_t took_ms;
+    size_t node_count;
+    struct selftest_node_report nodes[LEASE_ENDPOINTS_MAX];
+    struct selftest_case_report cases[SELFTEST_CASES];
+};
+
+/* Ends at the first failure, and stores the verdict. @progress gets lines for the operator, with addresses.
+ */
+void selftest_run(const struct blocking_config *connection, void (*progress)(const char *line),
+                  struct selftest_report *ret);

@@ -1,0 +1,126 @@
+#pragma once
+/*
+ * The *conditions* of a member: all that is wrong with it, in one list (R35). Its fitness, its log, its
+ * status and the findings on every host come from that list.
+ *
+ * To add a condition, give it a name here and a row in conditions.c, and call condition_set()
+ * (daemon/status/condition.h). Pure. Thread: any.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "util/problem.h"
+
+#define CONDITIONS_MAX       64   /* each code once, and a failed rehearsal for each endpoint */
+#define CONDITIONS_JSON_SIZE 3072 /* the column member_detail.conditions, with the NUL */
+
+/* In the order of their ranks. A place that has room for only one condition shows the first. */
+enum condition_code {
+    CONDITION_NONE,
+
+    CONDITION_NODE_UNCHECKED,
+    CONDITION_NODE_SILENT,
+    CONDITION_SELFTEST,
+    CONDITION_WATCHDOG,
+    CONDITION_PACKAGE,
+    CONDITION_START_CHECK,
+    CONDITION_READ_ONLY,
+    CONDITION_ADDRESS,
+    CONDITION_TRACKED_UNIT,
+    CONDITION_FILES,
+    CONDITION_FILES_UNCHECKED,
+    CONDITION_START_UNCHECKED,
+    CONDITION_PRECHECK_UNCHECKED,
+    CONDITION_PRECHECK,
+    CONDITION_OTHER_LEASE, /* R26.7. It is no fault, so it must hide no other cause */
+
+    CONDITION_ROGUE,       /* a copy of the daemon runs outside the lease (R13.5) */
+    CONDITION_COPY_SEARCH, /* ... or the search for one has failed */
+
+    CONDITION_CANNOT_CLAIM, /* the rehearsal has failed on all nodes (R36) */
+    CONDITION_REHEARSAL,    /* ... on some */
+    CONDITION_LOOKUP,
+    CONDITION_ADDRESS_GONE, /* the host's own address (R10.3) */
+    CONDITION_ADDRESS_STALE,
+
+    CONDITION_WITHHELD,    /* withheld floating IPs (R19); the first step, because other members act on it */
+    CONDITION_CORRECTION,  /* the configuration has an error */
+    CONDITION_ENABLE,      /* enable has refused the options, or has not run */
+    CONDITION_REFUSED,     /* ... and a start has taken them anyway */
+    CONDITION_FILES_OFF,   /* the option sync was removed, but the files still move */
+    CONDITION_SEED,        /* a synced path is not stored */
+    CONDITION_DECLARATION, /* the promote hook has left no process, without controller_untracked (R32) */
+    CONDITION_PID_FILE,    /* the pid file does not name the daemon that runs */
+    CONDITION_DATABASE,    /* this, EXCLUDE and LINK are gaps of file sync (optional/files/gaps.h) */
+    CONDITION_EXCLUDE,
+    CONDITION_SIDECAR_RESTART,
+    CONDITION_CONTROLLER_RESTART, /* new extra hooks have not run yet */
+    CONDITION_LINK,
+    CONDITION_HANDOVER, /* after a handover, the sidecar restarts by itself */
+
+    CONDITION_OTHER, /* an unknown code, published by a later version */
+    CONDITION_CODES
+};
+
+enum condition_effect {
+    EFFECT_WARNS = 1 << 0, /* the report prints its text and remedy as they are */
+    EFFECT_STEP = 1 << 1,  /* a value of pending_step: the report builds its own sentence around the text */
+    EFFECT_RANKS_LAST = 1 << 2,      /* the member is not ready, but still competes */
+    EFFECT_UNFIT = 1 << 3,           /* the member is not eligible (R11) */
+    EFFECT_SPARES_ADOPTION = 1 << 4, /* ... except for an adoption, which starts nothing (R14) */
+    EFFECT_CANNOT_START = 1 << 5,    /* even a restart in place would fail (R9.9) */
+    EFFECT_START_PROBLEM = 1 << 6,   /* the member's reason has the code cannot-start */
+    EFFECT_UNPUBLISHED = 1 << 7,     /* a first answer is awaited, which is not worth a write */
+};
+
+/* The log messages of a condition. If conditions share them, @cleared is logged when the last one ends. */
+struct condition_log {
+    const char *event, *set, *set_as_leader /* NULL: use `set` */, *cleared;
+};
+
+struct condition_kind {
+    const char *name;
+    unsigned effects;
+    const char *before, *after;      /* put around the text to make a sentence; may be NULL */
+    const struct condition_log *log; /* NULL: the code that finds the condition logs it */
+};
+
+struct condition {
+    enum condition_code code;
+    char text[PROBLEM_TEXT_SIZE], remedy[PROBLEM_TEXT_SIZE]; /* sanitised; both may be empty */
+};
+
+/* Sorted by rank. */
+struct conditions {
+    size_t count;
+    struct condition list[CONDITIONS_MAX];
+};
+
+// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @c
+#define CONDITIONS_FOREACH(c, conditions)                                                                    \
+    for (const struct condition *c = (conditions)->list; (c) < (conditions)->list + (conditions)->count;     \
+         (c)++)
+
+const struct condition_kind *condition_kind(enum condition_code code);
+enum condition_code condition_code_of(const char *name);
+bool condition_has_effect(const struct condition *condition, unsigned effects); /* any of @effects */
+const char *condition_sentence(const struct condition *condition, char *buf, size_t size);
+
+/* A code may have several entries. @remedy may be NULL. */
+void conditions_add(struct conditions *conditions, enum condition_code code, const char *text,
+                    const char *remedy);
+void conditions_remove(struct conditions *conditions, enum condition_code code);
+
+/* The first entry with that code, or with any of those effects; NULL: there is none. */
+const struct condition *conditions_find(const struct conditions *conditions, enum condition_code code);
+const struct condition *conditions_first(const struct conditions *conditions, unsigned effects);
+
+/* Is the member eligible (R11)? If it @adopts, conditions that only block a start do not count (R14). */
+bool conditions_allow_election(const struct conditions *conditions, bool adopts);
+
+/* Would a start surely fail (R9.9)? @after_package: ignore start problems, which may be over (R25). */
+bool conditions_prevent_start(const struct conditions *conditions, bool after_package);
+
+/* A JSON array; "" for an empty list. If it is too long, all texts are shortened, and no entry is lost. */
+void conditions_encode(const struct conditions *conditions, char ret_json[CONDITIONS_JSON_SIZE]);
+void conditions_decode(const char *json, struct conditions *ret); /* @json is untrusted */

@@ -1,0 +1,104 @@
+#pragma once
+/*
+ * All that differs between the kinds of server, except the schema (sql/) and the error numbers
+ * (database/link/answer.c). A connection finds its kind when it logs in. Pure. Thread: any.
+ */
+#include <stdbool.h>
+
+#include "database/sql/table.h"
+
+/* MySQL and PXC share their SQL, but only PXC has the wsrep variables. */
+enum server { SERVER_MARIADB, SERVER_MYSQL, SERVER_PXC, SERVER_KINDS };
+
+#define DIALECT_MYSQL_SERIES "8.4"
+#define DIALECT_PXC_LABEL    "experimental: never run on PXC by this project"
+
+/* For init: how the schema is read and changed. */
+struct dialect_schema {
+    const char *digests;    /* columns object and shown: each view, routine and trigger as it is stored */
+    const char *accounts;   /* our owner and roles, in the same columns */
+    const char *add_column; /* format: table, definition */
+    const char *privilege_facts; /* may SUPER set a definer? Is SUPER needed? Does the table lease exist? */
+    const char *definer_privilege;
+    const char *routine_grants; /* format: name, type. The GRANTs that a DROP loses; NULL: none is dropped */
+    const char *has_body; /* format: name, SHA-256. Counts the procedures with our definer and that body */
+};
+
+/* For init: formats that take user, host and role, unless they say otherwise. */
+struct dialect_accounts {
+    const char *hosts;          /* takes only the user */
+    const char *login;          /* user and quoted host; for login_compare() */
+    const char *sidecar_logins; /* takes the user; lists host, plugin and login of its sidecar accounts */
+    const char *count_foreign;  /* 1: the account has privileges, but init did not give it the role */
+    const char *count_role, *count_default_role;
+    const char *count_ungrantable; /* takes the role twice; 1: the role exists, and we cannot grant it */
+    const char *set_default_role;  /* role, user, host */
+    const char *password_plugin, *socket_plugin;
+    const char *hash_refused;       /* no arguments. 1: the server demands the password, and refuses a hash */
+    const char *identified_by_hash; /* takes only the hash */
+    const char *identified_by_socket;
+};
+
+struct dialect {
+    const char *name; /* as in sql/, and for init --dialect */
+    bool has_wsrep;
+    bool has_pulses, has_log_less, has_protected_tables;
+    bool needs_proof; /* R21: requires a passed selftest, and no replication filter */
+
+    const char *settings; /* the first statement of a session; it must work in every sql_mode */
+    const char *identity; /* version, wsrep_on, node name, read_only, provider, limits of logins */
+    const char
+        *is_durable; /* 1: a crash loses no commit. Set only for plain MySQL: see database/link/session.c */
+    const char *causal_prefix; /* makes one statement a causal read */
+    const char *causal_switch; /* format: 0 or 1, for the whole session; NULL: not needed */
+    const char *sending_state; /* in the process list: the thread writes to its client */
+    const char *prune;         /* format: lease, days, lease, days */
+    const char *status_table;
+
+    const struct dialect_schema *schema;
+    const struct dialect_accounts *accounts;
+};
+
+extern const struct dialect dialect_mariadb, dialect_mysql, dialect_pxc;
+
+const struct dialect *dialect_of(enum server server);
+
+/* Every server answers this, also without a quorum. */
+#define DIALECT_DETECT_SQL                                                                                   \
+    "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'max_statement_time', 'wsrep_provider', "      \
+    "'pxc_strict_mode', 'group_replication_group_name')"
+
+#define DIALECT_REFUSAL_SIZE 256
+
+/* The servers that the configuration allows, besides MariaDB. */
+struct dialect_allowed {
+    bool standalone, pxc;
+};
+
+/* Reads the answer to DIALECT_DETECT_SQL. False: the server must not be used, and @ret_refusal says why. */
+bool dialect_detect(const struct table *variables, struct dialect_allowed allowed, enum server *ret,
+                    char ret_refusal[static DIALECT_REFUSAL_SIZE]);
+
+/*
+ * The server, the account or init_connect may have changed these, and init_connect runs after the connection
+ * options. completion_type CHAIN would keep a transaction open: lease writes would get OK and never commit.
+ * Lock waits are short: a blocked takeover moves to another node, whose write set aborts the blocker.
+ */
+#define DIALECT_COMMON_SETTINGS                                                                              \
+    "SET SESSION sql_mode = 'STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', "       \
+    "NAMES utf8mb4 COLLATE utf8mb4_general_ci, SESSION autocommit = 1, completion_type = NO_CHAIN, "         \
+    "innodb_lock_wait_timeout = 1, lock_wait_timeout = 2, foreign_key_checks = 1, "                          \
+    "sql_safe_updates = 0, sql_big_selects = 1, sql_select_limit = 18446744073709551615, "                   \
+    "sql_quote_show_create = 1, time_zone = '+00:00', unique_checks = 1, group_concat_max_len = 1048576"
+
+/* With wsrep_dirty_reads a causal read would not wait, and a node without a quorum would answer reads (R4).
+ */
+#define DIALECT_WSREP_SETTINGS                                                                               \
+    ", wsrep_OSU_method = 'TOI', wsrep_retry_autocommit = 0, wsrep_sync_wait = 0, wsrep_dirty_reads = 0"
+
+#define DIALECT_WSREP_IDENTITY                                                                               \
+    "SELECT VERSION(), @@wsrep_on, @@wsrep_node_name, @@read_only, @@wsrep_provider, @@max_user_connections"
+
+#define DIALECT_LEASE_TABLE_EXISTS                                                                           \
+    "EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = "  \
+    "'lease')"

@@ -1,0 +1,76 @@
+#include "database/sql/dialect_mariadb.h"
+
+#include "database/sql/dialect.h"
+
+static const struct dialect_schema schema = {
+    .digests =
+        "SELECT CONCAT('VIEW ', table_name) AS object, MD5(CONCAT_WS(' ', definer, security_type, "
+        "view_definition)) AS shown FROM information_schema.views WHERE table_schema = 'galera_lease' UNION "
+        "ALL SELECT CONCAT('TRIGGER ', trigger_name), MD5(CONCAT_WS(' ', definer, sql_mode, action_timing, "
+        "event_manipulation, event_object_table, action_statement)) FROM information_schema.triggers WHERE "
+        "trigger_schema = 'galera_lease' UNION ALL SELECT CONCAT(type, ' ', name), MD5(CONCAT_WS(' ', "
+        "definer, "
+        "sql_mode, security_type, sql_data_access, is_deterministic, param_list, returns, comment, body)) "
+        "FROM "
+        "mysql.proc WHERE db = 'galera_lease'",
+    .accounts = "SELECT CONCAT(IF(Host = '', 'ROLE ', 'USER '), User, IF(Host = '', '', CONCAT('@', Host))), "
+                "'' FROM mysql.global_priv WHERE User LIKE 'galera\\_lease\\_%'",
+    .add_column = "ALTER TABLE galera_lease.%s ADD COLUMN IF NOT EXISTS %s",
+    /* Triggers and functions need SUPER, even in Galera without a binary log (measured). */
+    .privilege_facts = "SELECT VERSION() < '11', (@@GLOBAL.log_bin OR @@wsrep_on) AND NOT "
+                       "@@GLOBAL.log_bin_trust_function_creators, " DIALECT_LEASE_TABLE_EXISTS,
+    .definer_privilege = "SET USER",
+};
+
+/* The creator of a role also has it, as its administrator. That does not count. */
+static const struct dialect_accounts accounts = {
+    .hosts = "SELECT Host FROM mysql.global_priv WHERE User = '%s'",
+    .login = "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = %s",
+    .sidecar_logins = "SELECT g.Host, " MARIADB_PLUGIN_SQL ", Priv " MARIADB_SIDECAR_ACCOUNTS,
+    .count_foreign =
+        "SELECT COUNT(*) FROM mysql.global_priv g WHERE g.User = '%s' AND g.Host = '%s' "
+        "AND NOT EXISTS (SELECT 1 FROM mysql.roles_mapping r WHERE r.User = g.User "
+        "AND r.Host = g.Host AND r.Role = '%s' AND r.Admin_option = 'N') "
+        "AND (COALESCE(JSON_VALUE(g.Priv, '$.access'), 0) <> 0 "
+        "OR EXISTS (SELECT 1 FROM mysql.db d WHERE d.User = g.User AND d.Host = g.Host) "
+        "OR EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.User = g.User AND p.Host = g.Host) "
+        "OR EXISTS (SELECT 1 FROM mysql.roles_mapping o WHERE o.User = g.User AND o.Host = g.Host))",
+    .count_role =
+        "SELECT COUNT(*) FROM mysql.roles_mapping WHERE User = '%s' AND Host = '%s' AND Role = '%s'",
+    .count_default_role =
+        "SELECT COUNT(*) FROM mysql.global_priv g JOIN mysql.roles_mapping r USING (User, Host) WHERE g.User "
+        "= '%s' AND g.Host = '%s' AND r.Role = '%s' AND JSON_VALUE(g.Priv, '$.default_role') = r.Role",
+    .count_ungrantable =
+        "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '%s' AND Host = '' AND NOT EXISTS (SELECT 1 "
+        "FROM information_schema.applicable_roles WHERE role_name = '%s' AND is_grantable = 'YES')",
+    .set_default_role = "SET DEFAULT ROLE %s FOR '%s'@'%s'",
+    .password_plugin = "mysql_native_password",
+    .socket_plugin = "unix_socket",
+    .hash_refused = "SELECT " MARIADB_HASH_REFUSED_SQL,
+    .identified_by_hash = " IDENTIFIED BY PASSWORD '%s'",
+    .identified_by_socket = " IDENTIFIED VIA unix_socket",
+};
+
+const struct dialect dialect_mariadb = {
+    .name = "mariadb",
+    .has_wsrep = true,
+    .has_pulses = true,
+    .has_log_less = true,
+    .has_protected_tables = true,
+    /* With the query cache, a node without a quorum would answer reads (R4). */
+    .settings = DIALECT_COMMON_SETTINGS DIALECT_WSREP_SETTINGS
+    ", max_statement_time = 0, check_constraint_checks = 1, query_cache_type = OFF"
+    /* Our small tables are scanned several times a second. Slow statements are still logged (R29.8). */
+    ", log_queries_not_using_indexes = 0",
+    .identity = DIALECT_WSREP_IDENTITY ", @@max_password_errors",
+    .causal_prefix = "SET STATEMENT wsrep_sync_wait = 1 FOR ",
+    .sending_state = "Writing to net",
+    /* An earlier schema lacks the procedures (1305, 1370). The server adds up the rows of all parts. */
+    .prune = "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1305, 1370 BEGIN END; "
+             "DELETE FROM galera_lease.event WHERE lease = '%s' AND at < UTC_TIMESTAMP(3) - INTERVAL %u DAY "
+             "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; CALL galera_lease.prune_receipts(); "
+             "CALL galera_lease.prune_requests('%s', %u); END",
+    .status_table = "information_schema.global_status",
+    .schema = &schema,
+    .accounts = &accounts,
+};

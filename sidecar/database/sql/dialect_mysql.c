@@ -1,0 +1,91 @@
+/* MySQL 8.4, and Percona XtraDB Cluster 8.4, which is built from it. */
+#include "database/sql/dialect.h"
+
+/*
+ * The columns of the data dictionary have several collations, so they are joined as bytes. A view that was
+ * loaded without its definer stays marked as invalid, and stops each dump. So it counts as edited.
+ */
+static const struct dialect_schema schema = {
+    .digests = "SELECT CONCAT('VIEW ', CAST(table_name AS BINARY)) AS object, MD5(JSON_ARRAY(definer, "
+               "security_type, IF(table_comment = 'VIEW', view_definition, NULL))) AS shown FROM "
+               "information_schema.views JOIN information_schema.tables USING (table_schema, table_name) "
+               "WHERE table_schema = 'galera_lease' "
+               "UNION ALL SELECT CONCAT('TRIGGER ', trigger_name), MD5(JSON_ARRAY(definer, sql_mode, "
+               "action_timing, event_manipulation, event_object_table, action_statement)) FROM "
+               "information_schema.triggers WHERE trigger_schema = 'galera_lease' "
+               "UNION ALL SELECT CONCAT(routine_type, ' ', routine_name), MD5(JSON_ARRAY(definer, sql_mode, "
+               "security_type, sql_data_access, is_deterministic, dtd_identifier, routine_comment, "
+               "routine_definition)) FROM information_schema.routines WHERE routine_schema = 'galera_lease'",
+    .accounts = "SELECT IF(Host = '%', CONCAT('ROLE ', User), CONCAT('USER ', User, '@', Host)), '' FROM "
+                "mysql.user WHERE User LIKE 'galera\\_lease\\_%'",
+    .add_column = "ALTER TABLE galera_lease.%s ADD COLUMN %s",
+    .privilege_facts = "SELECT TRUE, @@GLOBAL.log_bin AND NOT "
+                       "@@GLOBAL.log_bin_trust_function_creators, " DIALECT_LEASE_TABLE_EXISTS,
+    .definer_privilege = "SET_ANY_DEFINER",
+    .routine_grants = "SELECT CONCAT('GRANT EXECUTE ON ', Routine_type, ' galera_lease.', Routine_name, ' TO "
+                      "', QUOTE(User), '@', QUOTE(Host), IF(FIND_IN_SET('Grant', Proc_priv), ' WITH GRANT "
+                      "OPTION', '')) FROM mysql.procs_priv WHERE Db = 'galera_lease' AND Routine_name = '%s' "
+                      "AND Routine_type = '%s' AND FIND_IN_SET('Execute', Proc_priv)",
+    .has_body = "SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema = 'galera_lease' AND "
+                "routine_name = '%s' AND definer = 'galera_lease_owner@localhost' AND security_type = "
+                "'DEFINER' AND SHA2(routine_definition, 256) = '%s'",
+};
+
+#define LOGIN      "CONCAT(u.plugin, ' ', HEX(u.authentication_string))"
+#define ROLES      "mysql.role_edges r WHERE r.TO_USER = u.User AND r.TO_HOST = u.Host"
+#define COUNT_USER "SELECT COUNT(*) FROM mysql.user u WHERE u.User = '%s' AND u.Host = '%s' AND "
+
+static const struct dialect_accounts accounts = {
+    .hosts = "SELECT Host FROM mysql.user WHERE User = '%s'",
+    .login = "SELECT " LOGIN " FROM mysql.user u WHERE User = '%s' AND Host = %s",
+    .sidecar_logins = "SELECT u.Host, u.plugin, " LOGIN
+                      " FROM mysql.user u WHERE u.User = '%s' AND EXISTS (SELECT 1 FROM " ROLES
+                      " AND r.FROM_USER = 'galera_lease_sidecar' AND r.WITH_ADMIN_OPTION = 'N')",
+    .count_foreign = COUNT_USER
+    "NOT EXISTS (SELECT 1 FROM " ROLES " AND r.FROM_USER = '%s' AND r.WITH_ADMIN_OPTION = 'N') "
+    "AND (EXISTS (SELECT 1 FROM information_schema.user_privileges g WHERE g.grantee = CONCAT(QUOTE(u.User), "
+    "'@', QUOTE(u.Host)) AND g.privilege_type <> 'USAGE') "
+    "OR EXISTS (SELECT 1 FROM mysql.db d WHERE d.User = u.User AND d.Host = u.Host) "
+    "OR EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.User = u.User AND p.Host = u.Host) "
+    "OR EXISTS (SELECT 1 FROM " ROLES "))",
+    .count_role = COUNT_USER "EXISTS (SELECT 1 FROM " ROLES " AND r.FROM_USER = '%s')",
+    .count_default_role = COUNT_USER
+    "EXISTS (SELECT 1 FROM mysql.default_roles d, " ROLES
+    " AND r.FROM_USER = '%s' AND d.USER = u.User AND d.HOST = u.Host AND d.DEFAULT_ROLE_USER = r.FROM_USER)",
+    .count_ungrantable =
+        "SELECT COUNT(*) FROM mysql.user WHERE User = '%s' AND Host = '%%' AND NOT EXISTS (SELECT 1 FROM "
+        "information_schema.applicable_roles WHERE role_name = '%s' AND is_grantable = 'YES')",
+    .set_default_role = "SET DEFAULT ROLE %s TO '%s'@'%s'",
+    .password_plugin = "caching_sha2_password",
+    .socket_plugin = "auth_socket",
+    .hash_refused = "SELECT FALSE",
+    .identified_by_hash = " IDENTIFIED WITH caching_sha2_password AS '%s'",
+    .identified_by_socket = " IDENTIFIED WITH auth_socket",
+};
+
+/* By default information_schema shows a table's counter and times as they were a day ago. */
+#define SETTINGS DIALECT_COMMON_SETTINGS ", max_execution_time = 0, information_schema_stats_expiry = 0"
+
+#define SHARED_FIELDS                                                                                        \
+    .causal_prefix = "", .sending_state = "Sending to client",                                               \
+    .prune = "CALL galera_lease.prune_history('%s', %u)",                                                    \
+    .status_table = "performance_schema.global_status", .schema = &schema, .accounts = &accounts
+
+const struct dialect dialect_mysql = {
+    .name = "mysql",
+    .settings = SETTINGS,
+    .identity = "SELECT VERSION(), 0, '', @@read_only, '', @@max_user_connections",
+    .is_durable = "SELECT @@innodb_flush_log_at_trx_commit = 1 AND (@@sync_binlog = 1 OR NOT @@log_bin)",
+    SHARED_FIELDS,
+};
+
+const struct dialect dialect_pxc = {
+    .name = "pxc",
+    .has_wsrep = true,
+    .needs_proof = true,
+    .settings = SETTINGS DIALECT_WSREP_SETTINGS,
+    .identity = DIALECT_WSREP_IDENTITY,
+    /* A session variable, not the hint SET_VAR: a server that ignores the hint only warns. */
+    .causal_switch = "SET SESSION wsrep_sync_wait = %d",
+    SHARED_FIELDS,
+};

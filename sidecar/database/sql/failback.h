@@ -1,0 +1,21 @@
+#pragma once
+/*
+ * The statements of a failback (R20). The reasons against a failback are read from the requests and events,
+ * so a member still knows them after a reboot.
+ */
+#include "database/sql/rows.h"
+
+struct failback_facts {
+    uint64_t epoch;
+    bool busy;          /* a hold or a drill lasts, or a request for this epoch is open */
+    bool chosen;        /* an operator's switchover or step-down has made the holder the leader */
+    uint64_t failures;  /* this member's failbacks of the last day that no planned release has followed */
+    bool has_procedure; /* the schema has failback(), from revision 12 on */
+};
+
+/* Both return the length, or -E2BIG / -EINVAL. */
+int failback_read_statement(char *buffer, size_t size, const char *lease, const char *member);
+int failback_request_statement(char *buffer, size_t size, const char *lease, const char *member,
+                               bool has_procedure);
+
+bool failback_decode(const struct table *table, struct failback_facts *ret);

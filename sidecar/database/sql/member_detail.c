@@ -1,0 +1,237 @@
+#include "database/sql/member_detail.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "database/sql/rows.h"
+#include "database/sql/statement.h"
+#include "util/format.h"
+#include "util/hash.h"
+#include "util/macro.h"
+#include "util/utf8.h"
+#include "util/wordlist.h"
+
+#define SCRIPTS          "scripts"
+#define HASH_SUFFIX_SIZE 16
+#define DOWN_MAX_MS      (INT64_C(1) << 48) /* more than DATETIME spans */
+
+enum { DIGEST, SETTING, RESULT = SETTING + SETTINGS, EPOCH, AT, CAUSE, LOG, REPEATED, ACKNOWLEDGED, DOWN };
+enum { EDITED = DOWN + 1, SUSPECTS_SINCE, SUSPECTS, SUSPECT_PATHS, ACCESS };
+enum { OLD_PROGRAM = ACCESS + 1, STEP, STEP_FOR, ANSWERED, SILENT, NEIGHBOURS, CONFLICT, CONDITIONS };
+
+const char *setting_name(enum setting setting)
+{
+    static const char *const names[SETTINGS] = {"controller", "floating_ip", "sync", "extra_hooks"};
+
+    return names[setting];
+}
+
+const char *start_result_name(enum start_result result)
+{
+    static const char *const names[] = {"never", "good", "failed"};
+
+    return names[result];
+}
+
+/* The column counts up to the last heartbeat, which may be older than the fault. */
+static uint64_t decode_down_ms(const char *text, uint64_t seen_ms)
+{
+    long long ms = text ? strtoll(text, NULL, 10) : 0;
+
+    if (!text || ms < -DOWN_MAX_MS || ms > DOWN_MAX_MS)
+        return 0;
+    return ms < 0 ? sub_u64(seen_ms, (uint64_t)-ms) : seen_ms + (uint64_t)ms;
+}
+
+void member_detail_decode(const struct table *t, size_t row, size_t first, uint64_t seen_ms,
+                          struct member_detail *ret)
+{
+    struct member_start *start = &ret->start;
+
+    *ret = (struct member_detail){0};
+    ret->known = table_u64(t, row, first + DIGEST, &ret->digest);
+    for (size_t i = 0; i < SETTINGS; i++) {
+        ret->settings[i].known = table_cell(t, row, first + SETTING + i) != NULL;
+        utf8_copy(ret->settings[i].text, DETAIL_TEXT_SIZE, table_text(t, row, first + SETTING + i));
+    }
+    for (enum start_result result = START_GOOD; result <= START_FAILED; result++)
+        if (table_equals(t, row, first + RESULT, start_result_name(result)))
+            start->result = result;
+    table_u64(t, row, first + EPOCH, &start->epoch);
+    utf8_copy(start->at, sizeof start->at, table_text(t, row, first + AT));
+    utf8_copy(start->cause, sizeof start->cause, table_text(t, row, first + CAUSE));
+    utf8_copy(start->log, sizeof start->log, table_text(t, row, first + LOG));
+    start->repeated = table_equals(t, row, first + REPEATED, "1");
+    start->acknowledged = table_equals(t, row, first + ACKNOWLEDGED, "1");
+    ret->down_ms = decode_down_ms(table_text_or_null(t, row, first + DOWN), seen_ms);
+    utf8_copy(ret->files.edited, DETAIL_TEXT_SIZE, table_text(t, row, first + EDITED));
+    table_u64(t, row, first + SUSPECTS_SINCE, &ret->files.suspects_since);
+    utf8_copy(ret->files.suspects, DETAIL_TEXT_SIZE, table_text(t, row, first + SUSPECTS));
+    utf8_copy(ret->files.suspect_paths, DETAIL_TEXT_SIZE, table_text(t, row, first + SUSPECT_PATHS));
+    utf8_copy(ret->files.access, DETAIL_TEXT_SIZE, table_text(t, row, first + ACCESS));
+    utf8_copy(ret->old_program, DETAIL_TEXT_SIZE, table_text(t, row, first + OLD_PROGRAM));
+    ret->pending.step = condition_code_of(table_text(t, row, first + STEP));
+    ret->has_conditions_column = table_cell(t, row, first + CONDITIONS) != NULL;
+    if (ret->known)
+        utf8_copy(ret->conditions, sizeof ret->conditions, table_text(t, row, first + CONDITIONS));
+    utf8_copy(ret->pending.what, DETAIL_TEXT_SIZE, table_text(t, row, first + STEP_FOR));
+    table_u64(t, row, first + ANSWERED, &ret->network.answered);
+    table_u64(t, row, first + SILENT, &ret->network.silent);
+    utf8_copy(ret->network.neighbours, DETAIL_TEXT_SIZE, table_text(t, row, first + NEIGHBOURS));
+    utf8_copy(ret->network.conflict, DETAIL_TEXT_SIZE, table_text(t, row, first + CONFLICT));
+}
+
+void member_detail_conditions(const struct member_detail *d, struct conditions *ret)
+{
+    conditions_decode(d->conditions, ret);
+    if (!conditions_find(ret, d->pending.step))
+        conditions_add(ret, d->pending.step, d->pending.what, NULL);
+}
+
+bool member_detail_has(const struct member_detail *d, enum condition_code code)
+{
+    struct conditions all;
+
+    member_detail_conditions(d, &all);
+    return conditions_find(&all, code) != NULL;
+}
+
+struct assignment {
+    const char *column, *value; /* value NULL: SQL NULL */
+};
+
+int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
+                            const char *sidecar, const struct member_detail *d, uint64_t shared_ms)
+{
+    enum { START_COLUMNS = 6 };
+    char down_since[FORMAT_TIME_SIZE];
+    const char *settings[SETTINGS];
+    struct strbuf s;
+
+    if (!rows_name_ok(lease) || !rows_name_ok(member))
+        return -EINVAL;
+    for (size_t i = 0; i < SETTINGS; i++)
+        settings[i] = d->settings[i].known ? d->settings[i].text : NULL;
+    format_utc_ms(sub_u64(shared_ms, d->down_ms), ' ', down_since);
+    const struct assignment all[] = {
+        {"sidecar", FORMAT(ROWS_WORD_MAX + 1, "%s", sidecar)},
+        {"digest", FORMAT(24, "%" PRIu64, d->digest)},
+        {"failover_ms", FORMAT(24, "%" PRIu64, d->failover_ms)},
+        {"controller", settings[SETTING_CONTROLLER]},
+        {"addresses", settings[SETTING_ADDRESSES]},
+        {"sync_paths", settings[SETTING_SYNC]},
+        {"extra_hooks", settings[SETTING_EXTRA_HOOKS]},
+        {"edited_files", d->files.edited},
+        {"edited_digest", FORMAT(24, "%" PRIu64, d->files.edited_digest)},
+        {"suspects_since", FORMAT(24, "%" PRIu64, d->files.suspects_since)},
+        {"suspect_files", d->files.suspects},
+        {"suspect_paths", d->files.suspect_paths},
+        {"access_warning", d->files.access},
+        {"old_program", d->old_program},
+        {"pending_step", condition_kind(d->pending.step)->name},
+        {"pending_for", d->pending.what},
+        {"answered_ips", FORMAT(24, "%" PRIu64, d->network.answered)},
+        {"silent_ips", FORMAT(24, "%" PRIu64, d->network.silent)},
+        {"neighbours", d->network.neighbours},
+        {"ip_conflict", d->network.conflict},
+        {"down_since", d->down_ms != 0 && shared_ms != 0 ? down_since : NULL},
+        {"start_result", start_result_name(d->start.result)},
+        {"start_epoch", FORMAT(24, "%" PRIu64, d->start.epoch)},
+        {"start_at", d->start.at},
+        {"start_cause", d->start.cause},
+        {"start_log", d->start.log},
+        {"start_repeated", d->start.repeated ? "1" : "0"},
+    };
+    size_t count = ARRAY_SIZE(all) - (d->start.result == START_NEVER ? START_COLUMNS : 0);
+
+    count -= d->start.result == START_NEVER && d->down_ms == 0; /* down_since belongs to the stored start */
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s, "INSERT INTO galera_lease.member_detail SET lease = '%s', member = '%s'", lease, member);
+    for (size_t i = 0; i < count; i++) {
+        strbuf_add(&s, ", %s = %s", all[i].column, all[i].value ? "" : "NULL");
+        if (all[i].value)
+            statement_add_quoted(&s, all[i].value, DETAIL_TEXT_SIZE - 1);
+    }
+    if (d->has_conditions_column) {
+        strbuf_add(&s, ", conditions = ");
+        statement_add_quoted(&s, d->conditions, sizeof d->conditions - 1);
+    }
+    for (size_t i = 0; i < count; i++)
+        strbuf_add(&s, "%s %s = VALUES(%s)", i == 0 ? " ON DUPLICATE KEY UPDATE" : ",", all[i].column,
+                   all[i].column);
+    if (d->has_conditions_column)
+        strbuf_add(&s, ", conditions = VALUES(conditions)");
+    return statement_end(&s);
+}
+
+static int compare_texts(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+void member_setting_set(struct member_setting *setting, const char *items[], size_t count)
+{
+    uint64_t hash = HASH_INIT;
+    struct strbuf text;
+
+    *setting = (struct member_setting){.known = true};
+    qsort(items, count, sizeof items[0], compare_texts);
+    strbuf_init(&text, setting->text, DETAIL_TEXT_SIZE - HASH_SUFFIX_SIZE);
+    for (size_t i = 0; i < count; i++) {
+        strbuf_add(&text, "%s%s", i > 0 ? ", " : "", items[i]);
+        hash = hash_bytes(hash, items[i], strlen(items[i]) + 1);
+    }
+    if (text.overflow)
+        snprintf(setting->text + text.length, HASH_SUFFIX_SIZE, " ... #%08" PRIx32, (uint32_t)hash);
+}
+
+void member_setting_set_scripts(struct member_setting *setting, const char *identity)
+{
+    *setting = (struct member_setting){.known = true};
+    snprintf(setting->text, sizeof setting->text, SCRIPTS "%s%s", identity[0] ? ": " : "", identity);
+}
+
+const char *member_setting_identity(const struct member_setting *setting)
+{
+    if (starts_with(setting->text, SCRIPTS ": "))
+        return setting->text + strlen(SCRIPTS ": ");
+    return strcmp(setting->text, SCRIPTS) == 0 ? "" : NULL;
+}
+
+void member_detail_list_addresses(const struct member_detail *d, char *list, size_t size)
+{
+    WORDLIST_FOREACH (entry, d->settings[SETTING_ADDRESSES].text) {
+        char *prefix = strchr(entry.word, '/');
+
+        if (prefix) {
+            *prefix = '\0';
+            wordlist_add(list, size, entry.word);
+        }
+    }
+}
+
+bool member_detail_uses_address(const struct member_detail *d, const char *address)
+{
+    const char *withheld = d->pending.step == CONDITION_WITHHELD ? d->pending.what : "";
+    char list[DETAIL_TEXT_SIZE] = "";
+
+    member_detail_list_addresses(d, list, sizeof list);
+    return wordlist_has(list, address) && !strstr(withheld, "...") && !wordlist_has(withheld, address) &&
+           !wordlist_has(withheld, FORMAT(DETAIL_TEXT_SIZE, "%s,", address));
+}
+
+unsigned member_detail_differences(const struct member_detail *a, const struct member_detail *b)
+{
+    unsigned bits = 0;
+
+    for (unsigned i = 0; i < SETTINGS; i++)
+        if (a->settings[i].known && b->settings[i].known &&
+            strcmp(a->settings[i].text, b->settings[i].text) != 0)
+            bits |= 1U << i;
+    if (member_setting_identity(&a->settings[SETTING_CONTROLLER]) &&
+        member_setting_identity(&b->settings[SETTING_CONTROLLER]))
+        bits &= ~(1U << SETTING_CONTROLLER);
+    return bits;
+}

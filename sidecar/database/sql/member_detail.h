@@ -1,0 +1,132 @@
+#pragma once
+/*
+ * The table member_detail: what must agree between members, and each one's last start (R22). A heartbeat
+ * replicates its whole row. So these texts have a row of their own, which is written only when it changes.
+ *
+ * Pure. Thread: any.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "database/sql/conditions.h"
+#include "database/sql/table.h"
+
+#define DETAIL_TEXT_SIZE 256
+
+enum setting { SETTING_CONTROLLER, SETTING_ADDRESSES, SETTING_SYNC, SETTING_EXTRA_HOOKS, SETTINGS };
+
+struct member_setting {
+    bool known;
+    char text[DETAIL_TEXT_SIZE]; /* a sorted list; empty: none */
+};
+
+enum start_result { START_NEVER, START_GOOD, START_FAILED };
+
+struct member_start {
+    enum start_result result;
+    uint64_t epoch;
+    char at[32];                  /* UTC, on the member's wall clock */
+    char cause[DETAIL_TEXT_SIZE]; /* for a failed start: the hook or unit, and its exit status */
+    char log[DETAIL_TEXT_SIZE];   /* where to find the log: a file or a command on the member's host */
+    bool repeated;                /* the previous start, on any host, had no success either */
+    bool acknowledged;            /* an operator has acknowledged the failure */
+};
+
+/* A member's synced files (R24). The texts name the first few files; empty: none. */
+struct member_sync {
+    char edited[DETAIL_TEXT_SIZE]; /* edits that the next start would replace; empty once acknowledged */
+    uint64_t edited_digest;        /* a hash of the edits; written, but not read back */
+    uint64_t suspects_since;       /* the snapshot of the last good start */
+    char suspects[DETAIL_TEXT_SIZE], suspect_paths[DETAIL_TEXT_SIZE]; /* see struct sync_suspects */
+
+    char access[DETAIL_TEXT_SIZE]; /* see disk_access_warning() */
+};
+
+/* The first condition with EFFECT_STEP. Before 0.6.0, members publish and read no other one. */
+struct member_pending {
+    enum condition_code step;
+    char what[DETAIL_TEXT_SIZE]; /* options, or a path; empty: only the sandbox */
+};
+
+/* See struct uplink_report (R27). */
+struct member_network {
+    uint64_t answered, silent;
+    char neighbours[DETAIL_TEXT_SIZE], conflict[DETAIL_TEXT_SIZE];
+};
+
+struct member_detail {
+    bool known; /* false: the schema or the member's sidecar is too old, or that sidecar has just started */
+    uint64_t digest; /* tells the writer whether the row is current */
+    uint64_t failover_ms;
+    struct member_setting settings[SETTINGS];
+    struct member_start start;
+    struct member_sync files;
+    struct member_pending pending;
+    bool has_conditions_column;
+    char conditions[CONDITIONS_JSON_SIZE]; /* read them with member_detail_conditions() */
+    struct member_network network;
+    char old_program[DETAIL_TEXT_SIZE]; /* a program that was replaced on disk, and still runs (R25) */
+    uint64_t down_ms; /* the time without a working controller, if the cause is on its host. Else 0 */
+};
+
+/*
+ * With the aliases m for member and d for member_detail. After a downgrade the row does not count. HEX():
+ * tables of different age may have different collations.
+ */
+#define MEMBER_DETAIL_JOIN_SQL                                                                               \
+    "LEFT JOIN galera_lease.member_detail d ON d.lease = m.lease AND d.member = m.name AND "                 \
+    "HEX(d.sidecar) = HEX(m.sidecar) "
+#define MEMBER_DETAIL_COLUMNS_SQL                                                                            \
+    "d.digest, d.controller, d.addresses, d.sync_paths, d.extra_hooks, d.start_result, d.start_epoch, "      \
+    "d.start_at, d.start_cause, d.start_log, d.start_repeated, d.acked_start_at = d.start_at, "              \
+    "TIMESTAMPDIFF(MICROSECOND, d.down_since, m.seen_at) DIV 1000 + m.clock_offset_ms, "                     \
+    "IF(d.acked_digest = d.edited_digest, '', d.edited_files), d.suspects_since, d.suspect_files, "          \
+    "d.suspect_paths, d.access_warning, d.old_program, d.pending_step, d.pending_for, d.answered_ips, "      \
+    "d.silent_ips, d.neighbours, d.ip_conflict "
+
+/* The column that follows MEMBER_DETAIL_COLUMNS_SQL. NULL: the schema lacks it, or the member has no row. */
+#define MEMBER_DETAIL_CONDITIONS_SQL                                                                         \
+    "(SELECT (SELECT conditions FROM galera_lease.member_detail p WHERE p.lease = m.lease AND "              \
+    "p.member = m.name) FROM (SELECT NULL AS conditions) absent)"
+
+/* Also false until the account has a privilege on the table. */
+#define MEMBER_DETAIL_EXISTS_SQL                                                                             \
+    "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' AND "              \
+    "table_name = 'member_detail' AND column_name = 'ip_conflict')"
+
+/* @first: where MEMBER_DETAIL_COLUMNS_SQL begins. @seen_ms: the age of the member's heartbeat. */
+void member_detail_decode(const struct table *table, size_t row, size_t first, uint64_t seen_ms,
+                          struct member_detail *ret);
+
+/*
+ * With START_NEVER the stored start stays: it may be that of an earlier run of the sidecar. @shared_ms: see
+ * database/sql/shared_time.h. Returns the length, or -E2BIG / -EINVAL.
+ */
+int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
+                            const char *sidecar, const struct member_detail *detail, uint64_t shared_ms);
+
+/* All conditions that the member has published, including pending_step of older versions. */
+void member_detail_conditions(const struct member_detail *detail, struct conditions *ret);
+bool member_detail_has(const struct member_detail *detail, enum condition_code code);
+
+/* Sorts and joins @items. A list that does not fit ends with a hash of the whole. */
+void member_setting_set(struct member_setting *setting, const char *items[], size_t count);
+
+/*
+ * The controller of a member with promote_command. Its identity (controller/pid_file.h) may be empty, and
+ * does not count as a difference. member_setting_identity() returns NULL for another kind of controller.
+ */
+void member_setting_set_scripts(struct member_setting *setting, const char *identity);
+const char *member_setting_identity(const struct member_setting *setting);
+
+/* Adds the member's floating IPs to @list (util/wordlist.h), without prefixes. A cut text lacks the last. */
+void member_detail_list_addresses(const struct member_detail *detail, char *list, size_t size);
+
+/* Has the member published @address as a floating IP, and surely does not withhold it? */
+bool member_detail_uses_address(const struct member_detail *detail, const char *address);
+
+/* One bit for each setting that both have published, and that differs. */
+unsigned member_detail_differences(const struct member_detail *a, const struct member_detail *b);
+
+const char *setting_name(enum setting setting); /* the option's name; "controller" stands for several */
+const char *start_result_name(enum start_result result); /* as in the schema */

@@ -1,0 +1,65 @@
+#include "database/sql/pulse.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "database/sql/rows.h"
+#include "database/sql/statement.h"
+#include "util/hash.h"
+
+#define STATUS(name) "MAX(IF(variable_name = '" name "', variable_value, NULL))"
+
+#define NO_WAIT "SET STATEMENT lock_wait_timeout = 0 FOR "
+
+static void add_insert(struct strbuf *s, const char *prefix, const char *lease, const char *rows)
+{
+    strbuf_add(s, "EXECUTE IMMEDIATE CONCAT('%sINSERT INTO galera_lease.', " PULSE_TABLE_SQL ", ' %s'); ",
+               prefix, lease, rows);
+}
+
+int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce)
+{
+    struct strbuf s;
+
+    if (!rows_name_ok(lease))
+        return -EINVAL;
+    strbuf_init(&s, buffer, size);
+    /* SELECT INTO, because a subquery would wait for the row lock of the hanging renewal. */
+    strbuf_add(
+        &s,
+        "BEGIN NOT ATOMIC DECLARE ours BOOLEAN; DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; "
+        "RESIGNAL; END; SELECT COUNT(*) INTO ours FROM galera_lease.lease WHERE name = '%s' AND mark <=> ",
+        lease);
+    if (nonce)
+        statement_add_nonce(&s, nonce);
+    else
+        strbuf_add(&s, "mark");
+    /* Without the CHECK, a sidecar that does not read pulses could take a marked row. */
+    strbuf_add(&s, " AND @@GLOBAL.check_constraint_checks; IF ours THEN START TRANSACTION; ");
+    if (nonce) {
+        add_insert(&s, "", lease, "VALUES (UNIX_TIMESTAMP(NOW(6)) * 1000000)");
+        add_insert(&s, "", lease, "VALUES (NULL)"); /* also rises if the wall clock went back */
+    } else {
+        /* Surveys and commands ask every endpoint. On a locked donor their threads would add up. */
+        add_insert(&s, NO_WAIT, lease, "SELECT NULL FROM DUAL WHERE FALSE");
+    }
+    strbuf_add(&s,
+               "ROLLBACK; END IF; SELECT ours, %s, %s, %s, %s FROM information_schema.global_status "
+               "WHERE variable_name IN ('wsrep_cluster_status', 'wsrep_gcomm_uuid', "
+               "'wsrep_cluster_conf_id', 'wsrep_cluster_size'); END",
+               STATUS("wsrep_cluster_status"), STATUS("wsrep_gcomm_uuid"), STATUS("wsrep_cluster_conf_id"),
+               STATUS("wsrep_cluster_size"));
+    return statement_end(&s);
+}
+
+struct pulse_answer pulse_decode(const struct table *table)
+{
+    uint64_t view, size;
+
+    if (!table || !table_equals(table, 0, 0, "1") || !table_equals(table, 0, 1, "Primary") ||
+        !table_text(table, 0, 2)[0] || !table_u64(table, 0, 3, &view) || !table_u64(table, 0, 4, &size) ||
+        size > UINT32_MAX)
+        return (struct pulse_answer){0};
+    return (struct pulse_answer){
+        .ok = true, .instance = hash_text(table_text(table, 0, 2)), .view = view, .size = (uint32_t)size};
+}

@@ -1,0 +1,180 @@
+#pragma once
+/*
+ * Converts between database rows and C values. Rows are untrusted: if one column is out of bounds, the whole
+ * row is malformed. Pure. Thread: any.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "database/sql/action.h"
+#include "database/sql/member_detail.h"
+#include "database/sql/table.h"
+#include "lease/core/lease.h"
+
+#define ROWS_ADDRESS_MAX 255
+#define ROWS_WORD_MAX    63
+#define ROWS_TEXT_MAX    255
+#define ROWS_DIGEST_MAX  1023
+
+/* A leader publishes this until its controller gives the first healthy answer. */
+#define ROWS_STARTING_TEXT "Its controller is starting."
+
+/* How a member's reason begins if its controller cannot start (R11). */
+#define ROWS_CANNOT_START_PREFIX "Its controller cannot start: "
+
+/* R31: true if the member m has a version that claims by UPDATE, not by write_lease. */
+#define ROWS_CLAIMS_BY_UPDATE_SQL "LEFT(m.sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.')"
+#define ROWS_BARRED_TEXT          "Its version of galera-lease cannot claim on the plain lease table."
+
+/* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
+bool rows_name_ok(const char *name);
+
+/* A free row has a zero nonce, and so has a member that has ended. */
+bool rows_nonce_is_zero(const struct lease_nonce *nonce);
+
+/* What this host has seen of a member's heartbeat (database/facts/sightings.h). */
+enum rows_pace {
+    ROWS_PACE_BY_AGE,  /* seen_ms says how long ago it changed */
+    ROWS_PACE_UNKNOWN, /* it was not watched for long enough */
+    ROWS_PACE_STOPPED, /* it has missed two heartbeats while it was watched */
+};
+
+/* The columns of statement_read_members() that follow those of the member's own row. */
+enum {
+    ROWS_MEMBER_COLUMNS = 17, /* the two columns for shared_time_update() come next */
+    ROWS_COLUMN_HOLD = ROWS_MEMBER_COLUMNS + 2,
+    ROWS_COLUMN_SCHEMA_BITS = ROWS_COLUMN_HOLD + 2,
+    ROWS_COLUMN_REASON_CODE, /* this and the rest: only with STATEMENT_HAS_DETAILS */
+    ROWS_COLUMN_HELD_LAST,
+    ROWS_COLUMN_BARRED,
+    ROWS_COLUMN_DETAIL,
+};
+
+/* The reasons in why_not that readers act on. */
+enum rows_reason {
+    ROWS_REASON_UNPUBLISHED, /* rows_member_reason() never returns this */
+    ROWS_REASON_OTHER,
+    ROWS_REASON_LEADS,
+    ROWS_REASON_UNPROVEN,        /* it leads, and its controller was not checked yet */
+    ROWS_REASON_STARTING,        /* it leads, and its controller has given only bad answers */
+    ROWS_REASON_UNSTOPPED,       /* its stop has failed, or is over its time limit */
+    ROWS_REASON_HELD,            /* a normal follower */
+    ROWS_REASON_WAITS,           /* a follower that waits for a silent holder */
+    ROWS_REASON_BACKOFF,         /* it backs off, as after a failed start or a step-down (R9, R11) */
+    ROWS_REASON_NEVER_LEADS,     /* its configured priority is 0 */
+    ROWS_REASON_CANNOT_START,    /* R11: its controller cannot start */
+    ROWS_REASON_SYNC_BLOCKED,    /* R18: it could not apply the synced files */
+    ROWS_REASON_NO_SYNC,         /* R18: it lacks the option sync */
+    ROWS_REASON_UPGRADING,       /* R25: it holds the lease, and waits for a package */
+    ROWS_REASON_UPGRADE_OVERDUE, /* ... for longer than start_timeout */
+    ROWS_REASON_TRACKED_DOWN,    /* R26: it leads, although a tracked unit is down */
+    ROWS_REASON_WATCHES,         /* R4.3: it must watch a free row first. rows_member_reason() returns HELD */
+    ROWS_REASON_CANNOT_CLAIM,    /* R36: its rehearsal has failed on all its nodes */
+    ROWS_REASON_OTHER_LEASE,     /* R26.7: it could lead if another lease came to its host */
+    ROWS_REASONS
+};
+
+struct rows_hold {
+    char until[ROWS_WORD_MAX + 1], reason[ROWS_TEXT_MAX + 1]; /* empty: there is no hold */
+};
+
+/* What a member publishes about itself. Texts are sanitised when decoded and cut when written. */
+struct rows_member {
+    struct lease_member member; /* member.drifted: `drift` is not empty */
+    char address[ROWS_ADDRESS_MAX + 1];
+    uint16_t port;                   /* the controller's port */
+    uint16_t http_port;              /* 0: none */
+    char role[ROWS_WORD_MAX + 1];    /* lease_role_name() */
+    char why_not[ROWS_TEXT_MAX + 1]; /* why it is not the leader; a leader: empty, or ROWS_STARTING_TEXT */
+    char version[ROWS_WORD_MAX + 1]; /* the controller's version */
+    char sidecar[ROWS_WORD_MAX + 1]; /* the sidecar's version */
+    char drift[ROWS_TEXT_MAX + 1];   /* which of its files differ from the last leader's; empty: none known */
+    char seen_at[ROWS_WORD_MAX + 1]; /* the last heartbeat, by its node's wall clock; display only */
+    uint64_t seen_ms; /* age of seen_at, corrected by database/facts/sightings.h; display only */
+    enum rows_pace pace;
+    bool has_pulse_column; /* member.pulses_at exists, and we can read the pulse */
+    bool has_ready_column; /* member.ready_at and clock_offset_ms exist */
+    bool has_takeover;     /* false: it could not take over, or its version does not say */
+    uint64_t takeover_ms;  /* see lease_takeover_ns() */
+
+    enum rows_reason reason; /* read it with rows_member_reason() */
+    struct member_detail detail;
+    bool cut_off;     /* a service network answers another member, but not this one (R27) */
+    bool barred;      /* its version cannot claim on a lease table without triggers */
+    bool held_last;   /* it is the current or last holder; known only with details */
+    unsigned differs; /* settings that differ from that holder's: a bit for each enum setting */
+    char difference[2 * ROWS_WORD_MAX]; /* `differs` as a sentence; empty: none */
+};
+
+static inline bool rows_member_has_role(const struct rows_member *member, const char *role)
+{
+    return strcmp(member->role, role) == 0;
+}
+
+/* The controller that stopped, and the next one that served. */
+struct rows_outage {
+    const char *from, *to; /* the names of their members */
+    uint64_t from_epoch, to_epoch;
+};
+
+struct rows_request {
+    uint64_t id;
+    enum action action;
+    enum action_origin origin;       /* an origin that a later version adds counts as ORIGIN_OPERATOR */
+    char target[LEASE_NAME_MAX + 1]; /* for a switchover */
+    uint64_t epoch;                  /* the epoch that the request applies to */
+    char who[ROWS_WORD_MAX + 1];
+    char reason[ROWS_TEXT_MAX + 1];
+    uint32_t hold_ms; /* duration of a hold, counted from the claim */
+    uint64_t age_ms;  /* by the answering node's wall clock */
+};
+
+/* Versions up to 0.3.0 publish no code. Then the sentence in why_not decides. */
+enum rows_reason rows_member_reason(const struct rows_member *member);
+
+/* Why the member's claim would fail, as a sentence (R36). NULL unless its rehearsal fails on all nodes. */
+const char *rows_member_claim_failure(const struct rows_member *member, char *buf, size_t size);
+
+/* The member_setting_identity() of the last holder, else of any member, else "". */
+const char *rows_controller_identity(const struct rows_member *members, size_t count);
+const char *rows_reason_code(enum rows_reason reason); /* as in member.reason_code */
+
+/*
+ * True if the member has ended or missed a few heartbeats. For displays and refusals, never for the lease.
+ * @ttl_ms: the configured ttl; 0: unknown. The row's ttl is used if shorter (a hold makes it longer).
+ */
+bool rows_member_silent(const struct rows_member *member, uint64_t ttl_ms, const struct lease_row *row);
+/* Heartbeat age after which a member counts as not seen. */
+uint64_t rows_silence_ms(uint64_t ttl_ms, const struct lease_row *row);
+
+/* Decoders. On false the output is unchanged. The column order is as in statement.h. */
+bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row);
+bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member);
+bool rows_request_decode(const struct table *table, size_t row, struct rows_request *ret_request);
+
+/* Decodes up to @max members, and compares them with the last holder. One bad row does not hide the others.
+ */
+size_t rows_members_decode(const struct table *table, struct rows_member *ret_members, size_t max);
+
+/* May the next read of the members use STATEMENT_HAS_DETAILS? */
+bool rows_members_have_details(const struct table *table);
+
+/* Has a read of the members found the columns request_origin and last_push in the table event? */
+bool rows_events_have_codes(const struct table *table);
+
+/* @column has hold_until, and the next one hold_reason. */
+void rows_hold_decode(const struct table *table, size_t column, struct rows_hold *ret);
+
+/* Does this read of the lease come from a schema with all the columns that it reads? */
+bool rows_lease_has_all_columns(const struct table *table);
+
+#define ROWS_MALFORMED_TEXT "the row is malformed: edited by hand, or written by another program"
+
+const char *rows_state_name(enum lease_row_state state); /* as in the schema */
+
+/* Is the lease stopped or retired? */
+static inline bool rows_lease_is_barred(const struct lease_row *row)
+{
+    return row->stopped || row->retired;
+}

@@ -1,0 +1,47 @@
+#pragma once
+/*
+ * The shared time makes stamps from different wall clocks comparable: a row's stamp plus its clock_offset_ms
+ * is on that time. With equal clocks, the offsets are a few milliseconds.
+ *
+ * Each sidecar keeps the shared time on its monotonic clock, so a step of a wall clock or a move to another
+ * node does not change it. It begins with its node's time, and moves forward to any heartbeat from its
+ * future. So all members agree to within one heartbeat.
+ *
+ * The view shared_clock gives the shared time on the node that answers. This serves the views and
+ * warnings, never the lease. Pure. Thread: any.
+ */
+#include <stdint.h>
+
+#include "database/sql/table.h"
+
+/* A stamp of the current row of member or event, on the shared time. */
+#define SHARED_TIME_OF(stamp) stamp " + INTERVAL COALESCE(clock_offset_ms, 0) * 1000 MICROSECOND"
+
+/* A subquery for every schema revision: if its table lacks clock_offset_ms, the outer 0 is used. */
+#define SHARED_TIME_QUERY(value, from)                                                                       \
+    "(SELECT (SELECT " value " FROM " from ") FROM (SELECT 0 AS clock_offset_ms) absent)"
+
+#define SHARED_TIME_NEWEST_WHERE(condition)                                                                  \
+    SHARED_TIME_QUERY("MAX(" SHARED_TIME_OF("seen_at") ")", "galera_lease.member WHERE " condition)
+
+/* The newest heartbeat of all leases. One that was edited by hand must not lead us to the end of DATETIME. */
+#define SHARED_TIME_NEWEST_SQL SHARED_TIME_NEWEST_WHERE("seen_at < UTC_TIMESTAMP() + INTERVAL 100 YEAR")
+
+/* The shared time now, from the members of a lease. Takes the name of the lease twice. */
+#define SHARED_TIME_LEASE_SQL SHARED_TIME_NEWEST_WHERE("lease = '%s'")
+#define SHARED_TIME_NOW_SQL                                                                                  \
+    "COALESCE(" SHARED_TIME_LEASE_SQL " + INTERVAL "                                                         \
+    "(SELECT MIN(seen_s) FROM galera_lease.controllers WHERE lease = '%s') SECOND, UTC_TIMESTAMP(3))"
+
+#define SHARED_TIME_MS(time_sql) "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', " time_sql ") DIV 1000"
+
+struct shared_time {
+    uint64_t shared_ms; /* since 1970; 0: not known yet */
+    uint64_t boot_ms;   /* when shared_ms was taken, on CLOCK_BOOTTIME */
+};
+
+/* 0: not known yet. */
+uint64_t shared_time_now_ms(const struct shared_time *time, uint64_t boot_ms);
+
+/* @column has the node's time, and the next one the newest heartbeat. */
+void shared_time_update(struct shared_time *time, const struct table *table, size_t column, uint64_t boot_ms);

@@ -1,0 +1,148 @@
+#pragma once
+/*
+ * The sidecar's statements on the lease, the members, the requests and the history, built into bounded
+ * buffers. Text protocol on purpose: prepared
+ * statements needed a server fix (10.11.11). Values are numbers, hex, checked names, or quoted.
+ *
+ * All builders return the length, or -E2BIG / -EINVAL. Pure. Thread: any.
+ */
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "database/sql/dialect.h"
+#include "lease/core/lease.h"
+#include "util/strbuf.h"
+
+#define STATEMENT_HANDOVERS_MAX 5
+#define STATEMENT_HISTORY_MAX   40
+#define STATEMENT_ALARMS_MAX    20
+
+struct statement_heartbeat {
+    uint64_t heartbeat; /* +1 each time */
+    uint64_t epoch_seen;
+    uint32_t priority;
+    uint16_t port;
+    uint16_t http_port;
+    bool take_over;        /* true: overwrite the row even if another incarnation wrote it (R10) */
+    bool ended;            /* the last heartbeat: marks the sidecar as ended */
+    bool reads_pulse;      /* set by the client, if it can read the pulse */
+    bool has_ready_column; /* set by the client */
+    uint64_t shared_ms;    /* set by the client (database/sql/shared_time.h); 0: unknown */
+    uint64_t takeover_ns;  /* see lease_takeover_ns() */
+    const char *address;   /* NULL is written as "", also for the texts below */
+    const char *role;
+    const char *why_not;
+    const char *reason_code; /* NULL: the schema lacks the column */
+    const char *version;
+    const char *sidecar;
+    const char *digest;
+};
+
+struct statement_event {
+    uint64_t number;         /* 1, 2, ... in this run of the sidecar; prevents duplicates on a retry */
+    uint64_t at_ms;          /* wall time of the event; after an outage it is written much later */
+    int64_t clock_offset_ms; /* set by the client (database/sql/shared_time.h) */
+    uint64_t epoch;
+    const char *member; /* NULL: the event is about this member */
+    const char *what;   /* short word: "acquired", "released", "fenced" ... */
+    const char *reason;
+    bool alarm;                             /* stays open until an operator acknowledges it */
+    uint64_t files_age_ms;                  /* 0: none. Needs revision 13 */
+    const char *request_origin, *last_push; /* constant words; NULL: none. They need revision 19 */
+};
+
+/* What a member has not stored, and why: a row of file_member. */
+struct statement_sync_report {
+    unsigned preference;
+    uint64_t epoch, number;
+    bool unstored;
+    uint64_t unstored_ms;
+    const char *problem, *remedy;
+};
+
+/*
+ * Adds @text quoted and escaped, cut to @max bytes at a character boundary. Unprintable bytes become '?';
+ * NULL becomes ''. The session needs an ASCII-transparent character set, and NO_BACKSLASH_ESCAPES off. We set
+ * both when we connect.
+ */
+void statement_add_quoted(struct strbuf *statement, const char *text, size_t max);
+void statement_add_nonce(struct strbuf *statement, const struct lease_nonce *nonce);
+int statement_end(const struct strbuf *statement);
+
+/* Builds a whole statement. */
+int statement_vformat(char *buffer, size_t size, const char *format, va_list args)
+    __attribute__((format(printf, 3, 0)));
+int statement_format(char *buffer, size_t size, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* The lease row, for rows_lease_decode(). @has_columns: pulse (R15) and stop (R16) columns surely exist. */
+int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns);
+
+enum statement_flag {
+    STATEMENT_REPLICATED = 1, /* change nothing if Galera would not replicate the write (replication.h) */
+    STATEMENT_UNMARK = 2,     /* clear the mark for pulses (R15); an older schema has no such column */
+    STATEMENT_UNBARRED = 4,   /* change nothing if the lease is stopped or reviving (R16) */
+    STATEMENT_CALL = 8,       /* call write_lease, whose result says whether the row has changed */
+    STATEMENT_NO_ROW = 16,    /* only test that the account may send the UPDATE */
+};
+
+/*
+ * One conditional write that commits by itself (R2). Returns -EINVAL if @wanted may not follow @expected: the
+ * counter must rise by one, the epoch must not fall (bump: must rise), and the nonce must fit @kind.
+ * @hold_reason: the reason shown for a hold; NULL: keep the stored reason.
+ */
+int statement_write_lease(char *buffer, size_t size, const char *lease, enum lease_write kind,
+                          const struct lease_version *expected, const struct lease_row *wanted,
+                          const char *hold_reason, unsigned flags);
+
+/* The statements of a rehearsal (R36). None changes a row for good. */
+enum statement_rehearsal {
+    REHEARSE_UPDATE, /* may the account renew? */
+    REHEARSE_CALL,   /* the claim of a scratch lease; before revision 20 it matches no row */
+    REHEARSE_FORM,   /* reads a column that a lease table with triggers lacks */
+};
+
+int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,
+                       const char *member, bool marks);
+
+/* What the schema is known to have. With no flag, the statement fits every revision, and detects these. */
+enum statement_schema {
+    STATEMENT_HAS_PULSE = 1,
+    STATEMENT_HAS_READY = 2,
+    STATEMENT_HAS_DETAILS = 4,
+    STATEMENT_FIND_EVENT_CODES = 8, /* see rows_events_have_codes() */
+    STATEMENT_HAS_CONDITIONS = 16,
+};
+
+int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, unsigned schema);
+/* Selects the requests without an outcome that @member has claimed; "": the unclaimed requests. */
+int statement_read_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit);
+/* A condition for a SELECT: is there a request that no member has claimed? */
+int statement_has_requests(char *buffer, size_t size, const char *lease);
+int statement_claim_request(char *buffer, size_t size, const char *lease, uint64_t request,
+                            const char *member);
+int statement_finish_request(char *buffer, size_t size, const char *lease, uint64_t request,
+                             const char *member, const char *outcome);
+/* Sets @outcome for all @requests that have none yet. */
+int statement_abandon_requests(char *buffer, size_t size, const char *lease, const uint64_t *requests,
+                               size_t count, const char *member, const char *outcome);
+int statement_write_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
+                              const struct lease_nonce *incarnation,
+                              const struct statement_heartbeat *heartbeat);
+int statement_insert_event(char *buffer, size_t size, const char *lease, const char *member,
+                           const struct lease_nonce *incarnation, const struct statement_event *event);
+/* Deletes a limited number of events that are older than @days. */
+int statement_prune_events(char *buffer, size_t size, enum server server, const char *lease, uint32_t days);
+/*
+ * Selects the history for display, unordered. Columns: kind, at, member, epoch, what, reason, who, alarm,
+ * number, origin. The kinds are:
+ * - lease: one row with the time acquired, holder, epoch, state, hold reason, and the hold's end in "who"
+ * - alarm: the newest open alarms
+ * - event: the newest history entries
+ */
+int statement_read_history(char *buffer, size_t size, const char *lease);
+
+int statement_report_sync(char *buffer, size_t size, const char *lease, const char *member,
+                          const struct statement_sync_report *report);

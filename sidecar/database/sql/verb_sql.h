@@ -1,0 +1,106 @@
+#pragma once
+/* The statements of the verbs, as formats. Each %s is a checked name, unless a comment says otherwise. */
+#include <inttypes.h>
+
+#include "database/sql/action.h"
+#include "database/sql/pulse.h"
+#include "database/sql/shared_time.h"
+
+/* ---- list, history and check ---- */
+
+#define OPEN_ALARMS_SQL                                                                                      \
+    "SELECT at, member, what, reason, epoch FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND "   \
+    "acked_at IS NULL ORDER BY at LIMIT %d"
+
+#define STOP_SQL                                                                                             \
+    "SELECT stopped_at, stopped_by, stop_reason, retired_at FROM galera_lease.stops WHERE lease = '%s'"
+
+#define NTH_EVENT_TIME_SQL                                                                                   \
+    "SELECT at FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT 1 OFFSET %d"
+
+#define HISTORY_FROM_SQL " AND at >= '%s'"
+
+/* The second %s is empty, or HISTORY_FROM_SQL. Older schemas lack the last columns. */
+#define HISTORY_SQL                                                                                          \
+    "SELECT * FROM (SELECT * FROM galera_lease.history WHERE lease = "                                       \
+    "'%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64                                                    \
+    " SECOND%s ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number"
+
+/* Constant names keep the server from opening other tables. There is a pulse table for each lease. */
+#define WHERE_OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%%'"
+
+#define TABLES_SQL                                                                                           \
+    "SELECT table_name, engine, table_name IN (SELECT table_name FROM "                                      \
+    "information_schema.statistics " WHERE_OUR_TABLES                                                        \
+    " AND index_name = 'PRIMARY') FROM information_schema.tables " WHERE_OUR_TABLES                          \
+    " AND table_type = 'BASE TABLE'"
+
+#define HOLDER_ROW_SQL "galera_lease.member WHERE lease = l.name AND name = l.holder"
+#define RENEWED_AT_SQL                                                                                       \
+    "COALESCE(" SHARED_TIME_QUERY(SHARED_TIME_OF("l.renewed_at"),                                            \
+                                  HOLDER_ROW_SQL) ", l.renewed_at, l.created_at)"
+
+/* The milliseconds since the last renewal, and the hold. */
+#define RENEWAL_SQL                                                                                          \
+    "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, " RENEWED_AT_SQL ", " SHARED_TIME_NOW_SQL                 \
+    ") DIV 1000), hold_until, hold_reason FROM galera_lease.lease_and_epoch l WHERE name = '%s'"
+
+#define PULSE_SQL "SELECT " PULSE_READ_SQL
+
+/* ---- stop, release and init ---- */
+
+#define STOP_OUTCOME_SQL                                                                                     \
+    "SELECT r.outcome FROM galera_lease.request r JOIN galera_lease.lease l ON l.name = r.lease WHERE "      \
+    "l.name = '%s' AND r.epoch = l.epoch AND r.claimed_by <> '' AND " ACTION_ORIGIN_SQL                      \
+    " = 'stop' ORDER BY r.id DESC LIMIT 1"
+
+/* Arguments: the lease, and the first epoch. */
+#define FORCED_STOPS_SQL                                                                                     \
+    "SELECT member, reason FROM galera_lease.event WHERE lease = '%s' AND what = 'forced-stop' "             \
+    "AND epoch >= %llu ORDER BY epoch LIMIT 256"
+
+#define DAMAGED_LEASE_SQL                                                                                    \
+    "SELECT l.epoch, l.counter, COALESCE((SELECT m.name FROM galera_lease.member m WHERE m.lease = l.name "  \
+    "AND m.role IN ('leader', 'promoting') ORDER BY m.seen_at DESC LIMIT 1), l.holder) "                     \
+    "FROM galera_lease.lease l JOIN galera_lease.damaged_leases d ON d.lease = l.name WHERE l.name = '%s'"
+
+/*
+ * A restore creates the tables again, so they are newer than the last write of the row. A state transfer does
+ * that, too, as does DDL on all three, and a clock can be wrong: an idle lease then gets a needlessly raised
+ * epoch and an alarm. A retired lease keeps its epoch, because its controller runs, and the guard would
+ * refuse it from then on.
+ */
+#define RESTORED_LEASE_SQL                                                                                   \
+    "SELECT COALESCE(e.epoch, l.epoch), l.counter, l.state <> 'free', "                                      \
+    "(l.retired_at IS NULL AND e.epoch <= l.epoch AND l.renewed_at < "                                       \
+    "CONVERT_TZ((SELECT MIN(create_time) FROM information_schema.tables WHERE table_schema = "               \
+    "'galera_lease' AND table_name IN ('lease', 'epoch', 'guard')), @@time_zone, '+00:00')) IS TRUE, "       \
+    "GREATEST(0, TIMESTAMPDIFF(SECOND, COALESCE(l.renewed_at, l.created_at), UTC_TIMESTAMP())), "            \
+    "GREATEST(0, TIMESTAMPDIFF(SECOND, l.created_at, UTC_TIMESTAMP())) "                                     \
+    "FROM galera_lease.lease l LEFT JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = '%s' "       \
+    "ORDER BY e.epoch DESC LIMIT 1"
+
+#define RAISE_EPOCH_SQL "CALL galera_lease.raise_epoch('%s', %" PRIu64 ")"
+#define RAISE_EPOCH_OLD_SQL                                                                                  \
+    "UPDATE galera_lease.epoch SET epoch = %" PRIu64 " WHERE name = '%s' AND epoch < %" PRIu64
+
+/* ---- enable and disable ---- */
+
+#define HOLDER_SQL(columns)                                                                                  \
+    "SELECT state <> 'free' OR nonce <> UNHEX(REPEAT('0', 32)), holder" columns                              \
+    " FROM galera_lease.lease WHERE name = '%s'"
+
+#define HOLDER_AND_STOP_SQL HOLDER_SQL(", stopped_at IS NOT NULL, retired_at IS NOT NULL, retired_by")
+
+#define RETIRE_SQL "CALL galera_lease.retire('%s', '%s')"
+
+#define REVIVE_FOR_ALL_SQL "CALL galera_lease.revive('%s', NULL)"
+
+#define REVIVE_FOR_MEMBER_SQL "CALL galera_lease.revive('%s', '%s')"
+
+#define NEWEST_MEMBER_ADDRESS_SQL                                                                            \
+    "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1"
+
+/* The protected tables of the lease %s. */
+#define LEASE_WRITERS_SQL  "SELECT 1 FROM galera_lease.writer WHERE lease = '%s' LIMIT 1"
+#define UNACKED_TABLES_SQL "CALL galera_lease.count_unacked_tables('%s')"

@@ -1,0 +1,89 @@
+/* The deadline of our lease (R1), and the guardian that enforces it (R5). */
+#include "lease/core/internal.h"
+
+uint64_t deadline_demote_fast_ns(const struct lease *l)
+{
+    return sub_ns(l->deadline_ns, lease_timing_demote_lead_ns(&l->config.timing));
+}
+
+bool deadline_demote_due(const struct lease *l)
+{
+    return l->deadline_ns == 0 || l->now.fast_ns >= deadline_demote_fast_ns(l);
+}
+
+/* R12: only a hold lasts longer than a whole ttl from now. */
+bool deadline_outlasts_ttl(const struct lease *l)
+{
+    return l->deadline_ns > from_now(l, l->config.timing.ttl_ns);
+}
+
+/*
+ * R5: without a guardian, nothing fences if the sidecar fails. A dead guardian is restarted. The deadline
+ * counts as unenforced if the restart takes K+M, or if the guardian dies again.
+ */
+uint64_t deadline_unenforced_fast_ns(const struct lease *l)
+{
+    return add_ns(l->guardian.died_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
+}
+
+bool deadline_unenforced(const struct lease *l)
+{
+    return l->guardian.deaths >= GUARDIAN_DEATHS_MAX ||
+           (!l->guardian.up && l->now.fast_ns >= deadline_unenforced_fast_ns(l));
+}
+
+void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
+                  const struct lease_nonce *nonce)
+{
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_ARM);
+
+    c->guardian.epoch = epoch;
+    c->guardian.deadline_ns = l->deadline_ns;
+    c->guardian.nonce = *nonce;
+    l->guardian.armed = true;
+    l->guardian.epoch = epoch;
+}
+
+void deadline_disarm(struct lease *l, struct lease_commands *out)
+{
+    if (l->guardian.armed) {
+        l->guardian.armed = false;
+        lease_emit(out, LEASE_COMMAND_DISARM)->guardian.epoch = l->guardian.epoch;
+    }
+}
+
+static void emit_extend(struct lease *l, struct lease_commands *out)
+{
+    struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
+
+    c->guardian.epoch = l->guardian.epoch;
+    c->guardian.deadline_ns = l->deadline_ns;
+}
+
+void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until_ns)
+{
+    if (l->deadline_ns == 0 || until_ns >= l->deadline_ns)
+        return;
+    l->deadline_ns = until_ns;
+    if (l->guardian.armed)
+        emit_extend(l, out);
+}
+
+/*
+ * Not every renewal is saved. The stored deadline is then a little early, so a restarted sidecar has a little
+ * less time to resume (R7).
+ */
+static bool disk_lags(const struct lease *l)
+{
+    return sub_ns(l->deadline_ns, l->disk.deadline_ns) >= lease_timing_heartbeat_ns(&l->config.timing);
+}
+
+/* Gives a new deadline to the guardian and the disk. */
+void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save)
+{
+    if (l->guardian.armed && !l->guardian.fencing)
+        emit_extend(l, out);
+    /* Do not save a deadline after it was erased: a release may be on its way. */
+    if (!l->disk.deadline_erased && l->save.id == 0 && (must_save || disk_lags(l)))
+        send_save(l, out, SAVE_LAZY);
+}

@@ -1,0 +1,62 @@
+/* What must hold after every step, whatever happened. Safety asserts stay on in release builds. */
+#include "lease/core/internal.h"
+
+static void check_promoting_or_leader(const struct lease *l)
+{
+    bool acting = l->role == LEASE_PROMOTING || l->role == LEASE_LEADER;
+
+    if (!acting)
+        return;
+    lease_assert(l->holding && l->guardian.armed && !l->controller.stopped);
+    lease_assert(l->own.epoch != 0 && l->guardian.epoch == l->own.epoch);
+    lease_assert(l->now.fast_ns < deadline_demote_fast_ns(l)); /* R5.1: the stop begins in time */
+    lease_assert(l->disk.epoch >= l->own.epoch);               /* R8: the epoch is saved before the promote */
+}
+
+static void check_holding_and_stop(const struct lease *l)
+{
+    if (l->role == LEASE_FOLLOWER)
+        lease_assert(l->controller.stopped && !l->holding && l->stop.phase == LEASE_STOP_NONE);
+    if (!l->holding) /* R15: only a holder pulses */
+        lease_assert(!l->probe.pulse && l->roster.endpoints == 0);
+    if (l->stop.phase == LEASE_STOP_CONFIRMED)
+        lease_assert(l->controller.stopped);
+    if (!l->controller.stopped && l->started && l->role == LEASE_DEMOTING)
+        lease_assert(l->stop.phase != LEASE_STOP_NONE);
+}
+
+static void check_write(const struct lease *l, const struct lease_command *c)
+{
+    if (c->write.kind == LEASE_WRITE_RELEASE)
+        lease_assert(l->controller.stopped && l->disk.deadline_erased); /* R6.1, R7.5: stop and erase first */
+    if (c->write.kind == LEASE_WRITE_ACQUIRE)
+        lease_assert(!watch_barred(l)); /* R16: no claim on a blocked lease */
+    lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
+                 c->write.wanted.version.epoch >= c->write.expected.epoch);
+}
+
+static void check_commands(const struct lease *l, const struct lease_commands *out)
+{
+    for (size_t i = 0; i < out->count; i++) {
+        const struct lease_command *c = &out->list[i];
+
+        if (c->type == LEASE_COMMAND_WRITE)
+            check_write(l, c);
+        if (c->type == LEASE_COMMAND_HOOK && c->hook.hook == LEASE_HOOK_PROMOTE)
+            lease_assert(l->role == LEASE_PROMOTING);
+        if (c->type == LEASE_COMMAND_EXIT)
+            lease_assert((l->controller.stopped || !l->stop.required) && !l->holding);
+    }
+}
+
+void invariant_check(const struct lease *l, const struct lease_commands *out)
+{
+    struct lease_now wake = lease_next_wakeup(l);
+
+    check_promoting_or_leader(l);
+    check_holding_and_stop(l);
+    check_commands(l, out);
+    lease_assert(wake.fast_ns > l->now.fast_ns && wake.slow_ns > l->now.slow_ns); /* no busy loop */
+    if (l->holding && l->deadline_ns != 0) /* R1: the deadline is at most the last written ttl away */
+        lease_assert(l->deadline_ns <= from_now(l, l->writes.ttl_ns));
+}

@@ -1,0 +1,149 @@
+/* While its renewal hangs, a holder extends its deadline by rounds of pulses (R15). */
+#include "lease/core/internal.h"
+
+/* When the renewal becomes overdue: 0.2 ttl after the last confirmed write, with the default times. */
+static uint64_t renewal_overdue_fast_ns(const struct lease *l)
+{
+    const struct lease_timing *t = &l->config.timing;
+
+    return add_ns(l->stall.confirmed_fast_ns,
+                  t->renew_ns + min_u64(t->ttl_ns * 3 / 20, lease_timing_silence_ns(t) / 4));
+}
+
+static bool stall_timed_out(const struct lease *l)
+{
+    return l->now.fast_ns >= add_ns(l->stall.confirmed_fast_ns, l->config.settings.stall_timeout_ns);
+}
+
+/*
+ * R18.12: if the lease ran out before the last push, a claim could overtake that push after the stall. R25: a
+ * package's migration may be the cause of the stall.
+ */
+static bool needs_lease(const struct lease *l)
+{
+    return !l->controller.stopped || sync_flush_pending(l) || lease_awaits_package(l);
+}
+
+/* After the demote point a claim may be on its way, which no pulse can stop. */
+static bool may_pulse(const struct lease *l)
+{
+    return l->roster.endpoints != 0 && needs_lease(l) && !stall_timed_out(l) && !deadline_demote_due(l);
+}
+
+/* LEASE_NEVER: no round is planned. */
+uint64_t stall_next_round_fast_ns(const struct lease *l)
+{
+    return may_pulse(l) ? max_u64(renewal_overdue_fast_ns(l), l->stall.next_round_fast_ns) : LEASE_NEVER;
+}
+
+/* The stall may block the controller too. Its budgets grow by the stall's length, at most a ttl ahead. */
+static void pause_budgets(struct lease *l)
+{
+    uint64_t length_ns = l->now.fast_ns - l->stall.confirmed_fast_ns;
+    uint64_t until_ns = min_u64(from_now(l, length_ns), l->stall.deadline_ns);
+    uint64_t pause_ns = sub_ns(until_ns, max_u64(l->stall.grace_until_fast_ns, l->now.fast_ns));
+
+    l->stall.grace_until_fast_ns = max_u64(l->stall.grace_until_fast_ns, until_ns);
+    if (l->role == LEASE_PROMOTING)
+        l->hook.until_fast_ns = add_ns(l->hook.until_fast_ns, pause_ns);
+    if (l->role == LEASE_LEADER && l->startup.active)
+        l->stall.start_pause_ns += pause_ns;
+    sync_pause_flush(l, pause_ns);
+}
+
+/*
+ * All nodes have pulsed. The deadline uses the configured ttl, not the row's: the ttl of a hold may have been
+ * shortened meanwhile.
+ */
+static void apply_good_round(struct lease *l, struct lease_commands *out)
+{
+    uint64_t ttl_ns = l->config.timing.ttl_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS;
+    uint64_t until_ns = add_ns(l->probe.sent_fast_ns, lease_timing_valid_ns(ttl_ns));
+
+    l->stall.deadline_ns = until_ns;
+    pause_budgets(l);
+    if (until_ns > l->deadline_ns) {
+        l->deadline_ns = until_ns;
+        deadline_publish(l, out, false);
+    }
+    if (l->stall.since_fast_ns == 0 && l->now.fast_ns >= renewal_overdue_fast_ns(l)) {
+        l->stall.since_fast_ns = l->stall.confirmed_fast_ns;
+        lease_emit_note(l, out, LEASE_NOTE_STALLED, LEASE_REASON_NONE);
+    }
+}
+
+/* Compares the view, to notice a new node, and the instance, because view ids repeat after a restart. */
+void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+{
+    bool good = e->probe.ok && e->probe.view == l->roster.view &&
+                e->probe.instance == l->roster.instance[e->probe.endpoint];
+
+    if (good && l->probe.waiting != 0)
+        return; /* a challenger may watch the node that has not answered */
+    if (good && may_pulse(l))
+        apply_good_round(l, out);
+    l->probe = (struct lease_probe){0};
+}
+
+void stall_apply_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op)
+{
+    roster_apply_confirmed_write(l, op);
+    l->stall.confirmed_fast_ns = op->sent_fast_ns;
+    l->stall.timeout_noted = false;
+    if (l->stall.since_fast_ns != 0 && l->now.fast_ns < renewal_overdue_fast_ns(l)) {
+        l->stall.since_fast_ns = 0;
+        lease_emit_note(l, out, LEASE_NOTE_STALL_ENDED, LEASE_REASON_NONE);
+    }
+}
+
+/* Sends the round or the survey that is due. A round replaces a running survey. */
+void stall_drive_probes(struct lease *l, struct lease_commands *out)
+{
+    if (l->stall.since_fast_ns != 0 && stall_timed_out(l) && !l->stall.timeout_noted &&
+        !l->controller.stopped) {
+        l->stall.timeout_noted = true;
+        lease_emit_note(l, out, LEASE_NOTE_STALL_TIMEOUT, LEASE_REASON_NONE);
+    }
+    if (!may_pulse(l) || l->now.fast_ns < renewal_overdue_fast_ns(l)) {
+        roster_drive_survey(l, out);
+    } else if (!l->probe.pulse && l->now.fast_ns >= stall_next_round_fast_ns(l)) {
+        l->stall.next_round_fast_ns = from_now(l, l->config.timing.renew_ns);
+        roster_send_probe(l, out, l->roster.endpoints, true);
+    }
+}
+
+/* While true, new failed checks do not count. Earlier failures stay, or short stalls could hide a hang. */
+bool stall_in_grace(const struct lease *l)
+{
+    return l->now.fast_ns < l->stall.grace_until_fast_ns;
+}
+
+/*
+ * A renewal hangs, and the first round of pulses will soon show why. Until then, controller failures are put
+ * off.
+ */
+bool stall_suspected(const struct lease *l)
+{
+    const struct lease_timing *t = &l->config.timing;
+
+    return may_pulse(l) && l->writes.renewal_sent_fast_ns > l->stall.confirmed_fast_ns &&
+           l->now.fast_ns < add_ns(renewal_overdue_fast_ns(l), t->renew_ns);
+}
+
+bool lease_stalled(const struct lease *l)
+{
+    const struct lease_timing *t = &l->config.timing;
+    uint64_t last_good_ns = sub_ns(l->stall.deadline_ns, lease_timing_valid_ns(t->ttl_ns));
+
+    if (!l->holding)
+        return watch_pulse_seen_recently(l);
+    return l->stall.since_fast_ns != 0 && may_pulse(l) &&
+           l->now.fast_ns <= add_ns(last_good_ns, t->renew_ns + t->ttl_ns / 5);
+}
+
+uint64_t lease_stall_ns(const struct lease *l)
+{
+    if (!lease_stalled(l))
+        return 0;
+    return l->holding ? l->now.fast_ns - l->stall.since_fast_ns : l->now.slow_ns - l->watch.since_slow_ns;
+}

@@ -1,0 +1,375 @@
+#pragma once
+/* The state of the core. The shell may read it, and only the core changes it. lease.h is the contract. */
+#include "lease/core/message.h"
+#include "lease/core/timing.h"
+
+struct lease_config {
+    char member[LEASE_NAME_MAX + 1];
+    struct lease_nonce incarnation; /* id of this sidecar start (R10); zero: no name check */
+    struct lease_timing timing;
+    struct lease_settings settings;
+    bool prechecked;         /* this member leads only after the shell has reported it fit */
+    uint32_t endpoint_count; /* how many endpoints can be probed; at most LEASE_ENDPOINTS_MAX */
+};
+
+struct lease_peer {
+    struct lease_member member;
+    uint64_t heartbeat_slow_ns; /* when its heartbeat last changed; 0: no change was seen */
+    bool had_turn;              /* it has held the lease since our last failed start (R11.10) */
+};
+
+/* A statement under way; one at a time. */
+struct lease_op {
+    uint32_t id; /* 0: none */
+    bool is_write;
+    bool causal;
+    bool controller_endpoint;
+    enum lease_write kind;
+    uint64_t sent_fast_ns;
+    uint64_t sent_slow_ns; /* set only for a read */
+    uint64_t epoch_seen;   /* the highest epoch known when this causal read was sent; else 0 */
+    bool confirms_roster;  /* a write that was sent after the survey's result was known */
+    struct lease_row wanted;
+};
+
+/* The node list: one endpoint for each node in a view of the cluster. Pulses go to these endpoints (R15). */
+struct lease_roster {
+    uint32_t endpoints; /* one bit for each index; 0: no roster */
+    uint64_t view;
+    uint64_t instance[LEASE_ENDPOINTS_MAX];
+};
+
+/* The probe under way; one at a time. A survey finds the cluster's nodes, and a round pulses on each node. */
+struct lease_probe {
+    uint32_t id; /* 0: none */
+    bool pulse;
+    uint32_t waiting; /* endpoints that have not answered */
+    uint64_t sent_fast_ns;
+};
+
+struct lease_survey {
+    struct lease_roster partial; /* the nodes that the running survey has found so far */
+    struct lease_roster result;  /* the node list of the last survey; empty if it was incomplete */
+    uint64_t sent_fast_ns;       /* when the last survey was sent; 0: the next survey is due */
+};
+
+/* The holder's side of a write stall. */
+struct lease_stall {
+    uint64_t confirmed_fast_ns;   /* when the last confirmed write was sent */
+    uint64_t next_round_fast_ns;  /* send no round of pulses before this time */
+    uint64_t deadline_ns;         /* fast clock; the deadline from the last round that pulsed on all nodes */
+    uint64_t grace_until_fast_ns; /* until then failed checks do not count */
+    uint64_t since_fast_ns;       /* 0: no stall is reported */
+    uint64_t start_pause_ns;      /* added to start_timeout */
+    bool timeout_noted;
+};
+
+/* A challenger's watch of the pulse, for one version of the row. */
+struct lease_pulse_watch {
+    uint64_t since_slow_ns; /* no pulse since then; 0: the row is not marked for pulses */
+    uint64_t sent_slow_ns;  /* when the last answered read was sent */
+    uint64_t seen_slow_ns;  /* when a pulse was last seen; 0: never */
+};
+
+enum lease_stop_phase {
+    LEASE_STOP_NONE,
+    LEASE_STOP_LONG_DEMOTE, /* the demote hook runs, and may take longer than demote_budget (R5) */
+    LEASE_STOP_DEMOTE,      /* the demote hook runs within demote_budget */
+    LEASE_STOP_WAIT, /* the demote hook returned early; the controller gets the rest of its time (R5.11) */
+    LEASE_STOP_CHECK,
+    LEASE_STOP_FENCE,
+    LEASE_STOP_CONFIRMED
+};
+
+/* Is the member name ours alone (R10)? */
+enum lease_name_state {
+    LEASE_NAME_UNKNOWN,   /* not known yet: send no heartbeats or claims */
+    LEASE_NAME_OURS,      /* no other live sidecar uses the name */
+    LEASE_NAME_DUPLICATE, /* an older sidecar uses the name: this member exits */
+};
+
+enum lease_start_phase {
+    LEASE_START_CLAIM,  /* the claim (acquire or resume) is being written or resolved */
+    LEASE_START_RENEW,  /* a read shows our nonce; a renewal must still confirm the lease */
+    LEASE_START_CHECK,  /* resume: does the controller run? */
+    LEASE_START_BUMP,   /* a new epoch is needed */
+    LEASE_START_SAVE,   /* the epoch is being remembered on disk */
+    LEASE_START_VERIFY, /* the epoch must be seen on the controller's node */
+    LEASE_START_READY,  /* the controller's node shows the epoch: promote */
+};
+
+/* Progress and outcome of an adoption (R14). */
+enum lease_adoption_state {
+    LEASE_ADOPTION_NONE,
+    LEASE_ADOPTION_CHECKING, /* BOOT: does the controller run? */
+    LEASE_ADOPTION_WAITING,  /* BOOT: it runs, and the row may not be claimed yet */
+    LEASE_ADOPTION_CLAIMING, /* ACQUIRING: the claim is sent */
+    LEASE_ADOPTION_DONE,
+    LEASE_ADOPTION_RESTARTED, /* the lease is claimed, and the requested restart has begun */
+    /* refusals: see lease_adoption_refusal() */
+    LEASE_ADOPTION_CONTESTED,
+    LEASE_ADOPTION_ROW_UNREAD,
+    LEASE_ADOPTION_UNCLAIMED,
+    LEASE_ADOPTION_UNELECTABLE,
+    LEASE_ADOPTION_NOT_RUNNING,
+    LEASE_ADOPTION_INTERRUPTED,
+    LEASE_ADOPTION_BARRED,
+    LEASE_ADOPTION_OUTDATED,
+    LEASE_ADOPTION_STATES
+};
+
+struct lease_adoption {
+    enum lease_adoption_state state;
+    uint64_t until_fast_ns; /* BOOT: the claim must be sent by then; 0: no adoption waits */
+    uint64_t epoch;         /* CLAIMING: the controller has this epoch from before a retirement; 0: none */
+    bool graceful, restart; /* adopt_graceful and adopt_restart of struct lease_saved_state */
+};
+
+/* What the reads of the row have shown, and since when (R4). */
+struct lease_watch {
+    bool row_known, row_missing;
+    bool may_lag;                 /* the row is below a known epoch, but no causal read proves that */
+    bool may_lack_commits;        /* the row is free, but acknowledged commits may be missing */
+    uint64_t ttl_ns;              /* the larger ttl, if it was edited without a counter change */
+    uint64_t held_ttl_ns;         /* ttl of the last held row seen: its holder may act that long */
+    uint64_t read_fast_ns;        /* when the last read was answered */
+    uint64_t since_slow_ns;       /* when a read first showed this version */
+    uint64_t instance;            /* the server that we read from */
+    uint64_t instance_ok_slow_ns; /* when the server will have been up long enough to outlast a lost lease */
+    uint64_t quorum_ok_slow_ns;   /* non-Primary was seen: no claim before this time */
+    uint64_t unbarred_slow_ns;    /* when we saw a stop or retirement of the free row end (R16); 0: none */
+};
+
+/* Our writes to the lease row (R1, R3). */
+struct lease_writes {
+    uint64_t counter_max, epoch_max; /* the highest values that we may have written */
+    uint64_t ttl_ns;                 /* the ttl of the last write sent */
+    uint64_t renewal_sent_fast_ns;   /* when the last renewal was sent */
+    uint64_t retry_limit_ns; /* fast clock; the latest deadline for a retry of an unknown write; 0: none */
+    bool retry_now;          /* send the next renewal at once, e.g. after an unconfirmed write */
+    bool start_has_turn;     /* a slow write was just confirmed: the start goes before the next renewal */
+    bool lapsed;             /* the lease ran out: later renewals allow no start (R4) */
+    bool unsettled;          /* a causal read must show whether our writes were applied */
+};
+
+/* A claim (acquire or resume). No new nonce is drawn while it is open (R3). */
+struct lease_claim {
+    bool open; /* the claim's outcome is not known yet */
+    bool resume;
+    struct lease_version expected;
+    struct lease_nonce nonce;
+    uint64_t epoch;
+    char previous[LEASE_NAME_MAX + 1]; /* the last holder, for the hooks */
+};
+
+/* A lease that we have left with a confirmed stop. We release it if the row still shows it. */
+struct lease_abandoned {
+    struct lease_nonce nonce;          /* zero: none */
+    struct lease_nonce rebooted_nonce; /* left by an earlier boot of this host; zero: none */
+    bool release_sent;                 /* repeat the release only if a read still shows the nonce */
+};
+
+/* A hold (R12). */
+struct lease_hold {
+    uint64_t until_fast_ns; /* until then renewals request more than the configured ttl; 0: none */
+    uint64_t request;
+    bool confirmed;
+    bool for_start; /* the controller may migrate its schema meanwhile (R12.3) */
+};
+
+/* The row of our name in the member table (R10). */
+struct lease_name {
+    enum lease_name_state state;
+    bool overwrite;                       /* the next heartbeat may replace another incarnation */
+    struct lease_nonce previous;          /* the sidecar before us on this host */
+    struct lease_nonce other_incarnation; /* the id of another sidecar, found in our row */
+    uint64_t other_heartbeat;             /* the heartbeat of the other sidecar */
+    uint64_t other_since_slow_ns;         /* when we first saw this heartbeat; 0: no other sidecar */
+};
+
+/* The durable save of the state file that is under way. */
+struct lease_save {
+    uint32_t id; /* 0: none */
+    bool erases_deadline;
+    uint64_t epoch;
+    uint64_t deadline_ns;
+};
+
+/* What the state file has (R7, R8). */
+struct lease_disk {
+    uint64_t epoch;
+    uint64_t deadline_ns; /* fast clock; an upper bound of the stored deadline; 0: none */
+    bool deadline_erased; /* the file has no deadline: a release may be sent */
+};
+
+/* What the previous sidecar on this host has left (R7). */
+struct lease_resume {
+    bool pending;                  /* BOOT: the state file gave us a nonce */
+    bool mid_promote;              /* the previous sidecar ended during a promote */
+    struct lease_nonce next_nonce; /* the nonce of its unanswered resume; zero: none */
+    bool fencing;                  /* its guardian had not confirmed the stop when we started */
+    struct lease_nonce left_nonce; /* the nonce of its lease, even if we cannot resume; zero: none */
+};
+
+struct lease_controller {
+    bool stopped;                /* the stop is confirmed, and nothing was started since */
+    bool dead;                   /* the driver has reported its death; processes may be left */
+    uint64_t next_check_fast_ns; /* next interval check */
+    uint32_t check_failures, health_failures, promote_failures; /* consecutive */
+};
+
+/* From the end of the promote hook until the controller's first good result (R9). */
+struct lease_startup {
+    bool active;
+    bool failure_noted;           /* a failure was tolerated, and that was reported */
+    bool ended;                   /* the controller's processes ended: failures count now */
+    bool check_good, health_good; /* the last result of the check hook, and of the health URL */
+};
+
+/* Was the controller's last start on this member good? The core judges this only here (R22.3). */
+struct lease_verdict {
+    bool started;          /* our promote hook started it. A resume or an adoption is never a failed start */
+    bool failed;           /* the controller failed before it was healthy, or soon after */
+    uint64_t good_fast_ns; /* when the controller first counted as healthy; 0: not yet */
+};
+
+/* The controller's stop (R5, R6). */
+struct lease_stop {
+    enum lease_stop_phase phase;
+    bool required; /* this or the previous sidecar started a controller; stop not confirmed */
+    uint64_t fence_ordered_fast_ns; /* when the fence under way was ordered */
+    uint64_t wait_since_fast_ns;    /* WAIT: when the demote hook returned */
+    uint64_t wait_until_fast_ns;    /* the end of a graceful stop's budget; 0: this stop does not wait */
+};
+
+/* A restart of the controller on this host. */
+struct lease_restart {
+    bool requested;  /* an operator or the host asked for a restart in this step */
+    bool forced;     /* the requested restart stops the controller by the fence (R33) */
+    bool wanted;     /* start the controller again after this stop */
+    bool impossible; /* the shell has reported that a start would fail */
+    bool upgrading;  /* the shell has reported that the start must wait for a package (R25) */
+    uint32_t used;
+    uint64_t due_fast_ns;
+};
+
+struct lease_handover {
+    bool active;    /* the row announces a release, or soon will */
+    bool announced; /* the write with the announcement is confirmed */
+    bool forced;    /* hand over even if the files are not stored (R18) */
+    enum lease_reason reason;
+    uint64_t due_fast_ns; /* when to demote: followers poll quickly by then */
+    char target[LEASE_NAME_MAX + 1];
+};
+
+/* The hook under way; one at a time. */
+struct lease_hook_run {
+    uint32_t id; /* 0: none */
+    enum lease_hook kind;
+    uint64_t until_fast_ns;
+    bool ended; /* its result has not been used yet */
+    enum lease_hook_result result;
+};
+
+/* The wait for the controller's files (R18). A change of the role ends it. */
+struct lease_sync {
+    enum lease_sync_task task;
+    uint32_t id;
+    uint64_t epoch, until_fast_ns;
+    bool answered, ok;
+    bool used;                    /* a controller has run here since we took the lease */
+    bool check_good, health_good; /* check hook and health URL: each has passed since we began to lead */
+    bool corrected; /* files were edited after a failed start; cleared by a start or by ending the back-off */
+    char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
+};
+
+struct lease_guardian {
+    bool up, armed, fencing;
+    uint32_t deaths;
+    uint64_t epoch; /* the epoch that the guardian is armed for, or fences */
+    uint64_t died_fast_ns;
+};
+
+/* Where our reads lie between the holder's renewals (R17.7). */
+enum lease_poll_phase {
+    LEASE_POLL_UNALIGNED,
+    LEASE_POLL_EARLY,   /* the next read comes a step early */
+    LEASE_POLL_ALIGNED, /* each read comes just after a renewal */
+};
+
+/* Whether and when this member competes (R11). */
+struct lease_election {
+    bool fit;          /* as the shell last reported */
+    bool drifted;      /* our own row says that our files differ from the last leader's */
+    bool differs;      /* our settings differ. Unlike drift, this never prevents an election */
+    bool cannot_claim; /* our takeover rehearsal has failed: we rank last, but still compete (R36) */
+    uint64_t next_poll_fast_ns, quick_poll_until_fast_ns;
+    enum lease_poll_phase poll_phase;
+    bool heartbeat_was_late;        /* the last heartbeat of our own that we saw came late */
+    uint64_t slow_read_pause_ns;    /* 0: the last plain read was quick */
+    uint64_t backoff_until_fast_ns; /* the end of our back-off */
+    uint64_t yield_until_fast_ns;   /* our start has failed: until then, other candidates go first (R11.10) */
+};
+
+struct lease {
+    struct lease_config config;
+    struct lease_now now;
+    uint8_t entropy[LEASE_NONCE_SIZE];
+    bool started, shutting_down, exited;
+    uint32_t last_id; /* the last id given to a statement, probe, hook, save or sync task */
+
+    enum lease_role role;
+    enum lease_reason reason;
+    uint64_t role_since_fast_ns;
+
+    /* the database */
+    struct lease_op op;
+    uint64_t next_send_fast_ns; /* send no statement before this time */
+    struct lease_row row;       /* as last read or written */
+    struct lease_watch watch;
+    uint64_t epoch_seen;    /* the highest epoch that we or any other member have seen (R8) */
+    uint64_t epoch_started; /* the epoch of our last start; 0: not known */
+    bool regression; /* the alarm for a row that went back is raised; a start above all epochs clears this */
+
+    /* our own lease */
+    bool holding; /* our nonce is, or may be, in the row */
+    struct lease_version own;
+    uint64_t deadline_ns; /* fast clock; 0: no deadline is confirmed */
+    struct lease_writes writes;
+    struct lease_claim claim;
+    struct lease_hold hold;
+    struct lease_handover handover;
+    struct lease_abandoned abandoned;
+
+    /* this host */
+    struct lease_save save;
+    struct lease_disk disk;
+    struct lease_resume resume;
+    struct lease_adoption adoption;
+    struct lease_guardian guardian;
+    struct lease_hook_run hook;
+
+    /* the controller */
+    struct lease_controller controller;
+    enum lease_start_phase start_phase;
+    struct lease_startup startup;
+    struct lease_verdict verdict;
+    struct lease_stop stop;
+    struct lease_restart restart;
+    struct lease_sync sync;
+    bool address_lost, tracked_down; /* as the shell last reported (R19, R26) */
+
+    /* write stalls (R15) */
+    bool all_read_pulse; /* all other members read pulses */
+    struct lease_survey survey;
+    struct lease_roster roster; /* the node list for pulses; a write has confirmed it */
+    struct lease_probe probe;
+    struct lease_stall stall;
+    struct lease_pulse_watch pulse;
+
+    /* the members */
+    struct lease_name name;
+    struct lease_election election;
+    struct lease_peer peers[LEASE_MEMBERS_MAX];
+    uint32_t peer_count;
+};

@@ -1,0 +1,314 @@
+/* What the reads of the row prove: from when on may it be taken (R4, R15, R16)? */
+#include "lease/core/internal.h"
+
+/* ------------------------------------------------------------------ blocked leases */
+
+static bool we_are_reviving(const struct lease *l, const struct lease_row *row)
+{
+    return row->reviving && is_our_name(l, row->retired_by);
+}
+
+/*
+ * A stopped or retired lease is blocked ("barred"): the database rejects claims (R16). So no member sends a
+ * claim.
+ *
+ * Only reads show the block, because our own writes do not carry it. A leader does not read, and learns of a
+ * stop through a step-down request.
+ */
+static bool row_bars_us(const struct lease *l, const struct lease_row *row)
+{
+    if (row->syncs && !l->config.settings.syncs)
+        return true;
+    return row->stopped || (row->retired && !we_are_reviving(l, row));
+}
+
+/* R18.17: the lease syncs files and we do not, so the database would reject our claim. */
+bool watch_demands_sync(const struct lease *l)
+{
+    return l->watch.row_known && l->row.syncs && !l->config.settings.syncs;
+}
+
+bool watch_barred(const struct lease *l)
+{
+    return l->watch.row_known && row_bars_us(l, &l->row);
+}
+
+bool watch_only_we_may_claim(const struct lease *l)
+{
+    return l->watch.row_known && l->row.retired && !watch_barred(l);
+}
+
+/* Records when a free lease is no longer blocked. Call before @row replaces l->row. */
+static void track_bar(struct lease *l, const struct lease_row *row)
+{
+    if (row->state != LEASE_ROW_FREE)
+        l->watch.unbarred_slow_ns = 0;
+    else if (watch_barred(l) && !row_bars_us(l, row))
+        l->watch.unbarred_slow_ns = l->now.slow_ns;
+}
+
+/* ------------------------------------------------------------------ the row */
+
+#define ROW_TTL_MIN_NS (1 * LEASE_NS_PER_S)
+#define ROW_TTL_MAX_NS LEASE_HOLD_MAX_NS
+
+static uint64_t row_ttl_ns(const struct lease_row *row)
+{
+    uint64_t ttl = (uint64_t)row->ttl_ms * LEASE_NS_PER_MS;
+
+    return max_u64(ROW_TTL_MIN_NS, min_u64(ttl, ROW_TTL_MAX_NS));
+}
+
+/*
+ * How long to watch a row that may have lost commits (R4). A forgotten holder may rely on the configured ttl,
+ * or on the longer ttl of a hold (R12) that we saw.
+ */
+uint64_t watch_lost_commit_wait_ns(const struct lease *l)
+{
+    return lease_timing_watch_ns(max_u64(l->config.timing.ttl_ns, l->watch.held_ttl_ns));
+}
+
+static bool never_held(const struct lease *l)
+{
+    return l->row.version.epoch == 0 && l->row.version.counter == 0 && l->epoch_seen == 0;
+}
+
+/*
+ * Was the row deleted and created again between two reads? Such a row keeps its epoch, but its counter starts
+ * again. The old holder may still rely on its lease, so we watch the row (R4).
+ */
+static bool row_recreated(const struct lease *l, const struct lease_row *row)
+{
+    if (row->version.epoch != 0 && row->version.counter == 0)
+        return true;
+    return l->watch.row_known && row->version.epoch == l->row.version.epoch &&
+           row->version.counter < l->row.version.counter && row->state == LEASE_ROW_FREE;
+}
+
+/*
+ * R4: has the row changed since the last read? A manual edit can restore an earlier version, while our reads
+ * hang in a stall. The epoch table only rises, so it still shows a takeover in between.
+ */
+static bool row_changed(const struct lease *l, const struct lease_row *row)
+{
+    if (!l->watch.row_known || !version_equal(&row->version, &l->row.version))
+        return true;
+    return row->epoch_table > max_u64(l->row.epoch_table, l->row.version.epoch);
+}
+
+/* Is @row a later write than the last one that we saw? A claim on a row that went back has a lower counter.
+ */
+static bool row_advanced(const struct lease *l, const struct lease_row *row)
+{
+    return l->watch.row_known && row->version.epoch >= l->epoch_seen &&
+           (row->version.counter > l->row.version.counter ||
+            (row->version.epoch > l->row.version.epoch && row->state != LEASE_ROW_FREE));
+}
+
+/* True if this member backs off because an operator asked for another leader. */
+bool watch_stepped_down(const struct lease *l)
+{
+    return l->role == LEASE_FOLLOWER &&
+           (l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER);
+}
+
+/*
+ * Has another member held the lease since we released it? A free row names its last holder, which may have
+ * led between two of our reads. A lagging node may still show the leader before us, with an older epoch.
+ */
+static bool other_member_led(const struct lease *l, const struct lease_row *row)
+{
+    return row->holder[0] != '\0' && !is_our_name(l, row->holder) && row->version.epoch >= l->epoch_seen;
+}
+
+/*
+ * The row has moved on to a write with @ttl_ns; 0: to a release. No holder relies on an earlier, longer ttl
+ * any more (R1, R6). So a wait for lost commits must not outlast the end of a hold (R17).
+ */
+void watch_set_held_ttl(struct lease *l, uint64_t ttl_ns)
+{
+    l->watch.held_ttl_ns = ttl_ns;
+    uint64_t watch_end_ns = add_ns(l->now.slow_ns, watch_lost_commit_wait_ns(l));
+
+    l->watch.instance_ok_slow_ns = min_u64(l->watch.instance_ok_slow_ns, watch_end_ns);
+    l->watch.quorum_ok_slow_ns = min_u64(l->watch.quorum_ok_slow_ns, watch_end_ns);
+}
+
+/* R11: a new row can start quick polling, and end our back-off. */
+static void update_election(struct lease *l, const struct lease_row *row)
+{
+    /* A handover is renewed while its stop is unconfirmed (R6). That does not restart quick polling. */
+    bool changed = !l->watch.row_known || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
+                   row->state != l->row.state;
+
+    if (changed && row->state != LEASE_ROW_HELD) {
+        l->election.quick_poll_until_fast_ns = from_now(
+            l, add_ns(l->config.settings.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));
+        /* The handover may end before the next planned read. */
+        l->election.next_poll_fast_ns = min_u64(l->election.next_poll_fast_ns, from_now(l, QUICK_POLL_NS));
+    }
+    if (watch_stepped_down(l) && other_member_led(l, row))
+        l->election.backoff_until_fast_ns = 0; /* we compete again if the new leader fails or releases */
+    /*
+     * The row names us as the next holder: an operator chose us, or we did because no other member could
+     * lead.
+     */
+    if (l->role == LEASE_FOLLOWER && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))
+        l->election.backoff_until_fast_ns = 0;
+}
+
+/* The lease of our "earlier boot" is still being renewed. So our state file is a copy: erase its lease. */
+static void discard_copied_state(struct lease *l)
+{
+    l->abandoned.rebooted_nonce = l->abandoned.nonce = NO_NONCE;
+    l->disk.deadline_erased = false;
+}
+
+static void apply_row(struct lease *l, const struct lease_event *e, const struct lease_row *row)
+{
+    uint64_t now = l->now.slow_ns;
+
+    if (e->read.instance != l->watch.instance) {
+        /* A server that was just started may have lost commits that were acknowledged. */
+        l->watch.instance = e->read.instance;
+        l->watch.instance_ok_slow_ns =
+            add_ns(now, sub_ns(watch_lost_commit_wait_ns(l), e->read.instance_up_ns));
+    }
+    update_election(l, row);
+    peers_record_turn(l, row);
+    if (l->watch.row_known && !nonce_is_zero(&l->abandoned.rebooted_nonce) &&
+        nonce_equal(&row->version.nonce, &l->abandoned.rebooted_nonce) &&
+        !version_equal(&row->version, &l->row.version))
+        discard_copied_state(l);
+    if (row_changed(l, row)) {
+        if (row_recreated(l, row))
+            l->watch.quorum_ok_slow_ns =
+                max_u64(l->watch.quorum_ok_slow_ns, add_ns(now, watch_lost_commit_wait_ns(l)));
+        else if (row_advanced(l, row))
+            watch_set_held_ttl(l, row->state == LEASE_ROW_FREE ? 0 : row_ttl_ns(row));
+        l->watch.since_slow_ns = now;
+        l->watch.ttl_ns = l->config.timing.ttl_ns; /* a lower bound: a ttl edited by hand may be too short */
+    }
+    /* A member started above all known epochs. The next regression raises a new alarm (R8). */
+    if (l->watch.row_known && row->version.epoch > l->row.version.epoch &&
+        row->version.epoch >= l->epoch_seen && row->state == LEASE_ROW_HELD)
+        l->regression = false;
+    l->watch.ttl_ns = max_u64(l->watch.ttl_ns, row_ttl_ns(row));
+    if (row->version.epoch >= l->epoch_seen && row->state != LEASE_ROW_FREE)
+        l->watch.held_ttl_ns = row_ttl_ns(row);
+    track_bar(l, row);
+    l->row = *row;
+    l->row.retired_by[LEASE_NAME_MAX] = '\0';
+    l->row.holder[LEASE_NAME_MAX] = '\0';
+    l->row.target[LEASE_NAME_MAX] = '\0';
+    l->watch.row_known = true;
+    l->watch.row_missing = false;
+    /* The row has another nonce now. Even if the row goes back, we must not release it. */
+    if (!nonce_equal(&row->version.nonce, &l->abandoned.nonce))
+        l->abandoned.nonce = NO_NONCE;
+    l->abandoned.release_sent = false;
+    l->watch.read_fast_ns = l->now.fast_ns;
+    l->watch.may_lack_commits = row->state == LEASE_ROW_FREE && !never_held(l) &&
+                                (row->version.epoch < l->epoch_seen || now < l->watch.instance_ok_slow_ns ||
+                                 now < l->watch.quorum_ok_slow_ns);
+}
+
+/*
+ * When the lease of any holder that the database may have lost has ended, on the slow clock.
+ *
+ * A server restart or a loss of quorum can lose acknowledged commits. A row that looks unchanged may then
+ * have changed in between, so the watch starts again. This includes a held row: its holder may rely on a
+ * renewal that the database lost (R4).
+ */
+uint64_t watch_trusted_slow_ns(const struct lease *l)
+{
+    uint64_t trusted =
+        max_u64(l->watch.since_slow_ns, max_u64(l->watch.instance_ok_slow_ns, l->watch.quorum_ok_slow_ns));
+    uint64_t distrusted = add_ns(l->watch.since_slow_ns, watch_lost_commit_wait_ns(l));
+
+    return l->row.version.epoch < l->epoch_seen ? max_u64(trusted, distrusted) : trusted;
+}
+
+/* When the current row may be taken, on the slow clock. */
+uint64_t watch_takeable_slow_ns(const struct lease *l)
+{
+    uint64_t trusted = watch_trusted_slow_ns(l);
+    uint64_t watch_end_ns = add_ns(l->watch.since_slow_ns, lease_timing_watch_ns(l->watch.ttl_ns));
+
+    if (l->row.version.epoch < l->epoch_seen)
+        return max_u64(trusted, watch_end_ns);
+    if (l->row.state != LEASE_ROW_FREE)
+        return max_u64(trusted, watch_end_ns);
+    return never_held(l) ? l->watch.since_slow_ns : trusted;
+}
+
+/* ------------------------------------------------------------------ the pulse */
+
+/* A challenger counts a pulse as a renewal. */
+static void track_pulse(struct lease *l, const struct lease_event *e, const struct lease_op *op)
+{
+    const struct lease_row *row = &e->read.row;
+    struct lease_pulse_watch *watch = &l->pulse;
+    bool same_row = l->watch.row_known && version_equal(&row->version, &l->row.version);
+    bool same_server = e->read.instance == l->watch.instance;
+    bool comparable = same_row && same_server && row->pulse != 0 && l->row.pulse != 0;
+
+    if (!same_row)
+        *watch = (struct lease_pulse_watch){0};
+    /*
+     * A row whose mark for pulses was removed by hand still counts as marked: its holder may rely on a pulse.
+     */
+    if (!row->marked && watch->since_slow_ns == 0)
+        return;
+    if (comparable && row->pulse != l->row.pulse)
+        watch->seen_slow_ns = l->now.slow_ns;
+    if (!comparable || row->pulse != l->row.pulse || watch->since_slow_ns == 0)
+        watch->since_slow_ns = l->now.slow_ns;
+    watch->sent_slow_ns = op->sent_slow_ns;
+}
+
+/* When the last possible pulse has run out, on the slow clock. 0: the row is not marked for pulses. */
+static uint64_t pulse_expiry_slow_ns(const struct lease *l)
+{
+    uint64_t ttl_ns = l->row.pulse_ttl_ms != 0 ? l->row.pulse_ttl_ms * LEASE_NS_PER_MS : l->watch.ttl_ns;
+
+    if (l->pulse.since_slow_ns == 0)
+        return 0;
+    ttl_ns = max_u64(min_u64(ttl_ns, l->watch.ttl_ns), l->config.timing.ttl_ns);
+    return add_ns(l->pulse.since_slow_ns, lease_timing_watch_ns(ttl_ns));
+}
+
+/* When neither a renewal nor a pulse can extend the holder's lease any more, on the slow clock. */
+uint64_t watch_expiry_slow_ns(const struct lease *l)
+{
+    return max_u64(watch_takeable_slow_ns(l), pulse_expiry_slow_ns(l));
+}
+
+/*
+ * Does the last read prove that no pulse has extended a lease which ended by @ended_slow_ns? A write does not
+ * compare the pulse, so that read must have been sent after the whole watch.
+ */
+bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns)
+{
+    return l->pulse.since_slow_ns == 0 ||
+           l->pulse.sent_slow_ns >= max_u64(pulse_expiry_slow_ns(l), ended_slow_ns);
+}
+
+/* For display: the holder has pulsed lately. */
+bool watch_pulse_seen_recently(const struct lease *l)
+{
+    const struct lease_timing *t = &l->config.timing;
+
+    return l->watch.row_known && l->pulse.seen_slow_ns != 0 &&
+           l->now.slow_ns - l->pulse.seen_slow_ns <= t->renew_ns + t->poll_ns + t->ttl_ns / 5;
+}
+
+/* A read has returned the row. */
+void watch_apply_read(struct lease *l, const struct lease_event *e, const struct lease_op *op)
+{
+    follow_align_polls(l, &e->read.row);
+    track_pulse(l, e, op); /* before apply_row(), which replaces the last row and its server */
+    apply_row(l, e, &e->read.row);
+    /* R8: a causal read covers only the epochs that had begun when it was sent. */
+    l->watch.may_lag = l->row.version.epoch < l->epoch_seen && l->row.version.epoch >= op->epoch_seen;
+}

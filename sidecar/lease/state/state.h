@@ -1,0 +1,84 @@
+#pragma once
+/*
+ * The state file (R7, R8) and the flock: one sidecar per lease and host.
+ *
+ * The file stores the highest epoch seen. It also stores what a resume needs: the nonce, its epoch, and the
+ * deadline on this boot's clocks. It is text with a checksum. state_save() replaces it atomically and syncs
+ * it. Without the sync, the rename could reach the disk before the content, and a power cut would lose the
+ * epoch. A file is valid only if encoding it again gives the same bytes. Any other file is ignored, and the
+ * caller reports that.
+ */
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lease/core/lease.h"
+#include "util/clocks.h"
+
+#define STATE_TEXT_MAX 512 /* of the whole file */
+
+enum state_result {
+    STATE_OK = 0,
+    STATE_ABSENT,
+    STATE_DAMAGED,
+    STATE_OTHER_VERSION,
+    STATE_OTHER_BOOT, /* the epoch is valid, the deadline is not; the nonce only if this host made it */
+    STATE_LOCKED,     /* another sidecar or guardian of this lease is alive on this host */
+};
+
+struct state_record {
+    uint64_t epoch_seen;
+    struct lease_nonce nonce;
+    struct lease_nonce next; /* nonce of a resume under way; zero: none, and the file is version 1 */
+    uint64_t epoch;
+    uint64_t remaining_ns; /* until the deadline, at @at; 0: erased */
+    struct clocks_instant at;
+};
+
+/* STATE_OK with the fd that holds the lock (close it to let go), STATE_LOCKED, or negative errno. */
+int state_lock(const char *dir, int *ret_fd);
+
+/* The file's text, always shorter than STATE_TEXT_MAX; returns its length. */
+size_t state_encode(const struct state_record *record, const char boot[CLOCKS_BOOT_ID_SIZE],
+                    char ret_text[STATE_TEXT_MAX]);
+
+/* STATE_OK, STATE_DAMAGED or STATE_OTHER_VERSION. */
+int state_decode(const char *text, size_t length, struct state_record *ret_record,
+                 char ret_boot[CLOCKS_BOOT_ID_SIZE]);
+
+/*
+ * Fills @ret_saved; unknown fields are zero. remaining_ns is valid now, and the lease keeps running out
+ * until the core gets it. Returns enum state_result or a negative errno.
+ */
+int state_load(const char *dir, struct lease_saved_state *ret_saved);
+
+/* Describes what a result of state_load() means. */
+const char *state_result_text(int result);
+
+/* On disk when this returns. 0 or negative errno. */
+int state_save(const char *dir, const struct state_record *record);
+
+/*
+ * Saves a record that differs only in its deadline from @saved, the last record on disk. A deadline matters
+ * only in this boot, so this does not sync. Fails if another field has changed.
+ */
+int state_save_deadline(const char *dir, const struct state_record *saved, const struct state_record *record);
+
+/*
+ * The file "started" has the epoch of the last start, and the member's name (R8). The name tells a start of
+ * this member from one in a copied directory, or before a rename. It is a file of its own, because earlier
+ * versions would ignore a state file with more fields.
+ */
+int state_save_started(const char *dir, const char *member, uint64_t epoch);
+uint64_t state_load_started(const char *dir, const char *member); /* 0: not known */
+
+/*
+ * The thread that saves, so that a slow disk never blocks the loop. Saves run in order. A newer save replaces
+ * a queued save that is not awaited.
+ */
+struct saver;
+int saver_new(const char *dir, const char *member, struct saver **ret);
+struct saver *saver_free(struct saver *saver); /* finishes what is queued */
+int saver_fd(const struct saver *saver);       /* readable: call saver_take_result() */
+int saver_submit(struct saver *saver, uint32_t id, const struct state_record *record, bool awaited);
+/* 1 and the result of one save that was awaited or that failed, or 0: no more. */
+int saver_take_result(struct saver *saver, uint32_t *ret_id, int *ret_error);

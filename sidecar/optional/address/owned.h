@@ -1,0 +1,20 @@
+#pragma once
+/*
+ * The addresses of this host that belong to the lease. Each has an empty file in run_dir, which is made
+ * before the address is added. No other address is ever changed or removed (R19).
+ */
+#include "optional/address/floating_ip.h"
+
+#define OWNED_MAX ((size_t)2 * FLOATING_IPS_MAX) /* those of two configurations */
+
+int owned_add(const char *run_dir, const struct address *address);       /* 0 or -errno */
+int owned_check_add(const char *run_dir, const struct address *address); /* the same, without its effect */
+bool owned_has(const char *run_dir, const struct address *address);
+void owned_forget(const char *run_dir, const struct address *address);
+void owned_forget_all(const char *run_dir);
+
+/* Returns their number, or -errno. */
+int owned_list(const char *run_dir, struct address ret[OWNED_MAX]);
+
+/* Removes them from this host. The records stay, because a sidecar may just be adding one. 0 or -errno. */
+int owned_remove_from_host(const char *run_dir);

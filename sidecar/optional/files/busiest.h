@@ -1,0 +1,28 @@
+#pragma once
+/* Finds the file that causes the most writes to the database. Its name is stored sealed, like all names. */
+
+#include "optional/files/manifest.h"
+
+#define BUSIEST_FILES      16
+#define BUSIEST_SEALED_MAX (16 + SYNC_TEXT_SIZE + SEAL_OVERHEAD)
+
+/* Begins as zero. */
+struct busiest {
+    uint64_t hour; /* wall-clock hour of the last decay of the counts */
+    struct busiest_file {
+        char path[SYNC_TEXT_SIZE]; /* printable; a long path loses its beginning */
+        uint64_t bytes;
+        uint64_t weight; /* decides which file leaves a full list */
+    } first, files[BUSIEST_FILES];
+};
+
+/* Counts the chunks of @manifest that @stored lacks. Earlier counts decay to a third in a day. */
+void busiest_count(struct busiest *busiest, const struct manifest *manifest, const struct chunks *stored,
+                   uint64_t wall_s);
+
+/* Only `first`, the busiest file, is stored. Returns the size; 0: there is none. */
+size_t busiest_seal(const struct busiest *busiest, const struct seal_key *key,
+                    uint8_t ret[BUSIEST_SEALED_MAX]);
+
+/* Leaves *@ret empty if @sealed is not authentic. */
+void busiest_open(const struct seal_key *key, const void *sealed, size_t size, struct busiest *ret);

@@ -1,0 +1,92 @@
+#pragma once
+/* Who may use the synced files, beyond their modes (R18). A part of disk/internal.h, with its conventions. */
+
+#include "optional/files/acl.h"
+#include "optional/files/disk/internal.h"
+#include "util/format.h"
+
+/* ------------------------------------------------------------------ disk/xattr.c. Each @fd may be O_PATH. */
+
+#define XATTR_ACL         "system.posix_acl_access"
+#define XATTR_DEFAULT_ACL "system.posix_acl_default"
+#define XATTR_LABEL       "security.selinux"
+#define FD_PATH(fd)       FORMAT(32, "/proc/self/fd/%d", fd)
+
+/* The ACLs of an inode, with the ids of this host. Begins as zero. */
+struct raw_acl {
+    struct raw_acl_item *items;
+    size_t count;
+};
+
+void raw_acl_deinit(struct raw_acl *acl);
+int raw_acl_read(int fd, bool of_directory, struct raw_acl *ret); /* looks up no name */
+int raw_acl_to_text(const struct raw_acl *acl, struct owners *owners, char ret[ACL_TEXT_SIZE]);
+int raw_acl_from_text(const char *text, struct owners *owners, struct raw_acl *ret); /* or -ESRCH */
+
+bool xattr_supports_acls(int fd);
+
+/* Leaves exactly the ACLs of @text. Until a chmod() to @mode follows, the group may have the old mask. */
+int xattr_write_acl(int fd, const char *text, uint32_t mode, struct owners *owners);
+
+/* Copies the SELinux label of the entry @name, if any, to @fd. */
+int xattr_copy_label(const struct folder *folder, const char *name, int fd);
+
+/* The ACL of the entry that a scan looks at. */
+struct seen_acl {
+    struct statx st;
+    char text[ACL_TEXT_SIZE];
+};
+
+/* Call it right after the disk_stat() that gave @st. Fails like disk_open_entry(). */
+int xattr_see_acl(struct disk *disk, const struct folder *folder, const char *name, const struct statx *st,
+                  struct owners *owners, struct seen_acl *ret);
+
+/* False: the entry was replaced since, or has got other rights. */
+bool xattr_acl_fits(const struct seen_acl *acl, const struct statx *st);
+
+/* Fills the kind, the mode, the owners and the ACL of @ret from @fd, which is in @place or above it. */
+int disk_read_access(const struct place *place, int fd, const struct statx *st, struct owners *owners,
+                     struct manifest_record *ret);
+
+/* ------------------------------------------------------------------ disk/dynamic.c */
+
+/* Is @path a directory such as /var/lib/private, where systemd hides the directories of dynamic users? */
+bool dynamic_is_private(const char *path);
+
+/* Updates place->dynamic_id while the path is resolved. @st describes place->real, as resolved so far. */
+void dynamic_note_step(struct place *place, const struct statx *st);
+
+/* owners_name() and owners_id() for an entry of @place. */
+int place_owner_name(const struct place *place, struct owners *owners, enum owner_kind kind, uint32_t id,
+                     char **ret);
+int place_owner_id(const struct place *place, struct owners *owners, enum owner_kind kind, const char *name,
+                   uint32_t *ret);
+
+/* Makes the link that systemd would make, if @manifest has @path in the directory of a dynamic user. */
+int dynamic_make_link(const struct manifest *manifest, const char *path);
+
+/* ------------------------------------------------------------------ disk/parents.c */
+
+/* Adds the directories above the paths of @tree to @manifest, and sets has_access. */
+enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owners, struct manifest *manifest,
+                              struct problem *problem);
+
+struct parents_verdict {
+    size_t changes;         /* directories that an apply makes or changes */
+    struct problem warning; /* the first difference that an apply would leave; empty: none */
+};
+
+/* Fails if a missing directory could not be given its owner, mode or ACL. */
+enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
+                               struct parents_verdict *ret, struct problem *problem);
+
+/* Makes the missing directories, and changes those that may be changed. Open @tree again afterwards. */
+enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
+                               struct problem *problem);
+
+/* ------------------------------------------------------------------ disk/check.c */
+
+/* Does this host have all users and groups of @entry? Can the file system of @place hold its ACL? */
+enum sync_result disk_check_access(const struct place *place, const struct manifest_entry *entry,
+                                   struct owners *owners, uint32_t *ret_uid, uint32_t *ret_gid,
+                                   struct problem *problem);

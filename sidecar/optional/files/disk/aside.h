@@ -1,0 +1,41 @@
+#pragma once
+/*
+ * Moves this host's own files out of the way of an apply, if no backup can take a copy (R18). They stay on
+ * their mount, so their size does not matter. Nothing ever removes them from there.
+ */
+
+#include "optional/files/disk/internal.h"
+
+#define ASIDE_NAME_SIZE 64
+
+/* The directory that gets the moved files of one synced path. */
+struct aside_home {
+    enum aside_site { ASIDE_UNUSED, ASIDE_IN_BACKUPS, ASIDE_BESIDE, ASIDE_INSIDE } site;
+    char name[ASIDE_NAME_SIZE];
+};
+
+/* The caller sets the first block. The rest begins as zero. */
+struct aside {
+    const struct disk *disk;
+    struct disk_tree *tree;
+    const struct manifest *manifest;
+    struct survey *local;
+    const struct plan *plan;
+
+    bool partial;  /* @local lists only paths that @manifest has. All other files are *surplus*. */
+    size_t visits; /* entries that aside_plan() has looked at */
+    struct aside_home homes[SYNC_PATHS_MAX];
+};
+
+/* Takes the place of a disk_survey() that has failed. Its cost depends only on the manifest. */
+enum sync_result aside_survey(struct aside *aside, bool dry, struct problem *problem);
+
+/* Did aside_survey() skip this file's content? Then it counts as unstored, despite the known manifest. */
+bool aside_is_unread(const struct manifest_entry *entry);
+
+/* Checks the moves of the surplus and of the steps that are `backed_up`. Adds to @kept. Writes nothing. */
+enum sync_result aside_plan(struct aside *aside, uint64_t epoch, bool dry, struct disk_kept *kept,
+                            struct problem *problem);
+
+/* Moves the files. Afterwards the apply's plan can run. */
+enum sync_result aside_run(struct aside *aside, struct problem *problem);

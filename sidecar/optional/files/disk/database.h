@@ -1,0 +1,25 @@
+#pragma once
+/*
+ * Finds the databases that file sync would damage: the data directory of a server, and a SQLite file that is
+ * not synced together with its journals. The worker reports them, and goes on syncing them. The same walk
+ * finds the links whose data would stay behind.
+ */
+
+#include "optional/files/disk/disk.h"
+
+enum disk_remedy { DISK_ADD_PATH, DISK_REMOVE_PATH, DISK_ADD_EXCLUDE, DISK_REMOVE_EXCLUDE };
+
+/* The texts last only during the call. They may have unprintable bytes. */
+struct disk_hazard {
+    const char *reason;
+    const char *path, *exclude; /* the configured entries that cause the hazard; @exclude may be NULL */
+    enum disk_remedy remedy;
+    const char *value; /* the path or pattern to add or remove */
+    bool is_link;      /* a link leads out of the synced paths, maybe on purpose; only @reason is set */
+};
+
+typedef void (*disk_hazard_fn)(void *userdata, const struct disk_hazard *hazard);
+
+/* Calls @fn once for each change that the settings need. Goes on after a path that fails. Needs no key. */
+enum sync_result disk_find_hazards(const struct disk_settings *settings, disk_hazard_fn fn, void *userdata,
+                                   struct problem *ret_problem);

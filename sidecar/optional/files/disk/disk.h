@@ -1,0 +1,191 @@
+#pragma once
+/*
+ * The synced paths on this host: reads them into a manifest, and makes them equal to one (R18).
+ *
+ * The controller's user may own these directories, and change them at any moment. So each component is opened
+ * by descriptor, and only links that root alone can change are followed. Nothing outside the configured paths
+ * is read or written, but for our own directory and the exceptions of R18.22, such as missing parents.
+ *
+ * That directory has the *known* manifest: what was here, and is safe in a snapshot or a backup. Anything
+ * else is copied to a backup before it is replaced. If no copy can be made, it is moved aside.
+ *
+ * All calls block. They return SYNC_OK, or fill @ret_problem.
+ */
+
+#include <limits.h>
+
+#include "optional/files/manifest.h"
+
+#define DISK_BACKUPS_KEPT 5
+
+struct disk_list {
+    const char *const *items;
+    size_t count;
+};
+
+/* All strings must outlive the struct disk. */
+struct disk_settings {
+    struct disk_list paths;
+    struct disk_list excludes;     /* fnmatch(): with a slash against the path, else against the name */
+    struct disk_list ignore_lines; /* extended regular expressions */
+    struct disk_list reserved;     /* our own files and directories: no synced path may overlap them */
+    const char *directory;         /* for the known manifest and the backups; it is made when needed */
+    bool without_enable;           /* `enable` does not manage this sidecar, so no remedy names it */
+    const struct seal_key *key;
+    void (*progress)(void *userdata, uint64_t done_bytes, uint64_t total_bytes); /* on writes; may be NULL */
+    void (*pause)(void *userdata, bool begin);                                   /* for DISK_PAUSE */
+    void *userdata;
+};
+
+struct disk;
+
+enum sync_result disk_new(const struct disk_settings *settings, struct disk **ret,
+                          struct problem *ret_problem);
+struct disk *disk_free(struct disk *disk);
+
+/* ------------------------------------------------------------------ reading */
+
+enum disk_scan_flags {
+    DISK_DURABLE = 1 << 0,   /* syncs changed files and directories to the disk */
+    DISK_FINAL = 1 << 1,     /* also reads the files whose times cannot show a write through mmap() */
+    DISK_WATCH = 1 << 2,     /* disk_take_changes() reports later changes */
+    DISK_ACCEPT = 1 << 3,    /* a directory that has vanished is no fault */
+    DISK_INSTANT = 1 << 4,   /* the scan shows one instant of all paths, unless it is unsteady */
+    DISK_PAUSE = 1 << 5,     /* with DISK_INSTANT: calls `pause` around the read of the busy entries */
+    DISK_ANY_MOUNT = 1 << 6, /* as DISK_ACCEPT, and for a changed mount. Never store such a scan */
+};
+
+/* Begins as zero. */
+struct disk_scan {
+    struct manifest manifest;
+    struct chunks contents; /* the files' chunks that @stored lacks, with data */
+    bool unsteady;          /* something changed during the scan */
+    bool guessed_wrong;     /* only an entry that the pause left out has changed, maybe outside the pause */
+};
+
+void disk_scan_deinit(struct disk_scan *scan);
+
+/*
+ * Reads @paths, which are among the configured ones. Replaces *@scan, and reuses its contents. A file is read
+ * only if it may have changed since the last scan. @stored NULL: no contents are kept.
+ *
+ * Faults: a refused path or file system, a limit (names the largest files), a hard link that the directory's
+ * user could not read, and a configured directory of the known manifest that is gone or on another mount.
+ */
+enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const struct chunks *stored,
+                           unsigned flags, struct disk_scan *scan, struct problem *ret_problem);
+
+/* Readable if something may have changed; -1: nothing is watched. */
+int disk_watch_fd(const struct disk *disk);
+
+/* Drains disk_watch_fd(). True: a synced path may have changed. */
+bool disk_take_changes(struct disk *disk);
+
+/* False: the last scan could not watch everything, so only scans find changes. */
+bool disk_watches_all(const struct disk *disk);
+void disk_stop_watching(struct disk *disk);
+
+/* @manifest is stored, and was read from this disk. It becomes the known one. */
+enum sync_result disk_remember(struct disk *disk, const struct manifest *manifest,
+                               struct problem *ret_problem);
+
+/* Before a start on this host's own files: is each directory of the known manifest there, on its mount? */
+enum sync_result disk_check_known(struct disk *disk, struct problem *ret_problem);
+enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be_gone,
+                                      struct problem *ret_problem);
+
+/* This host's last start. Zero: it has had none. */
+struct disk_start {
+    uint64_t epoch;
+    uint64_t began_ns; /* wall time; 0: unknown */
+};
+
+/*
+ * What was changed at the paths of @head since the first call for this @start? The baseline survives a
+ * reboot. Call only while no controller runs here. Watches the paths, as DISK_WATCH does.
+ */
+enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
+                                 const struct chunk_source *source, struct disk_start start,
+                                 struct sync_found_edits *ret, struct problem *ret_problem);
+
+/* ------------------------------------------------------------------ mounts */
+
+/* Records the mount of each path that has no record yet. After a failure the next call tries again. */
+void disk_record_new_mounts(const struct disk *disk);
+
+/* The present mount of a configured path. */
+struct disk_mount {
+    const char *path;
+    char record[PATH_MAX + 16];
+    bool recorded, changed;
+    char missing[SYNC_TEXT_SIZE]; /* if it has changed: a known file that it lacks; empty: none */
+};
+
+enum sync_result disk_read_mount(const struct disk_settings *settings, const char *path,
+                                 struct disk_mount *ret, struct problem *ret_problem);
+
+/* Makes it the recorded one. @own_files: the next start here may keep this host's files. */
+enum sync_result disk_accept_mount(const struct disk_settings *settings, const struct disk_mount *mount,
+                                   bool own_files, struct problem *ret_problem);
+
+/* ------------------------------------------------------------------ writing */
+
+/*
+ * Could @manifest be applied? A dry run of disk_stage(): it makes the same plan, and runs the same checks. It
+ * writes nothing, and fetches nothing.
+ */
+enum sync_result disk_check_apply(struct disk *disk, const struct manifest *manifest,
+                                  struct problem *ret_problem);
+
+/*
+ * Like disk_check_apply(), for periodic calls. The more files there are, the more rarely it checks each one.
+ * In between it checks only the manifest, the configured paths themselves, the owners and the free space.
+ */
+enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
+                                    struct problem *ret_problem);
+
+/* The last dry run's warning about a parent directory that an apply would leave different. Empty: none. */
+const char *disk_access_warning(const struct disk *disk);
+
+/* What went into a backup. */
+struct disk_kept {
+    size_t count;   /* files, links and moved directories; 0: no backup was made */
+    size_t removed; /* known files that were removed here, and that the manifest still has */
+    size_t named;
+    char names[SYNC_TEXT_SIZE]; /* the first few kept or removed files: "/a, /b and 3 more" */
+    char directory[SYNC_TEXT_SIZE];
+};
+
+struct disk_backup {
+    uint64_t epoch; /* the name of the backup's directory begins with this number */
+    bool all;       /* back up known files, too: the database may have lost their snapshot */
+};
+
+/*
+ * Backs up each file and link that is neither in @manifest nor in the known manifest. Then all that is here
+ * counts as known. Changes no synced path: what it cannot copy stays in place, and the next apply moves it
+ * aside.
+ */
+enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manifest, struct disk_backup backup,
+                                struct disk_kept *ret_kept, struct problem *ret_problem);
+
+/*
+ * Prepares the apply of those paths of @manifest that are in @paths. Checks as disk_check_apply(), fetches
+ * all that is needed, and makes the backup. Changes no synced path. @manifest must last until disk_apply().
+ * *@ret_changes: the number of entries to write or remove. If it is 0, all that is here is known already, and
+ * disk_apply() need not follow. SYNC_DAMAGED names the file.
+ */
+enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, struct disk_list paths,
+                            const struct chunk_source *source, struct disk_backup backup, size_t *ret_changes,
+                            struct disk_kept *ret_kept, struct problem *ret_problem);
+
+/*
+ * Writes what was staged, and records it in the known manifest. After SYNC_OK all of it is on the disk. After
+ * an interruption, staging and applying again gives the same tree, and backs up nothing that the first try
+ * wrote.
+ */
+enum sync_result disk_apply(struct disk *disk, struct problem *ret_problem);
+
+/* Writes @manifest below @directory: a missing one, or an empty one of our own. Needs no settings. */
+enum sync_result disk_export(const struct manifest *manifest, const struct chunk_source *source,
+                             const char *directory, struct problem *ret_problem);

@@ -1,0 +1,136 @@
+/*
+ * The directories of units with DynamicUser=. systemd keeps /var/lib/app in /var/lib/private, which only root
+ * can enter, and leaves a link. The user has another id on each host, and a name only while the unit runs.
+ * With an id-mapped mount, the files belong to the id 65534 instead.
+ *
+ * A snapshot stores 65534 for each dynamic user. An apply uses the owner that the directory has on this host:
+ * systemd corrects the owners of the files only if that of the directory is wrong.
+ */
+#include <errno.h>
+
+#include "optional/files/disk/access.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+
+#define DYNAMIC_ID_MIN 61184
+#define DYNAMIC_ID_MAX 65519
+#define MAPPED_ID      65534
+#define PRIVATE        "/private"
+
+static char stored_owner[] = "65534";
+static const char *const bases[] = {"/var/lib", "/var/cache", "/var/log", "/run"};
+
+static bool is_dynamic(uint32_t id)
+{
+    return id == MAPPED_ID || (id >= DYNAMIC_ID_MIN && id <= DYNAMIC_ID_MAX);
+}
+
+/* The rest of @path after one of `bases`; empty: it is below none. */
+static const char *after_base(const char *path)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(bases); i++)
+        if (sync_path_within(path, bases[i]))
+            return path + strlen(bases[i]);
+    return "";
+}
+
+bool dynamic_is_private(const char *path)
+{
+    return strcmp(after_base(path), PRIVATE) == 0;
+}
+
+static bool is_hidden(const char *path)
+{
+    return sync_path_within(after_base(path), PRIVATE);
+}
+
+/* ------------------------------------------------------------------ owners */
+
+void dynamic_note_step(struct place *place, const struct statx *st)
+{
+    if (!is_hidden(place->real))
+        place->dynamic_id = 0;
+    else if (place->dynamic_id == 0 && is_dynamic(st->stx_uid))
+        place->dynamic_id = st->stx_uid;
+}
+
+int place_owner_name(const struct place *place, struct owners *owners, enum owner_kind kind, uint32_t id,
+                     char **ret)
+{
+    if (!is_dynamic(id) || !is_hidden(place->real))
+        return owners_name(owners, kind, id, ret);
+    *ret = stored_owner;
+    return 0;
+}
+
+int place_owner_id(const struct place *place, struct owners *owners, enum owner_kind kind, const char *name,
+                   uint32_t *ret)
+{
+    int r = owners_id(owners, kind, name, ret);
+    /* A snapshot of 0.3.0 has the dynamic user's name, or its id on the host that stored it. */
+    bool dynamic = r == 0 ? is_dynamic(*ret) : r == -ESRCH && place->dynamic_id != 0;
+
+    if (!dynamic || !is_hidden(place->real))
+        return r;
+    *ret = place->dynamic_id != 0 ? place->dynamic_id : MAPPED_ID;
+    return 0;
+}
+
+/* ------------------------------------------------------------------ a host on which the unit has not run */
+
+/* The highest directory of the dynamic user at or above @path; NULL: none. */
+static const char *find_directory(const struct manifest *manifest, const char *path)
+{
+    const struct manifest_entry *own = manifest_find(manifest, path);
+
+    for (size_t i = 0; i < manifest->parent_count; i++)
+        if (sync_path_within(path, manifest->parents[i].path) &&
+            strcmp(manifest->parents[i].user, stored_owner) == 0)
+            return manifest->parents[i].path;
+    return own && own->kind == MANIFEST_DIRECTORY && strcmp(own->user, stored_owner) == 0 ? path : NULL;
+}
+
+static int open_parent(const char *path, struct folder *ret)
+{
+    struct problem ignored;
+
+    if (folder_open_path(FORMAT(PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path), 0755, ret,
+                         &ignored) != SYNC_OK)
+        return -EACCES;
+    return folder_trusted(ret) ? 0 : -EACCES;
+}
+
+static int hide(const char *directory, const char *hidden, const char *target)
+{
+    _cleanup_(folder_close) struct folder from = {.fd = -1}, to = {.fd = -1};
+    const char *name = strrchr(directory, '/') + 1;
+    int r = open_parent(directory, &from) ?: open_parent(hidden, &to);
+
+    if (r < 0)
+        return r;
+    if ((renameat2(from.fd, name, to.fd, name, RENAME_NOREPLACE) < 0 && errno != ENOENT) ||
+        symlinkat(target, from.fd, name) < 0)
+        return -errno;
+    return disk_sync(to.fd) ?: disk_sync(from.fd);
+}
+
+/* systemd would move the directory when the unit starts. Until then all users could read the files. */
+int dynamic_make_link(const struct manifest *manifest, const char *path)
+{
+    const char *directory = find_directory(manifest, path), *rest = directory ? after_base(directory) : "";
+    char private[PATH_MAX], target[PATH_MAX] = "";
+    struct statx st;
+
+    if (!directory || rest[0] == '\0' || is_hidden(directory) ||
+        (disk_stat(AT_FDCWD, directory, &st) == 0 && !S_ISDIR(st.stx_mode)))
+        return 0;
+    format_text(private, sizeof private, "%.*s" PRIVATE, (int)(rest - directory), directory);
+    if (!manifest_find_parent(manifest, private))
+        return 0;
+    for (const char *slash = rest; (slash = strchr(slash + 1, '/'));)
+        strbuf_append_or_cut(target, sizeof target, "../");
+    strbuf_append_or_cut(target, sizeof target, "private%s", rest);
+    return fsio_mkdir_p(private, 0700) ?: hide(directory, FORMAT(PATH_MAX, "%s%s", private, rest), target);
+}

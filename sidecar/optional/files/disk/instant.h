@@ -1,0 +1,42 @@
+#pragma once
+/*
+ * Shows that a scan is one instant (R23). A first walk notes each entry, and copies the changed files into
+ * memory. A second walk compares. If nothing differs, all was as noted at the moment between the two.
+ *
+ * The copies are compared byte by byte: file times may be coarse, and a write through mmap() need not change
+ * them. Hashes and syncs come later, so the time in which nothing may change is short.
+ */
+
+#include "optional/files/disk/internal.h"
+
+/* An entry, as the first walk saw it. */
+struct sighting {
+    struct stamp stamp;
+    uint32_t mode, uid, gid;
+    const uint8_t *copy; /* NULL: not a file, or unchanged by its times, so its chunks are known */
+};
+
+struct instant {
+    struct sighting *sightings; /* for each entry of the manifest */
+    size_t count, compared;
+    uint8_t *memory; /* for the copies */
+    size_t used, released;
+    const uint8_t *last_copy;
+};
+
+/* Touches the memory for @expected_bytes in advance: page faults cost more than a copy. False: no memory. */
+bool instant_init(struct instant *instant, uint64_t expected_bytes);
+void instant_deinit(struct instant *instant);
+
+/* The first walk: call instant_copy() before instant_note(). It lowers the size in @st if the file shrank. */
+int instant_copy(struct instant *instant, int fd, struct statx *st);
+bool instant_note(struct instant *instant, const struct statx *st); /* false: no memory */
+
+/* The second walk: returns what the first walk noted for the next @entry; NULL: the entry has changed. */
+const struct sighting *instant_match(struct instant *instant, const struct manifest *manifest,
+                                     const struct manifest_entry *entry, const struct statx *st);
+bool instant_same_bytes(const struct sighting *seen, const struct folder *folder, const char *name,
+                        uint8_t buffer[MANIFEST_CHUNK_SIZE]);
+
+/* The copies are no longer needed up to @end. */
+void instant_release(struct instant *instant, const uint8_t *end);

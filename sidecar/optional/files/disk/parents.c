@@ -1,0 +1,330 @@
+/*
+ * The directories above the synced paths. They decide who reaches the files, so a snapshot records their
+ * owners, modes and ACLs.
+ *
+ * An apply sets these on a directory that is missing, or that holds only synced paths. Other programs may
+ * depend on any other directory, so it stays unchanged, and a difference is a warning.
+ */
+#include <errno.h>
+
+#include "optional/files/disk/access.h"
+#include "util/cleanup.h"
+#include "util/macro.h"
+
+#define PLAIN_MODE 0755
+
+/* A walk from "/" down to a synced path. */
+struct way {
+    const struct disk_tree *tree;
+    const struct place *place;
+    struct owners *owners;
+    struct problem *problem;
+    struct manifest *scanned;        /* the output of a scan */
+    const struct manifest *manifest; /* the input of a check or an apply */
+    struct parents_verdict verdict;
+    bool writes;
+
+    char real[PATH_MAX];
+    struct folder above, folder; /* fd -1: the directory is missing */
+    struct manifest_record here; /* describes `folder`; only the path if it is missing */
+};
+
+typedef enum sync_result (*visit_fn)(struct way *w);
+
+static struct manifest_entry plain_directory(char *path)
+{
+    static char root[] = "root", none[] = "";
+
+    return (struct manifest_entry){.path = path,
+                                   .kind = MANIFEST_DIRECTORY,
+                                   .mode = PLAIN_MODE,
+                                   .user = root,
+                                   .group = root,
+                                   .acl = none};
+}
+
+/* ------------------------------------------------------------------ the walk */
+
+/* Links may differ between hosts. So name the directory by a prefix of the configured path, if one fits. */
+static void choose_name(struct way *w)
+{
+    const char *path = w->place->path, *tail = w->place->real + strlen(w->real);
+    size_t length = sub_u64(strlen(path), strlen(tail));
+    char real[PATH_MAX];
+    struct stat st;
+
+    *(char *)mempcpy(w->here.path, path, length) = '\0';
+    if (strcmp(w->here.path, w->real) == 0)
+        return;
+    if (length == 0 || strcmp(path + length, tail) != 0 ||
+        (w->folder.fd < 0 ? stat(w->here.path, &st) == 0
+                          : !realpath(w->here.path, real) || strcmp(real, w->real) != 0))
+        strcpy(w->here.path, w->real);
+}
+
+static enum sync_result step_down(struct way *w, size_t length)
+{
+    int r = -ENOENT;
+
+    *(char *)mempcpy(w->real, w->place->real, length) = '\0';
+    folder_close(&w->above);
+    w->above = w->folder;
+    w->folder.fd = -1;
+    if (w->above.fd >= 0)
+        r = w->folder.fd = disk_open_entry(&w->above, strrchr(w->real, '/') + 1, S_IFDIR, &w->folder.st);
+    if (r >= 0)
+        r = disk_read_access(w->place, w->folder.fd, &w->folder.st, w->owners, &w->here);
+    choose_name(w);
+    return r < 0 && r != -ENOENT ? disk_fail(w->problem, r, "read", w->real) : SYNC_OK;
+}
+
+/* Visits the directories above those paths that exist in @manifest. */
+static enum sync_result walk(struct way *w, const struct manifest *manifest, visit_fn visit)
+{
+    enum sync_result r = SYNC_OK;
+
+    for (size_t i = 0; r == SYNC_OK && i < w->tree->count; i++) {
+        w->place = &w->tree->places[i];
+        if (!manifest_find(manifest, w->place->path))
+            continue;
+        w->above.fd = -1;
+        w->folder.fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+        if (w->folder.fd < 0)
+            return disk_fail(w->problem, -errno, "open", "/");
+        for (const char *end = w->place->real; r == SYNC_OK && (end = strchr(end + 1, '/'));)
+            r = step_down(w, (size_t)(end - w->place->real)) ?: visit(w);
+        folder_close(&w->above);
+        folder_close(&w->folder);
+    }
+    return r;
+}
+
+/* ------------------------------------------------------------------ a scan */
+
+static enum sync_result add_parent(struct way *w)
+{
+    struct manifest_entry plain = plain_directory(NULL);
+
+    if (w->folder.fd < 0)
+        return disk_fail(w->problem, -ESTALE, "read", w->real);
+    if (manifest_same_access(&w->here.entry, &plain) || manifest_add_parent(w->scanned, &w->here.entry))
+        return SYNC_OK;
+    return sync_no_memory(w->problem);
+}
+
+enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owners, struct manifest *manifest,
+                              struct problem *problem)
+{
+    struct way w = {.tree = tree, .owners = owners, .scanned = manifest, .problem = problem};
+
+    manifest->has_access = true;
+    return walk(&w, manifest, add_parent);
+}
+
+/* ------------------------------------------------------------------ what may be changed */
+
+static bool leads_to_a_place(const struct disk_tree *tree, const char *path)
+{
+    for (size_t i = 0; i < tree->count; i++)
+        if (sync_path_within(tree->places[i].real, path))
+            return true;
+    return false;
+}
+
+static bool has_other_entries(const struct disk_tree *tree, const char *path)
+{
+    _cleanup_(closedirp) DIR *directory = opendir(path);
+    const struct dirent *item;
+
+    if (!directory)
+        return errno != ENOENT;
+    for (errno = 0; (item = readdir(directory)); errno = 0)
+        if (strcmp(item->d_name, ".") != 0 && strcmp(item->d_name, "..") != 0 &&
+            !disk_is_own_name(item->d_name) &&
+            !leads_to_a_place(tree, FORMAT(PATH_MAX, "%s/%s", path, item->d_name)))
+            return true;
+    return errno != 0;
+}
+
+/* Also lists the directory by descriptor: the user of its parent can swap what its path leads to. */
+static bool holds_only_synced_paths(const struct way *w)
+{
+    _cleanup_(names_deinit) struct names names = {0};
+
+    for (size_t i = 0; i < w->tree->count; i++) {
+        const char *real = w->tree->places[i].real;
+
+        if (!sync_path_within(real, w->real))
+            continue;
+        for (const char *end = real + strlen(w->real); end; end = strchr(end + 1, '/'))
+            if (has_other_entries(w->tree, FORMAT(PATH_MAX, "%.*s", (int)(end - real), real)))
+                return false;
+    }
+    if (names_read(w->folder.fd, &names) < 0)
+        return false;
+    for (size_t i = 0; i < names.count; i++)
+        if (!disk_is_own_name(names.items[i]) &&
+            !leads_to_a_place(w->tree, FORMAT(PATH_MAX, "%s/%s", w->real, names.items[i])))
+            return false;
+    return true;
+}
+
+/* Finds a parent that keeps other users out, and that only the leader passes, through a link; NULL: none. */
+static const char *find_bypassed(const struct disk_tree *tree, const struct manifest *manifest)
+{
+    for (size_t i = 0; i < manifest->parent_count; i++) {
+        const char *path = manifest->parents[i].path;
+        bool passed = dynamic_is_private(path) || leads_to_a_place(tree, path);
+
+        for (size_t k = 0; k < manifest->path_count; k++)
+            passed = passed || sync_path_within(manifest->paths[k], path);
+        if (!passed && !(acl_safe_mode(manifest->parents[i].acl, manifest->parents[i].mode) & S_IXOTH))
+            return path;
+    }
+    return NULL;
+}
+
+/* In these trees the sandbox lets us write only the nearest parent. `check` runs outside, and must agree. */
+static bool is_protected(const struct way *w)
+{
+    return strchr(w->place->real + strlen(w->real) + 1, '/') &&
+           (starts_with(w->real, "/etc/") || starts_with(w->real, "/usr/") || starts_with(w->real, "/boot/"));
+}
+
+static bool may_change(const struct way *w)
+{
+    return geteuid() == 0 && !disk_is_system_directory(w->real) && !is_protected(w) &&
+           sync_path_within(w->place->path, w->here.path) && !find_bypassed(w->tree, w->manifest) &&
+           !(w->folder.st.stx_attributes & DISK_LOCKED) &&
+           faccessat(w->folder.fd, ".", W_OK, AT_EACCESS) == 0 && holds_only_synced_paths(w);
+}
+
+/* ------------------------------------------------------------------ a check, and an apply */
+
+/* Sets mode 0700 first, so that the old rights never apply to the new owners. */
+static int set_access(struct way *w, const struct manifest_entry *want, uint32_t uid, uint32_t gid)
+{
+    const char *path = FD_PATH(w->folder.fd);
+    uint32_t mode = want->mode & MANIFEST_DIRECTORY_MODES;
+
+    if (chmod(path, S_IRWXU) < 0)
+        return -errno;
+    if (chown(path, geteuid() == 0 ? uid : STEP_ANY_OWNER, gid) < 0) {
+        if (errno != EPERM)
+            return -errno;
+        mode &= ~(uint32_t)S_IRWXG | (mode & S_IRWXO) << 3; /* another group: no more rights than others */
+    }
+
+    int r = xattr_write_acl(w->folder.fd, want->acl, mode, w->owners);
+
+    if (r == 0 && chmod(path, mode) < 0)
+        r = -errno;
+    return r == 0 ? disk_sync(w->folder.fd) : r;
+}
+
+/* Renames the directory into place last. Otherwise a half-made one would count as this host's own. */
+static int make_directory(struct way *w, const struct manifest_entry *want, uint32_t uid, uint32_t gid)
+{
+    static const char temporary[] = DISK_TEMPORARY_PREFIX "parent";
+    const char *name = strrchr(w->real, '/') + 1;
+    const char *first = w->above.st.stx_attributes & STATX_ATTR_APPEND ? name : temporary;
+
+    unlinkat(w->above.fd, temporary, AT_REMOVEDIR);
+
+    int r = folder_make(&w->above, first, &w->folder) ?: set_access(w, want, uid, gid);
+
+    if (r == 0 && first != name && renameat(w->above.fd, first, w->above.fd, name) < 0)
+        r = -errno;
+    return r == 0 ? disk_sync(w->above.fd) : r;
+}
+
+#define DESCRIBE(e)                                                                                          \
+    FORMAT(SYNC_TEXT_SIZE, "%s:%s %04o%s", (e)->user, (e)->group, (e)->mode,                                 \
+           acl_present((e)->acl) ? " with an ACL" : "")
+
+static void warn(struct way *w, const struct manifest_entry *want)
+{
+    const struct manifest_entry *have = &w->here.entry;
+    /* With these sizes the remedy is never cut. */
+    const char *path = SHELL_WORD(80, w->real, "DIRECTORY");
+    const char *owners =
+        SHELL_WORD(48, FORMAT(SYNC_TEXT_SIZE, "%s:%s", want->user, want->group), "USER:GROUP");
+
+    if (w->verdict.warning.reason[0])
+        return;
+    sync_describe(
+        &w->verdict.warning,
+        acl_present(want->acl) || acl_present(have->acl)
+            ? FORMAT(PATH_MAX, "compare `getfacl %s` on the hosts, and make them equal", path)
+            : FORMAT(PATH_MAX, "if the snapshot is right: chown %s %s && chmod %05o %s", owners, path,
+                     want->mode, path),
+        "access to the synced files would differ on this host: the directory %s is %s here, and %s in "
+        "the snapshot",
+        SHORT_PATH(w->real), DESCRIBE(have), DESCRIBE(want));
+}
+
+static bool has_access_of(const struct way *w, const struct manifest_entry *want, uint32_t uid, uint32_t gid)
+{
+    return w->folder.st.stx_uid == uid && w->folder.st.stx_gid == gid && w->here.entry.mode == want->mode &&
+           strcmp(w->here.acl, want->acl ?: "") == 0;
+}
+
+static enum sync_result match_parent(struct way *w)
+{
+    const struct manifest_entry *listed = manifest_find_parent(w->manifest, w->here.path);
+    struct manifest_entry want = listed ? *listed : plain_directory(w->here.path);
+    bool missing = w->folder.fd < 0;
+    struct problem ignored;
+    uint32_t uid = 0, gid = 0;
+
+    if (!missing && (!w->manifest->has_access || dynamic_is_private(w->real)))
+        return SYNC_OK;
+    if (dynamic_is_private(w->real))
+        want.mode = S_IRWXU; /* systemd refuses any other mode */
+
+    bool possible = !listed || disk_check_access(w->place, &want, w->owners, &uid, &gid,
+                                                 missing ? w->problem : &ignored) == SYNC_OK;
+
+    if (missing && !possible)
+        return SYNC_FAILED;
+    if (!missing &&
+        (manifest_same_access(&w->here.entry, &want) || (possible && has_access_of(w, &want, uid, gid))))
+        return SYNC_OK;
+    if (!missing && !(possible && may_change(w))) {
+        warn(w, &want);
+        return SYNC_OK;
+    }
+    w->verdict.changes++;
+
+    int r = w->writes ? (missing ? make_directory : set_access)(w, &want, uid, gid) : 0;
+
+    return r < 0 ? disk_fail(w->problem, r, "make the directory for", w->place->path) : SYNC_OK;
+}
+
+enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
+                               struct parents_verdict *ret, struct problem *problem)
+{
+    _cleanup_(owners_deinit) struct owners owners = {0};
+    struct way w = {.tree = tree, .owners = &owners, .manifest = manifest, .problem = problem};
+    const char *bypassed = find_bypassed(tree, manifest);
+    enum sync_result r = walk(&w, manifest, match_parent);
+
+    *ret = w.verdict;
+    if (bypassed)
+        sync_describe(
+            &ret->warning, "make the same directory and the same link on this host",
+            "access to the synced files would differ on this host: the snapshot's host reaches them "
+            "through a link into the closed directory %s",
+            SHORT_PATH(bypassed));
+    return r;
+}
+
+enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
+                               struct problem *problem)
+{
+    _cleanup_(owners_deinit) struct owners owners = {0};
+    struct way w = {
+        .tree = tree, .owners = &owners, .manifest = manifest, .problem = problem, .writes = true};
+
+    return walk(&w, manifest, match_parent);
+}

@@ -1,0 +1,42 @@
+#pragma once
+/* What file sync keeps on this host: the key, and in state_dir the record and the seed. All calls block. */
+
+#include <limits.h>
+
+#include "optional/files/head.h"
+#include "optional/files/seal.h"
+
+#define SYNC_DIRECTORY "files" /* in state_dir */
+
+/*
+ * A command writes one of these bytes to this FIFO in run_dir. status.json has the result of a push. Any
+ * other byte only wakes the worker (controller/libexec/unit_hold.c).
+ */
+#define SYNC_FIFO      "sync.fifo"
+#define SYNC_FIFO_PUSH 'p'
+#define SYNC_FIFO_SEED 's'
+
+/* In run_dir. Each new worker writes config_sync_digest() in hex, and its pid, once it reads the FIFO. */
+#define SYNC_WORKER_FILE "sync.worker"
+
+enum sync_result local_load_key(const char *path, const char *lease, struct seal_key *ret,
+                                struct problem *ret_problem);
+
+/* A missing or damaged record gives an empty one. A copy from another machine loses its ownership. */
+enum sync_result local_load_record(const char *state_dir, struct sync_record *ret,
+                                   struct problem *ret_problem);
+enum sync_result local_save_record(const char *state_dir, const struct sync_record *record,
+                                   struct problem *ret_problem);
+
+/* Fails for a damaged or unreadable seed, and leaves ret->present false. */
+enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, struct problem *ret_problem);
+
+/* Saves @seed durably, with a new id. */
+enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *seed,
+                                 struct problem *ret_problem);
+
+/* Removes the seed @id. A seed that was written since stays. */
+enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct problem *ret_problem);
+
+/* False: no worker runs. */
+bool local_tell_worker(const char *run_dir, char command);

@@ -1,0 +1,76 @@
+#pragma once
+/*
+ * A manifest lists one snapshot: the synced paths, the excluded patterns, and each entry below those paths.
+ *
+ * It is stored as chunks. *Pages* hold its encoded text, and the hash of an entry's path decides where a page
+ * ends. So a small change gives one new page. The *root* chunk lists the pages. Equal trees give equal roots.
+ */
+
+#include "optional/files/chunks.h"
+#include "optional/files/seal.h"
+
+enum manifest_kind { MANIFEST_FILE, MANIFEST_DIRECTORY, MANIFEST_LINK };
+
+struct manifest_entry {
+    char *path; /* absolute, as configured: no link in it is resolved */
+    enum manifest_kind kind;
+    uint32_t mode;
+    char *user, *group; /* the name, or the number if it has none */
+    char *acl;          /* see acl.h; empty: none; NULL: not recorded (the format of 0.3.0) */
+    int64_t mtime_s;    /* files only */
+    uint32_t mtime_ns;
+    uint64_t size;          /* files only */
+    char *target;           /* links only */
+    struct sync_id *chunks; /* files only; all chunks but the last have the same size */
+    size_t chunk_count;
+};
+
+/* Begins as zero. */
+struct manifest {
+    char **paths, **excludes; /* sorted. A path without an entry did not exist. */
+    size_t path_count, exclude_count;
+    struct manifest_entry *entries; /* sorted: a directory comes directly before its contents */
+    size_t entry_count;
+    bool has_access;                /* all ACLs, and the directories above the synced paths, are recorded */
+    struct manifest_entry *parents; /* sorted: those directories, except root's with mode 0755 */
+    size_t parent_count;
+    uint64_t files, bytes; /* files and links; the sum of their sizes */
+    struct sync_id root;
+    struct chunks pages; /* the pages and the root chunk, with their data */
+};
+
+void manifest_deinit(struct manifest *manifest); /* leaves it empty */
+
+bool manifest_has_path(const struct manifest *manifest, const char *path);
+
+/*
+ * Fetches and checks the manifest of @root. Takes the pages that it can from @similar, which may be NULL.
+ * Refuses every entry that is not below one of its paths, or whose parent is not a listed directory.
+ */
+enum sync_result manifest_load(const struct sync_id *root, const struct chunk_source *source,
+                               const struct manifest *similar, struct manifest *ret,
+                               struct problem *ret_problem);
+
+/* Adds the ids and sizes of all that the snapshot needs: root, pages and contents. False: no memory. */
+bool manifest_list_chunks(const struct manifest *manifest, struct chunks *into);
+
+/* Does @manifest have ACLs or parents, which 0.3.0 cannot read? */
+bool manifest_needs_new_form(const struct manifest *manifest);
+
+/* Drops ACLs and parents, and computes a new root. Narrows each mode so that no user gains by a lost ACL. */
+enum sync_result manifest_use_old_form(struct manifest *manifest, const struct seal_key *key,
+                                       struct problem *ret_problem);
+
+/* The same paths, excludes and entries? The roots may still differ, by their format or by the parents. */
+bool manifest_same_files(const struct manifest *a, const struct manifest *b);
+
+/* The first file with the chunk @id; NULL: none. */
+const char *manifest_path_of_chunk(const struct manifest *manifest, const struct sync_id *id);
+
+enum manifest_change { MANIFEST_ADDED, MANIFEST_CHANGED, MANIFEST_REMOVED };
+typedef void (*manifest_change_fn)(void *userdata, enum manifest_change change,
+                                   const struct manifest_entry *entry);
+
+/* Calls @fn, which may be NULL, for each difference. Returns their number. */
+size_t manifest_compare(const struct manifest *from, const struct manifest *to, manifest_change_fn fn,
+                        void *userdata);

@@ -1,0 +1,45 @@
+#include "optional/files/pace.h"
+
+#include "lease/core/message.h"
+#include "util/macro.h"
+
+/* In ten minutes, a full burst plus this rate average less than 256 KB/s. */
+#define RATE_BYTES_PER_S (128 * UINT64_C(1024))
+#define BURST_NS         (580 * LEASE_NS_PER_S)
+#define COMMIT_BYTES     2048 /* the cost of a commit without its chunks */
+
+/*
+ * Each snapshot of a growing log sends its last chunk and a page of the manifest again, and other nodes log
+ * both once more when they are deleted. So a larger snapshot gets a longer gap, which keeps this volume below
+ * 2 GB a day. The longest gap keeps the loss below 3 s.
+ */
+#define GAP_BYTES_PER_S (8 * UINT64_C(1024))
+#define GAP_MIN_NS      (1100 * LEASE_NS_PER_MS)
+#define GAP_MAX_NS      (2200 * LEASE_NS_PER_MS)
+#define GAP_CREDIT_NS   GAP_MAX_NS /* two edits in a row do not wait, or three small ones */
+
+static uint64_t paid_until_after_commit_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
+{
+    return max_u64(pace->paid_until_ns, now_ns) + (bytes + COMMIT_BYTES) * LEASE_NS_PER_S / RATE_BYTES_PER_S;
+}
+
+/* A snapshot that is larger than a whole burst waits only until the earlier ones are paid for. */
+uint64_t pace_allowed_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
+{
+    return min_u64(pace->paid_until_ns, sub_u64(paid_until_after_commit_ns(pace, bytes, now_ns), BURST_NS));
+}
+
+void pace_note_commit(struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
+{
+    pace->paid_until_ns = paid_until_after_commit_ns(pace, bytes, now_ns);
+}
+
+uint64_t pace_next_scan_ns(struct sync_pace *pace, uint64_t bytes, uint64_t scan_ns)
+{
+    uint64_t gap_ns = (bytes + COMMIT_BYTES) * LEASE_NS_PER_S / GAP_BYTES_PER_S;
+    /* A scan that came early, as after a database error, leaves no debt. */
+    uint64_t from_ns = min_u64(max_u64(pace->busy_until_ns, scan_ns), scan_ns + GAP_CREDIT_NS);
+
+    pace->busy_until_ns = from_ns + min_u64(max_u64(gap_ns, GAP_MIN_NS), GAP_MAX_NS);
+    return sub_u64(pace->busy_until_ns, GAP_CREDIT_NS);
+}

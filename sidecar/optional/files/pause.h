@@ -1,0 +1,24 @@
+#pragma once
+/* The limits and results of a pause of the controller, in which its files are read (R23). Pure. */
+
+#include "lease/core/message.h"
+
+#define SYNC_PAUSE_MAX_NS (250 * LEASE_NS_PER_MS)
+
+enum sync_pause_result {
+    SYNC_PAUSE_NONE,       /* no pause was requested, it must wait, or it has proved nothing */
+    SYNC_PAUSE_IMPOSSIBLE, /* pauses are turned off, or there is nothing that we can pause */
+    SYNC_PAUSE_MISSED,     /* the controller was not paused for the whole read */
+    SYNC_PAUSE_HELD,
+};
+
+struct sync_pause {
+    enum sync_pause_result result;
+    uint64_t length_ns;
+};
+
+/* How long the controller must run after a pause, so that pauses take at most 5 % of the time. */
+static inline uint64_t sync_pause_gap_ns(uint64_t length_ns)
+{
+    return 19 * (length_ns < SYNC_PAUSE_MAX_NS ? length_ns : SYNC_PAUSE_MAX_NS);
+}

@@ -1,0 +1,25 @@
+#pragma once
+/*
+ * The problems of file sync. Both texts are printable UTF-8 without a full stop. The reason names the path.
+ * Each text fits in SYNC_TEXT_SIZE, because a member publishes it in a column of that size.
+ */
+
+#include "optional/files/types.h"
+
+/* Fills @problem. Unprintable bytes become '?'. */
+__attribute__((format(printf, 3, 4))) void sync_describe(struct problem *problem, const char *remedy,
+                                                         const char *format, ...);
+
+/* Like sync_describe(), and returns SYNC_FAILED. */
+__attribute__((format(printf, 3, 4))) enum sync_result sync_fail(struct problem *problem, const char *remedy,
+                                                                 const char *format, ...);
+
+static inline enum sync_result sync_no_memory(struct problem *problem)
+{
+    sync_describe(problem, "Check the limit on the sidecar's memory", "File sync is out of memory");
+    return SYNC_FAILED;
+}
+
+/* Counts @path, and names it if it is among the first few. sync_names_finish() must follow the last one. */
+void sync_names_add(struct sync_names *names, const char *path);
+void sync_names_finish(struct sync_names *names);

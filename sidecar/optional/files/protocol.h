@@ -1,0 +1,249 @@
+#pragma once
+/*
+ * All decisions of file sync (R18), as a pure state machine. It reads no clock and performs no I/O.
+ *
+ * Its caller repeats: take a step from protocol_next(), perform it, and pass the outcome to protocol_done().
+ * A wait has no outcome. Between two steps it passes on new orders, seeds, requests and changes. The worker
+ * does that with the disk and the database; the simulator with models of them.
+ *
+ * The caller must:
+ *  - Begin with the record on the disk, or with an empty one that has a new random id.
+ *  - Write under the guard of the step's epoch, and only if the database is still as its last READ found it,
+ *    but for its own writes.
+ *  - Let one protocol run at a time on a host.
+ */
+
+#include "lease/core/message.h"
+#include "optional/files/head.h"
+#include "optional/files/pace.h"
+#include "optional/files/pause.h"
+#include "optional/files/status.h"
+
+enum sync_step_kind {
+    SYNC_WAIT,         /* wait until until_ns, or until the caller has new input */
+    SYNC_READ,         /* read the epoch and the head, in one statement */
+    SYNC_SAVE,         /* save the protocol's record durably */
+    SYNC_DROP_SEED,    /* remove the seed from the disk */
+    SYNC_CHECK_OWN,    /* are our directories still there? */
+    SYNC_CHECK_HEAD,   /* could the head be applied? */
+    SYNC_STAGE,        /* fetch the snapshot `root`, and back up what it would replace */
+    SYNC_APPLY,        /* write what was staged */
+    SYNC_SET_ASIDE,    /* back up what is not stored */
+    SYNC_SCAN,         /* read the synced paths */
+    SYNC_COMMIT,       /* store `head`; with `snapshot`, first the chunks of the last scan */
+    SYNC_PRUNE,        /* delete old snapshots, and the chunks that no other one needs */
+    SYNC_FIND_EDITS,   /* what was changed here since the start of `epoch` has ended? */
+    SYNC_RECORD_START, /* store `starts`, unless a later epoch is recorded already */
+};
+
+enum sync_paths {
+    SYNC_PATHS_OF_HEAD,    /* the configured paths that the head has */
+    SYNC_PATHS_OF_STAGED,  /* ... that the staged snapshot has */
+    SYNC_PATHS_CONFIGURED, /* all configured paths */
+};
+
+struct sync_step {
+    enum sync_step_kind kind;
+    uint64_t until_ns;     /* WAIT */
+    uint64_t epoch;        /* COMMIT, PRUNE: for the guard. STAGE, SET_ASIDE: names the backup */
+    bool causal;           /* READ */
+    bool backup_all;       /* STAGE, SET_ASIDE: what we stored earlier is lost, or may be */
+    struct sync_id root;   /* STAGE */
+    enum sync_paths paths; /* STAGE, SCAN */
+    bool final;            /* SCAN: miss no change, even through mmap() */
+    bool instant;          /* SCAN: find out whether the scan shows one instant (R23) */
+    bool pause;            /* SCAN: ask for a pause of the controller */
+    bool verify;           /* SCAN: first find the damaged chunks, so that they are stored again */
+    bool seeds;            /* SCAN: accept what has vanished. COMMIT: may open a closed head */
+    bool snapshot;         /* COMMIT */
+    bool ends_restore;     /* COMMIT: removes the request */
+    struct sync_head head; /* COMMIT: the caller sets stored_s of a snapshot */
+    uint64_t keep;         /* COMMIT, PRUNE: a prune keeps this snapshot, too */
+
+    struct sync_selection only; /* STAGE: take only these paths from `root`. SCAN: they may be missing */
+    struct sync_starts starts;  /* RECORD_START */
+    uint64_t suspects_since;    /* FIND_EDITS: also compare this snapshot with the head; 0: do not */
+};
+
+struct sync_outcome {
+    enum sync_result result;
+    struct problem problem;    /* set unless SYNC_OK. After the STAGE of a torn snapshot: its alarm */
+    struct sync_stored stored; /* READ */
+    bool changes;              /* STAGE: APPLY has work */
+    struct sync_id root;       /* SCAN */
+    bool unsteady;             /* SCAN: something changed meanwhile */
+    struct sync_pause pause;   /* SCAN */
+    bool watched;              /* SCAN, FIND_EDITS: inotify will report later changes */
+    uint64_t new_bytes;        /* SCAN: what a commit would send */
+    bool wants_prune;          /* COMMIT */
+
+    struct sync_found_edits edits; /* FIND_EDITS */
+    struct sync_suspects suspects; /* FIND_EDITS */
+};
+
+/* What a start on this host does with the files. */
+enum sync_plan {
+    SYNC_PLAN_OFF,      /* nothing: syncing is turned off */
+    SYNC_PLAN_UNSEEDED, /* nothing: no files are stored yet, and this member is not eligible */
+    SYNC_PLAN_REFUSE,   /* the start fails */
+    SYNC_PLAN_KEEP,     /* keep our files: we are the owner */
+    SYNC_PLAN_APPLY,
+    SYNC_PLAN_SEED,   /* an operator has chosen our files */
+    SYNC_PLAN_RESEED, /* the database has lost what we stored */
+};
+
+enum sync_plan protocol_plan(const struct sync_record *record, const struct sync_seed *seed,
+                             const struct sync_stored *stored);
+
+/* Adds what the record says to the state that a sidecar starts with. */
+void protocol_amend_saved_state(const struct sync_record *record, struct lease_saved_state *saved);
+
+/* The task LEASE_SYNC_PREPARE. */
+struct sync_start {
+    enum { SYNC_START_PLAN, SYNC_START_STAGED, SYNC_START_READY, SYNC_START_SCANNED } phase;
+    enum sync_plan plan;
+    bool searched; /* the search for edits is done */
+    bool restoring, restore_failed, head_damaged;
+    struct problem torn;            /* the alarm for a start on the staged snapshot */
+    bool storing_rest, rest_stored; /* a partial restore first stores this host's files */
+};
+
+/* Counts the scans with which one push has tried to read a single instant (R23). */
+struct sync_tries {
+    unsigned all, unsteady; /* unsteady: scans in a row during which a file changed */
+    unsigned missed_pauses, held_pauses;
+    enum sync_pause_result last_pause;
+};
+
+struct sync_scan {
+    uint64_t due_ns, began_ns, rested_ns; /* rested_ns: the earliest scan that a change may trigger */
+    uint64_t change_ns;                   /* time of the first change since the last scan; 0: none */
+    uint64_t first_ns; /* when the first scan of this push began; 0: no push is under way */
+    struct sync_id root;
+    uint64_t new_bytes;
+    bool has_all_paths;
+    bool fresh;   /* the last scan has not been acted on */
+    bool whole;   /* the last scan shows one instant */
+    bool settled; /* the last two scans found the same files */
+    struct sync_tries tries;
+    uint64_t pause_allowed_ns;
+};
+
+/* The check whether a start would work. */
+struct sync_check {
+    bool done;
+    enum sync_plan plan;
+    struct sync_id root;
+    uint64_t at_ns;
+    struct problem problem;
+};
+
+/* The search for edits (R24). */
+struct sync_edits {
+    uint64_t due_ns, rested_ns; /* rested_ns: the earliest search that a change may trigger */
+    bool changed;               /* a change was reported since the last search */
+    struct sync_id root;        /* the head's root at the last search */
+    bool failing;               /* at the last search, an edit counted as a correction */
+    uint64_t digest, named_digest;
+    struct sync_names names;
+    struct problem problem; /* something has changed, and the search fails */
+    struct sync_suspects suspects;
+
+    bool corrected;                /* a start here is worth trying at once */
+    uint64_t correct_ns, tried_ns; /* when `corrected` becomes true (0: never); when a start last used it */
+    uint64_t touched;              /* a bit for each file that changed during our failed starts */
+    unsigned extra_tries;          /* retries caused by those changes (R24.6) */
+};
+
+/* What we know of our last start, for the table file_start. */
+struct sync_verdict {
+    uint64_t epoch, number; /* number: the start's snapshot; 0: unknown */
+    uint64_t good_ns;       /* when the controller was first healthy; 0: not yet */
+    uint64_t retry_ns;
+    bool awaits_snapshot;
+    bool has_correction; /* the start uses a correction that is in no snapshot yet */
+    bool crashed, crashed_early;
+};
+
+/* Has a package stopped the controller since its last start (R25)? */
+enum sync_package {
+    SYNC_PACKAGE_NONE,
+    SYNC_PACKAGE_STOPPED,
+    SYNC_PACKAGE_HELD_EARLY, /* the package's stop still waits for our push */
+    SYNC_PACKAGE_HELD,       /* ... and all of the controller has ended */
+};
+
+struct sync_protocol {
+    /* The caller may read this block, and clears `notes`. */
+    struct sync_record record;
+    struct sync_stored stored;
+    uint32_t answered_id; /* the last finished order; answered_ok is its result */
+    bool answered_ok;
+    uint32_t notes;              /* one bit for each enum sync_note */
+    struct problem note_problem; /* the text of the last alarm */
+    uint64_t capture_ns;         /* since when a package's stop waits for a push; 0: it need not wait */
+
+    uint64_t now_ns, proof_ns, pause_until_ns, read_due_ns;
+    struct lease_sync_order order;
+    struct sync_seed seed;
+    enum sync_package package;
+    bool record_dirty, seed_spent, stored_known, needs_causal_read, prune_due;
+    bool has_saved_commit; /* saved_commit is sent once the record is saved */
+    struct sync_step saved_commit;
+    uint64_t set_aside_due_ns;
+    struct problem set_aside_problem;
+    struct sync_start start;
+    struct sync_scan scan;
+    struct sync_check check;
+    struct sync_edits edits;
+    struct sync_verdict verdict;
+
+    uint64_t flush_ns; /* an order or request waits until changes up to this time are stored */
+    uint64_t request_ns, request_done_ns; /* an operator's push; 0: none */
+    bool request_ok, verify;
+    uint64_t unstored_since_ns, blocked_since_ns;
+    uint64_t step_began_ns; /* when the last step began; 0: it was a wait */
+    bool unstored_noted, regression_noted;
+    uint64_t candidate, candidate_since_ns; /* the snapshot that may become the proven one */
+    uint64_t restored;                      /* the snapshot that our last restore has stored */
+    struct sync_pace pace;                  /* the limit on the rate */
+    bool rate_limited; /* `problem` only delays pushes: a planned stop would store the files */
+    bool rate_noted;   /* that delay has raised its alarm; reset when the load ends */
+
+    struct problem problem;          /* why the last push failed or waits */
+    struct problem save_problem;     /* state_dir cannot be written */
+    struct problem store_problem;    /* the database does not answer, or keeps refusing our commits */
+    unsigned failed_commits;         /* counted since all changes were last stored */
+    struct problem start_problem;    /* why the last start failed */
+    uint64_t start_problem_until_ns; /* start_problem keeps this member unfit until this time */
+    uint64_t pushes, failures;
+};
+
+/* @proof_ns: the healthy time that makes a snapshot the proven one. */
+void protocol_init(struct sync_protocol *protocol, const struct sync_record *record, uint64_t proof_ns);
+
+void protocol_set_order(struct sync_protocol *protocol, const struct lease_sync_order *order,
+                        uint64_t now_ns);
+void protocol_set_seed(struct sync_protocol *protocol, const struct sync_seed *seed);
+void protocol_request_push(struct sync_protocol *protocol, uint64_t now_ns);
+void protocol_note_change(struct sync_protocol *protocol, uint64_t now_ns);
+
+/* Call right before each protocol_next(). Read @package after the last step and the last order. */
+void protocol_set_package(struct sync_protocol *protocol, enum sync_package package, uint64_t now_ns);
+
+/* This host may have changes from @since_ns on that are not stored. The next scan decides. */
+void protocol_note_unstored(struct sync_protocol *protocol, uint64_t since_ns);
+
+/* The connection was closed between two steps. The next connection may lead to a node that lags. */
+void protocol_note_disconnect(struct sync_protocol *protocol);
+
+struct sync_step protocol_next(struct sync_protocol *protocol, uint64_t now_ns);
+void protocol_done(struct sync_protocol *protocol, const struct sync_step *step,
+                   const struct sync_outcome *outcome, uint64_t now_ns);
+
+/* Leaves files, bytes, the progress and sent_bytes at zero. */
+void protocol_status(const struct sync_protocol *protocol, struct sync_status *ret);
+
+/* False: the next start on this host surely replaces its files with the head (R18, R24). */
+bool protocol_may_keep(const struct sync_record *record, const struct sync_seed *seed,
+                       const struct sync_stored *stored);

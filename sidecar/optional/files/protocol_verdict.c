@@ -1,0 +1,81 @@
+/*
+ * Records the last good start, and the snapshot with which it began (R24). Most controllers read their
+ * settings only once. So a healthy controller says nothing about a later snapshot.
+ */
+#include "optional/files/protocol_internal.h"
+
+#define RETRY_NS          (3 * SYNC_S)
+#define FIRST_SNAPSHOT_NS (15 * SYNC_S) /* a later first snapshot says nothing about the start */
+
+/* Does @commit seed new paths? No snapshot shows them as the controller found them, so this one is used. */
+static bool stores_new_paths(const struct sync_protocol *p, const struct sync_step *commit)
+{
+    return commit->snapshot && !commit->head.torn && p->seed.present && p->scan.has_all_paths &&
+           (!p->seed.replace || p->stored.starts.last.number == 0);
+}
+
+/* Call before @commit is applied. */
+void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *commit)
+{
+    if (!preparing(p) && !stores_new_paths(p, commit))
+        return;
+    bool stored = commit->snapshot || p->start.plan == SYNC_PLAN_APPLY ||
+                  (current_plan(p) == SYNC_PLAN_KEEP && p->scan.change_ns == 0 &&
+                   sync_id_equal(&p->scan.root, &commit->head.root));
+
+    p->verdict = (struct sync_verdict){
+        .epoch = commit->epoch,
+        .number = stored && !commit->head.torn ? sync_lineage_end(&commit->head.lineage).number : 0,
+        .good_ns = p->verdict.epoch == commit->epoch ? p->verdict.good_ns : 0,
+        .awaits_snapshot = !stored,
+        .has_correction = !stored && (p->edits.names.count > 0 || p->verdict.has_correction)};
+}
+
+/* The core judges the start (R22.3). Save its result, because the next order may lack it. */
+void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns)
+{
+    struct sync_verdict *v = &p->verdict;
+
+    if (order->healthy && order->epoch == v->epoch && v->good_ns == 0)
+        v->good_ns = now_ns;
+    if (!order->crashed || p->order.crashed)
+        return;
+    v->crashed = true;
+    v->crashed_early = order->crashed_early;
+}
+
+/* The head equals the disk. For a start on unstored files, the first such snapshot is the closest one. */
+void protocol_judge_stored(struct sync_protocol *p)
+{
+    struct sync_verdict *v = &p->verdict;
+
+    v->has_correction = false;
+    if (!v->awaits_snapshot || p->stored.head.torn)
+        return;
+    v->awaits_snapshot = false;
+    if (v->good_ns == 0 || p->now_ns - v->good_ns < FIRST_SNAPSHOT_NS)
+        v->number = head_position(p).number;
+}
+
+struct sync_step protocol_record_start_if_due(struct sync_protocol *p)
+{
+    struct sync_verdict *v = &p->verdict;
+    const struct sync_starts *old = &p->stored.starts;
+    struct sync_step step = {.kind = SYNC_RECORD_START, .epoch = p->order.epoch, .starts = *old};
+    struct sync_good_start *last = &step.starts.last;
+
+    if (v->crashed_early && last->epoch == v->epoch) {
+        step.epoch = v->epoch;
+        *last = old->previous;
+    } else if (p->order.healthy && is_our_epoch(p, step.epoch) && current_plan(p) == SYNC_PLAN_KEEP) {
+        if (last->epoch != step.epoch)
+            step.starts.previous = *last;
+        last->epoch = step.epoch;
+        last->number = v->epoch == step.epoch && v->number != 0 ? v->number : last->number;
+    }
+    if (!old->recorded || p->order.stalled || p->now_ns < v->retry_ns || old->last.epoch > step.epoch ||
+        (last->epoch == old->last.epoch && last->number == old->last.number))
+        return NOTHING;
+    v->retry_ns = p->now_ns + RETRY_NS; /* a failing write must not block the pushes */
+    return step;
+}

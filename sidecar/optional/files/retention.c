@@ -1,0 +1,52 @@
+#include "optional/files/retention.h"
+
+#define NEWEST 10
+
+struct tier {
+    uint64_t period_s, left, last_period;
+};
+
+static bool tier_takes(struct tier *tier, uint64_t stored_s)
+{
+    if (tier->left == 0 || stored_s / tier->period_s == tier->last_period)
+        return false;
+    tier->left--;
+    tier->last_period = stored_s / tier->period_s;
+    return true;
+}
+
+uint64_t retention_last_whole(const struct sync_snapshot *snapshots, size_t count, uint64_t number)
+{
+    for (const struct sync_snapshot *s = snapshots; s < snapshots + count; s++)
+        if (s->valid && !s->head.torn && s->number <= number)
+            return s->number;
+    return 0;
+}
+
+void retention_choose(const struct sync_snapshot *snapshots, size_t count, const struct sync_stored *stored,
+                      uint64_t candidate, enum retention *ret)
+{
+    struct tier hours = {3600, 24, UINT64_MAX}, days = {86400, 7, UINT64_MAX};
+    uint64_t last_whole = retention_last_whole(snapshots, count, UINT64_MAX);
+    /* After a start on a torn snapshot, all later ones may have its damage. */
+    uint64_t whole_at_takeover =
+        retention_last_whole(snapshots, count, sync_lineage_inherited(&stored->head.lineage));
+
+    for (size_t i = 0; i < count; i++) {
+        const struct sync_snapshot *s = &snapshots[i];
+        bool whole = s->valid && !s->head.torn;
+        bool of_hour = whole && tier_takes(&hours, s->head.stored_s);
+        bool of_day = whole && tier_takes(&days, s->head.stored_s);
+
+        if (s->number == sync_lineage_end(&stored->head.lineage).number || s->number == stored->head.proven ||
+            s->number == last_whole || s->number == whole_at_takeover || s->number == candidate ||
+            s->number == stored->starts.last.number ||
+            (sync_restore_pending(stored) && s->number == stored->restore.number))
+            ret[i] = RETENTION_KEEP;
+        else
+            ret[i] =
+                (s->valid && i < NEWEST) || of_hour || of_day || s->number == stored->starts.previous.number
+                    ? RETENTION_IF_ROOM
+                    : RETENTION_DROP;
+    }
+}

@@ -1,0 +1,27 @@
+#pragma once
+/* Which snapshots a prune keeps (R18). Pure. */
+
+#include "optional/files/head.h"
+
+#define SYNC_SNAPSHOTS_MAX 128 /* as in sql/70_sync.sql */
+
+struct sync_snapshot {
+    uint64_t number;
+    bool valid; /* false: wrong key or damaged, so only the number is known */
+    struct sync_head head;
+};
+
+enum retention { RETENTION_DROP, RETENTION_IF_ROOM, RETENTION_KEEP };
+
+/* The number of the newest whole snapshot up to @number; 0: none. @snapshots: the newest first. */
+uint64_t retention_last_whole(const struct sync_snapshot *snapshots, size_t count, uint64_t number);
+
+/*
+ * Always keeps the last whole snapshot, and the last one before the owner changed (R23).
+ *
+ * Also keeps the head, the proven snapshot, the last good start's, a requested one and @candidate. If there
+ * is room, keeps the previous good start's, the newest ten, and the newest whole one of each of the last 24
+ * hours and 7 days that have one. @snapshots: the newest first.
+ */
+void retention_choose(const struct sync_snapshot *snapshots, size_t count, const struct sync_stored *stored,
+                      uint64_t candidate, enum retention *ret);

@@ -1,0 +1,133 @@
+#include "optional/files/review.h"
+
+#include <errno.h>
+#include <sys/xattr.h>
+
+#include "optional/files/disk/access.h"
+#include "util/advice.h"
+#include "util/cleanup.h"
+#include "util/macro.h"
+
+#define REMEDY_SET_AGAIN                                                                                     \
+    "leave it out with sync_exclude and deploy it to each host, or set that again before each start"
+
+/* Each host's own security modules set the first three. The others are second names of the ACLs on XFS. */
+static const char *const host_attributes[] = {XATTR_LABEL, "security.ima", "security.evm",
+                                              "trusted.SGI_ACL_FILE", "trusted.SGI_ACL_DEFAULT"};
+
+struct reviewer {
+    struct review *review;
+    struct disk_tree *tree;
+    struct owners *owners;
+    const char *old_reader;
+    struct problem ignored;
+};
+
+/* Where to describe a problem of @topic. Only the first one is kept. */
+static struct problem *slot(struct reviewer *r, enum review_topic topic)
+{
+    return r->review->topics[topic].reason[0] ? &r->ignored : &r->review->topics[topic];
+}
+
+static void note_old_reader(struct reviewer *r, enum review_topic topic, const char *what, const char *path)
+{
+    if (r->old_reader[0])
+        sync_describe(
+            slot(r, topic),
+            FORMAT(SYNC_TEXT_SIZE,
+                   advise("upgrade galera-lease there. If that member is gone: {forget --member %s}"),
+                   r->old_reader),
+            "snapshots lack the %s %s while %s has a version before 0.4.0: access may differ on the "
+            "next host",
+            what, SHORT_PATH(path), r->old_reader);
+}
+
+static void review_attribute(struct reviewer *r, const char *path, const char *name)
+{
+    if (strcmp(name, XATTR_ACL) == 0 || strcmp(name, XATTR_DEFAULT_ACL) == 0)
+        note_old_reader(r, REVIEW_OLD_ACL, "ACL of", path);
+    else if (strcmp(name, "security.capability") == 0)
+        sync_describe(slot(r, REVIEW_CAPABILITIES), REMEDY_SET_AGAIN,
+                      "%s has file capabilities, which the next host does not get", SHORT_PATH(path));
+    else if (disk_list_find((struct disk_list){host_attributes, ARRAY_SIZE(host_attributes)}, name) < 0)
+        sync_describe(slot(r, starts_with(name, "user.") ? REVIEW_USER_ATTRIBUTES : REVIEW_ATTRIBUTES),
+                      REMEDY_SET_AGAIN, "%s has the extended attribute %s, which the next host does not get",
+                      SHORT_PATH(path), name);
+}
+
+static int review_entry(struct reviewer *r, const char *path)
+{
+    static char names[XATTR_LIST_MAX];
+    const struct folder *folder = NULL;
+    const char *name = NULL;
+    struct statx st = {0};
+    int error = disk_tree_enter(r->tree, path, &folder, &name) ?: disk_stat(folder->fd, name, &st);
+
+    if (error != 0)
+        return error;
+    if (S_ISREG(st.stx_mode) && (st.stx_mode & (S_ISUID | S_ISGID)))
+        sync_describe(slot(r, REVIEW_SETUID), REMEDY_SET_AGAIN,
+                      "%s has a %s bit, which the next host does not get", SHORT_PATH(path),
+                      st.stx_mode & S_ISUID ? "setuid" : "setgid");
+
+    ssize_t size = llistxattr(FORMAT(PATH_MAX, "%s/%s", FD_PATH(folder->fd), name), names, sizeof names);
+
+    if (size < 0)
+        return errno == EOPNOTSUPP ? 0 : -errno;
+    for (const char *item = names; item < names + size; item += strlen(item) + 1)
+        review_attribute(r, path, item);
+    return 0;
+}
+
+static void review_entries(struct reviewer *r, const struct disk *disk, const struct manifest *m)
+{
+    for (size_t i = 0; (i = disk_next_applied(disk, r->tree, m, i)) < m->entry_count; i++) {
+        const struct manifest_entry *entry = &m->entries[i];
+        int error = review_entry(r, entry->path);
+        uint32_t uid, gid;
+
+        if (error < 0 && error != -ENOENT && error != -ENOTDIR)
+            disk_fail(slot(r, REVIEW_UNKNOWN), error, "read", entry->path);
+        disk_check_access(disk_tree_place(r->tree, entry->path), entry, r->owners, &uid, &gid,
+                          slot(r, REVIEW_NO_START));
+    }
+}
+
+/* Warns of parent directories that the old format omits. System directories exist on each host anyway. */
+static void review_own_parents(struct reviewer *r, const struct manifest *manifest)
+{
+    _cleanup_(manifest_deinit) struct manifest own = {0};
+
+    for (size_t i = 0; i < r->tree->count; i++) {
+        const struct manifest_entry *entry = manifest_find(manifest, r->tree->places[i].path);
+
+        if (entry && r->tree->places[i].exists && !manifest_add(&own, entry))
+            sync_no_memory(slot(r, REVIEW_UNKNOWN));
+    }
+    parents_scan(r->tree, r->owners, &own, slot(r, REVIEW_UNKNOWN));
+    for (size_t i = 0; i < own.parent_count; i++)
+        if (!disk_is_system_directory(own.parents[i].path))
+            note_old_reader(r, REVIEW_OLD_PARENTS, "owner and mode of the directory", own.parents[i].path);
+}
+
+void review_access(const struct disk_settings *settings, const struct manifest *manifest,
+                   const char *old_reader, struct review *review)
+{
+    _cleanup_(owners_deinit) struct owners owners = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
+    struct reviewer r = {.review = review, .tree = &tree, .owners = &owners, .old_reader = old_reader};
+    const struct disk disk = {.settings = *settings};
+    const char *paths[SYNC_PATHS_MAX];
+    struct parents_verdict parents;
+    size_t count = 0;
+
+    for (size_t i = 0; i < manifest->path_count; i++)
+        if (disk_list_find(settings->paths, manifest->paths[i]) >= 0)
+            paths[count++] = manifest->paths[i];
+    if (disk_tree_open(&disk, (struct disk_list){paths, count}, &tree, slot(&r, REVIEW_UNKNOWN)) != SYNC_OK)
+        return;
+    review_entries(&r, &disk, manifest);
+    review_own_parents(&r, manifest);
+    parents_check(&tree, manifest, &parents, slot(&r, REVIEW_NO_START));
+    *slot(&r, REVIEW_PARENTS) = parents.warning;
+}

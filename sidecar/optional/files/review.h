@@ -1,0 +1,29 @@
+#pragma once
+/* Finds the access rights of synced files that a failover would lose (R18). For `enable` and `check`. */
+
+#include "optional/files/disk/disk.h"
+
+enum review_topic {
+    REVIEW_UNKNOWN,     /* something cannot be read */
+    REVIEW_NO_START,    /* this host lacks a user or a group, or its file system lacks ACLs */
+    REVIEW_PARENTS,     /* a directory above a path differs, and a start leaves it so */
+    REVIEW_OLD_ACL,     /* a member's version cannot read ACLs */
+    REVIEW_OLD_PARENTS, /* ... or the directories above the synced paths */
+    REVIEW_SETUID,
+    REVIEW_CAPABILITIES,
+    REVIEW_ATTRIBUTES,
+    REVIEW_USER_ATTRIBUTES, /* user.* attributes, which give no rights */
+    REVIEW_TOPICS
+};
+
+/* The first case of each topic; an empty reason: none. Begins as zero. */
+struct review {
+    struct problem topics[REVIEW_TOPICS];
+};
+
+/*
+ * Looks at this host's entries with the paths of @manifest. Reads no contents, and writes nothing.
+ * @old_reader: see store_find_old_reader().
+ */
+void review_access(const struct disk_settings *settings, const struct manifest *manifest,
+                   const char *old_reader, struct review *review);

@@ -1,0 +1,16 @@
+#pragma once
+/* A partial restore takes the selected paths from an older snapshot, and the rest from the head (R18). */
+
+#include "optional/files/head.h"
+#include "optional/files/manifest.h"
+
+/* Selects @path and all below it. The caller keeps to SYNC_SELECTION_MAX. */
+void selection_add(struct sync_selection *selection, const char *path, bool with_journals);
+bool selection_has(const struct sync_selection *selection, const char *path);
+
+/* Would @manifest list @path if it existed? Only then does its absence mean anything. */
+bool selection_in_scope(const struct manifest *manifest, const char *path);
+
+/* Replaces *@older by @head with the selected entries of *@older. The result has no root and no pages. */
+enum sync_result selection_merge(const struct sync_selection *selection, const struct manifest *head,
+                                 struct manifest *older, struct problem *ret_problem);

@@ -1,0 +1,36 @@
+#pragma once
+/* Performs the steps of the protocol on the real disk and database. It decides nothing. All calls block. */
+
+#include "optional/files/disk/disk.h"
+#include "optional/files/protocol.h"
+#include "optional/files/store.h"
+
+/* The caller sets the first block. The rest begins as zero. */
+struct steps {
+    struct store store;
+    struct disk *disk;
+    struct disk_list paths; /* the configured paths */
+    const char *state_dir;
+    uint64_t seed_id; /* the id of the protocol's current seed */
+
+    struct disk_kept kept;   /* what the last step has backed up */
+    struct sync_pause pause; /* set by the callback disk_settings.pause */
+
+    struct manifest head, staged;
+    struct disk_scan scan;
+    struct chunks damaged; /* chunks that are damaged in the database, and must be sent again */
+    struct sync_id remembered;
+    struct disk_start start;
+};
+
+bool steps_need_database(enum sync_step_kind kind);
+
+/* For a snapshot, sets the time in @step's head. */
+void steps_perform(struct steps *steps, struct sync_step *step, const struct sync_record *record,
+                   struct sync_outcome *ret);
+
+/* The first configured path that the head lacks; "": none, or that is not known. */
+const char *steps_unseeded_path(const struct steps *steps);
+
+/* This host has nothing to push: frees the last scan. inotify stays on for edits, unless syncing is off. */
+void steps_rest(struct steps *steps);

@@ -1,0 +1,126 @@
+#pragma once
+/*
+ * The synced files in the database (sql/70_sync.sql). Encrypts what it writes, and trusts only what it can
+ * authenticate. All calls block, each statement for at most limit_ns.
+ *
+ * Each write compares and sets the token of the last store_read(). SYNC_RETRY: read again. Then `broken`
+ * says whether the connection must be replaced.
+ */
+
+#include "database/blocking/blocking.h"
+#include "database/facts/sync_summary.h"
+#include "database/sql/statement.h"
+#include "optional/files/busiest.h"
+#include "optional/files/manifest.h"
+#include "optional/files/retention.h"
+#include "optional/files/status.h"
+
+/* What the members have reported. */
+struct store_members {
+    char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
+    uint64_t own_digest;         /* see store_has_report() */
+    struct sync_member unstored; /* see sync_summary_unstored(); for display */
+
+    /* The changes that the head's owner has reported as unstored. */
+    struct store_loss {
+        struct sync_member owner;
+        uint64_t span_ms; /* from the oldest change to the owner's last heartbeat */
+    } loss;
+};
+
+/* The caller sets the first block. The rest begins as zero. */
+struct store {
+    struct blocking *db; /* opened with `bulk` */
+    const char *lease, *member;
+    const struct seal_key *key;
+    uint64_t limit_ns;
+    void (*progress)(void *userdata, uint64_t done_bytes, uint64_t total_bytes); /* may be NULL */
+    void *userdata;
+
+    bool broken;
+    uint64_t sent_bytes;
+    struct sync_stored stored; /* as last read or written */
+    uint64_t files, bytes;     /* the head's totals; not authenticated */
+    struct store_members members;
+    struct sync_usage usage; /* see store_read_usage() */
+
+    uint64_t token, snapshot_count, table_bytes;
+    struct chunks ids; /* all stored chunks; valid while ids_token equals token */
+    uint64_t ids_token;
+    struct busiest busiest;
+    uint64_t busiest_epoch; /* the epoch in which `busiest` was loaded */
+    struct sync_starts starts;
+    uint64_t starts_epoch, starts_age; /* the epoch in which `starts` was read; the reads skipped since */
+    bool lease_is_free;
+};
+
+void store_deinit(struct store *store);
+
+enum sync_result store_read(struct store *store, bool causal, struct problem *ret_problem);
+
+/* Call after store_read(): completes store->stored. It asks the database only if the answer can have changed.
+ */
+enum sync_result store_read_starts(struct store *store, bool causal, struct problem *ret_problem);
+
+/* Changes nothing if a start after @epoch is recorded. */
+enum sync_result store_record_starts(struct store *store, uint64_t epoch, const struct sync_starts *starts,
+                                     struct problem *ret_problem);
+
+/* Lists the newest snapshot first. */
+enum sync_result store_list_snapshots(struct store *store, struct sync_snapshot ret[SYNC_SNAPSHOTS_MAX],
+                                      size_t *ret_count, struct problem *ret_problem);
+
+struct chunk_source store_source(struct store *store);
+
+/* Makes store->ids current. */
+enum sync_result store_list_chunks(struct store *store, struct problem *ret_problem);
+
+/* Reads all chunks of @manifest. Adds those that are missing or damaged to @ret_damaged. */
+enum sync_result store_verify(struct store *store, const struct manifest *manifest,
+                              struct chunks *ret_damaged, struct problem *ret_problem);
+
+/* Asks the next start to apply @snapshot. */
+enum sync_result store_ask_restore(struct store *store, const struct sync_snapshot *snapshot,
+                                   const struct sync_selection *only, struct problem *ret_problem);
+
+/* An older schema is no failure. Then store->usage is not `known`. */
+enum sync_result store_read_usage(struct store *store, struct problem *ret_problem);
+
+/* What a member with @status has to report. The result points into @status. */
+struct statement_sync_report store_make_report(const struct sync_status *status, struct sync_position record,
+                                               uint64_t now_ns);
+
+/* Did the last read find @report as this member's? Its age is not compared. */
+bool store_has_report(const struct store *store, const struct statement_sync_report *report);
+enum sync_result store_report(struct store *store, const struct statement_sync_report *report,
+                              struct problem *ret_problem);
+
+/* ------------------------------------------------------------------ mixed versions (store_form.c) */
+
+/* Finds another member, even one that is down, that cannot read the new manifest format; empty: none. */
+enum sync_result store_find_old_reader(struct store *store, char ret[LEASE_NAME_MAX + 1],
+                                       struct problem *ret_problem);
+
+/* Converts @manifest to the old format if store_find_old_reader() finds a member. */
+enum sync_result store_choose_form(struct store *store, struct manifest *manifest,
+                                   struct problem *ret_problem);
+
+/* ------------------------------------------------------------------ under the guard (store_write.c) */
+
+struct store_commit {
+    uint64_t epoch;
+    const struct sync_head *head;
+    const struct manifest *manifest; /* NULL unless a new snapshot is stored */
+    const struct chunks *contents;   /* the data of the manifest's chunks that store->ids lacks */
+    bool seeds, ends_restore;
+    uint64_t keep; /* a snapshot to keep if the commit must prune first */
+};
+
+/* Sends the chunks in small transactions. The last one moves the head. */
+enum sync_result store_commit(struct store *store, const struct store_commit *commit,
+                              struct problem *ret_problem);
+
+bool store_wants_prune(const struct store *store);
+
+/* Deletes old snapshots and their unshared chunks: see retention.h. */
+enum sync_result store_prune(struct store *store, uint64_t epoch, uint64_t keep, struct problem *ret_problem);

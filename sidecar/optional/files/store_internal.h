@@ -1,0 +1,12 @@
+#pragma once
+/* What the files behind store.h share. */
+
+#include "optional/files/store.h"
+
+#define STORE_ROW_BYTES 128 /* the quota counts this much more for each chunk */
+
+/* Runs a statement. Pass NULL as @ret_table for a write. */
+enum sync_result store_run(struct store *store, bool causal, const char *sql, struct table **ret_table,
+                           struct problem *ret_problem);
+
+enum sync_result store_new_token(uint64_t *ret, struct problem *ret_problem);

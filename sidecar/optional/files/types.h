@@ -1,0 +1,66 @@
+#pragma once
+/* The values and limits that all parts of file sync share (R18). Pure. */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "util/problem.h"
+
+#define SYNC_PATHS_MAX    64
+#define SYNC_EXCLUDES_MAX 64
+#define SYNC_ENTRIES_MAX  10000 /* files and links; the same number of directories */
+#define SYNC_BYTES_MAX    (UINT64_C(64) << 20)
+#define SYNC_TABLES_MAX   (UINT64_C(320) << 20) /* as in sql/70_sync.sql */
+#define SYNC_CHUNK_MAX    ((size_t)64 << 10)    /* bytes before encryption */
+#define SYNC_ID_SIZE      16
+#define SYNC_TEXT_SIZE    256
+
+#define SYNC_COPY_REMEDY "Copy to the leader what is still needed, but never over a database that is in use"
+
+/* The keyed hash of a chunk, or the random id of a host. All zero: none. */
+struct sync_id {
+    uint8_t bytes[SYNC_ID_SIZE];
+};
+
+static inline bool sync_id_equal(const struct sync_id *a, const struct sync_id *b)
+{
+    return memcmp(a, b, sizeof *a) == 0;
+}
+
+enum sync_result {
+    SYNC_OK = 0,
+    SYNC_RETRY,   /* the database did not answer, or has changed: read it again, and repeat */
+    SYNC_DAMAGED, /* a stored chunk is missing, or fails its authentication */
+    SYNC_FAILED,  /* an operator must act */
+};
+
+/* A short list of files, for messages. Begins as zero. */
+struct sync_names {
+    uint32_t count, named;
+    char text[SYNC_TEXT_SIZE]; /* the first few, printable: "/a, /b and 3 more" */
+};
+
+/* What has changed between the snapshot of the last good start and the head. Begins as zero. */
+struct sync_suspects {
+    uint64_t since;                /* the snapshot of the last good start */
+    struct sync_names names;       /* the changed files; those that look like settings come first */
+    char settings[SYNC_TEXT_SIZE]; /* the settings files, space-separated; "PATH" if they fit no command */
+};
+
+/* What was changed on this host while no controller ran here. Begins as zero. */
+struct sync_found_edits {
+    uint64_t digest;         /* a hash of all edits; 0: none */
+    struct sync_names names; /* the edits that applying the head would undo */
+    uint64_t named_digest;   /* a hash of only the edits in `names` */
+    uint64_t touched; /* in the first search after a start: a bit for each file that changed during it */
+};
+
+/* See optional/files/gaps.h. */
+enum sync_gap_kind { SYNC_GAP_LINK, SYNC_GAP_PATH, SYNC_GAP_EXCLUDE, SYNC_GAP_DATABASE, SYNC_GAP_KINDS };
+
+/* The first gap of each kind; empty: none. A sentence, or for SYNC_GAP_PATH the path that is not stored. */
+struct sync_gap {
+    char text[SYNC_GAP_KINDS][SYNC_TEXT_SIZE];
+};
