@@ -292,7 +292,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
 ) ENGINE = InnoDB;
 -- only: mariadb
 -- With triggers, each renewal locks this table. So its foreign key must be the first change: see
--- 78_triggers.sql. init does the same in database/schema/form.c.
+-- 78_triggers.sql. init does the same in database/schema/layout.c.
 DELIMITER $$
 IF NOT EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease'
     AND (table_name, column_name) IN (('lease', 'claimed_nonce'), ('request', 'lease_link'))) THEN

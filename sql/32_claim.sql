@@ -72,7 +72,7 @@ BEGIN
     END IF;
 END$$
 
--- Judges a write by the bars of the lease row, which the caller has locked (R16, R18).
+-- Judges a write by the blocks of the lease row, which the caller has locked (R16, R18).
 -- A write *takes* the lease if it gives a member a new epoch, or a lease that it did not hold. A renewal does
 -- not. Nor does a resume (R7): it starts nothing, and lets a restarted sidecar stop in order.
 -- Each renewal of a stopped lease files a step_down, unless one is open. So a lost one is filed again.
@@ -174,8 +174,8 @@ BEGIN
     END IF;
 END$$
 
--- Fails with error 1305 on the trigger form (R31), as a schema without this procedure does. The caller then
--- sends an UPDATE. While a dump is loaded, that form has its rows before its triggers.
+-- Fails with error 1305 on the trigger layout (R31), as a schema without this procedure does. The caller then
+-- sends an UPDATE. While a dump is loaded, that layout has its rows before its triggers.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.require_plain_form()
     READS SQL DATA

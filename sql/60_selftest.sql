@@ -1,7 +1,7 @@
 -- galera-lease, schema version 1: the procedures of galera-lease selftest (R21).
 DELIMITER $$
 
--- Claims a scratch lease as a sidecar does, on either form of the table (R31).
+-- Claims a scratch lease as a sidecar does, on either layout of the table (R31).
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.selftest_claim(
         IN scratch VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN old_epoch BIGINT UNSIGNED)

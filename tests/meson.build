@@ -31,7 +31,7 @@ foreach name, args : {
   'checkers-fire': ['--self-test'],
   'all-profiles': ['--seeds', '500', '--coverage', coverage / 'sim'],
   'adoption': ['--profile', 'adoption', '--seeds', '200'],
-  'bars': ['--profile', 'bars', '--seeds', '50'],
+  'blocks': ['--profile', 'blocks', '--seeds', '50'],
   'unstopped': ['--profile', 'unstopped', '--seeds', '20'],
   'deaths': ['--profile', 'deaths', '--seeds', '50'],
   'failover': ['--profile', 'failover', '--seeds', '50'],

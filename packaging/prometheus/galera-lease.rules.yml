@@ -276,9 +276,9 @@ groups:
     expr: galera_lease_sync_may_lead == 0
     for: 5m
     labels: {severity: warning}
-    # when: a member cannot get the synced files, so it is not elected
+    # when: a member cannot get the synced files, so it is not eligible
     annotations:
-      summary: "{{ $labels.instance }} cannot get the files of {{ $labels.lease }}, so it is not elected"
+      summary: "{{ $labels.instance }} cannot get the files of {{ $labels.lease }}, so it is not eligible"
       action: >-
         {{ with printf "galera_lease_sync_problem_info{lease='%s',instance='%s'}" $labels.lease
         $labels.instance | query }}{{ . | first | label "problem" }}. {{ . | first | label "remedy" }}.

@@ -70,8 +70,8 @@ static void print_text(const char *lease, const struct findings *f, int code)
 
     format_summary(f, false, text, sizeof text);
     /* Monitoring systems read the text after '|' as performance data. */
-    for (char *bar = text; (bar = strchr(bar, '|'));)
-        *bar = '/';
+    for (char *block = text; (block = strchr(block, '|'));)
+        *block = '/';
     printf("LEASE %s - %s: %s\n", check_exit_name(code), lease, text);
     for (size_t i = 0; i < f->count; i++)
         print_finding(&f->list[i]);

@@ -248,23 +248,23 @@ static int report_guard_failure(const struct cli_options *o, const struct blocki
     return CLI_FAILED;
 }
 
-static int report_form_refusal(int r, const char *names)
+static int report_layout_refusal(int r, const char *names)
 {
     if (r == SCHEMA_OLD_MEMBERS)
         return output_fail(CLI_FAILED,
-                           "the form of the lease table was not changed, because a sidecar before 0.5.0 "
+                           "the layout of the lease table was not changed, because a sidecar before 0.5.0 "
                            "could not lead afterwards: %s\n"
                            "      do: upgrade each of them, and restart its sidecar. If its host is gone for "
                            "good: galera-lease forget --lease NAME --member MEMBER",
                            names);
     if (r == SCHEMA_CLAIMING_MEMBERS)
         return output_fail(CLI_FAILED,
-                           "the form of the lease table was not changed, because a sidecar of 0.1.0 writes "
+                           "the layout of the lease table was not changed, because a sidecar of 0.1.0 writes "
                            "to it even while the lease is stopped: %s\n"
                            "      do: end each of these sidecars, and repeat this",
                            names);
     return output_fail(CLI_FAILED,
-                       "the form of the lease table was not changed, because that DDL can hang the cluster "
+                       "the layout of the lease table was not changed, because that DDL can hang the cluster "
                        "while a lease is in use: %s\n"
                        "      do: stop each of these, and so its controller: galera-lease stop --lease NAME "
                        "--reason TEXT\n"
@@ -286,7 +286,7 @@ static int report_result(const struct cli_options *o, const struct schema_plan *
     case SCHEMA_ROLES_UNSAFE: return admin_refuse_roles(db);
     case SCHEMA_OLD_MEMBERS:
     case SCHEMA_CLAIMING_MEMBERS:
-    case SCHEMA_LEASES_BUSY: return report_form_refusal(r, step);
+    case SCHEMA_LEASES_BUSY: return report_layout_refusal(r, step);
     case SCHEMA_GUARD_BROKEN: return report_guard_failure(o, error);
     default: return report_failure(o, r, timed_out, plan->sidecar.password != NULL, step, error);
     }
@@ -353,11 +353,11 @@ static int print_sql(const struct cli_options *o, const struct config *c, const 
     return output_verb_fail(CLI_USAGE, "init", "--dialect: \"%s\" is not mariadb, mysql or pxc", name);
 }
 
-static enum schema_form parse_form(const char *name)
+static enum schema_layout parse_layout(const char *name)
 {
     if (name && strcmp(name, "plain") == 0)
-        return SCHEMA_FORM_PLAIN;
-    return name && strcmp(name, "triggers") == 0 ? SCHEMA_FORM_TRIGGERS : SCHEMA_FORM_NONE;
+        return SCHEMA_LAYOUT_PLAIN;
+    return name && strcmp(name, "triggers") == 0 ? SCHEMA_LAYOUT_TRIGGERS : SCHEMA_LAYOUT_NONE;
 }
 
 static struct schema_plan make_plan(const struct cli_options *o, const struct config *c)
@@ -368,7 +368,7 @@ static struct schema_plan make_plan(const struct cli_options *o, const struct co
                                 .change_logins = o->change_password,
                                 .accept_cluster = o->accept_cluster,
                                 .standalone = c->standalone,
-                                .form = parse_form(o->lease_table)};
+                                .layout = parse_layout(o->lease_table)};
 }
 
 /* For the configuration that enable will write. That may have both a socket and TCP endpoints. */
@@ -492,7 +492,7 @@ int verb_init(const struct cli_options *o)
         return output_verb_fail(CLI_USAGE, "init", "--json or --print-sql: give one of them");
     if (o->restored && o->print_sql)
         return output_verb_fail(CLI_USAGE, "init", "--restored or --print-sql: give one of them");
-    if (o->lease_table && parse_form(o->lease_table) == SCHEMA_FORM_NONE)
+    if (o->lease_table && parse_layout(o->lease_table) == SCHEMA_LAYOUT_NONE)
         return output_verb_fail(CLI_USAGE, "init", "--lease-table: \"%s\" is not plain or triggers",
                                 o->lease_table);
     if (o->lease_table && o->print_sql)

@@ -18,11 +18,11 @@ static const char *meaning(const struct selftest_report *r)
     if (r->verdict == SELFTEST_PASSED)
         return "It has not tested partitions, crashes or write stalls.";
     if (r->verdict == SELFTEST_INCONCLUSIVE)
-        return needed
-                   ? "No member is elected unless an earlier run has passed. Remove the cause, and repeat it."
-                   : "That changes nothing for the members. Remove the cause, and repeat it.";
+        return needed ? "No member is eligible unless an earlier run has passed. Remove the cause, and "
+                        "repeat it."
+                      : "That changes nothing for the members. Remove the cause, and repeat it.";
     if (needed && r->stored)
-        return "No member is elected until it passes; a leader keeps leading.";
+        return "No member is eligible until it passes; a leader keeps leading.";
     return "Members may still lead, but two controllers could act. Until it passes, run the sidecar on one "
            "host only.";
 }

@@ -1,4 +1,4 @@
-/* stop and start (R16): the database bars all claims, and these verbs wait for the effect. */
+/* stop and start (R16): the database blocks all claims, and these verbs wait for the effect. */
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -20,13 +20,13 @@
 #define OUTCOME_LAG_NS (3 * LEASE_NS_PER_S)  /* the leader writes the outcome after the release */
 #define READ_MAX_NS    (10 * LEASE_NS_PER_S) /* then another node is tried */
 
-struct bar_job {
+struct block_job {
     const char *verb;
     const struct cli_options *options;
     const struct config *config;
-    uint64_t until_ns; /* CLOCK_BOOTTIME */
-    bool bar_changed;  /* by this call */
-    bool latest_valid; /* @latest was read after the call */
+    uint64_t until_ns;  /* CLOCK_BOOTTIME */
+    bool block_changed; /* by this call */
+    bool latest_valid;  /* @latest was read after the call */
     struct lease_rows latest;
     struct blocking_error read_error; /* of the last read */
     unsigned read_failures;           /* of reads: each moves us to the next endpoint */
@@ -34,12 +34,12 @@ struct bar_job {
     const char *force;                /* why that stop needed force; NULL: it did not */
 };
 
-static void job_deinit(struct bar_job *job)
+static void job_deinit(struct block_job *job)
 {
     lease_rows_deinit(&job->latest);
 }
 
-static int report_refusal(const struct bar_job *job, int r, const struct blocking_error *error)
+static int report_refusal(const struct block_job *job, int r, const struct blocking_error *error)
 {
     if (r == BLOCKING_FAILED && answer_procedure_missing(error->error))
         return output_verb_fail(CLI_FAILED, job->verb,
@@ -53,7 +53,7 @@ static int report_refusal(const struct bar_job *job, int r, const struct blockin
 }
 
 /* Calls the procedure that has the verb's name. @reason NULL: it takes none. */
-static int call_procedure(struct bar_job *job, const char *reason)
+static int call_procedure(struct block_job *job, const char *reason)
 {
     struct blocking_error error = {0};
     uint64_t changed = 0;
@@ -63,12 +63,12 @@ static int call_procedure(struct bar_job *job, const char *reason)
     if (r != CLI_OK)
         return r;
     r = blocking_call_on_lease(job->latest.db, job->verb, job->config->name, reason, &changed, &error);
-    job->bar_changed = changed != 0;
+    job->block_changed = changed != 0;
     return r == BLOCKING_OK ? CLI_OK : report_refusal(job, r, &error);
 }
 
 /* Reads causally: a lagging node may show a free row that is held by now. */
-static void read_state(struct bar_job *job)
+static void read_state(struct block_job *job)
 {
     struct lease_rows *s = &job->latest;
     struct cli_options opts = *job->options;
@@ -95,7 +95,7 @@ static void read_state(struct bar_job *job)
 }
 
 /* False: the time is over. */
-static bool sleep_and_read_state(struct bar_job *job)
+static bool sleep_and_read_state(struct block_job *job)
 {
     if (clocks_boot_ns() + POLL_MS * LEASE_NS_PER_MS >= job->until_ns)
         return false;
@@ -105,7 +105,7 @@ static bool sleep_and_read_state(struct bar_job *job)
 }
 
 /* Also without a wait, a warning or a refusal may be due. */
-static void read_first_state(struct bar_job *job)
+static void read_first_state(struct block_job *job)
 {
     read_state(job);
     while (!job->latest_valid && job->read_failures <= job->config->endpoint_count &&
@@ -113,7 +113,7 @@ static void read_first_state(struct bar_job *job)
     }
 }
 
-static bool has_leader(const struct bar_job *job)
+static bool has_leader(const struct block_job *job)
 {
     const struct listing listing = lease_rows_listing(&job->latest, job->config);
 
@@ -121,21 +121,21 @@ static bool has_leader(const struct bar_job *job)
 }
 
 /* @code: the exit code if the output can be written. */
-static int print_json(const struct bar_job *job, bool done, int code)
+static int print_json(const struct block_job *job, bool done, int code)
 {
     const struct lease_row *row = &job->latest.row;
-    json_t *j =
-        json_pack("{s:s, s:b, s:b, s:s?, s:s?, s:I, s:s?}", "lease", job->config->name, "changed",
-                  job->bar_changed, "done", done, "holder", row->state != LEASE_ROW_FREE ? row->holder : NULL,
-                  "leader", has_leader(job) ? row->holder : NULL, "epoch", (json_int_t)row->version.epoch,
-                  "retired_by", row->retired ? row->retired_by : NULL);
+    json_t *j = json_pack("{s:s, s:b, s:b, s:s?, s:s?, s:I, s:s?}", "lease", job->config->name, "changed",
+                          job->block_changed, "done", done, "holder",
+                          row->state != LEASE_ROW_FREE ? row->holder : NULL, "leader",
+                          has_leader(job) ? row->holder : NULL, "epoch", (json_int_t)row->version.epoch,
+                          "retired_by", row->retired ? row->retired_by : NULL);
 
     if (job->force)
         json_object_set_new(j, "forced_stop", json_string(job->force));
     return output_json(stdout, j) == CLI_OK ? code : CLI_FAILED;
 }
 
-static int report_unreadable(const struct bar_job *job)
+static int report_unreadable(const struct block_job *job)
 {
     if (job->read_error.text[0])
         output_error("%s: %s", job->read_error.endpoint, job->read_error.text);
@@ -156,7 +156,7 @@ static uint64_t sum_holder_counters(const struct lease_rows *s)
 }
 
 /* Waits for the release (R6). False: the holder has been silent for a whole ttl. */
-static bool await_release(struct bar_job *job)
+static bool await_release(struct block_job *job)
 {
     const struct lease_row *row = &job->latest.row;
     uint64_t counters = sum_holder_counters(&job->latest), since_ns = clocks_boot_ns();
@@ -174,7 +174,7 @@ static bool await_release(struct bar_job *job)
     return true;
 }
 
-static int check_stopped(const struct bar_job *job, bool holder_alive)
+static int check_stopped(const struct block_job *job, bool holder_alive)
 {
     const struct lease_row *row = &job->latest.row;
     char text[STOP_TEXT_SIZE];
@@ -202,7 +202,7 @@ static int check_stopped(const struct bar_job *job, bool holder_alive)
                             row->holder);
 }
 
-static void read_outcome(struct bar_job *job)
+static void read_outcome(struct block_job *job)
 {
     blocking_set_timeout(job->latest.db, READ_MAX_NS);
     for (uint64_t until_ns = clocks_boot_ns() + OUTCOME_LAG_NS;; poll(NULL, 0, POLL_MS)) {
@@ -223,7 +223,7 @@ static void read_outcome(struct bar_job *job)
     }
 }
 
-static int require_files_known(const struct bar_job *job)
+static int require_files_known(const struct block_job *job)
 {
     if (!job->latest.row.syncs)
         return CLI_OK;
@@ -233,7 +233,7 @@ static int require_files_known(const struct bar_job *job)
 }
 
 /* R18. @was_held: this command has seen the controller stop. Else the owner's own report counts. */
-static int check_files_stored(const struct bar_job *job, bool was_held)
+static int check_files_stored(const struct block_job *job, bool was_held)
 {
     char owner[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1];
 
@@ -261,7 +261,7 @@ static int check_files_stored(const struct bar_job *job, bool was_held)
 }
 
 /* Earlier versions repeat their rejected claim, which interrupts the check for a rogue controller (R13). */
-static void warn_about_legacy_members(const struct bar_job *job)
+static void warn_about_legacy_members(const struct block_job *job)
 {
     const struct listing listing = lease_rows_listing(&job->latest, job->config);
 
@@ -279,7 +279,7 @@ static void warn_about_legacy_members(const struct bar_job *job)
 int verb_stop(const struct cli_options *o)
 {
     static struct config config;
-    _cleanup_(job_deinit) struct bar_job job = {.verb = "stop", .options = o, .config = &config};
+    _cleanup_(job_deinit) struct block_job job = {.verb = "stop", .options = o, .config = &config};
 
     if (!o->reason || !o->reason[0])
         return output_verb_fail(CLI_USAGE, "stop",
@@ -294,7 +294,7 @@ int verb_stop(const struct cli_options *o)
         return r;
     if (!o->json) {
         printf(advise("the lease %s %s: no member starts the controller until {start}\n"), config.name,
-               job.bar_changed ? "is stopped" : "was stopped already");
+               job.block_changed ? "is stopped" : "was stopped already");
         fflush(stdout); /* the rest may take a while */
     }
     bool was_held = job.latest.row.state != LEASE_ROW_FREE;
@@ -323,14 +323,14 @@ int verb_stop(const struct cli_options *o)
 
 /* ------------------------------------------------------------------ start */
 
-static bool stays_barred(const struct bar_job *job)
+static bool stays_blocked(const struct block_job *job)
 {
     const struct lease_row *row = &job->latest.row;
 
     return job->latest_valid && (row->stopped || (row->retired && !row->reviving));
 }
 
-static int check_started(const struct bar_job *job)
+static int check_started(const struct block_job *job)
 {
     const struct listing listing = lease_rows_listing(&job->latest, job->config);
     char text[2 * ROWS_TEXT_MAX + 128], remedy[STOP_TEXT_SIZE];
@@ -355,7 +355,7 @@ static int check_started(const struct bar_job *job)
 }
 
 /* R12.2. It waits for the hold, and not for a leader: the migration may stop all commits. */
-static int start_with_hold(struct bar_job *job, struct config *config)
+static int start_with_hold(struct block_job *job, struct config *config)
 {
     const struct cli_options *o = job->options;
     const struct blocking_request_args request = {.action = ACTION_HOLD,
@@ -394,7 +394,7 @@ static int start_with_hold(struct bar_job *job, struct config *config)
 int verb_start(const struct cli_options *o)
 {
     static struct config config;
-    _cleanup_(job_deinit) struct bar_job job = {
+    _cleanup_(job_deinit) struct block_job job = {
         .verb = "start", .options = o, .config = &config, .until_ns = clocks_boot_ns() + o->timeout_ns};
 
     if ((o->hold_ns != 0) != (o->reason && o->reason[0]))
@@ -410,13 +410,13 @@ int verb_start(const struct cli_options *o)
     if (r != CLI_OK)
         return r;
     if (!o->json) {
-        printf("the lease %s %s\n", config.name, job.bar_changed ? "is started" : "was not stopped");
+        printf("the lease %s %s\n", config.name, job.block_changed ? "is started" : "was not stopped");
         fflush(stdout);
     }
     read_first_state(&job);
-    while (o->wait && !has_leader(&job) && !stays_barred(&job) && sleep_and_read_state(&job)) {
+    while (o->wait && !has_leader(&job) && !stays_blocked(&job) && sleep_and_read_state(&job)) {
     }
-    if (o->wait || !job.latest_valid || stays_barred(&job))
+    if (o->wait || !job.latest_valid || stays_blocked(&job))
         r = check_started(&job);
     if (o->json)
         return print_json(&job, r == CLI_OK && has_leader(&job), r);

@@ -107,7 +107,7 @@ const struct option_row option_rows[] = {
     {"extra_hooks", OPTION_PATH, OPTION_HOOK | OPTION_RELOADABLE | OPTION_SETUP, FIELD(extra_hooks), "", 0, 0,
      "hook: runs before each start of the controller, and after each stop or fence"},
     {"precheck", OPTION_PATH, OPTION_HOOK, FIELD(precheck), "", 0, 0,
-     "hook: 0 this host may lead; else it prints why not, and this member is not elected"},
+     "hook: 0 this host may lead; else it prints why not, and this member is not eligible"},
     {"notify", OPTION_PATH, OPTION_HOOK, FIELD(notify), "", 0, 0,
      "hook: is notified of role changes and alarms; nothing waits for it"},
     {"notify_budget", OPTION_DURATION, OPTION_RELOADABLE, FIELD(notify_budget_ns), "10s", 100, 3600000,

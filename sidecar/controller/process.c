@@ -68,9 +68,9 @@ static bool is_set(const char *text)
 
 bool process_running(const struct controller_ref *ref)
 {
-    /* The standby and the supervisor end only when their tree is empty. */
+    /* The supervisors end only when their tree is empty. */
     for (unsigned i = 0; i < TREE_MAX; i++)
-        if (pidref_alive(ref->trees[i].supervisor) || pidref_alive(ref->trees[i].standby))
+        if (pidref_alive(ref->trees[i].supervisor) || pidref_alive(ref->trees[i].outer))
             return true;
     if (tree_probe_all(ref->run_dir) == TREE_RUNNING ||
         (is_set(ref->cgroup) && cgroup_populated(ref->cgroup)))

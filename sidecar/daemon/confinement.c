@@ -42,22 +42,23 @@ bool confinement_allows_config(const struct config *c)
 }
 
 /* The next sidecar would read a file that the last reload has refused. */
-static bool reload_is_unfinished(const struct node *n)
+static bool reload_is_unfinished(const struct sidecar *sc)
 {
-    return condition_holds(n, CONDITION_CORRECTION) || condition_holds(n, CONDITION_ENABLE) ||
-           fsio_is_locked(FSIO_PATH(n->config->run_dir, CONFIG_RELOAD_LOCK));
+    return condition_holds(sc, CONDITION_CORRECTION) || condition_holds(sc, CONDITION_ENABLE) ||
+           fsio_is_locked(FSIO_PATH(sc->config->run_dir, CONFIG_RELOAD_LOCK));
 }
 
-void confinement_restart_if_due(struct node *n)
+void confinement_restart_if_due(struct sidecar *sc)
 {
-    const struct sync_status *files = &n->sync.report.status;
+    const struct sync_status *files = &sc->sync.report.status;
     struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
-    bool idle = n->lease.role == LEASE_FOLLOWER && !files->owner && files->state != SYNC_STATE_UNSTORED;
+    bool idle = sc->lease.role == LEASE_FOLLOWER && !files->owner && files->state != SYNC_STATE_UNSTORED;
 
-    if (n->exiting || !(files->needs_new_sandbox || (n->wants_restart && idle && !reload_is_unfinished(n))))
+    if (sc->exiting ||
+        !(files->needs_new_sandbox || (sc->wants_restart && idle && !reload_is_unfinished(sc))))
         return;
     log_info("sandbox", "The sidecar ends, so that systemd starts it in its new sandbox", NULL, "lease=%s",
-             n->config->name);
-    n->restarts = n->exiting = true;
-    event_queue_push(&n->events, &e);
+             sc->config->name);
+    sc->restarts = sc->exiting = true;
+    event_queue_push(&sc->events, &e);
 }

@@ -7,10 +7,10 @@
 /* Logs what does not fit the sandbox. False: the sidecar must not start. True outside of a sandbox. */
 bool confinement_allows_config(const struct config *config);
 
-struct node;
+struct sidecar;
 
 /*
  * Once a second. Only a new start of the unit gets its new sandbox. A follower can end at no cost. A holder
  * ends only if its start cannot write the synced files.
  */
-void confinement_restart_if_due(struct node *node);
+void confinement_restart_if_due(struct sidecar *sidecar);

@@ -88,15 +88,15 @@ static void pin_helper(char *path, size_t size, int target_fd)
 }
 
 /* Reports missing helpers at start. A member needs the guardian to lead, and the launcher to run hooks. */
-static bool find_and_pin_helpers(struct node *n)
+static bool find_and_pin_helpers(struct sidecar *sc)
 {
-    const struct config *c = n->config;
+    const struct config *c = sc->config;
     const char *libexec = config_libexec_dir(c);
-    const char *paths[] = {n->guardian_path, n->launcher_path};
+    const char *paths[] = {sc->guardian_path, sc->launcher_path};
     bool found = true;
 
-    snprintf(n->guardian_path, sizeof n->guardian_path, "%s/galera-lease-guardian", libexec);
-    snprintf(n->launcher_path, sizeof n->launcher_path, "%s/galera-lease-launch", libexec);
+    snprintf(sc->guardian_path, sizeof sc->guardian_path, "%s/galera-lease-guardian", libexec);
+    snprintf(sc->launcher_path, sizeof sc->launcher_path, "%s/galera-lease-launch", libexec);
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         if (access(paths[i], X_OK) == 0)
             continue;
@@ -106,8 +106,8 @@ static bool find_and_pin_helpers(struct node *n)
         found = false;
     }
     if (found) {
-        pin_helper(n->guardian_path, sizeof n->guardian_path, GUARDIAN_PROGRAM_FD);
-        pin_helper(n->launcher_path, sizeof n->launcher_path, LAUNCHER_PROGRAM_FD);
+        pin_helper(sc->guardian_path, sizeof sc->guardian_path, GUARDIAN_PROGRAM_FD);
+        pin_helper(sc->launcher_path, sizeof sc->launcher_path, LAUNCHER_PROGRAM_FD);
     }
     return found;
 }
@@ -122,14 +122,14 @@ static void fill_lease_config(const struct config *c, struct lease_config *ret)
 }
 
 /* The file starts with the boot id, so that a file from another boot can be recognised. */
-static int write_incarnation(const struct node *n, const char *path)
+static int write_incarnation(const struct sidecar *sc, const char *path)
 {
     char text[INCARNATION_SIZE + 1];
     int r = clocks_boot_id(text);
 
     if (r < 0)
         return r;
-    memcpy(text + BOOT_ID_LENGTH, n->incarnation.bytes, LEASE_NONCE_SIZE);
+    memcpy(text + BOOT_ID_LENGTH, sc->incarnation.bytes, LEASE_NONCE_SIZE);
     return fsio_replace(path, text, INCARNATION_SIZE, 0600, false);
 }
 
@@ -138,9 +138,9 @@ static int write_incarnation(const struct node *n, const char *path)
  * and we can take its name at once (R10). This is true only within one boot: a disk image may include
  * run_dir, and the writer may then be the live original of this cloned host.
  */
-static void swap_incarnation(const struct node *n, struct lease_saved_state *saved)
+static void swap_incarnation(const struct sidecar *sc, struct lease_saved_state *saved)
 {
-    const char *path = FSIO_PATH(n->config->run_dir, "incarnation");
+    const char *path = FSIO_PATH(sc->config->run_dir, "incarnation");
     char boot[CLOCKS_BOOT_ID_SIZE];
     char previous[INCARNATION_SIZE + 1];
     size_t length = 0;
@@ -148,13 +148,13 @@ static void swap_incarnation(const struct node *n, struct lease_saved_state *sav
     if (fsio_read(path, previous, sizeof previous, &length) == 0 && length == INCARNATION_SIZE &&
         clocks_boot_id(boot) == 0 && memcmp(previous, boot, BOOT_ID_LENGTH) == 0)
         memcpy(saved->incarnation.bytes, previous + BOOT_ID_LENGTH, LEASE_NONCE_SIZE);
-    int r = write_incarnation(n, path);
+    int r = write_incarnation(sc, path);
 
     if (r < 0)
         log_warning(
             "identity",
             "Cannot save this sidecar's identity. The next one waits before it takes the member's name",
-            "Check run_dir", "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-r));
+            "Check run_dir", "lease=%s path=%s error=\"%s\"", sc->config->name, path, strerror(-r));
 }
 
 static void take_adoption_request(const struct config *c, struct lease_saved_state *saved)
@@ -167,35 +167,35 @@ static void take_adoption_request(const struct config *c, struct lease_saved_sta
 }
 
 /* 0 or an exit code. */
-static int prepare_node(struct node *n, struct lease_saved_state *saved)
+static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
 {
-    const struct config *c = n->config;
+    const struct config *c = sc->config;
 
-    if (!find_and_pin_helpers(n) || !confinement_allows_config(c))
+    if (!find_and_pin_helpers(sc) || !confinement_allows_config(c))
         return EXIT_RUN_CONFIG;
     service_notify("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
-    int r = directories_acquire(c, &n->lock_fd, &n->guardian.predecessor);
+    int r = directories_acquire(c, &sc->lock_fd, &sc->guardian.predecessor);
 
     if (r != 0)
         return r;
-    n->machine = machine_read_mark(MACHINE_SYS, c->state_dir);
-    load_state(c, saved, &n->state_read_at);
-    saved->fencing = n->guardian.predecessor != 0;
-    swap_incarnation(n, saved);
+    sc->machine = machine_read_mark(MACHINE_SYS, c->state_dir);
+    load_state(c, saved, &sc->state_read_at);
+    saved->fencing = sc->guardian.predecessor != 0;
+    swap_incarnation(sc, saved);
     take_adoption_request(c, saved);
     freezer_end(c->run_dir); /* R23: the last sidecar may have died while the controller was frozen */
-    cgroups_init(&n->cgroups, c);
+    cgroups_init(&sc->cgroups, c);
     if (!saved->fencing)
-        cgroups_take_over(&n->cgroups);
-    saved->mid_promote = crash_cleanup_kill_promote(n);
-    escapes_init(n, saved);
+        cgroups_take_over(&sc->cgroups);
+    saved->mid_promote = crash_cleanup_kill_promote(sc);
+    escapes_init(sc, saved);
     const struct sync_record record = load_sync_record(c);
 
     protocol_amend_saved_state(&record, saved);
-    r = guardian_init(n);
+    r = guardian_init(sc);
     if (r != 0)
         return r;
-    r = loop_new(&n->loop);
+    r = loop_new(&sc->loop);
     return r < 0 ? directories_log_start_error(c, "-", "no event loop", r) : 0;
 }
 
@@ -203,59 +203,60 @@ static int prepare_node(struct node *n, struct lease_saved_state *saved)
  * Waits briefly for the last writes. After an outage, all history of that time may still be queued here, and
  * would be lost. Does not wait long for an unreachable database.
  */
-static void flush_writes(struct node *n)
+static void flush_writes(struct sidecar *sc)
 {
     uint64_t started = clocks_boot_ns(), retried = 0;
 
-    while (!client_queue_is_empty(n->client)) {
+    while (!client_queue_is_empty(sc->client)) {
         uint64_t now = clocks_boot_ns();
 
-        if (now - started >= (client_connected(n->client) ? FLUSH_CONNECTED_NS : FLUSH_UNCONNECTED_NS))
+        if (now - started >= (client_connected(sc->client) ? FLUSH_CONNECTED_NS : FLUSH_UNCONNECTED_NS))
             break;
         if (now - retried >= FLUSH_RETRY_NS) {
-            client_retry_now(n->client);
+            client_retry_now(sc->client);
             retried = now;
         }
-        poll(&(struct pollfd){.fd = client_fd(n->client), .events = POLLIN}, 1, FLUSH_POLL_MS);
-        client_dispatch(n->client);
+        poll(&(struct pollfd){.fd = client_fd(sc->client), .events = POLLIN}, 1, FLUSH_POLL_MS);
+        client_dispatch(sc->client);
     }
-    if (client_unstored_count(n->client) > 0)
+    if (client_unstored_count(sc->client) > 0)
         log_warning("history",
                     "The sidecar ends before the database has stored all history entries, alarms and "
                     "outcomes of requests. The lease is not affected",
-                    "Read them in the log above", "lease=%s dropped=%zu", n->config->name,
-                    client_unstored_count(n->client));
+                    "Read them in the log above", "lease=%s dropped=%zu", sc->config->name,
+                    client_unstored_count(sc->client));
 }
 
 /* The server logs a warning for a connection that is closed during a statement. */
-static void await_answers(struct node *n)
+static void await_answers(struct sidecar *sc)
 {
     uint64_t until_ns = clocks_boot_ns() + FLUSH_UNCONNECTED_NS;
 
-    while (client_awaits_answer(n->client) && clocks_boot_ns() < until_ns)
+    while (client_awaits_answer(sc->client) && clocks_boot_ns() < until_ns)
         poll(NULL, 0, 1);
 }
 
 /* Cleans up. The lease does not depend on any of this. */
-static void clean_up_node(struct node *n)
+static void clean_up_sidecar(struct sidecar *sc)
 {
     /* Nothing was started, and the check hook cannot confirm a stop: the guardian would fence for ever. */
-    if (!n->lease.controller.stopped && !n->lease.stop.required)
-        guardian_process_kill(&n->guardian.process);
-    members_send_heartbeat(n);
-    status_write(n);
-    notifications_end(&n->notifications);
-    monitors_end(&n->monitors);
-    fitness_end(&n->fitness);
-    packages_end(&n->packages);
-    http_child_end(n);
-    sync_child_end(n);
-    flush_writes(n);
-    tracing_end(&n->tracing);
-    saver_free(n->saver);
-    await_answers(n);
-    client_free(n->client);
-    log_info("end", "The sidecar has ended", NULL, "lease=%s member=%s", n->config->name, n->config->member);
+    if (!sc->lease.controller.stopped && !sc->lease.stop.required)
+        guardian_process_kill(&sc->guardian.process);
+    members_send_heartbeat(sc);
+    status_write(sc);
+    notifications_end(&sc->notifications);
+    monitors_end(&sc->monitors);
+    fitness_end(&sc->fitness);
+    packages_end(&sc->packages);
+    http_child_end(sc);
+    sync_child_end(sc);
+    flush_writes(sc);
+    tracing_end(&sc->tracing);
+    saver_free(sc->saver);
+    await_answers(sc);
+    client_free(sc->client);
+    log_info("end", "The sidecar has ended", NULL, "lease=%s member=%s", sc->config->name,
+             sc->config->member);
 }
 
 static void init_log(const struct config *c)
@@ -271,8 +272,8 @@ static void init_log(const struct config *c)
 
 int daemon_run(struct config *c, const char *trace)
 {
-    static struct node node; /* static: its trace alone is 128 KiB */
-    struct node *n = &node;
+    static struct sidecar sidecar; /* static: its trace alone is 128 KiB */
+    struct sidecar *sc = &sidecar;
     struct lease_config lease_config;
     struct lease_saved_state saved = {0};
 
@@ -283,37 +284,37 @@ int daemon_run(struct config *c, const char *trace)
     mallopt(M_ARENA_MAX, 2); /* or each connection's thread keeps a heap of its own */
     /* glibc raises this limit by itself. calloc() then writes to large structs that are mostly unused. */
     mallopt(M_MMAP_THRESHOLD, 128 * 1024);
-    pthread_mutex_init(&n->config_lock, NULL);
-    n->config = c;
-    n->lock_fd = -1;
-    if (getrandom(n->incarnation.bytes, sizeof n->incarnation.bytes, 0) !=
-        (ssize_t)sizeof n->incarnation.bytes)
+    pthread_mutex_init(&sc->config_lock, NULL);
+    sc->config = c;
+    sc->lock_fd = -1;
+    if (getrandom(sc->incarnation.bytes, sizeof sc->incarnation.bytes, 0) !=
+        (ssize_t)sizeof sc->incarnation.bytes)
         return directories_log_start_error(c, "-", "no random numbers", -errno);
-    clocks_mix_into_random(clocks_boot_ns(), n->incarnation.bytes);
+    clocks_mix_into_random(clocks_boot_ns(), sc->incarnation.bytes);
     fill_lease_config(c, &lease_config);
-    lease_config.incarnation = n->incarnation;
-    lease_init(&n->lease, &lease_config);
-    clocks_init(&n->clocks);
-    int r = prepare_node(n, &saved);
+    lease_config.incarnation = sc->incarnation;
+    lease_init(&sc->lease, &lease_config);
+    clocks_init(&sc->clocks);
+    int r = prepare_sidecar(sc, &saved);
 
     if (r != 0)
         return r;
-    if (tracing_start(n, trace) < 0)
+    if (tracing_start(sc, trace) < 0)
         return EXIT_RUN_CONFIG;
-    r = reload_start(n, c);
+    r = reload_start(sc, c);
     if (r >= 0)
-        r = node_start(n, &saved);
+        r = sidecar_start(sc, &saved);
     if (r < 0) {
         log_error("start", "The sidecar cannot start its threads or connections",
                   "Check the limits on processes and open files", "lease=%s error=\"%s\"", c->name,
                   strerror(-r));
         return r == -EINVAL ? EXIT_RUN_CONFIG : EXIT_RUN_FAILED;
     }
-    r = loop_run(n->loop);
-    clean_up_node(n);
-    if (n->lease.name.state == LEASE_NAME_DUPLICATE)
+    r = loop_run(sc->loop);
+    clean_up_sidecar(sc);
+    if (sc->lease.name.state == LEASE_NAME_DUPLICATE)
         return EXIT_RUN_DUPLICATE;
-    if (n->schema_foreign)
+    if (sc->schema_foreign)
         return EXIT_RUN_CONFIG;
-    return r < 0 || n->restarts || !n->lease.controller.stopped ? EXIT_RUN_FAILED : 0;
+    return r < 0 || sc->restarts || !sc->lease.controller.stopped ? EXIT_RUN_FAILED : 0;
 }

@@ -5,9 +5,9 @@
 
 #include "daemon/sidecar.h"
 
-void endpoints_fill_config(const struct node *n, const struct config *c, struct client_config *ret)
+void endpoints_fill_config(const struct sidecar *sc, const struct config *c, struct client_config *ret)
 {
-    *ret = (struct client_config){.incarnation = n->incarnation,
+    *ret = (struct client_config){.incarnation = sc->incarnation,
                                   .endpoint_count = c->endpoint_count,
                                   .standalone = c->standalone,
                                   .experimental_pxc = c->experimental_pxc,
@@ -28,37 +28,37 @@ void endpoints_fill_config(const struct node *n, const struct config *c, struct 
 }
 
 /* If no endpoint stays, a typo would cost the lease, and the new ones may belong to another cluster. */
-const char *endpoints_why_fixed(const struct node *n, const struct config *loaded)
+const char *endpoints_why_fixed(const struct sidecar *sc, const struct config *loaded)
 {
-    const struct config *c = n->config;
+    const struct config *c = sc->config;
     struct client_config wanted;
 
     if (c->standalone != loaded->standalone || strcmp(c->user, loaded->user) != 0 ||
         strcmp(c->password_file, loaded->password_file) != 0)
         return "standalone, user or password_file has changed, too";
-    endpoints_fill_config(n, loaded, &wanted);
+    endpoints_fill_config(sc, loaded, &wanted);
     for (size_t i = 0; i < c->endpoint_count; i++)
-        if (client_find_endpoint(n->client, i, &wanted) != CLIENT_ENDPOINT_GONE)
+        if (client_find_endpoint(sc->client, i, &wanted) != CLIENT_ENDPOINT_GONE)
             return NULL;
     return "a reload must keep one endpoint, with its TLS options";
 }
 
-void endpoints_reload(struct node *n)
+void endpoints_reload(struct sidecar *sc)
 {
-    const struct config *c = n->config;
+    const struct config *c = sc->config;
     struct lease_event e = {.type = LEASE_EVENT_ENDPOINTS,
                             .endpoints = {.count = c->standalone ? 0 : (uint32_t)c->endpoint_count}};
     struct client_config wanted;
 
-    endpoints_fill_config(n, c, &wanted);
+    endpoints_fill_config(sc, c, &wanted);
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
-        size_t index = client_find_endpoint(n->client, i, &wanted);
+        size_t index = client_find_endpoint(sc->client, i, &wanted);
 
         if (index == CLIENT_ENDPOINT_GONE)
             continue;
         e.endpoints.kept |= 1u << i;
         e.endpoints.indexes |= (uint64_t)index << i * LEASE_INDEX_BITS;
     }
-    event_queue_push(&n->events, &e); /* before any answer with a new index */
-    client_set_endpoints(n->client, &wanted);
+    event_queue_push(&sc->events, &e); /* before any answer with a new index */
+    client_set_endpoints(sc->client, &wanted);
 }

@@ -3,11 +3,12 @@
 #include "config/config.h"
 #include "database/client/client.h"
 
-struct node;
+struct sidecar;
 
-void endpoints_fill_config(const struct node *node, const struct config *config, struct client_config *ret);
+void endpoints_fill_config(const struct sidecar *sidecar, const struct config *config,
+                           struct client_config *ret);
 
 /* Why the running sidecar cannot change to the endpoints of @loaded; NULL: it can. */
-const char *endpoints_why_fixed(const struct node *node, const struct config *loaded);
+const char *endpoints_why_fixed(const struct sidecar *sidecar, const struct config *loaded);
 
-void endpoints_reload(struct node *node);
+void endpoints_reload(struct sidecar *sidecar);

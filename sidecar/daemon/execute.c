@@ -3,23 +3,23 @@
 #include "util/clocks.h"
 #include "util/log.h"
 
-static void queue_refusal(struct node *n, uint32_t op, bool is_write)
+static void queue_refusal(struct sidecar *sc, uint32_t op, bool is_write)
 {
     struct lease_event e = {.type = is_write ? LEASE_EVENT_WRITE : LEASE_EVENT_READ};
 
     /* The statement was never queued for the database, so it is certainly not applied. */
     if (is_write) {
-        counters_write_answered(&n->counters, LEASE_RESULT_REFUSED, clocks_boot_ns());
+        counters_write_answered(&sc->counters, LEASE_RESULT_REFUSED, clocks_boot_ns());
         e.write.op = op;
         e.write.result = LEASE_RESULT_REFUSED;
     } else {
         e.read.op = op;
         e.read.result = LEASE_RESULT_REFUSED;
     }
-    event_queue_push(&n->events, &e);
+    event_queue_push(&sc->events, &e);
 }
 
-static void save_record(struct node *n, const struct lease_command *c)
+static void save_record(struct sidecar *sc, const struct lease_command *c)
 {
     struct state_record r = {.epoch_seen = c->save.epoch_seen,
                              .nonce = c->save.nonce,
@@ -29,55 +29,55 @@ static void save_record(struct node *n, const struct lease_command *c)
 
     /* Read both clocks together: a freeze in between must not lengthen the stored time. */
     clocks_instant_now(&r.at);
-    clocks_sample(&n->clocks);
-    if (c->save.deadline_ns > n->clocks.fast_ns)
-        r.remaining_ns = c->save.deadline_ns - n->clocks.fast_ns;
-    if (saver_submit(n->saver, c->save.id, &r, c->save.durable) < 0 && c->save.durable)
-        event_queue_push(&n->events, &e);
+    clocks_sample(&sc->clocks);
+    if (c->save.deadline_ns > sc->clocks.fast_ns)
+        r.remaining_ns = c->save.deadline_ns - sc->clocks.fast_ns;
+    if (saver_submit(sc->saver, c->save.id, &r, c->save.durable) < 0 && c->save.durable)
+        event_queue_push(&sc->events, &e);
 }
 
-static void execute_command(struct node *n, const struct lease_command *c)
+static void execute_command(struct sidecar *sc, const struct lease_command *c)
 {
     switch (c->type) {
     case LEASE_COMMAND_READ:
-        if (client_read_lease(n->client, c->read.op, c->read.causal, c->read.controller_endpoint) < 0)
-            queue_refusal(n, c->read.op, false);
+        if (client_read_lease(sc->client, c->read.op, c->read.causal, c->read.controller_endpoint) < 0)
+            queue_refusal(sc, c->read.op, false);
         break;
     case LEASE_COMMAND_WRITE:
         log_debug("write", "Writing the lease", NULL, "lease=%s kind=%s epoch=%llu counter=%llu",
-                  n->config->name, lease_write_name(c->write.kind),
+                  sc->config->name, lease_write_name(c->write.kind),
                   (unsigned long long)c->write.wanted.version.epoch,
                   (unsigned long long)c->write.wanted.version.counter);
-        counters_write_sent(&n->counters, c->write.kind, clocks_boot_ns());
-        if (!floating_ips_admit_write(&n->floating_ips, c->write.wanted.ttl_ms) ||
-            client_write_lease(n->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
-                               requests_hold_reason(n, &c->write.wanted)) < 0)
-            queue_refusal(n, c->write.op, true);
+        counters_write_sent(&sc->counters, c->write.kind, clocks_boot_ns());
+        if (!floating_ips_admit_write(&sc->floating_ips, c->write.wanted.ttl_ms) ||
+            client_write_lease(sc->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
+                               requests_hold_reason(sc, &c->write.wanted)) < 0)
+            queue_refusal(sc, c->write.op, true);
         break;
     case LEASE_COMMAND_CANCEL:
-        counters_write_timed_out(&n->counters);
-        errors_report_timeout(n, client_cancel(n->client, c->cancel.op));
+        counters_write_timed_out(&sc->counters);
+        errors_report_timeout(sc, client_cancel(sc->client, c->cancel.op));
         break;
-    case LEASE_COMMAND_HOOK: hooks_start(n, c); break;
-    case LEASE_COMMAND_HOOK_KILL: hooks_kill(n, c->hook_kill.id); break;
-    case LEASE_COMMAND_ARM: guardian_arm(n, c); break;
-    case LEASE_COMMAND_EXTEND: guardian_extend(n, c); break;
-    case LEASE_COMMAND_FENCE: guardian_fence(n, c->guardian.epoch); break;
-    case LEASE_COMMAND_DISARM: guardian_disarm(n); break;
-    case LEASE_COMMAND_SAVE: save_record(n, c); break;
-    case LEASE_COMMAND_NOTE: report_note(n, c); break;
+    case LEASE_COMMAND_HOOK: hooks_start(sc, c); break;
+    case LEASE_COMMAND_HOOK_KILL: hooks_kill(sc, c->hook_kill.id); break;
+    case LEASE_COMMAND_ARM: guardian_arm(sc, c); break;
+    case LEASE_COMMAND_EXTEND: guardian_extend(sc, c); break;
+    case LEASE_COMMAND_FENCE: guardian_fence(sc, c->guardian.epoch); break;
+    case LEASE_COMMAND_DISARM: guardian_disarm(sc); break;
+    case LEASE_COMMAND_SAVE: save_record(sc, c); break;
+    case LEASE_COMMAND_NOTE: report_note(sc, c); break;
     case LEASE_COMMAND_PROBE:
-        client_probe(n->client, c->probe.id, c->probe.endpoints, c->probe.pulse ? &c->probe.nonce : NULL);
+        client_probe(sc->client, c->probe.id, c->probe.endpoints, c->probe.pulse ? &c->probe.nonce : NULL);
         break;
     case LEASE_COMMAND_EXIT:
-        report_exit(n);
-        loop_exit(n->loop, 0);
+        report_exit(sc);
+        loop_exit(sc->loop, 0);
         break;
     }
 }
 
-void execute_commands(struct node *n, const struct lease_commands *commands)
+void execute_commands(struct sidecar *sc, const struct lease_commands *commands)
 {
     for (size_t i = 0; i < commands->count; i++)
-        execute_command(n, &commands->list[i]);
+        execute_command(sc, &commands->list[i]);
 }

@@ -7,85 +7,86 @@
 #include "util/log.h"
 #include "util/macro.h"
 
-static bool is_possible(const struct node *n)
+static bool is_possible(const struct sidecar *sc)
 {
-    const struct config *c = n->config;
-    const char *holder = n->lease.row.holder;
-    const struct rows_member *row = client_member_info(n->client, holder);
+    const struct config *c = sc->config;
+    const char *holder = sc->lease.row.holder;
+    const struct rows_member *row = client_member_info(sc->client, holder);
     /* A holder that is not in the option `prefer` ranks below a member that is, whatever its priority. */
     uint32_t listed =
         (uint32_t)max_u64(config_listed_priority(&c->prefer, holder), config_list_has(&c->prefer, c->member));
 
     return c->failback_after_ns != 0 && row && rows_member_has_role(row, "leader") &&
-           rows_member_reason(row) != ROWS_REASON_STARTING && lease_failback_possible(&n->lease, listed);
+           rows_member_reason(row) != ROWS_REASON_STARTING && lease_failback_possible(&sc->lease, listed);
 }
 
-static uint64_t wait_left_ns(const struct node *n)
+static uint64_t wait_left_ns(const struct sidecar *sc)
 {
-    const struct failback *f = &n->failback;
+    const struct failback *f = &sc->failback;
 
-    return sub_u64(f->since_slow_ns + lease_failback_wait_ns(n->config->failback_after_ns, f->facts.failures),
-                   n->lease.now.slow_ns);
+    return sub_u64(f->since_slow_ns +
+                       lease_failback_wait_ns(sc->config->failback_after_ns, f->facts.failures),
+                   sc->lease.now.slow_ns);
 }
 
 /* Only the first candidate asks. Otherwise the controller would move twice. */
-static bool is_due(const struct node *n)
+static bool is_due(const struct sidecar *sc)
 {
-    return !n->failback.facts.chosen && wait_left_ns(n) == 0 && lease_rank(&n->lease) == 0;
+    return !sc->failback.facts.chosen && wait_left_ns(sc) == 0 && lease_rank(&sc->lease) == 0;
 }
 
-void failback_supervise(struct node *n)
+void failback_supervise(struct sidecar *sc)
 {
-    struct failback *f = &n->failback;
+    struct failback *f = &sc->failback;
 
-    if (!is_possible(n)) {
+    if (!is_possible(sc)) {
         f->since_slow_ns = 0;
         return;
     }
-    bool begins = f->since_slow_ns == 0 || strcmp(f->holder, n->lease.row.holder) != 0;
+    bool begins = f->since_slow_ns == 0 || strcmp(f->holder, sc->lease.row.holder) != 0;
 
     if (begins) {
-        *f = (struct failback){.since_slow_ns = n->lease.now.slow_ns};
-        strcpy(f->holder, n->lease.row.holder);
+        *f = (struct failback){.since_slow_ns = sc->lease.now.slow_ns};
+        strcpy(f->holder, sc->lease.row.holder);
     }
-    if (begins || is_due(n)) /* the first read is for the status */
-        client_read_failback_facts(n->client);
+    if (begins || is_due(sc)) /* the first read is for the status */
+        client_read_failback_facts(sc->client);
 }
 
-void failback_request_if_allowed(struct node *n, const struct client_answer *a)
+void failback_request_if_allowed(struct sidecar *sc, const struct client_answer *a)
 {
-    struct failback *f = &n->failback;
+    struct failback *f = &sc->failback;
     struct failback_facts facts;
 
-    if (f->since_slow_ns == 0 || !is_possible(n) || strcmp(f->holder, n->lease.row.holder) != 0)
+    if (f->since_slow_ns == 0 || !is_possible(sc) || strcmp(f->holder, sc->lease.row.holder) != 0)
         return;
-    if (!failback_decode(*a->table, &facts) || facts.epoch != n->lease.row.version.epoch) {
-        f->since_slow_ns = n->lease.now.slow_ns;
+    if (!failback_decode(*a->table, &facts) || facts.epoch != sc->lease.row.version.epoch) {
+        f->since_slow_ns = sc->lease.now.slow_ns;
         return;
     }
     f->facts = facts;
-    n->status_due = true;
+    sc->status_due = true;
     if (facts.busy)
-        f->since_slow_ns = n->lease.now.slow_ns;
-    if (!is_due(n))
+        f->since_slow_ns = sc->lease.now.slow_ns;
+    if (!is_due(sc))
         return;
     log_info("failback", "This member ranks above the leader, and asks for a switchover", NULL,
-             "lease=%s member=%s leader=%s failures=%" PRIu64, n->config->name, n->config->member, f->holder,
-             facts.failures);
-    client_request_failback(n->client, facts.has_procedure);
+             "lease=%s member=%s leader=%s failures=%" PRIu64, sc->config->name, sc->config->member,
+             f->holder, facts.failures);
+    client_request_failback(sc->client, facts.has_procedure);
     f->since_slow_ns = 0;
 }
 
-struct view_failback failback_status(const struct node *n)
+struct view_failback failback_status(const struct sidecar *sc)
 {
-    const struct failback *f = &n->failback;
+    const struct failback *f = &sc->failback;
 
-    if (n->config->failback_after_ns == 0)
+    if (sc->config->failback_after_ns == 0)
         return (struct view_failback){VIEW_FAILBACK_OFF};
-    if (f->since_slow_ns == 0 || lease_rank(&n->lease) != 0)
+    if (f->since_slow_ns == 0 || lease_rank(&sc->lease) != 0)
         return (struct view_failback){VIEW_FAILBACK_IDLE};
     return (struct view_failback){f->facts.chosen ? VIEW_FAILBACK_OVERRULED
                                   : f->facts.busy ? VIEW_FAILBACK_PAUSED
                                                   : VIEW_FAILBACK_WAITING,
-                                  .left_ns = wait_left_ns(n), .failures = f->facts.failures};
+                                  .left_ns = wait_left_ns(sc), .failures = f->facts.failures};
 }

@@ -4,7 +4,7 @@
 #include "database/sql/failback.h"
 #include "report/view.h"
 
-struct node;
+struct sidecar;
 
 struct failback {
     char holder[LEASE_NAME_MAX + 1];
@@ -12,6 +12,6 @@ struct failback {
     struct failback_facts facts; /* as last read */
 };
 
-void failback_supervise(struct node *node); /* once a second */
-void failback_request_if_allowed(struct node *node, const struct client_answer *facts);
-struct view_failback failback_status(const struct node *node);
+void failback_supervise(struct sidecar *sidecar); /* once a second */
+void failback_request_if_allowed(struct sidecar *sidecar, const struct client_answer *facts);
+struct view_failback failback_status(const struct sidecar *sidecar);

@@ -12,25 +12,25 @@
 #define PRUNE_TICKS 600 /* a leader clears some of the old history this often, in small parts */
 #define DEFERRAL_NS (60 * LEASE_NS_PER_MS) /* longer than a quick handover */
 
-void history_add(struct node *n, struct statement_event *event)
+void history_add(struct sidecar *sc, struct statement_event *event)
 {
-    event->number = ++n->history.last_number;
+    event->number = ++sc->history.last_number;
     if (!event->what)
         return;
     if (event->alarm)
-        lease_facts_expect_alarm(&n->facts);
+        lease_facts_expect_alarm(&sc->facts);
     if (!event->member)
-        dashboard_post_event(n->http_child.double_buffer, &n->history.recent, event);
-    if (client_send_event(n->client, event) == -ENOBUFS)
+        dashboard_post_event(sc->http_child.double_buffer, &sc->history.recent, event);
+    if (client_send_event(sc->client, event) == -ENOBUFS)
         log_warning("history", "The queue to the database is full. This history entry is only in the log",
-                    NULL, "lease=%s what=\"%s\"", n->config->name, event->what);
+                    NULL, "lease=%s what=\"%s\"", sc->config->name, event->what);
 }
 
 static void end_deferral(void *userdata)
 {
-    struct node *n = userdata;
+    struct sidecar *sc = userdata;
 
-    client_defer_background(n->client, false);
+    client_defer_background(sc->client, false);
 }
 
 /* With synced files the old leader defers nothing: its report about them can change the ranks (R18.20). */
@@ -42,23 +42,23 @@ static bool is_step_of_handover(const struct lease *l, const struct lease_comman
            c->note.reason == LEASE_REASON_FREE && l->claim.previous[0];
 }
 
-void history_defer_in_handover(struct node *n, const struct lease_command *c)
+void history_defer_in_handover(struct sidecar *sc, const struct lease_command *c)
 {
-    if (is_step_of_handover(&n->lease, c)) {
-        client_defer_background(n->client, true);
-        loop_set_timer(n->loop, NODE_TIMER_HANDOVER, DEFERRAL_NS, end_deferral, n);
+    if (is_step_of_handover(&sc->lease, c)) {
+        client_defer_background(sc->client, true);
+        loop_set_timer(sc->loop, TIMER_HANDOVER, DEFERRAL_NS, end_deferral, sc);
     } else if (c->note.role == LEASE_LEADER ||
                (c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_FOLLOWER)) {
-        end_deferral(n);
+        end_deferral(sc);
     }
 }
 
-void history_observe_leader(struct node *n)
+void history_observe_leader(struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
-    struct last_leader *last = &n->history.last_leader;
+    const struct lease *l = &sc->lease;
+    struct last_leader *last = &sc->history.last_leader;
     size_t count;
-    const struct rows_member *members = client_members(n->client, &count);
+    const struct rows_member *members = client_members(sc->client, &count);
 
     for (const struct rows_member *m = members; m < members + count; m++) {
         if (!rows_member_has_role(m, "leader") || m->member.epoch_seen < last->epoch)
@@ -67,7 +67,7 @@ void history_observe_leader(struct node *n)
             .epoch = m->member.epoch_seen,
             .read_ns = clocks_boot_ns(),
             .age_ms = m->seen_ms,
-            .silent = rows_member_silent(m, n->config->timing.ttl_ns / LEASE_NS_PER_MS, &l->row)};
+            .silent = rows_member_silent(m, sc->config->timing.ttl_ns / LEASE_NS_PER_MS, &l->row)};
         strcpy(last->name, m->member.name);
         if (l->pulse.seen_slow_ns != 0) /* in a write stall, no heartbeat arrives */
             last->age_ms =
@@ -76,9 +76,9 @@ void history_observe_leader(struct node *n)
 }
 
 /* A lost leader's lease is free if an operator has released it, or its own host after a boot (R7.6). */
-void history_add_lost_leader(struct node *n, enum lease_reason acquired_for)
+void history_add_lost_leader(struct sidecar *sc, enum lease_reason acquired_for)
 {
-    const struct last_leader *last = &n->history.last_leader;
+    const struct last_leader *last = &sc->history.last_leader;
     uint64_t age_ms = last->age_ms + (clocks_boot_ns() - last->read_ns) / LEASE_NS_PER_MS;
     bool lost = acquired_for == LEASE_REASON_EXPIRED || (acquired_for == LEASE_REASON_FREE && last->silent);
     struct statement_event event = {
@@ -87,31 +87,31 @@ void history_add_lost_leader(struct node *n, enum lease_reason acquired_for)
         .member = last->name,
         .what = "last-seen",
         .reason =
-            FORMAT(ROWS_TEXT_MAX, "its last sign of life as the leader, as seen by %s", n->config->member)};
+            FORMAT(ROWS_TEXT_MAX, "its last sign of life as the leader, as seen by %s", sc->config->member)};
 
-    if (!lost || last->epoch == n->history.lost_epoch)
+    if (!lost || last->epoch == sc->history.lost_epoch)
         return;
-    n->history.lost_epoch = last->epoch;
-    history_add(n, &event);
+    sc->history.lost_epoch = last->epoch;
+    history_add(sc, &event);
 }
 
-void history_log_if_refused(struct node *n, const struct client_answer *a)
+void history_log_if_refused(struct sidecar *sc, const struct client_answer *a)
 {
     if (a->outcome == LEASE_RESULT_REFUSED || a->error == ER_LOCK_DEADLOCK)
         log_warning("history",
                     "The database refused a history entry or the outcome of a request. It may be missing",
-                    NULL, "lease=%s endpoint=%s error=%u text=%s", n->config->name,
+                    NULL, "lease=%s endpoint=%s error=%u text=%s", sc->config->name,
                     a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""));
 }
 
-void history_prune_if_due(struct node *n)
+void history_prune_if_due(struct sidecar *sc)
 {
-    if (n->lease.role == LEASE_LEADER && n->history.prune_ticks++ % PRUNE_TICKS == 0)
-        client_prune_events(n->client, (uint32_t)n->config->history_days);
+    if (sc->lease.role == LEASE_LEADER && sc->history.prune_ticks++ % PRUNE_TICKS == 0)
+        client_prune_events(sc->client, (uint32_t)sc->config->history_days);
 }
 
-void history_continue_pruning(struct node *n, const struct client_answer *a)
+void history_continue_pruning(struct sidecar *sc, const struct client_answer *a)
 {
     if (a->outcome == LEASE_RESULT_OK) /* more old events may be left: continue at the next tick */
-        n->history.prune_ticks = 0;
+        sc->history.prune_ticks = 0;
 }

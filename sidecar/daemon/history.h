@@ -5,7 +5,7 @@
 
 #include "optional/web/http/dashboard.h"
 
-struct node;
+struct sidecar;
 
 /* The newest leader that the member table has shown. */
 struct last_leader {
@@ -23,19 +23,19 @@ struct history {
     uint64_t lost_epoch; /* of the last leader that this sidecar has recorded as lost */
 };
 
-void history_add(struct node *node, struct statement_event *event); /* sets event->number */
+void history_add(struct sidecar *sidecar, struct statement_event *event); /* sets event->number */
 
 /* A lost leader cannot record its end. So the member that takes over records when it was last seen. */
-void history_observe_leader(struct node *node); /* after each read of the members */
-void history_add_lost_leader(struct node *node, enum lease_reason acquired_for);
+void history_observe_leader(struct sidecar *sidecar); /* after each read of the members */
+void history_add_lost_leader(struct sidecar *sidecar, enum lease_reason acquired_for);
 
-void history_log_if_refused(struct node *node, const struct client_answer *answer);
-void history_prune_if_due(struct node *node); /* once a second */
-void history_continue_pruning(struct node *node, const struct client_answer *answer);
+void history_log_if_refused(struct sidecar *sidecar, const struct client_answer *answer);
+void history_prune_if_due(struct sidecar *sidecar); /* once a second */
+void history_continue_pruning(struct sidecar *sidecar, const struct client_answer *answer);
 
 /*
  * Call for each note. A handover causes about ten events and heartbeats. Galera commits in one order, so the
  * release, the claim and the causal reads would wait for them. So the events and heartbeats are delayed for a
  * short time. The beginning of the stop is sent at once: readers need it before they see the next leader.
  */
-void history_defer_in_handover(struct node *n, const struct lease_command *c);
+void history_defer_in_handover(struct sidecar *sc, const struct lease_command *c);

@@ -5,7 +5,7 @@
 
 #include "database/client/client.h"
 
-struct node;
+struct sidecar;
 
 struct members {
     uint64_t heartbeat;
@@ -18,15 +18,15 @@ struct members {
     bool read_causally; /* another sidecar may have our name: only a causal read can tell */
 };
 
-void members_exchange(struct node *node); /* each heartbeat interval */
-void members_send_heartbeat(struct node *node);
-void members_announce_priority(struct node *node); /* after the steps of the core */
-void members_read(struct node *node);
+void members_exchange(struct sidecar *sidecar); /* each heartbeat interval */
+void members_send_heartbeat(struct sidecar *sidecar);
+void members_announce_priority(struct sidecar *sidecar); /* after the steps of the core */
+void members_read(struct sidecar *sidecar);
 /* Takes a member list. False: the core must not get it, and a causal read follows. */
-bool members_accept_list(struct node *node, const struct client_answer *answer);
+bool members_accept_list(struct sidecar *sidecar, const struct client_answer *answer);
 
 /*
  * Call it after the core has handled @answer. Tells the verbs and the dashboard when we saw the heartbeats
  * and the lease change.
  */
-void members_record_sightings(struct node *node, const struct client_answer *answer);
+void members_record_sightings(struct sidecar *sidecar, const struct client_answer *answer);

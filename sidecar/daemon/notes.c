@@ -69,76 +69,76 @@ static bool is_alarm(const struct lease_command *c)
     enum lease_note note = c->note.note;
 
     if (note == LEASE_NOTE_LOST)
-        return c->note.reason == LEASE_REASON_TWIN || c->note.reason == LEASE_REASON_ROW_MISSING;
+        return c->note.reason == LEASE_REASON_CLONE || c->note.reason == LEASE_REASON_ROW_MISSING;
     return note == LEASE_NOTE_ROGUE || note == LEASE_NOTE_REGRESSION || note == LEASE_NOTE_NO_ROW ||
            note == LEASE_NOTE_DUPLICATE;
 }
 
 /* Names the two hosts that use the same member name (R10). Without an address, uses this host's name. */
-static void get_host_names(const struct node *n, char *own_host, size_t size, const char **ret_other_host)
+static void get_host_names(const struct sidecar *sc, char *own_host, size_t size, const char **ret_other_host)
 {
-    if (n->config->address[0])
-        snprintf(own_host, size, "%s", n->config->address);
+    if (sc->config->address[0])
+        snprintf(own_host, size, "%s", sc->config->address);
     else if (gethostname(own_host, size) < 0)
         snprintf(own_host, size, "this host");
-    *ret_other_host = n->members.duplicate_address[0] ? n->members.duplicate_address
-                                                      : "a host whose configuration has no address";
+    *ret_other_host = sc->members.duplicate_address[0] ? sc->members.duplicate_address
+                                                       : "a host whose configuration has no address";
 }
 
-static bool is_requested(const struct node *n, enum lease_reason reason)
+static bool is_requested(const struct sidecar *sc, enum lease_reason reason)
 {
-    return n->requests.id != 0 &&
+    return sc->requests.id != 0 &&
            (reason == LEASE_REASON_STEP_DOWN || reason == LEASE_REASON_SWITCHOVER ||
             reason == LEASE_REASON_HOLD ||
-            (reason == LEASE_REASON_RESTART && n->requests.current.action == ACTION_RESTART));
+            (reason == LEASE_REASON_RESTART && sc->requests.current.action == ACTION_RESTART));
 }
 
-static const char *describe_rogue(const struct node *n)
+static const char *describe_rogue(const struct sidecar *sc)
 {
-    return n->escapes.alarm_due ? n->escapes.alarm_text : n->escapes.rogue;
+    return sc->escapes.alarm_due ? sc->escapes.alarm_text : sc->escapes.rogue;
 }
 
 /* Formats the note's reason. For a request, it adds who asked. */
-static void format_reason(const struct node *n, const struct lease_command *c, char *buf, size_t size)
+static void format_reason(const struct sidecar *sc, const struct lease_command *c, char *buf, size_t size)
 {
     enum lease_reason reason = c->note.reason;
 
-    if (is_requested(n, reason))
-        snprintf(buf, size, "%s, asked by %s%s%s%s", lease_reason_name(reason), n->requests.current.who,
-                 reason_origin_mark(n->requests.current.origin), n->requests.current.reason[0] ? ": " : "",
-                 n->requests.current.reason);
+    if (is_requested(sc, reason))
+        snprintf(buf, size, "%s, asked by %s%s%s%s", lease_reason_name(reason), sc->requests.current.who,
+                 reason_origin_mark(sc->requests.current.origin), sc->requests.current.reason[0] ? ": " : "",
+                 sc->requests.current.reason);
     else if (c->note.note == LEASE_NOTE_DUPLICATE) {
-        char own_host[sizeof n->config->address];
+        char own_host[sizeof sc->config->address];
         const char *other_host;
 
-        get_host_names(n, own_host, sizeof own_host, &other_host);
+        get_host_names(sc, own_host, sizeof own_host, &other_host);
         snprintf(buf, size, "%s: on %s and on %s", lease_reason_name(reason), own_host, other_host);
-    } else if (c->note.note == LEASE_NOTE_ROGUE && describe_rogue(n)[0]) {
-        snprintf(buf, size, "%s: %s", lease_reason_name(reason), describe_rogue(n));
+    } else if (c->note.note == LEASE_NOTE_ROGUE && describe_rogue(sc)[0]) {
+        snprintf(buf, size, "%s: %s", lease_reason_name(reason), describe_rogue(sc));
     } else if (c->note.note == LEASE_NOTE_STALLED) {
-        snprintf(buf, size, "writes are stalled; %s keeps %s", n->config->member,
-                 n->lease.role == LEASE_DEMOTING ? "the lease while it stops" : "leading");
+        snprintf(buf, size, "writes are stalled; %s keeps %s", sc->config->member,
+                 sc->lease.role == LEASE_DEMOTING ? "the lease while it stops" : "leading");
     } else if (c->note.note == LEASE_NOTE_STALL_ENDED || c->note.note == LEASE_NOTE_STALL_TIMEOUT) {
         snprintf(buf, size, "after %" PRIu64 " s",
-                 (n->lease.now.fast_ns - n->stall_status.began_fast_ns) / LEASE_NS_PER_S);
+                 (sc->lease.now.fast_ns - sc->stall_status.began_fast_ns) / LEASE_NS_PER_S);
     } else {
         snprintf(buf, size, "%s", lease_reason_name(reason));
     }
     utf8_sanitise(buf); /* a character may have been cut */
 }
 
-static void log_duplicate(const struct node *n)
+static void log_duplicate(const struct sidecar *sc)
 {
-    char own_host[sizeof n->config->address];
+    char own_host[sizeof sc->config->address];
     const char *other_host;
 
-    get_host_names(n, own_host, sizeof own_host, &other_host);
+    get_host_names(sc, own_host, sizeof own_host, &other_host);
     log_error("double",
-              n->lease.name.state == LEASE_NAME_DUPLICATE
+              sc->lease.name.state == LEASE_NAME_DUPLICATE
                   ? "Another sidecar has this member's name. This one ends"
                   : "Another sidecar has this member's name. This one leads and keeps the name",
               "Give each member its own name", "lease=%s member=%s this_host=%s other_host=%s",
-              n->config->name, n->config->member, LOG_QUOTE(own_host), LOG_QUOTE(other_host));
+              sc->config->name, sc->config->member, LOG_QUOTE(own_host), LOG_QUOTE(other_host));
 }
 
 /* Is this member stopping its controller without a request to do so? */
@@ -151,107 +151,107 @@ static bool is_unplanned_stop(const struct lease_command *c)
     return (c->note.role == LEASE_DEMOTING || c->note.role == LEASE_FENCED) && !requested;
 }
 
-static void log_role(const struct node *n, const struct lease_command *c)
+static void log_role(const struct sidecar *sc, const struct lease_command *c)
 {
     bool unplanned = is_unplanned_stop(c);
 
     log_emit(unplanned ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, "role",
              unplanned ? "This member must stop its controller" : "The role changed",
              unplanned ? advise("Run {check}. galera-lease-sql(7) explains the reasons") : NULL,
-             "lease=%s member=%s from=%s to=%s reason=%s epoch=%" PRIu64, n->config->name, n->config->member,
-             lease_role_name(c->note.from), lease_role_name(c->note.role), lease_reason_name(c->note.reason),
-             c->note.epoch);
+             "lease=%s member=%s from=%s to=%s reason=%s epoch=%" PRIu64, sc->config->name,
+             sc->config->member, lease_role_name(c->note.from), lease_role_name(c->note.role),
+             lease_reason_name(c->note.reason), c->note.epoch);
 }
 
-static void log_note(const struct node *n, const struct lease_command *c)
+static void log_note(const struct sidecar *sc, const struct lease_command *c)
 {
     struct note_text text = note_texts[c->note.note];
 
     if (c->note.note == LEASE_NOTE_STALLED && c->note.role == LEASE_DEMOTING)
         text.msg = "Writes are stalled; this member keeps the lease while it stops";
-    if (c->note.note == LEASE_NOTE_ROGUE && n->lease.holding)
+    if (c->note.note == LEASE_NOTE_ROGUE && sc->lease.holding)
         text.msg = "A controller runs here that this member has not started. It is being stopped";
     if (c->note.note == LEASE_NOTE_ROLE)
-        log_role(n, c);
+        log_role(sc, c);
     else if (c->note.note == LEASE_NOTE_DUPLICATE)
-        log_duplicate(n);
-    else if (c->note.note == LEASE_NOTE_ROGUE && n->escapes.only_reported)
+        log_duplicate(sc);
+    else if (c->note.note == LEASE_NOTE_ROGUE && sc->escapes.only_reported)
         log_error("rogue", "A copy of the controller runs here outside the lease. Two may act until it ends",
                   "Stop it, and find what has started it: logrotate, cron, a person",
-                  "lease=%s member=%s reason=rogue epoch=%" PRIu64 " copy=%s", n->config->name,
-                  n->config->member, c->note.epoch, LOG_QUOTE(describe_rogue(n)));
+                  "lease=%s member=%s reason=rogue epoch=%" PRIu64 " copy=%s", sc->config->name,
+                  sc->config->member, c->note.epoch, LOG_QUOTE(describe_rogue(sc)));
     else if (c->note.note == LEASE_NOTE_NOT_ADOPTED)
         log_warning("not-adopted",
                     "The running controller is not taken over. It is stopped, and the leader starts it",
                     advise("{list} shows who leads"),
-                    "lease=%s member=%s reason=%s epoch=%" PRIu64 " why=\"%s\"", n->config->name,
-                    n->config->member, lease_reason_name(c->note.reason), c->note.epoch,
-                    lease_adoption_refusal(&n->lease));
+                    "lease=%s member=%s reason=%s epoch=%" PRIu64 " why=\"%s\"", sc->config->name,
+                    sc->config->member, lease_reason_name(c->note.reason), c->note.epoch,
+                    lease_adoption_refusal(&sc->lease));
     else
         log_emit(text.level, lease_note_name(c->note.note), text.msg ? text.msg : "",
                  text.hint ? advise(text.hint) : NULL, "lease=%s member=%s reason=%s epoch=%" PRIu64,
-                 n->config->name, n->config->member, lease_reason_name(c->note.reason), c->note.epoch);
+                 sc->config->name, sc->config->member, lease_reason_name(c->note.reason), c->note.epoch);
 }
 
-void report_note(struct node *n, const struct lease_command *c)
+void report_note(struct sidecar *sc, const struct lease_command *c)
 {
     bool role = c->note.note == LEASE_NOTE_ROLE;
     char reason[ROWS_TEXT_MAX + 1];
     struct statement_event event = {.at_ms = clocks_wall_ms(),
-                                    .epoch = c->note.epoch != 0 ? c->note.epoch : n->lease.epoch_seen,
+                                    .epoch = c->note.epoch != 0 ? c->note.epoch : sc->lease.epoch_seen,
                                     .what = role ? role_events[c->note.role] : lease_note_name(c->note.note),
                                     .reason = reason,
                                     .alarm = is_alarm(c)};
 
-    history_defer_in_handover(n, c);
-    crashes_detect_and_report(n, c, event.at_ms);
-    stops_apply_note(n, c);
-    starts_apply_note(n, c);
-    log_note(n, c);
+    history_defer_in_handover(sc, c);
+    crashes_detect_and_report(sc, c, event.at_ms);
+    stops_apply_note(sc, c);
+    starts_apply_note(sc, c);
+    log_note(sc, c);
     if (c->note.note == LEASE_NOTE_ROGUE)
-        copy_watch_note_alarm(n, describe_rogue(n));
-    counters_count_note(&n->counters, c->note.note, c->note.role, event.alarm);
-    format_reason(n, c, reason, sizeof reason);
-    if (is_requested(n, c->note.reason))
-        event.request_origin = action_origin_names[n->requests.current.origin];
-    if (c->note.note == LEASE_NOTE_RELEASED && n->lease.config.settings.syncs)
-        event.last_push = n->sync.last_push ?: "unknown";
+        copy_watch_note_alarm(sc, describe_rogue(sc));
+    counters_count_note(&sc->counters, c->note.note, c->note.role, event.alarm);
+    format_reason(sc, c, reason, sizeof reason);
+    if (is_requested(sc, c->note.reason))
+        event.request_origin = action_origin_names[sc->requests.current.origin];
+    if (c->note.note == LEASE_NOTE_RELEASED && sc->lease.config.settings.syncs)
+        event.last_push = sc->sync.last_push ?: "unknown";
     if (role && c->note.role == LEASE_PROMOTING) /* a claim whose answer was lost has no note "acquired" */
-        history_add_lost_leader(n, c->note.reason);
+        history_add_lost_leader(sc, c->note.reason);
     if (role && c->note.role == LEASE_ACQUIRING && c->note.reason == LEASE_REASON_EXPIRED)
-        late_fence_note_takeover(n);
-    history_add(n, &event);
-    notifications_queue_note(n, c, &event);
+        late_fence_note_takeover(sc);
+    history_add(sc, &event);
+    notifications_queue_note(sc, c, &event);
     bool startup = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
 
     if (role || startup)
-        members_send_heartbeat(n);
+        members_send_heartbeat(sc);
     if (role || startup || c->note.note == LEASE_NOTE_HOLD || c->note.note == LEASE_NOTE_UNHOLD)
-        status_write(n); /* before the request is answered: its sender reads the status next */
-    requests_apply_note(n, c);
+        status_write(sc); /* before the request is answered: its sender reads the status next */
+    requests_apply_note(sc, c);
     if (c->note.note == LEASE_NOTE_STOPPED)
-        guardian_mark_stop_confirmed(n);
+        guardian_mark_stop_confirmed(sc);
 }
 
-void report_rogue_if_due(struct node *n)
+void report_rogue_if_due(struct sidecar *sc)
 {
-    if (!n->escapes.alarm_due)
+    if (!sc->escapes.alarm_due)
         return;
-    report_note(n, &(struct lease_command){.type = LEASE_COMMAND_NOTE,
-                                           .note = {.note = LEASE_NOTE_ROGUE,
-                                                    .reason = LEASE_REASON_ROGUE,
-                                                    .from = n->lease.role,
-                                                    .role = n->lease.role}});
-    n->escapes.alarm_due = n->escapes.only_reported = false;
+    report_note(sc, &(struct lease_command){.type = LEASE_COMMAND_NOTE,
+                                            .note = {.note = LEASE_NOTE_ROGUE,
+                                                     .reason = LEASE_REASON_ROGUE,
+                                                     .from = sc->lease.role,
+                                                     .role = sc->lease.role}});
+    sc->escapes.alarm_due = sc->escapes.only_reported = false;
 }
 
 /* If it started no controller, the sidecar ends even though the check hook has not confirmed a stop. */
-void report_exit(const struct node *n)
+void report_exit(const struct sidecar *sc)
 {
-    if (!n->lease.controller.stopped)
+    if (!sc->lease.controller.stopped)
         log_error("unstopped",
                   "The sidecar ends as requested. It has started no controller, but its check hook never "
                   "confirmed that none runs",
                   "Fix the check hook", "lease=%s check=%s code=%d expected=\"" CHECK_EXIT_CODES_TEXT "\"",
-                  n->config->name, n->config->check, n->hooks.bad_check_code);
+                  sc->config->name, sc->config->check, sc->hooks.bad_check_code);
 }

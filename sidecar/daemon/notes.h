@@ -5,10 +5,10 @@
 
 #include "lease/core/lease.h"
 
-struct node;
+struct sidecar;
 
-void report_note(struct node *node, const struct lease_command *command);
+void report_note(struct sidecar *sidecar, const struct lease_command *command);
 
 /* Raises the alarm for a rogue controller that the core has not seen (daemon/controller/escapes.h). */
-void report_rogue_if_due(struct node *node);
-void report_exit(const struct node *node);
+void report_rogue_if_due(struct sidecar *sidecar);
+void report_exit(const struct sidecar *sidecar);

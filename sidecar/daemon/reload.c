@@ -47,7 +47,7 @@ struct why_fixed {
 };
 
 struct reload {
-    struct node *node;
+    struct sidecar *sidecar;
     struct config *config; /* the active configuration */
     int fd;
     char real_path[PATH_MAX]; /* of the configuration file; the reading thread changes it */
@@ -137,7 +137,7 @@ static void apply_option(struct reload *r, size_t i)
         r->config->endpoint_count = r->loaded.endpoint_count;
     if (option_value(r->config, o) == r->config->address) {
         strcpy(r->config->address_network, r->loaded.address_network);
-        own_address_reset(&r->node->fitness.address, r->config);
+        own_address_reset(&r->sidecar->fitness.address, r->config);
     }
 }
 
@@ -171,7 +171,7 @@ static void log_warnings(const struct reload *r)
 
 static struct why_fixed why_fixed(const struct reload *r, const struct option_row *o)
 {
-    const struct node *n = r->node;
+    const struct sidecar *sc = r->sidecar;
 
     if (!(o->flags & OPTION_RELOADABLE))
         return (struct why_fixed){OBSTACLE_RESTART, NULL};
@@ -180,22 +180,22 @@ static struct why_fixed why_fixed(const struct reload *r, const struct option_ro
     if (strcmp(o->name, "extra_hooks") == 0 && getenv(SANDBOX_VARIABLE))
         return (struct why_fixed){OBSTACLE_SANDBOX,
                                   advise("it does not fit the sandbox: run {enable} first")};
-    if (strcmp(o->name, "extra_hooks") == 0 && r->config->extra_hooks[0] && !n->lease.controller.stopped &&
-        n->lease.stop.phase != LEASE_STOP_FENCE)
+    if (strcmp(o->name, "extra_hooks") == 0 && r->config->extra_hooks[0] && !sc->lease.controller.stopped &&
+        sc->lease.stop.phase != LEASE_STOP_FENCE)
         return (struct why_fixed){OBSTACLE_RESTART, "the old hooks must first undo what they have set up"};
-    if (o->type == OPTION_ADDRESSES && n->lease.holding && r->address_problem.reason[0])
+    if (o->type == OPTION_ADDRESSES && sc->lease.holding && r->address_problem.reason[0])
         return (struct why_fixed){OBSTACLE_ADDRESS, r->address_problem.reason};
     if (o->type == OPTION_ADDRESSES && !config_ttl_fits_floating_ip(r->config))
         return (struct why_fixed){OBSTACLE_RESTART,
                                   "the sidecar still runs with a ttl that is too short for it"};
     if (wordlist_has(ENDPOINT_OPTIONS, o->name)) {
-        const char *text = endpoints_why_fixed(n, &r->loaded);
+        const char *text = endpoints_why_fixed(sc, &r->loaded);
 
         return (struct why_fixed){text ? OBSTACLE_RESTART : OBSTACLE_NONE, text};
     }
     if (wordlist_has(SYNC_OPTIONS " ignore_lines", o->name) && r->config->sync.count > 0 &&
         r->loaded.sync.count == 0 &&
-        (n->sync.report.status.state != SYNC_STATE_OFF || n->sync.order.task != LEASE_SYNC_NONE))
+        (sc->sync.report.status.state != SYNC_STATE_OFF || sc->sync.order.task != LEASE_SYNC_NONE))
         return (struct why_fixed){
             OBSTACLE_SYNCING,
             advise("the files still move with the lease: run {files off} --reason TEXT, and reload again")};
@@ -205,29 +205,29 @@ static struct why_fixed why_fixed(const struct reload *r, const struct option_ro
 /* R28: publishes the step that is left before this option takes effect, such as a restart. */
 static void record_pending(const struct reload *r, const struct option_row *o, struct why_fixed why)
 {
-    struct node *n = r->node;
-    enum condition_code step = n->wants_restart ? CONDITION_HANDOVER : CONDITION_SIDECAR_RESTART;
+    struct sidecar *sc = r->sidecar;
+    enum condition_code step = sc->wants_restart ? CONDITION_HANDOVER : CONDITION_SIDECAR_RESTART;
     char options[DETAIL_TEXT_SIZE];
 
     if (why.obstacle == OBSTACLE_REFUSED || why.obstacle == OBSTACLE_ADDRESS ||
-        (why.obstacle == OBSTACLE_SANDBOX && !n->wants_restart))
+        (why.obstacle == OBSTACLE_SANDBOX && !sc->wants_restart))
         step = CONDITION_ENABLE;
     else if (why.obstacle == OBSTACLE_SYNCING)
         step = CONDITION_FILES_OFF;
-    const struct condition *listed = conditions_find(&n->conditions, step);
+    const struct condition *listed = conditions_find(&sc->conditions, step);
 
     utf8_copy(options, sizeof options, listed ? listed->text : "");
     strbuf_append_item(options, sizeof options, o->name);
-    condition_set(n, step, options, NULL);
+    condition_set(sc, step, options, NULL);
 }
 
-static void clear_steps(struct node *n)
+static void clear_steps(struct sidecar *sc)
 {
-    condition_clear(n, CONDITION_CORRECTION);
-    condition_clear(n, CONDITION_ENABLE);
-    condition_clear(n, CONDITION_FILES_OFF);
-    condition_clear(n, CONDITION_SIDECAR_RESTART);
-    condition_set_if(n, n->wants_restart, CONDITION_HANDOVER, "");
+    condition_clear(sc, CONDITION_CORRECTION);
+    condition_clear(sc, CONDITION_ENABLE);
+    condition_clear(sc, CONDITION_FILES_OFF);
+    condition_clear(sc, CONDITION_SIDECAR_RESTART);
+    condition_set_if(sc, sc->wants_restart, CONDITION_HANDOVER, "");
 }
 
 /*
@@ -236,21 +236,21 @@ static void clear_steps(struct node *n)
  */
 static void record_refusal(const struct reload *r)
 {
-    struct node *n = r->node;
+    struct sidecar *sc = r->sidecar;
     char taken[DETAIL_TEXT_SIZE] = "";
 
-    n->refusal = r->refusal;
+    sc->refusal = r->refusal;
     WORDLIST_FOREACH (name, r->refusal.options)
         if (strcmp(name.word, "floating_ip") != 0 && !wordlist_has(r->status.waits_for_restart, name.word))
             strbuf_append_item(taken, sizeof taken, name.word);
-    condition_set_if(n, taken[0], CONDITION_REFUSED, taken);
+    condition_set_if(sc, taken[0], CONDITION_REFUSED, taken);
 }
 
-static void queue_settings(struct node *n)
+static void queue_settings(struct sidecar *sc)
 {
-    struct lease_event e = {.type = LEASE_EVENT_SETTINGS, .settings = config_lease_settings(n->config)};
+    struct lease_event e = {.type = LEASE_EVENT_SETTINGS, .settings = config_lease_settings(sc->config)};
 
-    event_queue_push(&n->events, &e);
+    event_queue_push(&sc->events, &e);
 }
 
 static bool has_any(const char *list, const char *wanted)
@@ -262,11 +262,11 @@ static bool has_any(const char *list, const char *wanted)
 }
 
 /* @applied: the names of the options that have changed. All other parts read the configuration each time. */
-static void tell_parts(struct node *n, const char *applied)
+static void tell_parts(struct sidecar *sc, const char *applied)
 {
     static const struct {
         const char *options;
-        void (*reload)(struct node *node);
+        void (*reload)(struct sidecar *sidecar);
     } parts[] = {
         {"health_url health_text health_timeout health_ca health_pin", monitors_reload_health},
         {"extra_hooks", hooks_reload},
@@ -277,27 +277,27 @@ static void tell_parts(struct node *n, const char *applied)
         {ENDPOINT_OPTIONS, endpoints_reload}, /* last, because it may step the core */
     };
 
-    log_set_level_by_name(n->config->log_level);
-    queue_settings(n);
-    floating_ips_reload(n); /* always: an unchanged address may no longer be refused */
+    log_set_level_by_name(sc->config->log_level);
+    queue_settings(sc);
+    floating_ips_reload(sc); /* always: an unchanged address may no longer be refused */
     for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
         if (has_any(applied, parts[i].options))
-            parts[i].reload(n);
+            parts[i].reload(sc);
     if (wordlist_has(applied, "tls"))
-        warnings_check_config(n->config);
-    n->heartbeat_due = true; /* for the ranking and the member list */
+        warnings_check_config(sc->config);
+    sc->heartbeat_due = true; /* for the ranking and the member list */
 }
 
 static void apply_config(struct reload *r)
 {
-    struct node *n = r->node;
+    struct sidecar *sc = r->sidecar;
     const struct config *c = r->config;
     char applied[CONFIG_NAMES_SIZE] = "", *waiting = r->status.waits_for_restart;
 
     waiting[0] = '\0';
-    n->wants_restart = fsio_exists(FSIO_PATH(c->run_dir, CONFIG_RESTART_FILE));
-    clear_steps(n);
-    pthread_mutex_lock(&n->config_lock);
+    sc->wants_restart = fsio_exists(FSIO_PATH(c->run_dir, CONFIG_RESTART_FILE));
+    clear_steps(sc);
+    pthread_mutex_lock(&sc->config_lock);
     for (size_t i = 0; i < option_row_count; i++) {
         const struct option_row *o = &option_rows[i];
 
@@ -314,11 +314,11 @@ static void apply_config(struct reload *r)
     }
     WORDLIST_FOREACH (name, applied) /* only now: why_fixed() compares with the old values */
         apply_option(r, (size_t)(option_find(name.word) - option_rows));
-    pthread_mutex_unlock(&n->config_lock);
+    pthread_mutex_unlock(&sc->config_lock);
     log_info("reload", "The configuration was reloaded", NULL, "lease=%s file=%s taken=%zu waiting=%zu",
              c->name, c->file, wordlist_count(applied), wordlist_count(waiting));
     record_refusal(r);
-    tell_parts(n, applied);
+    tell_parts(sc, applied);
     config_running_save(c, r->refusal.options[0] ? NULL : &r->loaded, r->real_path);
 }
 
@@ -330,7 +330,7 @@ static void reject_config(struct reload *r)
     log_error("reload", "The reload failed. Nothing has changed", "Fix the file and reload",
               "lease=%s file=%s mistakes=%zu", r->config->name, r->config->file, r->errors.count);
     utf8_copy(r->status.error, sizeof r->status.error, r->errors.list[0]);
-    condition_set(r->node, CONDITION_CORRECTION, "", NULL);
+    condition_set(r->sidecar, CONDITION_CORRECTION, "", NULL);
     config_running_save(r->config, NULL, r->real_path);
 }
 
@@ -373,8 +373,8 @@ static void on_file_read(void *userdata)
         reject_config(r);
     else
         apply_config(r);
-    client_repeat_rehearsal(r->node->client);
-    r->node->status_due = true;
+    client_repeat_rehearsal(r->sidecar->client);
+    r->sidecar->status_due = true;
     if (r->pending)
         start_reading(r);
 }
@@ -390,16 +390,16 @@ static void on_hangup(void *userdata, int signal)
         start_reading(r);
 }
 
-int reload_start(struct node *n, struct config *config)
+int reload_start(struct sidecar *sc, struct config *config)
 {
     struct reload *r = calloc(1, sizeof *r);
 
     if (!r)
         return -ENOMEM;
-    n->reload = r; /* never freed: its thread may hang in a read */
-    r->node = n;
+    sc->reload = r; /* never freed: its thread may hang in a read */
+    r->sidecar = sc;
     r->config = config;
-    own_address_reset(&n->fitness.address, config);
+    own_address_reset(&sc->fitness.address, config);
     prepare_for(r, config);
     config_refusal_load(config, &r->refusal);
     record_refusal(r);
@@ -410,9 +410,9 @@ int reload_start(struct node *n, struct config *config)
     config_running_save(config, r->refusal.options[0] ? NULL : config, r->real_path);
     unlink(FSIO_PATH(config->run_dir, CONFIG_RESTART_FILE));
     r->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int error = r->fd < 0 ? -errno : loop_watch(n->loop, r->fd, on_file_read, r);
+    int error = r->fd < 0 ? -errno : loop_watch(sc->loop, r->fd, on_file_read, r);
 
-    return error < 0 ? error : loop_watch_signal(n->loop, SIGHUP, on_hangup, r);
+    return error < 0 ? error : loop_watch_signal(sc->loop, SIGHUP, on_hangup, r);
 }
 
 const struct view_reload *reload_status(const struct reload *r)

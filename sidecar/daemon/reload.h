@@ -11,10 +11,10 @@
 #include "config/config.h"
 #include "report/view.h"
 
-struct node;
+struct sidecar;
 struct reload;
 
-/* @config belongs to the node. A reload changes it in the loop's thread. Negative: an errno. */
-int reload_start(struct node *node, struct config *config);
+/* @config belongs to the sidecar. A reload changes it in the loop's thread. Negative: an errno. */
+int reload_start(struct sidecar *sidecar, struct config *config);
 
 const struct view_reload *reload_status(const struct reload *reload);

@@ -25,22 +25,22 @@
 
 static void poll_requests(void *userdata);
 
-static bool accepts_requests(const struct node *n)
+static bool accepts_requests(const struct sidecar *sc)
 {
-    bool runs = n->lease.role == LEASE_LEADER || n->lease.role == LEASE_PROMOTING;
+    bool runs = sc->lease.role == LEASE_LEADER || sc->lease.role == LEASE_PROMOTING;
 
-    return (runs && !n->lease.handover.active) || lease_awaits_package(&n->lease);
+    return (runs && !sc->lease.handover.active) || lease_awaits_package(&sc->lease);
 }
 
-bool requests_delay_start(const struct node *n)
+bool requests_delay_start(const struct sidecar *sc)
 {
-    return n->lease.role == LEASE_PROMOTING && clocks_boot_ns() < n->requests.start_waits_until_ns;
+    return sc->lease.role == LEASE_PROMOTING && clocks_boot_ns() < sc->requests.start_waits_until_ns;
 }
 
 /* R12.2: a request table that cannot be read must not prevent a failover. */
-static void delay_start_until_read(struct node *n)
+static void delay_start_until_read(struct sidecar *sc)
 {
-    n->requests.start_waits_until_ns = clocks_boot_ns() + n->config->timing.ttl_ns / 4;
+    sc->requests.start_waits_until_ns = clocks_boot_ns() + sc->config->timing.ttl_ns / 4;
 }
 
 static bool has_start_hold(const struct client_answer *a)
@@ -56,134 +56,134 @@ static bool has_start_hold(const struct client_answer *a)
  * a promote. A hold or a restart needs a running controller, so it waits until the controller runs. But
  * a restart also ends the wait for a package, and the hold of a start comes before that start.
  */
-static const struct rows_request *next_request(const struct node *n, const struct client_answer *a)
+static const struct rows_request *next_request(const struct sidecar *sc, const struct client_answer *a)
 {
     for (size_t i = 0; i < a->request_count; i++) {
         bool hands_over = action_specs[a->requests[i].action].hands_over;
 
-        if (hands_over || n->lease.role == LEASE_LEADER ||
-            (a->requests[i].origin == ORIGIN_START && n->lease.role == LEASE_PROMOTING) ||
-            (a->requests[i].action == ACTION_RESTART && lease_awaits_package(&n->lease)))
+        if (hands_over || sc->lease.role == LEASE_LEADER ||
+            (a->requests[i].origin == ORIGIN_START && sc->lease.role == LEASE_PROMOTING) ||
+            (a->requests[i].action == ACTION_RESTART && lease_awaits_package(&sc->lease)))
             return &a->requests[i];
     }
     return NULL;
 }
 
-static void finish_request(struct node *n, const char *outcome)
+static void finish_request(struct sidecar *sc, const char *outcome)
 {
     char text[ROWS_TEXT_MAX + 1] = "";
 
-    if (n->requests.stopped && n->stops.last_force[0]) {
+    if (sc->requests.stopped && sc->stops.last_force[0]) {
         strbuf_append_or_cut(text, sizeof text, "%.190s" ACTION_FORCED_TEXT "%s", outcome,
-                             n->stops.last_force);
+                             sc->stops.last_force);
         utf8_sanitise(text); /* a character may have been cut */
     }
-    client_finish_request(n->client, n->requests.id, text[0] ? text : outcome);
-    n->requests.id = 0;
-    if (!requests_delay_start(n))
+    client_finish_request(sc->client, sc->requests.id, text[0] ? text : outcome);
+    sc->requests.id = 0;
+    if (!requests_delay_start(sc))
         return;
     /* This read follows the outcome, which the migration would otherwise keep from its verb. */
-    client_read_requests(n->client, true);
-    if (n->requests.current.origin == ORIGIN_START)
-        delay_start_until_read(n);
+    client_read_requests(sc->client, true);
+    if (sc->requests.current.origin == ORIGIN_START)
+        delay_start_until_read(sc);
 }
 
 /*
  * The core sends no note for a hold that ended before the database confirmed it. Finish the request here,
  * because an open request blocks all others.
  */
-static void finish_unconfirmed_hold(struct node *n)
+static void finish_unconfirmed_hold(struct sidecar *sc)
 {
-    bool hold = n->requests.current.action == ACTION_HOLD || n->requests.current.action == ACTION_UNHOLD;
+    bool hold = sc->requests.current.action == ACTION_HOLD || sc->requests.current.action == ACTION_UNHOLD;
 
-    if (n->requests.state != REQUEST_EXECUTED || !hold || n->lease.hold.confirmed ||
-        lease_hold_left_ns(&n->lease) != 0)
+    if (sc->requests.state != REQUEST_EXECUTED || !hold || sc->lease.hold.confirmed ||
+        lease_hold_left_ns(&sc->lease) != 0)
         return;
-    finish_request(n, n->requests.current.action == ACTION_HOLD
-                          ? "refused: the hold was over before the database confirmed it"
-                          : "done: the hold is over, the database had never confirmed it");
+    finish_request(sc, sc->requests.current.action == ACTION_HOLD
+                           ? "refused: the hold was over before the database confirmed it"
+                           : "done: the hold is over, the database had never confirmed it");
 }
 
 /*
  * An unhold waits until the shorter lease is saved on disk (R1). That may never happen, and must not block
  * other requests.
  */
-static void finish_overdue_unhold(struct node *n)
+static void finish_overdue_unhold(struct sidecar *sc)
 {
-    if (n->requests.state == REQUEST_EXECUTED && n->requests.current.action == ACTION_UNHOLD &&
-        clocks_boot_ns() - n->requests.executed_ns > 2 * n->config->timing.ttl_ns)
+    if (sc->requests.state == REQUEST_EXECUTED && sc->requests.current.action == ACTION_UNHOLD &&
+        clocks_boot_ns() - sc->requests.executed_ns > 2 * sc->config->timing.ttl_ns)
         finish_request(
-            n,
+            sc,
             "refused: not confirmed in time, because the state file or the database cannot be written; the "
             "hold ends as soon as they can");
 }
 
-static void query_requests(struct node *n)
+static void query_requests(struct sidecar *sc)
 {
-    if (n->requests.id == 0 && accepts_requests(n))
-        client_read_requests(n->client, requests_delay_start(n));
+    if (sc->requests.id == 0 && accepts_requests(sc))
+        client_read_requests(sc->client, requests_delay_start(sc));
 }
 
-void requests_query_if_announced(struct node *n, const struct client_answer *a)
+void requests_query_if_announced(struct sidecar *sc, const struct client_answer *a)
 {
     if (a->outcome == LEASE_RESULT_OK)
-        n->requests.none_open = a->requests_known && !a->requests_open;
+        sc->requests.none_open = a->requests_known && !a->requests_open;
     if (!a->requests_known)
         return;
-    n->requests.announced_ns = clocks_boot_ns();
+    sc->requests.announced_ns = clocks_boot_ns();
     if (a->requests_open)
-        query_requests(n);
+        query_requests(sc);
 }
 
 /* Do renewals announce requests at least as often as we would poll? */
-static bool renewals_announce_requests(const struct node *n)
+static bool renewals_announce_requests(const struct sidecar *sc)
 {
-    const struct lease_timing *t = &n->config->timing;
+    const struct lease_timing *t = &sc->config->timing;
 
-    return t->renew_ns <= t->poll_ns && clocks_boot_ns() - n->requests.announced_ns < 2 * t->poll_ns;
+    return t->renew_ns <= t->poll_ns && clocks_boot_ns() - sc->requests.announced_ns < 2 * t->poll_ns;
 }
 
-static void schedule_poll(struct node *n, unsigned polls)
+static void schedule_poll(struct sidecar *sc, unsigned polls)
 {
-    loop_set_inexact_timer(n->loop, NODE_TIMER_REQUESTS, polls * n->config->timing.poll_ns, poll_requests, n);
+    loop_set_inexact_timer(sc->loop, TIMER_REQUESTS, polls * sc->config->timing.poll_ns, poll_requests, sc);
 }
 
 static void poll_requests(void *userdata)
 {
-    struct node *n = userdata;
+    struct sidecar *sc = userdata;
 
-    if (n->requests.id != 0 && n->requests.state == REQUEST_CLAIM_UNKNOWN && !n->requests.claim_under_way)
-        n->requests.claim_under_way = client_claim_request(n->client, n->requests.id) == 0;
-    if (n->requests.id != 0)
-        finish_unconfirmed_hold(n);
-    if (n->requests.id != 0)
-        finish_overdue_unhold(n);
-    requests_continue_move(n);
-    if (!renewals_announce_requests(n) || requests_delay_start(n))
-        query_requests(n);
-    if (n->requests.id != 0 || accepts_requests(n)) /* else requests_apply_note() restarts the polling */
-        schedule_poll(n, n->requests.id == 0 && renewals_announce_requests(n) ? SLOW_POLL_FACTOR : 1);
+    if (sc->requests.id != 0 && sc->requests.state == REQUEST_CLAIM_UNKNOWN && !sc->requests.claim_under_way)
+        sc->requests.claim_under_way = client_claim_request(sc->client, sc->requests.id) == 0;
+    if (sc->requests.id != 0)
+        finish_unconfirmed_hold(sc);
+    if (sc->requests.id != 0)
+        finish_overdue_unhold(sc);
+    requests_continue_move(sc);
+    if (!renewals_announce_requests(sc) || requests_delay_start(sc))
+        query_requests(sc);
+    if (sc->requests.id != 0 || accepts_requests(sc)) /* else requests_apply_note() restarts the polling */
+        schedule_poll(sc, sc->requests.id == 0 && renewals_announce_requests(sc) ? SLOW_POLL_FACTOR : 1);
 }
 
-void requests_claim_next(struct node *n, const struct client_answer *a)
+void requests_claim_next(struct sidecar *sc, const struct client_answer *a)
 {
-    const struct rows_request *q = n->requests.id == 0 && accepts_requests(n) ? next_request(n, a) : NULL;
+    const struct rows_request *q = sc->requests.id == 0 && accepts_requests(sc) ? next_request(sc, a) : NULL;
 
-    if (n->requests.id == 0 && requests_delay_start(n))
-        n->requests.start_waits_until_ns = has_start_hold(a) ? UINT64_MAX : 0;
+    if (sc->requests.id == 0 && requests_delay_start(sc))
+        sc->requests.start_waits_until_ns = has_start_hold(a) ? UINT64_MAX : 0;
     if (q && action_specs[q->action].hands_over)
-        members_read(n); /* before the claim, so that the successor is judged by current rows */
-    if (!q || client_claim_request(n->client, q->id) < 0)
+        members_read(sc); /* before the claim, so that the successor is judged by current rows */
+    if (!q || client_claim_request(sc->client, q->id) < 0)
         return;
-    n->requests.id = q->id;
-    n->requests.lease_released = n->requests.stopped = false;
-    n->requests.current = *q;
-    n->requests.state = REQUEST_CLAIMING;
-    n->requests.claim_under_way = true;
-    schedule_poll(n, 1);
+    sc->requests.id = q->id;
+    sc->requests.lease_released = sc->requests.stopped = false;
+    sc->requests.current = *q;
+    sc->requests.state = REQUEST_CLAIMING;
+    sc->requests.claim_under_way = true;
+    schedule_poll(sc, 1);
     /* These texts are user input. Without quotes they could look like log fields. */
     log_info("request", "An operator made a request", NULL,
-             "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu origin=%s", n->config->name,
+             "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu origin=%s", sc->config->name,
              (unsigned long long)q->id, action_specs[q->action].verb, LOG_QUOTE(q->who), LOG_QUOTE(q->reason),
              (unsigned long long)q->epoch, action_origin_names[q->origin]);
 }
@@ -204,12 +204,12 @@ static bool is_surely_silent(const struct lease *l, const struct lease_peer *p)
 }
 
 /* A member that has just joined is not silent, although no leader has seen its heartbeat change yet. */
-static bool has_just_joined(const struct node *n, const struct lease_peer *p, const struct rows_member *m)
+static bool has_just_joined(const struct sidecar *sc, const struct lease_peer *p, const struct rows_member *m)
 {
-    uint64_t ttl_ms = n->config->timing.ttl_ns / LEASE_NS_PER_MS;
+    uint64_t ttl_ms = sc->config->timing.ttl_ns / LEASE_NS_PER_MS;
 
-    return p->heartbeat_slow_ns == 0 && m && m->seen_ms <= rows_silence_ms(ttl_ms, &n->lease.row) &&
-           !rows_member_silent(m, ttl_ms, &n->lease.row);
+    return p->heartbeat_slow_ns == 0 && m && m->seen_ms <= rows_silence_ms(ttl_ms, &sc->lease.row) &&
+           !rows_member_silent(m, ttl_ms, &sc->lease.row);
 }
 
 /* The members that could take the lease now: "m2, m3". */
@@ -227,19 +227,19 @@ static void list_candidates(const struct lease *l, char *buf, size_t size)
  * procedure refuses only the certain cases. Only a sidecar can tell whether a heartbeat still changes,
  * because the nodes' clocks may differ.
  */
-static bool refuse_if_silent(struct node *n, const char *target)
+static bool refuse_if_silent(struct sidecar *sc, const char *target)
 {
-    const struct lease_peer *p = find_peer(&n->lease, target);
-    const struct rows_member *info = client_member_info(n->client, target);
+    const struct lease_peer *p = find_peer(&sc->lease, target);
+    const struct rows_member *info = client_member_info(sc->client, target);
     char others[ROWS_TEXT_MAX / 2], outcome[ROWS_TEXT_MAX + 1];
 
-    if (!p || !is_surely_silent(&n->lease, p) || has_just_joined(n, p, info))
+    if (!p || !is_surely_silent(&sc->lease, p) || has_just_joined(sc, p, info))
         return false;
-    list_candidates(&n->lease, others, sizeof others);
+    list_candidates(&sc->lease, others, sizeof others);
     snprintf(outcome, sizeof outcome,
              "refused: %s is not alive: last seen at %s (UTC). Alive and able to lead: %s", target,
              info ? info->seen_at : "?", others[0] ? others : "none");
-    finish_request(n, outcome);
+    finish_request(sc, outcome);
     return true;
 }
 
@@ -254,29 +254,29 @@ static bool is_booting(const struct rows_member *m)
  * R11.9: another member would take the lease while the target must still wait for it. True: do not hand over
  * now.
  */
-static bool await_target(struct node *n, const char *target)
+static bool await_target(struct sidecar *sc, const char *target)
 {
-    const struct rows_member *m = client_member_info(n->client, target);
-    const struct lease_timing *t = &n->config->timing;
+    const struct rows_member *m = client_member_info(sc->client, target);
+    const struct lease_timing *t = &sc->config->timing;
     uint64_t limit_ns = lease_timing_watch_ns(t->ttl_ns) + 2 * lease_timing_heartbeat_ns(t);
 
     if (!m || (m->reason != ROWS_REASON_WATCHES && !is_booting(m)))
         return false;
-    if (n->requests.state != REQUEST_AWAITS_TARGET) {
-        n->requests.state = REQUEST_AWAITS_TARGET;
-        n->requests.executed_ns = clocks_boot_ns();
+    if (sc->requests.state != REQUEST_AWAITS_TARGET) {
+        sc->requests.state = REQUEST_AWAITS_TARGET;
+        sc->requests.executed_ns = clocks_boot_ns();
         log_info("request", "The switchover waits until its target may take the lease", NULL,
-                 "lease=%s target=%s", n->config->name, target);
+                 "lease=%s target=%s", sc->config->name, target);
     }
-    if (clocks_boot_ns() - n->requests.executed_ns < limit_ns)
-        members_read(n);
+    if (clocks_boot_ns() - sc->requests.executed_ns < limit_ns)
+        members_read(sc);
     else
         finish_request(
-            n, FORMAT(ROWS_TEXT_MAX + 1, "refused: %s cannot take the lease yet, so nothing was stopped. %s",
-                      target,
-                      is_booting(m)
-                          ? advise("Run {check} there")
-                          : "Its database node was restarted or cut off. End any hold, and ask again"));
+            sc, FORMAT(ROWS_TEXT_MAX + 1, "refused: %s cannot take the lease yet, so nothing was stopped. %s",
+                       target,
+                       is_booting(m)
+                           ? advise("Run {check} there")
+                           : "Its database node was restarted or cut off. End any hold, and ask again"));
     return true;
 }
 
@@ -284,10 +284,10 @@ static bool await_target(struct node *n, const char *target)
  * R11: might this other member take the lease? A member that we see for the first time is judged by the
  * shared time (database/sql/shared_time.h). The previous leader has priority 0 until it sees our epoch.
  */
-static bool is_candidate(const struct node *n, const struct lease_peer *p)
+static bool is_candidate(const struct sidecar *sc, const struct lease_peer *p)
 {
-    const struct lease *l = &n->lease;
-    const struct rows_member *info = client_member_info(n->client, p->member.name);
+    const struct lease *l = &sc->lease;
+    const struct rows_member *info = client_member_info(sc->client, p->member.name);
     bool recent = info && info->seen_ms <= lease_timing_peer_timeout_ns(&l->config.timing) / LEASE_NS_PER_MS;
     bool ended = rows_nonce_is_zero(&p->member.incarnation);
 
@@ -302,16 +302,16 @@ static bool ignores_rehearsals(const struct rows_request *q)
            starts_with(q->reason, ACTION_FORCE_PREFIX ACTION_IGNORE_REHEARSAL_PREFIX);
 }
 
-static bool has_successor(const struct node *n)
+static bool has_successor(const struct sidecar *sc)
 {
-    for (const struct lease_peer *p = n->lease.peers; p < n->lease.peers + n->lease.peer_count; p++)
-        if (is_candidate(n, p) && (!p->member.cannot_claim || ignores_rehearsals(&n->requests.current)))
+    for (const struct lease_peer *p = sc->lease.peers; p < sc->lease.peers + sc->lease.peer_count; p++)
+        if (is_candidate(sc, p) && (!p->member.cannot_claim || ignores_rehearsals(&sc->requests.current)))
             return true;
     return false;
 }
 
 /* The outcome has little room, so it gives the cause without the list of nodes. */
-static void refuse_for_rehearsal(struct node *n, const char *member, const char *failure)
+static void refuse_for_rehearsal(struct sidecar *sc, const char *member, const char *failure)
 {
     const char *cause = strstr(strstr(failure, " on ") ?: failure, ": ");
     char outcome[ROWS_TEXT_MAX + 1];
@@ -320,67 +320,67 @@ static void refuse_for_rehearsal(struct node *n, const char *member, const char 
               FORMAT(2 * sizeof outcome,
                      "refused: nothing was stopped, because %s " ACTION_UNREHEARSED_TEXT "%s", member,
                      cause ?: ""));
-    finish_request(n, outcome);
+    finish_request(sc, outcome);
 }
 
 /* R36.7: the controller would stop, and @member could not claim its next epoch. */
-static bool refuse_if_cannot_claim(struct node *n, const char *member)
+static bool refuse_if_cannot_claim(struct sidecar *sc, const char *member)
 {
-    const struct condition *own = conditions_first(&n->conditions, EFFECT_RANKS_LAST);
-    const struct rows_member *m = client_member_info(n->client, member);
+    const struct condition *own = conditions_first(&sc->conditions, EFFECT_RANKS_LAST);
+    const struct rows_member *m = client_member_info(sc->client, member);
     char text[2 * PROBLEM_TEXT_SIZE];
     const char *failure;
 
-    if (strcmp(member, n->config->member) == 0)
+    if (strcmp(member, sc->config->member) == 0)
         failure = own ? condition_sentence(own, text, sizeof text) : NULL;
     else
         failure = m ? rows_member_claim_failure(m, text, sizeof text) : NULL;
-    if (!failure || ignores_rehearsals(&n->requests.current))
+    if (!failure || ignores_rehearsals(&sc->requests.current))
         return false;
-    refuse_for_rehearsal(n, member, failure);
+    refuse_for_rehearsal(sc, member, failure);
     return true;
 }
 
 /* Without another candidate, a step-down starts the controller here again, if this member is eligible. */
-static bool refuse_if_none_can_claim(struct node *n)
+static bool refuse_if_none_can_claim(struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
+    const struct lease *l = &sc->lease;
     bool eligible = lease_effective_priority(l) != 0;
 
-    if (has_successor(n) || (eligible && !l->election.cannot_claim))
+    if (has_successor(sc) || (eligible && !l->election.cannot_claim))
         return false;
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++)
-        if (is_candidate(n, p) && refuse_if_cannot_claim(n, p->member.name))
+        if (is_candidate(sc, p) && refuse_if_cannot_claim(sc, p->member.name))
             return true;
-    return eligible && refuse_if_cannot_claim(n, n->config->member);
+    return eligible && refuse_if_cannot_claim(sc, sc->config->member);
 }
 
 /* The controller would stop, and could not start here again. */
-static bool refuse_if_unfit(struct node *n)
+static bool refuse_if_unfit(struct sidecar *sc)
 {
-    const struct condition *cause = conditions_first(&n->conditions, EFFECT_UNFIT);
+    const struct condition *cause = conditions_first(&sc->conditions, EFFECT_UNFIT);
     char reason[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1] = "";
 
     if (!cause)
-        return refuse_if_cannot_claim(n, n->config->member);
+        return refuse_if_cannot_claim(sc, sc->config->member);
     strbuf_append_or_cut(outcome, sizeof outcome,
                          "refused: this member may not start the controller now, so nothing was stopped. %s",
                          condition_sentence(cause, reason, sizeof reason));
     utf8_sanitise(outcome); /* a character may have been cut */
-    finish_request(n, outcome);
+    finish_request(sc, outcome);
     return true;
 }
 
 /* R20, R25: a hold or a package upgrade may have begun after the failback or the drill had checked for it. */
-static bool refuse_in_maintenance(struct node *n)
+static bool refuse_in_maintenance(struct sidecar *sc)
 {
-    enum action_origin origin = n->requests.current.origin;
-    bool held = lease_hold_left_ns(&n->lease) != 0;
+    enum action_origin origin = sc->requests.current.origin;
+    bool held = lease_hold_left_ns(&sc->lease) != 0;
 
-    if ((origin != ORIGIN_FAILBACK && origin != ORIGIN_DRILL) || (!held && !lease_awaits_package(&n->lease)))
+    if ((origin != ORIGIN_FAILBACK && origin != ORIGIN_DRILL) || (!held && !lease_awaits_package(&sc->lease)))
         return false;
-    finish_request(n, FORMAT(64, "refused: there is no %s during a %s", action_origin_names[origin],
-                             held ? "hold" : "package upgrade"));
+    finish_request(sc, FORMAT(64, "refused: there is no %s during a %s", action_origin_names[origin],
+                              held ? "hold" : "package upgrade"));
     return true;
 }
 
@@ -391,82 +391,82 @@ static bool is_forced(const struct rows_request *q)
 }
 
 /* Appends why files are not stored. */
-static void finish_with_unstored_files(struct node *n, const char *text)
+static void finish_with_unstored_files(struct sidecar *sc, const char *text)
 {
-    const char *reason = n->sync.report.status.problem.reason;
+    const char *reason = sc->sync.report.status.problem.reason;
     char outcome[ROWS_TEXT_MAX + 1] = "";
 
     strbuf_append_or_cut(outcome, sizeof outcome, "%s. %s", text, reason[0] ? reason : "The time ran out");
     utf8_sanitise(outcome); /* a character may have been cut */
-    finish_request(n, outcome);
+    finish_request(sc, outcome);
 }
 
 /*
  * Refuses a handover if pushes fail: the controller would stop, only to start here again. A slow database or
  * a rate limit is no reason to refuse, because it may end.
  */
-static bool refuse_if_unstored(struct node *n)
+static bool refuse_if_unstored(struct sidecar *sc)
 {
-    if (!n->sync.report.status.push_fails || is_forced(&n->requests.current))
+    if (!sc->sync.report.status.push_fails || is_forced(&sc->requests.current))
         return false;
-    finish_with_unstored_files(n, "refused: " ACTION_UNSTORED_TEXT " (--force hands over without them)");
+    finish_with_unstored_files(sc, "refused: " ACTION_UNSTORED_TEXT " (--force hands over without them)");
     return true;
 }
 
 /* R19: this host would keep an address that its successor wants. True: do not hand over now. */
-static bool may_keep_address(struct node *n)
+static bool may_keep_address(struct sidecar *sc)
 {
-    if (n->requests.state != REQUEST_SEEKS_ADDRESS) {
-        if (is_forced(&n->requests.current) || !floating_ips_seek_kept(n, n->requests.current.target))
+    if (sc->requests.state != REQUEST_SEEKS_ADDRESS) {
+        if (is_forced(&sc->requests.current) || !floating_ips_seek_kept(sc, sc->requests.current.target))
             return false;
-        n->requests.state = REQUEST_SEEKS_ADDRESS;
-        n->requests.executed_ns = clocks_boot_ns();
+        sc->requests.state = REQUEST_SEEKS_ADDRESS;
+        sc->requests.executed_ns = clocks_boot_ns();
     }
-    const struct problem *kept = floating_ips_kept(&n->floating_ips);
+    const struct problem *kept = floating_ips_kept(&sc->floating_ips);
 
     if (kept && !kept->reason[0])
         return false;
     if (kept)
-        finish_request(n, FORMAT(ROWS_TEXT_MAX + 1, "refused: %s. %s", kept->reason, kept->remedy));
-    else if (clocks_boot_ns() - n->requests.executed_ns > n->config->timing.ttl_ns)
-        finish_request(n, "refused: the leader cannot read its addresses, and may keep a floating IP of its "
-                          "successor (--force hands over anyway)");
+        finish_request(sc, FORMAT(ROWS_TEXT_MAX + 1, "refused: %s. %s", kept->reason, kept->remedy));
+    else if (clocks_boot_ns() - sc->requests.executed_ns > sc->config->timing.ttl_ns)
+        finish_request(sc, "refused: the leader cannot read its addresses, and may keep a floating IP of its "
+                           "successor (--force hands over anyway)");
     return true;
 }
 
-static void begin_force_stop(struct node *n)
+static void begin_force_stop(struct sidecar *sc)
 {
-    if (refuse_in_maintenance(n) || refuse_if_unfit(n))
+    if (refuse_in_maintenance(sc) || refuse_if_unfit(sc))
         return;
-    n->requests.state = REQUEST_FORCE_STOP;
-    force_stop_begin(n);
+    sc->requests.state = REQUEST_FORCE_STOP;
+    force_stop_begin(sc);
 }
 
-void requests_advance_force_stop(struct node *n)
+void requests_advance_force_stop(struct sidecar *sc)
 {
     char outcome[ROWS_TEXT_MAX + 1];
 
-    if (force_stop_advance(n, outcome))
-        finish_request(n, outcome);
+    if (force_stop_advance(sc, outcome))
+        finish_request(sc, outcome);
 }
 
-static void execute_request(struct node *n)
+static void execute_request(struct sidecar *sc)
 {
-    const struct rows_request *q = &n->requests.current;
+    const struct rows_request *q = &sc->requests.current;
     struct lease_event e = {.type = LEASE_EVENT_REQUEST, .request = {.id = q->id, .forced = is_forced(q)}};
 
-    if (action_specs[q->action].hands_over && refuse_if_unstored(n))
+    if (action_specs[q->action].hands_over && refuse_if_unstored(sc))
         return;
     switch (q->action) {
     case ACTION_STEP_DOWN:
-        if (refuse_if_none_can_claim(n))
+        if (refuse_if_none_can_claim(sc))
             return;
         e.request.reason = LEASE_REASON_STEP_DOWN;
         break;
     case ACTION_SWITCHOVER:
-        if (refuse_if_silent(n, q->target) || refuse_in_maintenance(n) || await_target(n, q->target))
+        if (refuse_if_silent(sc, q->target) || refuse_in_maintenance(sc) || await_target(sc, q->target))
             return;
-        if (refuse_if_cannot_claim(n, q->target))
+        if (refuse_if_cannot_claim(sc, q->target))
             return;
         e.request.reason = LEASE_REASON_SWITCHOVER;
         break;
@@ -474,81 +474,81 @@ static void execute_request(struct node *n)
         e.request.kind = LEASE_REQUEST_HOLD;
         e.request.hold_ns = q->hold_ms * LEASE_NS_PER_MS;
         e.request.reason = q->origin == ORIGIN_START ? LEASE_REASON_START : LEASE_REASON_NONE;
-        n->requests.hold_id = q->id;
-        snprintf(n->requests.hold_reason, sizeof n->requests.hold_reason, "%s: %s", q->who, q->reason);
-        utf8_sanitise(n->requests.hold_reason); /* a character may have been cut */
+        sc->requests.hold_id = q->id;
+        snprintf(sc->requests.hold_reason, sizeof sc->requests.hold_reason, "%s: %s", q->who, q->reason);
+        utf8_sanitise(sc->requests.hold_reason); /* a character may have been cut */
         break;
     case ACTION_UNHOLD:
-        if (lease_hold_left_ns(&n->lease) == 0) {
-            finish_request(n, "refused: there is no hold to end");
+        if (lease_hold_left_ns(&sc->lease) == 0) {
+            finish_request(sc, "refused: there is no hold to end");
             return;
         }
         e.request.kind = LEASE_REQUEST_UNHOLD;
         break;
     case ACTION_RESTART:
-        if (refuse_if_unfit(n))
+        if (refuse_if_unfit(sc))
             return;
-        packages_end_wait(n);
+        packages_end_wait(sc);
         e.request.kind = LEASE_REQUEST_RESTART;
         break;
     case ACTION_ACK:
-    case ACTION_RELEASE: finish_request(n, "refused: no sidecar does this"); return;
+    case ACTION_RELEASE: finish_request(sc, "refused: no sidecar does this"); return;
     }
-    if (action_specs[q->action].hands_over && may_keep_address(n))
+    if (action_specs[q->action].hands_over && may_keep_address(sc))
         return;
     memcpy(e.request.target, q->target, sizeof e.request.target);
-    if (q->action == ACTION_STEP_DOWN && !has_successor(n))
-        memcpy(e.request.target, n->config->member, sizeof e.request.target);
-    n->requests.state = REQUEST_EXECUTED;
-    n->requests.executed_ns = clocks_boot_ns();
-    event_queue_push(&n->events, &e);
+    if (q->action == ACTION_STEP_DOWN && !has_successor(sc))
+        memcpy(e.request.target, sc->config->member, sizeof e.request.target);
+    sc->requests.state = REQUEST_EXECUTED;
+    sc->requests.executed_ns = clocks_boot_ns();
+    event_queue_push(&sc->events, &e);
 }
 
-static void execute_if_current(struct node *n)
+static void execute_if_current(struct sidecar *sc)
 {
-    if (!accepts_requests(n))
-        finish_request(n, "refused: this member does not lead any more");
-    else if (n->requests.current.epoch != 0 && n->requests.current.epoch != n->lease.own.epoch)
-        finish_request(n, n->requests.current.action == ACTION_RESTART /* see ACTION_OUTCOME_SQL */
-                              ? "refused: the controller was started again after this was asked"
-                              : "refused: it was meant for another epoch");
-    else if (n->requests.current.action == ACTION_RESTART && n->requests.current.origin == ORIGIN_DRILL)
-        begin_force_stop(n);
+    if (!accepts_requests(sc))
+        finish_request(sc, "refused: this member does not lead any more");
+    else if (sc->requests.current.epoch != 0 && sc->requests.current.epoch != sc->lease.own.epoch)
+        finish_request(sc, sc->requests.current.action == ACTION_RESTART /* see ACTION_OUTCOME_SQL */
+                               ? "refused: the controller was started again after this was asked"
+                               : "refused: it was meant for another epoch");
+    else if (sc->requests.current.action == ACTION_RESTART && sc->requests.current.origin == ORIGIN_DRILL)
+        begin_force_stop(sc);
     else
-        execute_request(n);
+        execute_request(sc);
 }
 
-void requests_execute_if_claimed(struct node *n, const struct client_answer *a)
+void requests_execute_if_claimed(struct sidecar *sc, const struct client_answer *a)
 {
-    bool claim_unknown = n->requests.state == REQUEST_CLAIM_UNKNOWN;
+    bool claim_unknown = sc->requests.state == REQUEST_CLAIM_UNKNOWN;
     bool conclusive = a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH;
 
-    if (a->request != n->requests.id)
+    if (a->request != sc->requests.id)
         return;
-    n->requests.claim_under_way = false;
+    sc->requests.claim_under_way = false;
     if (a->outcome == LEASE_RESULT_UNKNOWN || (claim_unknown && !conclusive))
-        n->requests.state = REQUEST_CLAIM_UNKNOWN; /* claimed once more by poll_requests() */
-    else if (claim_unknown && n->requests.current.origin == ORIGIN_START)
-        execute_if_current(n); /* a refusal would start the controller without its hold */
+        sc->requests.state = REQUEST_CLAIM_UNKNOWN; /* claimed once more by poll_requests() */
+    else if (claim_unknown && sc->requests.current.origin == ORIGIN_START)
+        execute_if_current(sc); /* a refusal would start the controller without its hold */
     else if (a->outcome == LEASE_RESULT_MISMATCH && claim_unknown)
-        finish_request(n, "refused: the database did not say in time that it was claimed: ask again");
+        finish_request(sc, "refused: the database did not say in time that it was claimed: ask again");
     else if (a->outcome != LEASE_RESULT_OK)
-        n->requests.id = 0; /* already claimed, or the claim was not sent: read again */
+        sc->requests.id = 0; /* already claimed, or the claim was not sent: read again */
     else
-        execute_if_current(n);
+        execute_if_current(sc);
 }
 
-void requests_continue_move(struct node *n)
+void requests_continue_move(struct sidecar *sc)
 {
-    if (n->requests.id != 0 &&
-        (n->requests.state == REQUEST_SEEKS_ADDRESS || n->requests.state == REQUEST_AWAITS_TARGET))
-        execute_if_current(n);
+    if (sc->requests.id != 0 &&
+        (sc->requests.state == REQUEST_SEEKS_ADDRESS || sc->requests.state == REQUEST_AWAITS_TARGET))
+        execute_if_current(sc);
 }
 
 /*
  * A restart request is finished before the promote hook ends: an open request would keep a step-down waiting.
  */
-static void finish_restart(struct node *n, const struct lease_command *c)
+static void finish_restart(struct sidecar *sc, const struct lease_command *c)
 {
     char outcome[ROWS_TEXT_MAX + 1];
 
@@ -556,53 +556,53 @@ static void finish_restart(struct node *n, const struct lease_command *c)
         snprintf(outcome, sizeof outcome,
                  "done: the controller was stopped, and starts again with epoch %llu",
                  (unsigned long long)c->note.epoch);
-        finish_request(n, outcome);
+        finish_request(sc, outcome);
     } else if (c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER) {
-        finish_request(n, "refused: the controller is stopped, but this member gave up the lease before it "
-                          "could start it again; the history says why");
+        finish_request(sc, "refused: the controller is stopped, but this member gave up the lease before it "
+                           "could start it again; the history says why");
     }
 }
 
 /* A note of the core may complete the open request. */
-void requests_apply_note(struct node *n, const struct lease_command *c)
+void requests_apply_note(struct sidecar *sc, const struct lease_command *c)
 {
-    bool hold = n->requests.current.action == ACTION_HOLD || n->requests.current.action == ACTION_UNHOLD;
+    bool hold = sc->requests.current.action == ACTION_HOLD || sc->requests.current.action == ACTION_UNHOLD;
     bool now_follower = c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER;
     char outcome[ROWS_TEXT_MAX + 1];
 
     if (c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_PROMOTING) {
-        n->requests.start_waits_until_ns = 0;
-        if (!n->requests.none_open && !n->config->standalone) /* there, DDL stops no renewal */
-            delay_start_until_read(n);
+        sc->requests.start_waits_until_ns = 0;
+        if (!sc->requests.none_open && !sc->config->standalone) /* there, DDL stops no renewal */
+            delay_start_until_read(sc);
     }
-    if ((c->note.note == LEASE_NOTE_ROLE || c->note.note == LEASE_NOTE_STOPPED) && accepts_requests(n))
-        poll_requests(n);
-    if (n->requests.id == 0 || n->requests.state != REQUEST_EXECUTED)
+    if ((c->note.note == LEASE_NOTE_ROLE || c->note.note == LEASE_NOTE_STOPPED) && accepts_requests(sc))
+        poll_requests(sc);
+    if (sc->requests.id == 0 || sc->requests.state != REQUEST_EXECUTED)
         return;
-    n->requests.lease_released = n->requests.lease_released || c->note.note == LEASE_NOTE_RELEASED;
-    n->requests.stopped = n->requests.stopped || (!hold && c->note.note == LEASE_NOTE_STOPPED);
-    if (n->requests.current.action == ACTION_RESTART) {
-        finish_restart(n, c);
+    sc->requests.lease_released = sc->requests.lease_released || c->note.note == LEASE_NOTE_RELEASED;
+    sc->requests.stopped = sc->requests.stopped || (!hold && c->note.note == LEASE_NOTE_STOPPED);
+    if (sc->requests.current.action == ACTION_RESTART) {
+        finish_restart(sc, c);
     } else if (now_follower && hold) {
-        finish_request(n, "refused: the lease was given up before the database confirmed it");
+        finish_request(sc, "refused: the lease was given up before the database confirmed it");
     } else if (!hold && c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_ACQUIRING &&
                c->note.reason == LEASE_REASON_SYNC) {
-        finish_with_unstored_files(n,
+        finish_with_unstored_files(sc,
                                    "refused: " ACTION_UNSTORED_TEXT ", so the controller starts here again "
                                    "(--force hands over without them)");
-    } else if (now_follower && n->sync.missed_flush) {
-        finish_with_unstored_files(n, "done: the controller is stopped, but " ACTION_UNSTORED_TEXT);
-    } else if (now_follower && !n->requests.lease_released) {
+    } else if (now_follower && sc->sync.missed_flush) {
+        finish_with_unstored_files(sc, "done: the controller is stopped, but " ACTION_UNSTORED_TEXT);
+    } else if (now_follower && !sc->requests.lease_released) {
         finish_request(
-            n, "done: the controller is stopped; the lease was not given back: it ran out or was lost");
+            sc, "done: the controller is stopped; the lease was not given back: it ran out or was lost");
     } else if (now_follower) {
-        finish_request(n, "done: the controller is stopped and the lease is given back");
-    } else if (c->note.note == LEASE_NOTE_HOLD && n->requests.current.action == ACTION_HOLD) {
+        finish_request(sc, "done: the controller is stopped and the lease is given back");
+    } else if (c->note.note == LEASE_NOTE_HOLD && sc->requests.current.action == ACTION_HOLD) {
         snprintf(outcome, sizeof outcome, "done: the lease lasts for %llu s at least",
-                 (unsigned long long)(lease_hold_left_ns(&n->lease) / LEASE_NS_PER_S));
-        finish_request(n, outcome);
-    } else if (c->note.note == LEASE_NOTE_UNHOLD && n->requests.current.action == ACTION_UNHOLD) {
-        finish_request(n, "done: the hold is over, the lease is as long as configured");
+                 (unsigned long long)(lease_hold_left_ns(&sc->lease) / LEASE_NS_PER_S));
+        finish_request(sc, outcome);
+    } else if (c->note.note == LEASE_NOTE_UNHOLD && sc->requests.current.action == ACTION_UNHOLD) {
+        finish_request(sc, "done: the hold is over, the lease is as long as configured");
     }
 }
 
@@ -610,35 +610,36 @@ void requests_apply_note(struct node *n, const struct lease_command *c)
  * Looks for unfinished requests only after our heartbeat is in our member row. Until then, a live sidecar
  * with the same name may have claimed them (R10).
  */
-void requests_query_unfinished(struct node *n)
+void requests_query_unfinished(struct sidecar *sc)
 {
-    if (!n->requests.none_unfinished && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_IF_OURS)
-        client_read_unfinished(n->client);
+    if (!sc->requests.none_unfinished && lease_heartbeat_mode(&sc->lease) == LEASE_HEARTBEAT_IF_OURS)
+        client_read_unfinished(sc->client);
 }
 
 /*
  * Finishes the requests of a previous run, but skips the current request. Our own unsent outcomes are earlier
  * in the queue. The answer does not matter: the next read shows which requests remain.
  */
-void requests_abandon_unfinished(struct node *n, const struct client_answer *a)
+void requests_abandon_unfinished(struct sidecar *sc, const struct client_answer *a)
 {
     uint64_t ids[CLIENT_REQUESTS_MAX];
     size_t count = 0;
 
     for (size_t i = 0; i < a->request_count; i++)
-        if (a->requests[i].id != n->requests.id)
+        if (a->requests[i].id != sc->requests.id)
             ids[count++] = a->requests[i].id;
-    n->requests.none_unfinished = count == 0;
-    if (count == 0 || client_abandon_requests(n->client, ids, count, UNFINISHED_OUTCOME) < 0)
+    sc->requests.none_unfinished = count == 0;
+    if (count == 0 || client_abandon_requests(sc->client, ids, count, UNFINISHED_OUTCOME) < 0)
         return;
     log_info("request", "Closing the requests that the previous sidecar left open", NULL,
-             "lease=%s count=%zu first=%llu outcome=\"%s\"", n->config->name, count,
+             "lease=%s count=%zu first=%llu outcome=\"%s\"", sc->config->name, count,
              (unsigned long long)ids[0], UNFINISHED_OUTCOME);
 }
 
 /* NULL for a hold that a previous run began: the row already has its reason. */
-const char *requests_hold_reason(const struct node *n, const struct lease_row *wanted)
+const char *requests_hold_reason(const struct sidecar *sc, const struct lease_row *wanted)
 {
-    return wanted->hold_request != 0 && wanted->hold_request == n->requests.hold_id ? n->requests.hold_reason
-                                                                                    : NULL;
+    return wanted->hold_request != 0 && wanted->hold_request == sc->requests.hold_id
+               ? sc->requests.hold_reason
+               : NULL;
 }

@@ -6,7 +6,7 @@
 #include "database/client/client.h"
 #include "util/clocks.h"
 
-struct node;
+struct sidecar;
 
 struct requests {
     uint64_t id;                 /* the request that is claimed and not finished; 0: none */
@@ -31,14 +31,14 @@ struct requests {
     char hold_reason[ROWS_TEXT_MAX + 1]; /* who asked for that hold, and why */
 };
 
-void requests_query_if_announced(struct node *node,
+void requests_query_if_announced(struct sidecar *sidecar,
                                  const struct client_answer *answer); /* to a write of the lease */
-void requests_claim_next(struct node *node, const struct client_answer *answer);
-void requests_execute_if_claimed(struct node *node, const struct client_answer *answer);
-void requests_query_unfinished(struct node *node); /* after each read of the member table */
-void requests_abandon_unfinished(struct node *node, const struct client_answer *answer);
-void requests_apply_note(struct node *node, const struct lease_command *note);
-void requests_continue_move(struct node *node); /* after each report about the floating IPs */
-void requests_advance_force_stop(struct node *node);
-bool requests_delay_start(const struct node *node); /* R12.2: the promote hook must wait for a hold */
-const char *requests_hold_reason(const struct node *node, const struct lease_row *wanted);
+void requests_claim_next(struct sidecar *sidecar, const struct client_answer *answer);
+void requests_execute_if_claimed(struct sidecar *sidecar, const struct client_answer *answer);
+void requests_query_unfinished(struct sidecar *sidecar); /* after each read of the member table */
+void requests_abandon_unfinished(struct sidecar *sidecar, const struct client_answer *answer);
+void requests_apply_note(struct sidecar *sidecar, const struct lease_command *note);
+void requests_continue_move(struct sidecar *sidecar); /* after each report about the floating IPs */
+void requests_advance_force_stop(struct sidecar *sidecar);
+bool requests_delay_start(const struct sidecar *sidecar); /* R12.2: the promote hook must wait for a hold */
+const char *requests_hold_reason(const struct sidecar *sidecar, const struct lease_row *wanted);

@@ -55,21 +55,21 @@
 #include "util/clocks.h"
 #include "util/loop.h"
 
-enum node_timer {
-    NODE_TIMER_WAKE,
-    NODE_TIMER_HEARTBEAT,
-    NODE_TIMER_MAIN_PROCESS,
-    NODE_TIMER_REQUESTS,
-    NODE_TIMER_TICK,
-    NODE_TIMER_GUARDIAN,
-    NODE_TIMER_PAUSE,
-    NODE_TIMER_HANDOVER,
-    NODE_TIMER_TRACKING,
-    NODE_TIMER_LEFTOVERS
+enum sidecar_timer {
+    TIMER_WAKE,
+    TIMER_HEARTBEAT,
+    TIMER_MAIN_PROCESS,
+    TIMER_REQUESTS,
+    TIMER_TICK,
+    TIMER_GUARDIAN,
+    TIMER_PAUSE,
+    TIMER_HANDOVER,
+    TIMER_TRACKING,
+    TIMER_LEFTOVERS
 };
-_Static_assert(NODE_TIMER_LEFTOVERS < LOOP_TIMERS, "the loop has a timer for each");
+_Static_assert(TIMER_LEFTOVERS < LOOP_TIMERS, "the loop has a timer for each");
 
-struct node {
+struct sidecar {
     const struct config *config;
     pthread_mutex_t config_lock; /* other threads hold it while they copy a reloadable option */
     struct loop *loop;
@@ -133,7 +133,7 @@ struct node {
 };
 
 /* Connects the parts to the loop and sends the first event. Returns 0 or -errno. */
-int node_start(struct node *node, const struct lease_saved_state *saved);
+int sidecar_start(struct sidecar *sidecar, const struct lease_saved_state *saved);
 
 /* Performs the commands of one step (execute.c). */
-void execute_commands(struct node *node, const struct lease_commands *commands);
+void execute_commands(struct sidecar *sidecar, const struct lease_commands *commands);

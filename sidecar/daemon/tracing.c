@@ -15,7 +15,7 @@
 #define LOGGED_LINE_SIZE 512
 #define END_TIMEOUT_NS   LEASE_NS_PER_S
 
-static struct node *traced_node; /* for the assertion handler */
+static struct sidecar *traced_sidecar; /* for the assertion handler */
 
 static const char *error_text(int error)
 {
@@ -49,15 +49,15 @@ static bool is_path_error(int error)
     }
 }
 
-int tracing_start(struct node *n, const char *path)
+int tracing_start(struct sidecar *sc, const char *path)
 {
-    const char *lease = n->config->name;
+    const char *lease = sc->config->name;
 
-    ring_init(&n->tracing.ring, lease, &n->lease);
-    traced_node = n;
+    ring_init(&sc->tracing.ring, lease, &sc->lease);
+    traced_sidecar = sc;
     if (!path)
         return 0;
-    int r = trace_writer_new(path, TRACE_WRITER_MAX_SIZE, lease, &n->lease, &n->tracing.trace_writer);
+    int r = trace_writer_new(path, TRACE_WRITER_MAX_SIZE, lease, &sc->lease, &sc->tracing.trace_writer);
 
     if (r == 0)
         log_info("trace", "The trace is written to a file", NULL, "lease=%s path=%s", lease, path);
@@ -115,60 +115,60 @@ void tracing_end(struct tracing *t)
 /* ---------------------------------------------------------------- when the core stops */
 
 /* An armed guardian also fences when the sidecar dies. The order only makes it start sooner. */
-static void order_fence_if_armed(struct node *n)
+static void order_fence_if_armed(struct sidecar *sc)
 {
     struct page_clock clock = {0};
 
-    if (page_read(n->guardian.page, &clock).state != PAGE_STATE_ARMED)
+    if (page_read(sc->guardian.page, &clock).state != PAGE_STATE_ARMED)
         return;
-    page_order_fence(n->guardian.page, atomic_load(&n->guardian.page->epoch));
-    guardian_process_wake(&n->guardian.process);
+    page_order_fence(sc->guardian.page, atomic_load(&sc->guardian.page->epoch));
+    guardian_process_wake(&sc->guardian.process);
 }
 
-static void log_last_steps(const struct node *n)
+static void log_last_steps(const struct sidecar *sc)
 {
     struct ring_line lines[LOGGED_LINES_MAX];
     char text[LOGGED_LINE_SIZE];
-    unsigned count = ring_last_lines(&n->tracing.ring, LOGGED_LINES_MAX, lines);
+    unsigned count = ring_last_lines(&sc->tracing.ring, LOGGED_LINES_MAX, lines);
 
     for (unsigned i = 0; i < count; i++) {
         snprintf(text, sizeof text, "%.*s", (int)lines[i].length, lines[i].text);
         log_error("assert-trace", "A step before the failed assertion", NULL, "lease=%s line=%s",
-                  n->config->name, LOG_QUOTE(text));
+                  sc->config->name, LOG_QUOTE(text));
     }
-    if (n->tracing.current_event && trace_event_print(n->tracing.current_event, text, sizeof text) > 0)
+    if (sc->tracing.current_event && trace_event_print(sc->tracing.current_event, text, sizeof text) > 0)
         log_error("assert-trace", "The assertion failed in this step", NULL, "lease=%s line=%s",
-                  n->config->name, LOG_QUOTE(text));
+                  sc->config->name, LOG_QUOTE(text));
 }
 
-static void save_ring(const struct node *n, const char *expression, const char *file, int line)
+static void save_ring(const struct sidecar *sc, const char *expression, const char *file, int line)
 {
     struct ring_assertion a = {
-        .event = n->tracing.current_event, .expression = expression, .file = file, .line = line};
-    const char *path = FSIO_PATH(n->config->run_dir, "assert.trace");
-    int r = ring_save(&n->tracing.ring, &a, path);
+        .event = sc->tracing.current_event, .expression = expression, .file = file, .line = line};
+    const char *path = FSIO_PATH(sc->config->run_dir, "assert.trace");
+    int r = ring_save(&sc->tracing.ring, &a, path);
 
     if (r < 0)
         log_error("assert-trace", "Cannot save the trace", NULL, "lease=%s path=%s error=\"%s\"",
-                  n->config->name, path, strerror(-r));
+                  sc->config->name, path, strerror(-r));
     else
         log_error("assert-trace", "The trace was saved", "Run galera-lease replay on it, and report the bug",
-                  "lease=%s path=%s", n->config->name, path);
+                  "lease=%s path=%s", sc->config->name, path);
 }
 
 _Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
 {
-    struct node *n = traced_node;
+    struct sidecar *sc = traced_sidecar;
 
     replay_on_assertion(expression, file, line); /* during `replay`: does not return */
-    traced_node = NULL;                          /* prevents recursion */
-    if (n)
-        order_fence_if_armed(n);
+    traced_sidecar = NULL;                       /* prevents recursion */
+    if (sc)
+        order_fence_if_armed(sc);
     log_error("assert", "An assertion failed. The sidecar aborts, and the guardian stops the controller",
               NULL, "expression=\"%s\" file=%s line=%d", expression, file, line);
-    if (n) {
-        log_last_steps(n);
-        save_ring(n, expression, file, line);
+    if (sc) {
+        log_last_steps(sc);
+        save_ring(sc, expression, file, line);
     }
     abort();
 }

@@ -6,7 +6,7 @@
 #include "lease/trace/ring.h"
 #include "lease/trace/writer.h"
 
-struct node;
+struct sidecar;
 
 struct tracing {
     struct ring ring;
@@ -20,7 +20,7 @@ struct tracing {
  * Call before the first step. @path NULL: trace in memory only. Returns 0, or logs and returns -errno. From
  * now on, a failed assertion of the core orders the fence and saves the trace.
  */
-int tracing_start(struct node *node, const char *path);
+int tracing_start(struct sidecar *sidecar, const char *path);
 
 /* Traces a step. Call before its commands are performed. */
 void tracing_record_step(struct tracing *tracing, const struct lease *after, const struct lease_event *event,

@@ -69,7 +69,7 @@ static void check_leadership(const struct lease_facts *f, struct lease_report *r
     if (f->unusable_reason)
         report_add(report, REPORT_OBSTACLE, NULL, advise("run {check}: it prints the remedy"),
                    "nobody can lead through %s: %s", f->endpoint, f->unusable_reason);
-    if (rows_lease_is_barred(f->context.row) || f->context.freshness.stale_ms > 0)
+    if (rows_lease_is_blocked(f->context.row) || f->context.freshness.stale_ms > 0)
         return;
     rules_leader(f, report);
     rules_failover(f, report);
@@ -106,7 +106,7 @@ static void check_sync(const struct lease_facts *f, struct lease_report *report)
     else if (f->files->mode == SYNC_MODE_UNSEEDED)
         report_add(
             report, REPORT_SYNC_UNSEEDED, NULL, advise(SYNC_SUMMARY_SEED_REMEDY),
-            "the option sync is set, but no host has stored the files yet: no member with it is elected");
+            "the option sync is set, but no host has stored the files yet: no member with it is eligible");
     else if (f->files->mode == SYNC_MODE_OFF)
         report_add(report, REPORT_SYNC_OFF, NULL,
                    advise("remove the option sync, or " SYNC_SUMMARY_SEED_REMEDY),

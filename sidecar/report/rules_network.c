@@ -12,7 +12,7 @@ static void add_cut_off(const struct lease_facts *f, const struct rows_member *m
     report_add(report, REPORT_NETWORK_CUT_OFF, m->member.name,
                FORMAT(REPORT_TEXT_SIZE, "check that host's switch and its uplink%s", holds ? move : ""),
                "it gets no answer from %s, but another member is answered: %s", m->detail.network.neighbours,
-               holds ? "clients may not reach the floating IP" : "it is elected last");
+               holds ? "clients may not reach the floating IP" : "it ranks last");
 }
 
 static void check_holder(const struct lease_facts *f, const struct rows_member *m,

@@ -137,7 +137,7 @@ static void check_last_start(const struct lease_facts *f, const struct rows_memb
 }
 
 /*
- * True: the member's files explain why it is not elected. A failing push, and a lease without a seed, have
+ * True: the member's files explain why it is not eligible. A failing push, and a lease without a seed, have
  * one finding for all members.
  */
 static bool check_sync(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
@@ -159,7 +159,7 @@ static bool check_sync(const struct lease_facts *f, const struct rows_member *m,
         return unseeded && rows_member_reason(m) == ROWS_REASON_SYNC_BLOCKED;
     if (!unseeded && files != sync_summary_unstored(f->files, f->context.row))
         report_add(report, unfit ? REPORT_NOT_ELECTED_FOR_SYNC : REPORT_SYNC_PROBLEM, m->member.name,
-                   files->remedy, "%s%s", unfit ? "it is not elected: " : "", files->problem);
+                   files->remedy, "%s%s", unfit ? "it is not eligible: " : "", files->problem);
     /* 0.3.0 has no code for that reason. */
     return rows_member_reason(m) == ROWS_REASON_SYNC_BLOCKED || strstr(m->why_not, files->problem);
 }
@@ -177,15 +177,15 @@ static void check_electable(const struct lease_facts *f, const struct rows_membe
     if (report_has(report, REPORT_OUTAGE) && reason == ROWS_REASON_UNSTOPPED &&
         member_status_is_holder(&f->context, m))
         return; /* the outage has this reason */
-    if (m->barred)
+    if (m->blocked)
         report_add(report, REPORT_NOT_ELECTED, m->member.name,
                    advise("upgrade it to 0.5.0 or later, and restart its sidecar. Or bring back the old "
-                          "form: {init --lease-table triggers}"),
-                   "it is not elected. %s", m->why_not);
+                          "layout: {init --lease-table triggers}"),
+                   "it is not eligible. %s", m->why_not);
     else if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_SYNC_BLOCKED)
         report_add(report, REPORT_NOT_ELECTED, m->member.name,
                    local && f->local.remedy ? f->local.remedy : advise(STATUS_REMEDY),
-                   "it is not elected. %s", m->why_not);
+                   "it is not eligible. %s", m->why_not);
     else if (reason == ROWS_REASON_UNSTOPPED ||
              (leaderless && blocked && m->why_not[0] && !report_has(report, REPORT_CHANGING) &&
               !report_has(report, REPORT_UPGRADING)))
@@ -242,7 +242,8 @@ static void check_conditions(const struct lease_facts *f, const struct rows_memb
             report_add(report, report_kind_of_condition(condition_kind(c->code)->name), m->member.name,
                        remedy, "%s", sentence);
         else if (is_hidden(m, &all, c) && !is_reported(report, m, c->text))
-            report_add(report, REPORT_NOT_ELECTED, m->member.name, remedy, "it is not elected. %s", sentence);
+            report_add(report, REPORT_NOT_ELECTED, m->member.name, remedy, "it is not eligible. %s",
+                       sentence);
     }
     if (rows_member_reason(m) == ROWS_REASON_CANNOT_CLAIM && !conditions_first(&all, EFFECT_RANKS_LAST))
         report_add(report, REPORT_CANNOT_CLAIM, m->member.name, advise(STATUS_REMEDY), "%s", m->why_not);
@@ -264,7 +265,7 @@ static void compare_settings(const struct rows_member *m, const struct rows_memb
                            ? "give both hosts the option extra_hooks, and the same files in its directory"
                            : advise("make that part of the configuration the same on both hosts, and run "
                                     "{enable} where you have changed it"),
-                       "it differs from the leader in %s, and is elected last: it has %s; %s has %s",
+                       "it differs from the leader in %s, and ranks last: it has %s; %s has %s",
                        setting_name(setting), setting_text(m, setting), holder->member.name,
                        setting_text(holder, setting));
 }
@@ -272,15 +273,15 @@ static void compare_settings(const struct rows_member *m, const struct rows_memb
 static void compare_with_others(const struct lease_facts *f, const struct rows_member *m,
                                 struct lease_report *report)
 {
-    bool has_twin = false;
+    bool has_duplicate = false;
 
     FACTS_FOREACH_MEMBER (other, f) {
         if (other->held_last && rows_member_reason(m) != ROWS_REASON_NEVER_LEADS)
             compare_settings(m, other, report);
-        if (has_twin || other >= m || !m->address[0] || strcmp(m->address, other->address) != 0 ||
+        if (has_duplicate || other >= m || !m->address[0] || strcmp(m->address, other->address) != 0 ||
             !facts_member_is_alive(f, other))
             continue;
-        has_twin = true;
+        has_duplicate = true;
         report_add(report, REPORT_SAME_ADDRESS, m->member.name,
                    "on each host, set address to the address of its own controller",
                    "it has the same address as %s: %s", other->member.name, m->address);

@@ -144,7 +144,7 @@ class Run:
         """Returns the controllers that ran when the stall began."""
         for injector in injectors:
             injector.prepare()
-        wait_renewals(self.testbed.group, 15)  # the leader takes a roster once a ttl
+        wait_renewals(self.testbed.group, 15)  # the leader takes a node list once a ttl
         self.checker.counts["stalls with a marked row"] += is_marked(self.testbed.group)
         next(injector for injector in injectors if injector.component == "stall").start_stall()
         return set(self.testbed.observer.watched)

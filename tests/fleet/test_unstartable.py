@@ -1,4 +1,4 @@
-"""R11: a member whose units cannot start is not elected. The printed remedy makes it healthy again."""
+"""R11: a member whose units cannot start is not eligible. The printed remedy makes it healthy again."""
 
 import json
 import re

@@ -150,7 +150,7 @@ static void take_pulse(struct world *w, struct input *in, struct lease_row *row)
         row->pulse_ttl_ms = (uint32_t)take_number(in, row->ttl_ms / 2);
     row->marked = w->row.marked;
     row->pulse = w->row.pulse;
-    if (what & 0x80) { /* a bar (R16) */
+    if (what & 0x80) { /* a block (R16) */
         row->stopped = what & 0x10;
         row->retired = what & 0x20;
         row->reviving = what & 0x40;

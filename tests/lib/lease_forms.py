@@ -1,4 +1,4 @@
-"""The two forms of the lease table (R31), and a sidecar's writes on each."""
+"""The two layouts of the lease table (R31), and a sidecar's writes on each."""
 
 import functools
 import os

@@ -40,19 +40,19 @@ static void clean_op(struct lease_op *op)
         o.kind = op->kind;
         o.sent_fast_ns = op->sent_fast_ns; /* its age also gives that of sent_slow_ns */
         o.epoch_seen = op->epoch_seen;
-        o.confirms_roster = op->confirms_roster;
+        o.confirms_node_list = op->confirms_node_list;
         o.wanted = op->wanted;
         clean_row(&o.wanted);
     }
     memcpy(op, &o, sizeof o);
 }
 
-static void clean_roster(struct lease_roster *roster)
+static void clean_node_list(struct lease_node_list *node_list)
 {
-    uint32_t endpoints = roster->endpoints;
+    uint32_t endpoints = node_list->endpoints;
 
-    memset(roster, 0, offsetof(struct lease_roster, view));
-    roster->endpoints = endpoints;
+    memset(node_list, 0, offsetof(struct lease_node_list, view));
+    node_list->endpoints = endpoints;
 }
 
 static void clean_probe(struct lease_probe *probe)
@@ -214,9 +214,9 @@ void canon_add_lease(struct lease *l, const struct host *h)
     clear_dead_fields(l);
     clean_op(&l->op);
     clean_probe(&l->probe);
-    clean_roster(&l->roster);
-    clean_roster(&l->survey.partial);
-    clean_roster(&l->survey.result);
+    clean_node_list(&l->node_list);
+    clean_node_list(&l->survey.partial);
+    clean_node_list(&l->survey.result);
     clean_row(&l->row);
     canon_add_pulse(&l->row.pulse);
     canon_add_version(&l->row.version);

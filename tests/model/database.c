@@ -17,8 +17,8 @@ static bool violates_check(const struct world *w, unsigned i)
     return is_old_sidecar(i) && w->head.marked;
 }
 
-/* The bar of R16. */
-static bool is_barred(const struct world *w, enum lease_write kind)
+/* The block of R16. */
+static bool is_blocked(const struct world *w, enum lease_write kind)
 {
     return w->head.stopped && (kind == LEASE_WRITE_ACQUIRE || kind == LEASE_WRITE_BUMP);
 }
@@ -101,7 +101,7 @@ static void execute(struct world *w, unsigned i)
         s->row = cluster_row(w, h->node);
     } else if (!version_equal(&s->expected, &w->head.version)) {
         s->answer = LEASE_RESULT_MISMATCH;
-    } else if (violates_check(w, i) || is_barred(w, s->kind)) {
+    } else if (violates_check(w, i) || is_blocked(w, s->kind)) {
         s->answer = LEASE_RESULT_REFUSED;
     } else {
         commit(w, &s->row);
@@ -117,7 +117,7 @@ static void deliver(struct world *w, unsigned i)
     if (s->is_write) {
         e.write.op = s->op;
         e.write.result = s->answer;
-        e.write.denied = s->answer == LEASE_RESULT_REFUSED && is_barred(w, s->kind);
+        e.write.denied = s->answer == LEASE_RESULT_REFUSED && is_blocked(w, s->kind);
     } else {
         e.read.op = s->op;
         e.read.result = s->answer;
@@ -278,7 +278,7 @@ static bool lose_last_write(struct world *w)
 static bool commit_late_write(struct world *w, struct action a)
 {
     if (a.host >= LATE_MAX || a.variant != 0 || !w->late[a.host].used || w->cluster.stalled ||
-        is_barred(w, w->late[a.host].kind))
+        is_blocked(w, w->late[a.host].kind))
         return false;
     struct lease_row wanted = w->late[a.host].wanted;
 

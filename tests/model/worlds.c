@@ -228,7 +228,7 @@ const struct spec world_specs[] = {
      .starts_with_leader = true,
      .has_old_sidecar = true},
     /* With five ticks each renewal is overdue, so no survey overlaps a write. */
-    {.name = "stall-roster",
+    {.name = "stall-node-list",
      .description = "a node leaves between a commit and its answer (R15)",
      .deep = true,
      .hosts = 2,

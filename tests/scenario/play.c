@@ -104,7 +104,7 @@ void play_apply(struct play *p)
 }
 
 /* As the database does (R16). */
-static bool write_barred(const struct play *p)
+static bool write_blocked(const struct play *p)
 {
     const struct lease_row *row = &p->row;
     bool revives = row->reviving && strcmp(row->retired_by, p->config.member) == 0;
@@ -131,7 +131,7 @@ void play_answer(struct play *p, enum lease_result answer, bool non_primary)
         e.type = LEASE_EVENT_WRITE;
         e.write.op = p->lease.op.id;
         e.write.result = answer;
-        e.write.denied = answer == LEASE_RESULT_REFUSED && write_barred(p);
+        e.write.denied = answer == LEASE_RESULT_REFUSED && write_blocked(p);
         if (answer == LEASE_RESULT_OK)
             play_apply(p);
     } else {
@@ -188,7 +188,7 @@ static bool auto_answer(struct play *p)
             play_answer(p, LEASE_RESULT_REFUSED, true);
         else if (!l->op.is_write)
             play_answer(p, p->row_exists ? LEASE_RESULT_OK : LEASE_RESULT_NO_ROW, false);
-        else if (write_matches(p) && write_barred(p))
+        else if (write_matches(p) && write_blocked(p))
             play_answer(p, LEASE_RESULT_REFUSED, false);
         else
             play_answer(p, write_matches(p) ? LEASE_RESULT_OK : LEASE_RESULT_MISMATCH, false);

@@ -48,11 +48,11 @@ void check_acting(struct world *w)
 
         if (!h->controller.ours || !controller_acts(h, w->now))
             continue;
-        if (first && w->now >= w->check->twins_until)
+        if (first && w->now >= w->check->clones_until)
             check_fail(w->check, RULE_S1, (int)i,
                        "the controllers of %s (epoch %" PRIu64 ") and %s (epoch %" PRIu64 ") act at once",
                        host_name(first->index), first->controller.epoch, host_name(i), h->controller.epoch);
-        if (h != w->retirement.host && bar_retired_controller_runs(w))
+        if (h != w->retirement.host && block_retired_controller_runs(w))
             check_fail(w->check, RULE_S1, (int)i,
                        "the controller of %s acts, and so does the retired one of %s", host_name(i),
                        host_name(w->retirement.host->index));
@@ -74,10 +74,10 @@ void check_cloned(struct world *w, const struct host *from, const struct host *t
         detection_ns += lease_timing_endpoint_timeout_ns(t);
     c->cloned = true;
     c->pulses_until[to->index] = c->pulses_until[from->index];
-    c->twins_until = w->now + detection_ns;
+    c->clones_until = w->now + detection_ns;
     c->epoch_seen[to->index] = c->epoch_seen[from->index];
     c->epoch_seen_at_claim[to->index] = c->epoch_seen_at_claim[from->index];
-    world_schedule(w, detection_ns, EV_TWINS, 0, 0, 0, 0);
+    world_schedule(w, detection_ns, EV_CLONES, 0, 0, 0, 0);
 }
 
 static void remember_epoch(uint64_t *epoch_seen, uint64_t epoch)
@@ -251,8 +251,8 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
 {
     struct check *c = w->check;
 
-    if (reason == LEASE_REASON_TWIN && !c->cloned)
-        check_fail(c, RULE_L2, (int)h->index, "%s mistakes its own write for a twin's", host_name(h->index));
+    if (reason == LEASE_REASON_CLONE && !c->cloned)
+        check_fail(c, RULE_L2, (int)h->index, "%s mistakes its own write for a clone's", host_name(h->index));
     /* An adopted controller keeps its epoch, or gets one that rises like that of a start. */
     if (to == LEASE_LEADER && reason == LEASE_REASON_ADOPT &&
         h->controller.epoch != h->sidecar.lease.own.epoch) {

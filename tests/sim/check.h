@@ -8,7 +8,7 @@
  *   S4  never released while the controller is not stopped
  *   S5  no hook twice for one start
  *   L1  after healing no outage lasts longer than a failover (outage.c)
- *   L2  no leader change without a cause; a twin is never seen where there is none
+ *   L2  no leader change without a cause; a clone is never seen where there is none
  *   L3  a leader that cannot write ends its pulses after stall_timeout, or at once if its writes are denied
  *   L4  a lost leader is replaced in the promised time
  *   L5  no regression alarm unless the row went back
@@ -75,8 +75,8 @@ struct check {
         struct lease_nonce nonce;
     } promoted[PROMOTED_MAX];
     unsigned promoted_count;
-    bool cloned;          /* there has been a clone */
-    uint64_t twins_until; /* two clones may act until then: they have not noticed each other yet */
+    bool cloned;           /* there has been a clone */
+    uint64_t clones_until; /* two clones may act until then: they have not noticed each other yet */
     uint64_t healed_at;
     uint64_t pulses_until[HOSTS_MAX]; /* no round may extend its lease after this */
     uint64_t leader_lost_at;          /* 0: no failover is timed */

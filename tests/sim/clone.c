@@ -19,7 +19,7 @@ static bool can_be_cloned(const struct world *w, const struct host *h)
 
     return h->up && s->alive && h->guardian.alive && h->controller.alive && h->controller.ours &&
            !runs_a_hook(h) && s->lease.role == LEASE_LEADER && s->lease.save.id == 0 &&
-           !w->drop_answers[h->index] && w->now >= w->check->twins_until;
+           !w->drop_answers[h->index] && w->now >= w->check->clones_until;
 }
 
 static void copy_processes(struct world *w, const struct host *from, struct host *to)
@@ -56,8 +56,8 @@ bool clone_host(struct world *w, struct host *from)
     to->next_delay_at = from->next_delay_at;
     copy_processes(w, from, to);
     if (random_chance(w, 50)) { /* the kernel was not told that it is a clone */
-        from->twin_random = to->twin_random = random_u64(w) | 1;
-        from->twin_random_until = to->twin_random_until = w->now + 60 * S;
+        from->clone_random = to->clone_random = random_u64(w) | 1;
+        from->clone_random_until = to->clone_random_until = w->now + 60 * S;
     }
     for (unsigned i = 0; i < TIMERS; i++) {
         to->timers[i].set = from->timers[i].set;

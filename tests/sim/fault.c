@@ -76,7 +76,7 @@ static const char *const names[FAULTS] = {
     [FAULT_DOWNGRADE] = "sidecar replaced by another version",
     [FAULT_RELOAD] = "stall_timeout turned off or on",
     [FAULT_LEADER_LOST] = "leader's host lost, nothing else",
-    [FAULT_BAR] = "lease stopped",
+    [FAULT_BLOCK] = "lease stopped",
     [FAULT_RETIRE] = "lease retired",
     [FAULT_WORKER_KILL] = "worker for files killed",
     [FAULT_FILES_FAIL] = "synced paths fail",
@@ -295,8 +295,8 @@ bool fault_inject(struct world *w, enum fault fault)
     case FAULT_DISK_LOST: return crash(w, h, fault == FAULT_DISK_LOST);
     case FAULT_HOLD_RESET: return reset_in_hold(w);
     case FAULT_ENABLE: return enable_prepare(w, h);
-    case FAULT_BAR: return w->now >= w->db.stall_until && bar_stop(w);
-    case FAULT_RETIRE: return w->now >= w->db.stall_until && bar_retire(w, h);
+    case FAULT_BLOCK: return w->now >= w->db.stall_until && block_stop(w);
+    case FAULT_RETIRE: return w->now >= w->db.stall_until && block_retire(w, h);
     case FAULT_CLONE: return clone_host(w, h);
     case FAULT_DISK_COPY: return clone_disk(w, h);
     case FAULT_CONTROLLER_DIES:
@@ -349,10 +349,10 @@ void fault_undo(struct world *w, const struct event *e)
         host_repair_hooks(h);
     else if (e->a == FAULT_ISOLATION)
         aim_end_isolation(w, h);
-    else if (e->a == FAULT_BAR)
-        bar_start(w);
+    else if (e->a == FAULT_BLOCK)
+        block_start(w);
     else if (e->a == FAULT_RETIRE)
-        bar_revive(w, h);
+        block_revive(w, h);
     else if (e->a == FAULT_FILES_SEED)
         files_repair(w);
     else if (e->a == FAULT_ENABLE)

@@ -68,7 +68,7 @@ enum fault {
     FAULT_DOWNGRADE,
     FAULT_RELOAD,
     FAULT_LEADER_LOST,
-    FAULT_BAR,
+    FAULT_BLOCK,
     FAULT_RETIRE,
     /* file sync: these come last */
     FAULT_WORKER_KILL,

@@ -151,7 +151,7 @@ static bool inject_network_fault(struct world *w, enum fault fault)
     } else if (fault == FAULT_CUT_OFF) {
         cut_off(w, host);
     } else if (fault == FAULT_LOST_ANSWERS) {
-        if (w->now < w->check->twins_until) /* a cut-off clone cannot notice its twin */
+        if (w->now < w->check->clones_until) /* a cut-off clone cannot notice the original */
             return false;
         simlog(w, "fault", "%s", host_name(host));
         w->drop_answers[host] = true;

@@ -160,7 +160,7 @@ static bool is_stuck_in_apply(const struct world *w, const struct file_host *f)
 }
 
 /* True: docs/limits.md does not promise that this host can start. */
-bool files_bar_host(const struct world *w, const struct host *h)
+bool files_block_host(const struct world *w, const struct host *h)
 {
     if (!files_host_syncs(w, h->index))
         return database_head(w)->row.syncs;
@@ -182,7 +182,7 @@ bool files_head_is_ahead(const struct world *w)
            sync_lineage_end(&files_head(w)->row.head.lineage).epoch > database_head(w)->row.epoch_table;
 }
 
-/* True: the files bar every member that could lead. */
+/* True: the files block every member that could lead. */
 bool files_need_operator(const struct world *w)
 {
     for (const struct host *h = w->hosts; h < w->hosts + w->options.members; h++)

@@ -19,7 +19,7 @@
 /* A sidecar from before R15 cannot take a marked row. */
 bool heal_competes(const struct world *w, const struct host *h)
 {
-    return w->options.priority[h->name] != 0 && !files_bar_host(w, h) && !h->sidecar.old_version;
+    return w->options.priority[h->name] != 0 && !files_block_host(w, h) && !h->sidecar.old_version;
 }
 
 /* A host that boots from a copied disk has the original's name. One of the two sidecars exits (R10). */
@@ -102,7 +102,7 @@ static void await_stop(struct world *w)
         return;
     }
     stats.confirmed_stops += database_head(w)->row.state == LEASE_ROW_FREE;
-    bar_start(w);
+    block_start(w);
     outage_restart(w);
     w->ending.step = ENDING_LEADER;
 }
@@ -200,7 +200,7 @@ void heal_step(struct world *w)
     switch (w->ending.step) {
     case ENDING_HEALTHY:
         if (random_chance(w, 25))
-            bar_stop(w);
+            block_stop(w);
         outage_restart(w);
         w->ending.step = database_head(w)->row.stopped ? ENDING_STOP : ENDING_LEADER;
         break;

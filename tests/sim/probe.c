@@ -12,7 +12,7 @@ static unsigned node_of(struct world *w, struct host *h, unsigned endpoint)
 {
     if (!w->options.proxy)
         return (h->index + endpoint) % w->db.count;
-    if (random_chance(w, h->sidecar.lease.roster.endpoints != 0 ? 1 : 50))
+    if (random_chance(w, h->sidecar.lease.node_list.endpoints != 0 ? 1 : 50))
         h->proxied[endpoint] = (uint8_t)random_below(w, w->db.count);
     return h->proxied[endpoint];
 }

@@ -22,9 +22,9 @@ void request_unhold(struct world *w)
 void request_deliver(struct world *w, const struct event *e)
 {
     struct lease_event event = {.type = LEASE_EVENT_REQUEST};
-    bool ends_run = e->a == FAULT_BAR || e->a == FAULT_UNHOLD;
+    bool ends_run = e->a == FAULT_BLOCK || e->a == FAULT_UNHOLD;
 
-    if ((w->healed && !ends_run) || e->gen == 0 || (e->a == FAULT_BAR && !database_head(w)->row.stopped))
+    if ((w->healed && !ends_run) || e->gen == 0 || (e->a == FAULT_BLOCK && !database_head(w)->row.stopped))
         return;
     for (unsigned i = 0; i < w->options.members; i++) {
         struct host *h = &w->hosts[i];

@@ -35,8 +35,8 @@ static void random_nonce(struct world *w, uint8_t *bytes)
 static void draw_entropy(struct world *w, struct host *h, uint8_t *bytes)
 {
     random_nonce(w, bytes);
-    if (w->now < h->twin_random_until) {
-        uint64_t same = (h->twin_random ^ w->now / S) * UINT64_C(0xda942042e4dd58b5);
+    if (w->now < h->clone_random_until) {
+        uint64_t same = (h->clone_random ^ w->now / S) * UINT64_C(0xda942042e4dd58b5);
 
         memcpy(bytes, &same, 8);
         memcpy(bytes + 8, &same, 8);

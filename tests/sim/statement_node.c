@@ -141,7 +141,7 @@ static bool is_refused(struct world *w, struct statement *s, const struct lease_
     const struct node *n = &w->db.nodes[s->node];
 
     stats.marked_refusals += breaks_mark_check(s, seen);
-    s->denied = breaks_mark_check(s, seen) || bar_rejects(s, seen) ||
+    s->denied = breaks_mark_check(s, seen) || block_rejects(s, seen) ||
                 fault_active(w, &w->hosts[s->host], FAULT_DENIED);
     return s->denied || n->applied < n->locked;
 }
@@ -172,7 +172,7 @@ void statement_on_arrival(struct world *w, unsigned id)
         send_answer(w, id, LEASE_RESULT_REFUSED);
         return;
     }
-    bar_carry_over(&s->row, &seen);
+    block_carry_over(&s->row, &seen);
     if (!s->guarded && w->db.nodes[s->node].skips_replication) {
         database_write_locally(w, s->node, &s->row);
         send_answer(w, id, LEASE_RESULT_OK);
@@ -232,7 +232,7 @@ static void commit(struct world *w, unsigned id)
     database_append(w, &s->row, true, is_takeover);
     w->db.nodes[s->node].locked = w->db.head;
     s->replicated = true;
-    bar_on_commit(w, &s->row);
+    block_on_commit(w, &s->row);
     record_last_row(w, s, w->db.head);
     if (is_takeover)
         aim_at(w, h, 2 * w->options.aim_percent);

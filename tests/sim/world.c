@@ -112,7 +112,7 @@ static uint64_t blocked_until(const struct world *w, const struct event *e)
     case EV_REQUEST:
     case EV_HEAL:
     case EV_RECREATE_ROW:
-    case EV_TWINS:
+    case EV_CLONES:
     case EV_FILES_STMT:
     case EV_FILES_ORDER:
     case EV_ENDING: break;
@@ -211,7 +211,7 @@ static void dispatch(struct world *w, const struct event *e)
     case EV_REQUEST: request_deliver(w, e); break;
     case EV_HEAL: heal_all(w); break;
     case EV_RECREATE_ROW: database_recreate_row(w); break;
-    case EV_TWINS: check_acting(w); break;
+    case EV_CLONES: check_acting(w); break;
     case EV_ENDING: heal_step(w); break;
     default: (e->kind >= EV_WORKER ? files_on_event : dispatch_host)(w, e);
     }

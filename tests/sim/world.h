@@ -60,7 +60,7 @@ enum event_kind {
     EV_REQUEST,
     EV_HEAL,
     EV_RECREATE_ROW, /* a deleted row is recreated */
-    EV_TWINS,        /* two clones have had time to notice each other */
+    EV_CLONES,       /* two clones have had time to notice each other */
     EV_ENDING,       /* the next look at a healed world */
     /* file sync: these come last */
     EV_WORKER,    /* host: its worker for files continues */
@@ -208,9 +208,9 @@ struct host {
     uint8_t proxied[LEASE_ENDPOINTS_MAX]; /* the node behind each endpoint */
     uint64_t revived_epoch;               /* of the retired lease that it last revived as its holder */
     uint64_t last_row, last_row_at;       /* the write set that it last wrote or read, and when */
-    uint64_t twin_random;       /* the kernel of a clone draws the same numbers as its original's ... */
-    uint64_t twin_random_until; /* ... until it mixes in something new */
-    uint64_t next_delay_at;     /* guardian and host are not delayed again before this time */
+    uint64_t clone_random;       /* the kernel of a clone draws the same numbers as its original's ... */
+    uint64_t clone_random_until; /* ... until it mixes in something new */
+    uint64_t next_delay_at;      /* guardian and host are not delayed again before this time */
 };
 
 struct options {
@@ -527,15 +527,15 @@ void enable_claim_committed(struct world *w, const struct lease_row *row);
 bool clone_host(struct world *w, struct host *from);
 bool clone_disk(struct world *w, struct host *from);
 
-/* bar.c */
-bool bar_rejects(const struct statement *s, const struct lease_row *seen);
-void bar_carry_over(struct lease_row *wanted, const struct lease_row *seen);
-void bar_on_commit(struct world *w, const struct lease_row *row);
-bool bar_stop(struct world *w);
-void bar_start(struct world *w);
-bool bar_retire(struct world *w, struct host *h);
-void bar_revive(struct world *w, struct host *h);
-bool bar_retired_controller_runs(const struct world *w);
+/* block.c */
+bool block_rejects(const struct statement *s, const struct lease_row *seen);
+void block_carry_over(struct lease_row *wanted, const struct lease_row *seen);
+void block_on_commit(struct world *w, const struct lease_row *row);
+bool block_stop(struct world *w);
+void block_start(struct world *w);
+bool block_retire(struct world *w, struct host *h);
+void block_revive(struct world *w, struct host *h);
+bool block_retired_controller_runs(const struct world *w);
 
 /* files_*.c. All but the events do nothing in a world without files. */
 void files_init(struct world *w);
@@ -553,7 +553,7 @@ void files_on_lost_commits(struct world *w);
 bool files_inject(struct world *w, struct host *h, enum fault fault);
 bool files_head_is_ahead(const struct world *w);
 bool files_need_operator(const struct world *w);
-bool files_bar_host(const struct world *w, const struct host *h);
+bool files_block_host(const struct world *w, const struct host *h);
 void files_repair(struct world *w);
 bool files_drill(struct world *w);
 bool edits_drill(struct world *w);

@@ -32,7 +32,7 @@ NOT_COMMITTED = (
     # These are for the trigger form, or for the way out of it.
     "database/sql/verb_sql.h: UPDATE galera_lease.epoch",
     "database/schema/sink.c: INSERT INTO galera_lease.lease",
-    "database/schema/form.c: UPDATE galera_lease.lease SET claimed_nonce",
+    "database/schema/layout.c: UPDATE galera_lease.lease SET claimed_nonce",
     # Only for MySQL.
     "database/schema/print.c: UPDATE galera_lease.schema_code",
     # Only after a write has not reached a node.

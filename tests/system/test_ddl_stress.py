@@ -118,7 +118,7 @@ def test_ddl_beside_all_our_statements(group, lab, appliers):
     wait_for("a leader", group.leader, 60)
     group.end()
     assert lab.is_complete()
-    assert member.node.query("SHOW TRIGGERS FROM galera_lease") == triggers, "init has changed the form"
+    assert member.node.query("SHOW TRIGGERS FROM galera_lease") == triggers, "init has changed the layout"
     for node in lab.nodes:
         assert load.committed == {row[0] for row in node.causal("SELECT id FROM app.beside_ddl")}
     for table in our_tables(member.node):

@@ -293,7 +293,7 @@ def test_upgrade_the_servers(site):
 def test_make_the_lease_table_plain(site):
     leader, second, _ = site.start()
     site.run(second, "stop", "--reason", "plain lease table")
-    assert "changed the form" in site.init(leader, "--lease-table", "plain").stdout
+    assert "changed the layout" in site.init(leader, "--lease-table", "plain").stdout
     site.run(second, "start")
     site.cut_leader_off()
 

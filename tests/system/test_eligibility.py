@@ -125,7 +125,7 @@ def test_election_waits_for_controller_endpoint(group):
     output = member.cli("check").stdout
     assert (
         f"this one says: {ENDPOINT_DOWN_REASON}" in output
-        and "until it answers, this member is not elected" in output
+        and "until it answers, this member is not eligible" in output
     ), output
     socket.symlink_to(member.node.socket)
     group.wait_leader(5)

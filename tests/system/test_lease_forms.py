@@ -1,4 +1,4 @@
-"""The two forms of the lease table, and the ways between them (R31)."""
+"""The two layouts of the lease table, and the ways between them (R31)."""
 
 import re
 import subprocess
@@ -175,7 +175,7 @@ def test_form_changes_only_when_that_is_safe(site):
     site.root("CALL galera_lease.stop('other', 'x')")
     assert "in use: other\n" in site.set_form("plain", 1), "the stop is not confirmed"
     assert form_of(site.node) == "triggers" and site.root(FREE) == ()
-    assert "schema: changed the form" in site.set_form("plain") and site.tables() == new_tables
+    assert "schema: changed the layout" in site.set_form("plain") and site.tables() == new_tables
     site.add_member("other", "gone", "0.1.0")
     assert "0.1.0 writes" in site.set_form("triggers", 1)
     site.add_member("other", "gone", "0.4.0")
@@ -202,7 +202,7 @@ def test_holder_that_comes_meanwhile_keeps_the_triggers(site):
     assert site.root(late) == ()
     assert "in use" in site.set_form("plain", 1) and form_of(site.node) == "mixed"
     assert site.root(update_sql(site.name, 1, "old", b"a")) == () and site.can_claim(old=True)
-    assert CheckReport(site.member).has_finding("WARN", "schema", "between its two forms")
+    assert CheckReport(site.member).has_finding("WARN", "schema", "between its two layouts")
     assert "schema:" not in site.init()
     site.set_form("plain")
     assert form_of(site.node) == "plain" and not site.can_claim(old=True)

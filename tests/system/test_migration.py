@@ -1,4 +1,4 @@
-"""Running members change the form of the lease table, by the steps of the upgrade guide (R31)."""
+"""Running members change the layout of the lease table, by the steps of the upgrade guide (R31)."""
 
 import collections
 import contextlib
@@ -24,7 +24,7 @@ ROUNDS = int(os.environ.get("MIGRATIONS", 1))  # for each release
 def change_form(member, form, node):
     run_verb(member, "stop", "--reason", "the lease table")
     output = run_verb(member, "init", "--socket", node.socket, "--lease-table", form)
-    assert "changed the form" in output and "restore" not in output, output
+    assert "changed the layout" in output and "restore" not in output, output
     run_verb(member, "start")
     member.group.wait_leader(3 * TTL_S)
     wait_for("its controller", lambda: member.group.observer.watched, 10)

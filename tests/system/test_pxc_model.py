@@ -161,7 +161,7 @@ def test_member_is_elected_only_after_a_pass(member, group, pxc):
     record(member, "passed", cluster="of-another-cluster")
     assert_does_not_lead(member.start(), NEEDS_SELFTEST)
     report = CheckReport(member)
-    assert report.has_finding("FAIL", "selftest", "no member is elected", fix="galera-lease selftest")
+    assert report.has_finding("FAIL", "selftest", "no member is eligible", fix="galera-lease selftest")
     assert report.has_finding("OK", "version", LABEL) and LABEL in member.log_text()
     assert report.has_finding("OK", "stall", "pulses are off", fix="galera-lease hold")
     record(member, "passed")

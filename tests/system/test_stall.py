@@ -78,7 +78,7 @@ def test_controller_survives_repeated_stalls(group, lab):
 def test_pulses_skip_node_that_left(group, lab):
     start_members(group)
     lab.nodes[2].stop()
-    wait_renewals(group, 15)  # the leader takes a roster once a ttl
+    wait_renewals(group, 15)  # the leader takes a node list once a ttl
     with write_stall.Ddl(lab, STALL_S):
         pass
     assert_undisturbed(group)
@@ -199,7 +199,7 @@ def test_pulses_do_not_delay_another_lease(group, second_group, lab):
 
 
 def assert_stays_unmarked(group):
-    for _ in range(15):  # more than a ttl, so it includes a new roster
+    for _ in range(15):  # more than a ttl, so it includes a new node list
         assert not is_marked(group)
         wait_renewals(group, 1)
 

@@ -137,7 +137,7 @@ def test_lease_recovers_when_node_joins(group, leader, lab):
     """The joiner gets no pulses. The leader may stop or go on, depending on when it sees the new view."""
     joiner = lab.nodes[2]
     joiner.stop()
-    wait_renewals(group, 15)  # the leader takes a roster once a ttl
+    wait_renewals(group, 15)  # the leader takes a node list once a ttl
     with pulsing(group, write_stall.LaggingDdl, lab.nodes[1], more_s=3 * TTL):
         joiner.start()
     lab.wait_complete()

@@ -29,7 +29,7 @@ def call_procedure(group, procedure, *arguments):
     )
 
 
-def wait_barred(members, reason):
+def wait_blocked(members, reason):
     wait_for(reason, lambda: all(m.status().get("why_not_leader") == reason for m in members), 15)
 
 
@@ -55,7 +55,7 @@ def test_controller_stays_stopped_until_start(group):
     assert not group.observer.watched and "reason=step-down" in first.log_text()
     assert "was stopped already" in stop(first)
     assert first.terminate() == 0
-    wait_barred([first.start(), second], "The lease is stopped.")
+    wait_blocked([first.start(), second], "The lease is stopped.")
     assert_no_claims(group, 2)
 
     listed = second.cli("list")
@@ -127,7 +127,7 @@ def test_stop_survives_full_restart(running_group, lab):
     for node in lab.nodes:
         node.stop()
     lab.repair()
-    wait_barred(running_group.start().members, "The lease is stopped.")
+    wait_blocked(running_group.start().members, "The lease is stopped.")
     assert_no_claims(running_group, 8)
     assert running_group.members[1].cli("start", timeout=60).returncode == 0
 
@@ -137,7 +137,7 @@ def test_retired_lease_waits_for_last_member(group, adoptable_controller):
     group.init()
     call_procedure(group, "retire", last.name)
     controller = adoptable_controller(last, observed=False)
-    wait_barred([other.start()], "The lease is retired.")
+    wait_blocked([other.start()], "The lease is retired.")
     for args in (("list",), ("status",), ("check",)):
         assert f"run galera-lease enable --config {other.config} on m1" in other.cli(*args).stdout
     done = other.cli("stop", *REASON_ARGS)

@@ -1,4 +1,4 @@
-"""R11: a member whose controller cannot start is not elected, reports why, and recovers by itself."""
+"""R11: a member whose controller cannot start is not eligible, reports why, and recovers by itself."""
 
 import subprocess
 import time
@@ -33,7 +33,7 @@ def test_standby_without_disk_space_is_skipped(group, small_disk_member):
     reason = f"{CANNOT_START_REASON}state_dir {small_disk_member.state} is full."
     wait_for("its reason", lambda: published_priority(small_disk_member) == (0, reason), 5)
     wait_for("the list", lambda: reason in leader.cli("list").stdout, 5)
-    assert f"WARN  members m1: it is not elected. {reason}" in leader.cli("check").stdout
+    assert f"WARN  members m1: it is not eligible. {reason}" in leader.cli("check").stdout
     assert small_disk_member.status()["action"] == f"free some space in {small_disk_member.state}"
     assert leader.cli("step-down").returncode == 0
     assert group.wait_leader(10) is other and "to=acquiring" not in small_disk_member.log_text()

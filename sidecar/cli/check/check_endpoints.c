@@ -130,12 +130,13 @@ static void check_controller_endpoint(const struct doctor_facts *facts, struct f
         else if (!n->reached && n->error == CR_UNKNOWN_HOST)
             findings_add(f, FINDING_WARN, "endpoint", endpoint, connect_remedy(facts, n),
                          "the controller of this host uses this node. A running sidecar keeps its last "
-                         "addresses; after a boot this member is not elected until the name resolves");
+                         "addresses; after a boot this member is not eligible until the name resolves");
         else if (!n->reached || (n->server.galera && !n->server.primary))
-            findings_add(f, FINDING_WARN, "endpoint", endpoint,
-                         "bring that database node back; if the controller uses another one, name it in "
-                         "controller_endpoint",
-                         "the controller of this host uses it: until it answers, this member is not elected");
+            findings_add(
+                f, FINDING_WARN, "endpoint", endpoint,
+                "bring that database node back; if the controller uses another one, name it in "
+                "controller_endpoint",
+                "the controller of this host uses it: until it answers, this member is not eligible");
     }
 }
 

@@ -124,7 +124,7 @@ static size_t check_missing_grants(const struct doctor_facts *facts, const struc
     for (size_t i = 0; c->schema.revision >= SCHEMA_REVISION_FOR_DETAILS && i < ARRAY_SIZE(detail_grants);
          i++)
         count += add_if_missing(c, &detail_grants[i], missing);
-    if (c->schema.revision >= SCHEMA_REVISION_FOR_PLAIN && c->schema.form != SCHEMA_FORM_TRIGGERS)
+    if (c->schema.revision >= SCHEMA_REVISION_FOR_PLAIN && c->schema.layout != SCHEMA_LAYOUT_TRIGGERS)
         count += add_if_missing(c, &claim_grant, missing);
     for (size_t i = 0; syncs && i < ARRAY_SIZE(sync_grants); i++)
         count += add_if_missing(c, &sync_grants[i], missing);
@@ -156,10 +156,10 @@ static size_t check_lost_grants(const struct doctor_facts *facts, const struct d
     return names[0] != '\0';
 }
 
-/* R31: the operator must learn this before the form changes. */
-static size_t check_grant_for_plain_form(const struct doctor_catalog *c, struct findings *f)
+/* R31: the operator must learn this before the layout changes. */
+static size_t check_grant_for_plain_layout(const struct doctor_catalog *c, struct findings *f)
 {
-    if (c->schema.revision < SCHEMA_REVISION_FOR_PLAIN || c->schema.form != SCHEMA_FORM_TRIGGERS ||
+    if (c->schema.revision < SCHEMA_REVISION_FOR_PLAIN || c->schema.layout != SCHEMA_LAYOUT_TRIGGERS ||
         is_granted(c, &claim_grant))
         return 0;
     findings_add(f, FINDING_WARN_EXIT_0, "rights", NULL, GRANT_REMEDY,
@@ -244,7 +244,7 @@ void doctor_check_grants(const struct doctor_facts *facts, const struct doctor_n
         return;
     }
     size_t missing = (check_missing_grants(facts, c, f) ?: check_lost_grants(facts, n, f)) +
-                     check_grant_for_plain_form(c, f);
+                     check_grant_for_plain_layout(c, f);
 
     if (missing + check_excess_grants(c, f) == 0)
         findings_add(f, FINDING_OK, "rights", NULL, NULL,

@@ -77,19 +77,19 @@ static void check_dumps(const struct schema_report *r, struct findings *f)
 }
 
 /* R31. The change needs a stop of the service, so the operator chooses its time. */
-static void check_form(const struct doctor_facts *facts, struct findings *f)
+static void check_layout(const struct doctor_facts *facts, struct findings *f)
 {
     const char *remedy = advise("once all sidecars run 0.5.0 or later: {init --lease-table plain}. It says "
                                 "what must be stopped for that");
-    enum schema_form form = facts->database.schema->form;
+    enum schema_layout layout = facts->database.schema->layout;
 
-    if (form == SCHEMA_FORM_TRIGGERS && !facts->config->standalone)
+    if (layout == SCHEMA_LAYOUT_TRIGGERS && !facts->config->standalone)
         findings_add(f, FINDING_WARN_EXIT_0, "schema", "lease", remedy,
                      "the table has triggers: DDL on our tables, such as mariadb-check --optimize "
                      "--all-databases, can hang the whole cluster");
-    if (form == SCHEMA_FORM_MIXED)
+    if (layout == SCHEMA_LAYOUT_MIXED)
         findings_add(f, FINDING_WARN, "schema", "lease", remedy,
-                     "the table is between its two forms: sidecars before 0.5.0 may be unable to lead, and "
+                     "the table is between its two layouts: sidecars before 0.5.0 may be unable to lead, and "
                      "DDL on our tables can hang the whole cluster");
 }
 
@@ -207,7 +207,7 @@ void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)
         check_tables(&facts->database, count_schema_findings(f), f);
         check_schema_parses(facts, f);
         check_dumps(facts->database.schema, f);
-        check_form(facts, f);
+        check_layout(facts, f);
     }
     if (doctor_knows(facts, DOCTOR_PART_CLUSTER))
         check_cluster_recorded(facts, f);

@@ -27,7 +27,7 @@ static void report_no_pass(const struct doctor_database *d, struct findings *f)
 {
     if (dialect_of(d->server.server)->needs_proof)
         findings_add(f, FINDING_FAIL, "selftest", NULL, advise(RUN_IT),
-                     "this cluster has not passed it, so no member is elected. A leader keeps leading");
+                     "this cluster has not passed it, so no member is eligible. A leader keeps leading");
     else if (!version_is_tested(d->server.version))
         findings_add(
             f, FINDING_NOTE, "selftest", NULL, advise(RUN_IT),
@@ -51,7 +51,7 @@ void doctor_check_selftest(const struct doctor_facts *facts, struct findings *f)
     if (last->verdict == SELFTEST_FAILED)
         findings_add(f, FINDING_FAIL, "selftest", NULL, advise("remove the cause, and " RUN_IT " again"),
                      "failed at %s UTC: %s. %s", last->tested_at, last->detail,
-                     needed ? "No member is elected"
+                     needed ? "No member is eligible"
                             : "Members still lead, but the lease may not protect you");
     else if (last->verdict == SELFTEST_PASSED)
         report_pass(d, f);

@@ -82,7 +82,7 @@ static bool in_primary_component(const struct doctor_node *n)
     return n->reached && n->server.galera && n->server.primary;
 }
 
-static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
+static size_t check_node_list(const struct doctor_facts *facts, struct findings *f)
 {
     size_t reachable = 0, nodes = 0;
     uint64_t size = 0;
@@ -134,7 +134,7 @@ size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct finding
                      "a long write stall stops the controller: pulses are off on Percona XtraDB Cluster");
         return 1;
     }
-    size_t count = facts->config->priority > 0 ? check_roster(facts, f) : 0;
+    size_t count = facts->config->priority > 0 ? check_node_list(facts, f) : 0;
 
     if (schema_report_is_before(d->schema, SCHEMA_REVISION_FOR_PULSES))
         return count + report_unprotected(f, NULL, "the schema is from an earlier version",

@@ -41,7 +41,7 @@ static void check_this_host(const struct doctor_facts *facts, struct findings *f
     if (d->lease_found && d->files.mode == SYNC_MODE_UNKNOWN && doctor_knows(facts, DOCTOR_PART_SCHEMA) &&
         d->schema->revision < SCHEMA_REVISION_FOR_SYNC)
         findings_add(f, FINDING_FAIL, TOPIC, NULL, advise(DOCTOR_INIT_REMEDY),
-                     "the schema is too old for the option sync, so this member is not elected");
+                     "the schema is too old for the option sync, so this member is not eligible");
     else if (d->files.mode == SYNC_MODE_UNKNOWN)
         findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the state of the stored files cannot be read");
     if (d->files.mode == SYNC_MODE_OFF)
@@ -55,7 +55,7 @@ static void check_this_host(const struct doctor_facts *facts, struct findings *f
         findings_add(
             f, FINDING_FAIL, TOPIC, s->key_file,
             advise("copy the key file from the leader with scp -p. If that key is lost: {files seed}"),
-            "the stored files were encrypted with another key, so this member is not elected");
+            "the stored files were encrypted with another key, so this member is not eligible");
     if (s->head == SYNC_HEAD_DAMAGED)
         findings_add(f, FINDING_FAIL, TOPIC, NULL, advise("run {files seed} on the host that led last"),
                      "the head of the stored files is damaged or forged, so no other host can get them");

@@ -69,7 +69,7 @@ static void check_startable(const struct doctor_facts *facts, const struct docto
 
     if (u->startable == STARTABLE_NO && needs_gate(facts))
         findings_add(f, FINDING_FAIL, "unit", u->name, problem->remedy,
-                     "%s: the controller cannot start here, so this member is not elected", problem->reason);
+                     "%s: the controller cannot start here, so this member is not eligible", problem->reason);
     else if (u->startable != STARTABLE_YES)
         findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, problem->remedy,
                      "%s: the unit fails here, unless its start provides that program", problem->reason);

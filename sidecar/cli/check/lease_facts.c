@@ -20,7 +20,7 @@ static void read_renewal_and_hold(struct blocking *db, const char *lease, struct
     rows_hold_decode(t, HOLD, &s->hold);
 }
 
-static void read_bar(struct blocking *db, const char *lease, struct lease_summary *s)
+static void read_block(struct blocking *db, const char *lease, struct lease_summary *s)
 {
     enum { STOPPED_AT, STOPPED_BY, STOP_REASON, RETIRED_AT };
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, STOP_SQL, lease);
@@ -86,8 +86,8 @@ void lease_facts_read(struct blocking *db, const struct config *c, const struct 
         lease_facts_read_sync(db, c, files);
     blocking_require_objects(db, true);
     read_renewal_and_hold(db, c->name, summary);
-    if (rows_lease_is_barred(row))
-        read_bar(db, c->name, summary);
+    if (rows_lease_is_blocked(row))
+        read_block(db, c->name, summary);
     _cleanup_(table_freep) struct table *alarms = blocking_query_or_null(db, OPEN_ALARM_KINDS_SQL, c->name);
 
     open_alarms_decode(alarms, &summary->alarms);

@@ -417,7 +417,7 @@ static bool track_renewals(struct drill *d, const struct drill_view *v)
 /* An operator's decision about the leader outranks the return to the first host. */
 static void yield_to_others(struct drill *d, const struct drill_view *v)
 {
-    if (rows_lease_is_barred(v->row)) {
+    if (rows_lease_is_blocked(v->row)) {
         drill_abandon(d, v->row->stopped ? "the lease was stopped" : "the lease was retired");
     } else if (v->facts.hold) {
         drill_abandon(d, "an operator began a hold");

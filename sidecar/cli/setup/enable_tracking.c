@@ -19,7 +19,7 @@ static void warn_of_faults(const struct unit_set *set, const struct unit_info *u
     struct trackable faults;
 
     if (!unit_info_active(u) && drop_in_state(u) == DROP_IN_NONE)
-        output_error("warning: %s does not run here, so this member is not elected\n"
+        output_error("warning: %s does not run here, so this member is not eligible\n"
                      "      do: systemctl enable --now %s",
                      u->id, u->id);
     trackable_check(set, u, &faults);

@@ -155,11 +155,11 @@ static int check_duplicate_name(const struct enable *e, struct blocking *db)
 
     if (e->service.running || !e->lease.exists)
         return CLI_OK;
-    enum liveness twin = membership_watch_own_name(db, &e->options, c);
+    enum liveness duplicate = membership_watch_own_name(db, &e->options, c);
 
-    if (twin == LIVENESS_NONE_ALIVE)
+    if (duplicate == LIVENESS_NONE_ALIVE)
         return CLI_OK;
-    if (twin != LIVENESS_ALIVE)
+    if (duplicate != LIVENESS_ALIVE)
         return output_fail(CLI_FAILED,
                            "it is unknown whether another host uses this member's name, %s. Nothing was "
                            "changed: enable again",

@@ -37,7 +37,7 @@ struct supervisor {
         uint64_t pidref, until_ns;
         int status;
     } failure; /* of the oldest child that has failed lately */
-    int record_fd, report_fd, standby_fd, signal_fd;
+    int record_fd, report_fd, outer_fd, signal_fd;
     int output_fd; /* what the hook and all below it print */
     struct child_report report;
     bool exit_reported;
@@ -46,7 +46,7 @@ struct supervisor {
     size_t unread_bytes; /* what is left of the output that the pipe had at the end of the hook */
 };
 
-/* Supervisor and standby must not keep a directory busy, or wait for a disk when they have to kill. */
+/* The supervisors must not keep a directory busy, or wait for a disk when they have to kill. */
 static void pin_in_memory(void)
 {
     if (chdir("/") < 0)
@@ -54,7 +54,7 @@ static void pin_in_memory(void)
     mlockall(MCL_CURRENT);
 }
 
-static _Noreturn void run_standby(pid_t supervisor, int record_fd)
+static _Noreturn void run_outer(pid_t supervisor, int record_fd)
 {
     if (record_fd > 0)
         close_range(0, (unsigned)record_fd - 1, 0);
@@ -229,7 +229,7 @@ static void wait_for_event(struct supervisor *s)
 {
     bool output_pending = s->pending_length > 0; /* output waits for the reader */
     struct pollfd fds[] = {{.fd = s->signal_fd, .events = POLLIN},
-                           {.fd = s->standby_fd, .events = POLLIN},
+                           {.fd = s->outer_fd, .events = POLLIN},
                            {.fd = s->exit_reported ? -1 : s->report_fd}, /* POLLERR: its reader is gone */
                            {.fd = output_pending && !s->exit_reported ? -1 : s->output_fd, .events = POLLIN},
                            {.fd = output_pending ? STDOUT_FILENO : -1, .events = POLLOUT}};
@@ -303,18 +303,18 @@ static pid_t start_hook(struct supervisor *s, const char **cgroup)
     return pid < 0 ? -errno : pid;
 }
 
-static int become_supervisor(const char *record, int record_fd, int report_fd, pid_t standby,
+static int become_supervisor(const char *record, int record_fd, int report_fd, pid_t outer,
                              const char **cgroup)
 {
     struct supervisor s = {.run_dir = getenv("GALERA_LEASE_RUNDIR"),
                            .record_fd = record_fd,
                            .report_fd = report_fd,
                            .report.supervisor = pidref_from_pid(getpid()),
-                           .standby_fd = pidref_open_pid(standby),
+                           .outer_fd = pidref_open_pid(outer),
                            .signal_fd = open_signals()};
-    const struct tree tree = {.supervisor = s.report.supervisor, .standby = pidref_from_pid(standby)};
+    const struct tree tree = {.supervisor = s.report.supervisor, .outer = pidref_from_pid(outer)};
 
-    if (s.standby_fd < 0 || s.signal_fd < 0 || getppid() != standby || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
+    if (s.outer_fd < 0 || s.signal_fd < 0 || getppid() != outer || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
     tree_record_commit(record_fd, record, &tree); /* if this fails, the page still knows the tree */
     s.hook_pid = start_hook(&s, cgroup);
@@ -325,7 +325,7 @@ static int become_supervisor(const char *record, int record_fd, int report_fd, p
 
 int supervise_fork(const char *record, int report_fd, const char **cgroup)
 {
-    pid_t standby = getpid();
+    pid_t outer = getpid();
     struct tree last;
     sigset_t all;
 
@@ -342,8 +342,8 @@ int supervise_fork(const char *record, int report_fd, const char **cgroup)
     pid_t pid = fork();
 
     if (pid == 0)
-        return become_supervisor(record, record_fd, report_fd, standby, cgroup);
+        return become_supervisor(record, record_fd, report_fd, outer, cgroup);
     if (pid < 0)
         return -errno;
-    run_standby(pid, record_fd);
+    run_outer(pid, record_fd);
 }

@@ -2,10 +2,10 @@
 /*
  * The two processes above a part of a promote hook (controller/proc/tree.h).
  *
- * The standby is the sidecar's child. It waits for the end of the supervisor, kills all remaining processes,
- * and exits. The supervisor is the hook's parent. It forwards the hook's output and reports the hook's end.
- * It stays until every process that the hook started has ended. If one of the two is killed, the other kills
- * the tree.
+ * The outer supervisor is the sidecar's child. It waits for the end of the supervisor, kills all remaining
+ * processes, and exits. The supervisor is the hook's parent. It forwards the hook's output and reports the
+ * hook's end. It stays until every process that the hook started has ended. If one of the two is killed, the
+ * other kills the tree.
  */
 /*
  * Forks the single-threaded caller into three processes, and returns in the process that will run the hook.

@@ -368,7 +368,7 @@ static enum hook_outcome on_part_exit(struct hook_run *run, int status)
             run->child; /* this tree keeps running, or is killed with the others */
         run->child = CHILD_NONE;
     } else if (run->child.report_fd >= 0) {
-        reap_later(run->child.pid); /* the standby is about to exit */
+        reap_later(run->child.pid); /* the outer supervisor is about to exit */
     }
     close_child(&run->child);
     return finish_part(run, code, false);
@@ -389,12 +389,12 @@ static void reap_killed(struct child *child)
 }
 
 /* The last part may not have reported its supervisor yet. Closing the report pipe kills that tree too. */
-static void close_report(struct child *standby)
+static void close_report(struct child *outer)
 {
     int status;
 
-    child_poll_exit(standby, &status);
-    closep(&standby->report_fd);
+    child_poll_exit(outer, &status);
+    closep(&outer->report_fd);
 }
 
 /*

@@ -408,9 +408,9 @@ static int check(const struct scripts *s)
 static bool await_end(struct scripts *s, uint64_t until_ns)
 {
     for (s->pause_ms = 0; check_what_is_left(s) != HOOK_EXIT_STOPPED;) {
-        uint64_t standby = command_read_start(s->command->run_dir).tree.standby;
+        uint64_t outer = command_read_start(s->command->run_dir).tree.outer;
 
-        if (!pause_until(s, until_ns, pidref_alive(standby) ? standby : 0))
+        if (!pause_until(s, until_ns, pidref_alive(outer) ? outer : 0))
             return false;
     }
     return true;

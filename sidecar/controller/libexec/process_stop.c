@@ -71,7 +71,7 @@ static void terminate_tree(const struct tree *tree)
 {
     _cleanup_(pids_deinit) struct pids descendants = {.excluded_pid = getpid()};
 
-    if (pidref_alive(tree->supervisor)) /* else the standby is killing the tree */
+    if (pidref_alive(tree->supervisor)) /* else the outer supervisor is killing the tree */
         pids_add_children(&descendants, pidref_pid(tree->supervisor));
     for (size_t i = 0; i < descendants.count; i++)
         pids_add_children(&descendants, descendants.list[i]);
@@ -92,12 +92,12 @@ static void signal_all(const struct command *c, int signal)
         find_and_signal(c, &start, signal);
 }
 
-/* The standby is the last process of a tree, so its end cuts the wait short. */
+/* The outer supervisor is the last process of a tree, so its end cuts the wait short. */
 static bool signal_and_wait(const struct command *c, int signal, uint64_t timeout_ms)
 {
     uint64_t end = clocks_boot_ns() + timeout_ms * NS_PER_MS;
-    _cleanup_(closep) int standby = pidref_open(command_read_start(c->run_dir).tree.standby);
-    struct pollfd ended = {.fd = standby, .events = POLLIN};
+    _cleanup_(closep) int outer = pidref_open(command_read_start(c->run_dir).tree.outer);
+    struct pollfd ended = {.fd = outer, .events = POLLIN};
 
     signal_all(c, signal);
     while (process_hook_probe(c) != CONTROLLER_STOPPED) {

@@ -9,9 +9,9 @@
  * The child is killed when the thread that started it ends, because its result would have no reader. The
  * child's own children survive.
  *
- * A request with a record is supervised (controller/guardian/supervise.h). Our child is then the standby,
- * which lives as long as any process that the executable started. If the sidecar ends before the executable,
- * all these processes are killed.
+ * A request with a record is supervised (controller/guardian/supervise.h). Our child is then the outer
+ * supervisor, which lives as long as any process that the executable started. If the sidecar ends before the
+ * executable, all these processes are killed.
  */
 #include <stdbool.h>
 #include <stdint.h>

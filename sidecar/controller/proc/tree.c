@@ -45,7 +45,7 @@ static enum tree_state read_record(const char *path, struct tree *ret)
                       &used) != 4)
         return TREE_NONE;
     *ret = (struct tree){.supervisor = pidref_make((pid_t)pids[0], starts[0]),
-                         .standby = pidref_make((pid_t)pids[1], starts[1])};
+                         .outer = pidref_make((pid_t)pids[1], starts[1])};
     at += used;
     if (sscanf(at, " main %d", &ret->status) == 1)
         ret->exit = TREE_EXIT_MAIN;
@@ -58,7 +58,7 @@ enum tree_state tree_probe_path(const char *path, struct tree *ret)
 {
     enum tree_state state = read_record(path, ret);
 
-    if (state != TREE_RUNNING || pidref_alive(ret->supervisor) || pidref_alive(ret->standby))
+    if (state != TREE_RUNNING || pidref_alive(ret->supervisor) || pidref_alive(ret->outer))
         return state;
     /* The supervisors may have exited normally since we read the record. */
     state = read_record(path, ret);
@@ -83,7 +83,7 @@ static bool is_below(pid_t pid, const struct tree *tree)
         for (; at > 1 && pidref_read_stat(at, &stat) == 0; at = stat.parent) {
             uint64_t ancestor = pidref_make(at, stat.start_ticks);
 
-            if (ancestor == tree->supervisor || ancestor == tree->standby)
+            if (ancestor == tree->supervisor || ancestor == tree->outer)
                 return at != pid;
         }
         if (at == 1)
@@ -123,13 +123,13 @@ bool tree_any_lost(const char *run_dir)
 }
 
 /*
- * Tells the supervisor to kill the tree. If the supervisor is gone, the standby is already doing that.
- * SIGKILL to the supervisor would also work. But if the standby had just been killed too, no process would
- * know the tree any more.
+ * Tells the supervisor to kill the tree. If the supervisor is gone, the outer supervisor is already doing
+ * that. SIGKILL to the supervisor would also work. But if the outer supervisor had just been killed too, no
+ * process would know the tree any more.
  */
 void tree_kill(const struct tree *tree)
 {
-    pidref_kill(tree->standby, SIGCONT);
+    pidref_kill(tree->outer, SIGCONT);
     pidref_kill(tree->supervisor, SIGCONT);
     pidref_kill(tree->supervisor, TREE_KILL_SIGNAL);
 }
@@ -173,7 +173,7 @@ int tree_record_commit(int fd, const char *path, const struct tree *tree)
     snprintf(temporary, sizeof temporary, "%s.tmp", path);
     int length = snprintf(text, sizeof text, RUNNING " %s %d %" PRIu64 " %d %" PRIu64 "\n", boot,
                           (int)pidref_pid(tree->supervisor), pidref_start_ticks(tree->supervisor),
-                          (int)pidref_pid(tree->standby), pidref_start_ticks(tree->standby));
+                          (int)pidref_pid(tree->outer), pidref_start_ticks(tree->outer));
     ssize_t written = write(fd, text, (size_t)length);
 
     r = written == length ? 0 : written < 0 ? -errno : -ENOSPC;

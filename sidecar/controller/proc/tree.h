@@ -8,7 +8,7 @@
  *
  * The tree's record is the file controller.N in run_dir, where N is the number of the part:
  *
- *     running BOOT SUPERVISOR ITS-START STANDBY ITS-START
+ *     running BOOT SUPERVISOR ITS-START OUTER ITS-START
  *     main|last STATUS       (added later: enum tree_exit)
  *
  * "running" becomes "stopped" only when no process is left in the tree. A new sidecar finds the previous
@@ -42,7 +42,7 @@ enum tree_exit {
 };
 
 struct tree {
-    uint64_t supervisor, standby; /* pidref */
+    uint64_t supervisor, outer; /* pidref */
     enum tree_exit exit;
     int status; /* of that exit, as from waitpid() */
 };

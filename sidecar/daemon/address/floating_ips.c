@@ -15,31 +15,31 @@
 #define LOSS_TOLERANCE_NS (3 * NS_PER_S)    /* a link may flap, and a network manager may restart */
 #define SAME_END_NS       (100 * NS_PER_MS) /* a hold's renewals give the same end, within this much */
 
-static void give_order(struct node *n, enum ip_keeper_task task)
+static void give_order(struct sidecar *sc, enum ip_keeper_task task)
 {
-    struct floating_ips *f = &n->floating_ips;
+    struct floating_ips *f = &sc->floating_ips;
     struct ip_keeper_order *o = &f->order;
 
     o->id++;
     o->task = task;
-    o->ips = config_floating_ips(&n->config->floating_ip);
-    o->neighbours = config_neighbours(n->config);
-    o->refused = wordlist_has(n->refusal.options, "floating_ip");
+    o->ips = config_floating_ips(&sc->config->floating_ip);
+    o->neighbours = config_neighbours(sc->config);
+    o->refused = wordlist_has(sc->refusal.options, "floating_ip");
     o->unused = o->reserved = 0;
     for (size_t i = 0; i < o->ips.count; i++) {
         o->unused |= (uint32_t)!used_ips_has(&f->used, &o->ips.list[i].address) << i;
-        o->reserved |= (uint32_t)wordlist_has(n->refusal.reserved, ADDRESS_TEXT(&o->ips.list[i].address))
+        o->reserved |= (uint32_t)wordlist_has(sc->refusal.reserved, ADDRESS_TEXT(&o->ips.list[i].address))
                        << i;
     }
     if (f->keeper)
         ip_keeper_set_order(f->keeper, &f->order);
 }
 
-static int start_keeper(struct node *n)
+static int start_keeper(struct sidecar *sc)
 {
-    struct floating_ips *f = &n->floating_ips;
+    struct floating_ips *f = &sc->floating_ips;
 
-    return ip_keeper_new(n->config->name, n->config->run_dir, n->guardian.page, f->fd, &f->keeper);
+    return ip_keeper_new(sc->config->name, sc->config->run_dir, sc->guardian.page, f->fd, &f->keeper);
 }
 
 static const struct ip_keeper_address *find_reported(const struct floating_ips *f, const struct address *a)
@@ -51,41 +51,41 @@ static const struct ip_keeper_address *find_reported(const struct floating_ips *
 }
 
 /* The row of peer @i; NULL: it has none, or it is this member. */
-static const struct rows_member *other_member(const struct node *n, size_t i)
+static const struct rows_member *other_member(const struct sidecar *sc, size_t i)
 {
-    const char *name = n->lease.peers[i].member.name;
+    const char *name = sc->lease.peers[i].member.name;
 
-    return strcmp(name, n->config->member) == 0 ? NULL : client_member_info(n->client, name);
+    return strcmp(name, sc->config->member) == 0 ? NULL : client_member_info(sc->client, name);
 }
 
-static bool is_in_use(const struct node *n, const struct address *a)
+static bool is_in_use(const struct sidecar *sc, const struct address *a)
 {
-    const struct ip_keeper_address *reported = find_reported(&n->floating_ips, a);
+    const struct ip_keeper_address *reported = find_reported(&sc->floating_ips, a);
 
-    if (used_ips_has(&n->floating_ips.used, a) || (reported && reported->present))
+    if (used_ips_has(&sc->floating_ips.used, a) || (reported && reported->present))
         return true;
-    for (size_t i = 0; i < n->lease.peer_count; i++) {
-        const struct rows_member *m = other_member(n, i);
+    for (size_t i = 0; i < sc->lease.peer_count; i++) {
+        const struct rows_member *m = other_member(sc, i);
 
         /* Before 0.5.0 a leader also publishes an address that it has not added. */
-        if (!m || (wordlist_has(n->refusal.options, "floating_ip") && strverscmp(m->sidecar, "0.5") < 0))
+        if (!m || (wordlist_has(sc->refusal.options, "floating_ip") && strverscmp(m->sidecar, "0.5") < 0))
             continue;
         if (m->held_last && member_detail_uses_address(&m->detail, ADDRESS_TEXT(a)))
-            return !wordlist_has(n->refusal.reserved, ADDRESS_TEXT(a));
+            return !wordlist_has(sc->refusal.reserved, ADDRESS_TEXT(a));
     }
     return false;
 }
 
-void floating_ips_observe_use(struct node *n)
+void floating_ips_observe_use(struct sidecar *sc)
 {
-    const struct floating_ip_list ips = config_floating_ips(&n->config->floating_ip);
+    const struct floating_ip_list ips = config_floating_ips(&sc->config->floating_ip);
     char list[FLOATING_IPS_TEXT_SIZE] = "";
 
     for (size_t i = 0; i < ips.count; i++)
-        if (is_in_use(n, &ips.list[i].address))
+        if (is_in_use(sc, &ips.list[i].address))
             wordlist_add(list, sizeof list, ADDRESS_TEXT(&ips.list[i].address));
-    if (used_ips_set(&n->floating_ips.used, list))
-        give_order(n, n->floating_ips.order.task);
+    if (used_ips_set(&sc->floating_ips.used, list))
+        give_order(sc, sc->floating_ips.order.task);
 }
 
 bool floating_ips_is_decided(const struct floating_ips *f, const struct address *a)
@@ -95,17 +95,17 @@ bool floating_ips_is_decided(const struct floating_ips *f, const struct address 
     return used_ips_has(&f->used, a) || (reported && !reported->undecided);
 }
 
-bool floating_ips_seek_kept(struct node *n, const char *target)
+bool floating_ips_seek_kept(struct sidecar *sc, const char *target)
 {
-    struct floating_ips *f = &n->floating_ips;
+    struct floating_ips *f = &sc->floating_ips;
     char theirs[FLOATING_IPS_TEXT_SIZE] = "";
 
-    for (size_t i = 0; i < n->lease.peer_count; i++) {
-        const struct rows_member *m = other_member(n, i);
+    for (size_t i = 0; i < sc->lease.peer_count; i++) {
+        const struct rows_member *m = other_member(sc, i);
 
         if (m && (target[0] ? strcmp(target, m->member.name) == 0
-                            : !rows_member_silent(m, n->config->timing.ttl_ns / NS_PER_MS, &n->lease.row) &&
-                                  (m->member.priority != 0 || m->member.epoch_seen < n->lease.own.epoch)))
+                            : !rows_member_silent(m, sc->config->timing.ttl_ns / NS_PER_MS, &sc->lease.row) &&
+                                  (m->member.priority != 0 || m->member.epoch_seen < sc->lease.own.epoch)))
             member_detail_list_addresses(&m->detail, theirs, sizeof theirs);
     }
     f->order.sought[0] = '\0';
@@ -115,8 +115,8 @@ bool floating_ips_seek_kept(struct node *n, const char *target)
     if (!f->order.sought[0])
         return false;
     if (!f->keeper)
-        start_keeper(n); /* if this fails, the request times out */
-    give_order(n, f->order.task);
+        start_keeper(sc); /* if this fails, the request times out */
+    give_order(sc, f->order.task);
     return true;
 }
 
@@ -125,24 +125,24 @@ const struct problem *floating_ips_kept(const struct floating_ips *f)
     return f->report.order_id == f->order.id ? &f->report.kept : NULL;
 }
 
-int floating_ips_init(struct node *n)
+int floating_ips_init(struct sidecar *sc)
 {
     struct address left[OWNED_MAX];
 
-    used_ips_load(&n->floating_ips.used, n->config, wordlist_has(n->refusal.options, "floating_ip"));
-    n->floating_ips.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = n->floating_ips.fd < 0 ? -errno : 0;
+    used_ips_load(&sc->floating_ips.used, sc->config, wordlist_has(sc->refusal.options, "floating_ip"));
+    sc->floating_ips.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int r = sc->floating_ips.fd < 0 ? -errno : 0;
 
-    if (r == 0 && (n->config->floating_ip.count > 0 || owned_list(n->config->run_dir, left) != 0))
-        r = start_keeper(n);
-    give_order(n, IP_KEEPER_KEEP);
+    if (r == 0 && (sc->config->floating_ip.count > 0 || owned_list(sc->config->run_dir, left) != 0))
+        r = start_keeper(sc);
+    give_order(sc, IP_KEEPER_KEEP);
     return r;
 }
 
-void floating_ips_reload(struct node *n)
+void floating_ips_reload(struct sidecar *sc)
 {
-    struct floating_ips *f = &n->floating_ips;
-    int r = f->keeper || n->config->floating_ip.count == 0 ? 0 : start_keeper(n);
+    struct floating_ips *f = &sc->floating_ips;
+    int r = f->keeper || sc->config->floating_ip.count == 0 ? 0 : start_keeper(sc);
 
     if (r < 0) {
         problem_set(&f->report.problem,
@@ -151,49 +151,49 @@ void floating_ips_reload(struct node *n)
                     strerror(-r));
         eventfd_write(f->fd, 1);
     }
-    floating_ips_observe_use(n);
-    give_order(n, f->order.task);
+    floating_ips_observe_use(sc);
+    give_order(sc, f->order.task);
 }
 
 /* A resume and an adoption run no promote hook, so the keeper learns here that this member leads. */
-void floating_ips_update(struct node *n)
+void floating_ips_update(struct sidecar *sc)
 {
-    if (n->lease.role == LEASE_LEADER && n->floating_ips.order.task != IP_KEEPER_LEAD)
-        give_order(n, IP_KEEPER_LEAD);
+    if (sc->lease.role == LEASE_LEADER && sc->floating_ips.order.task != IP_KEEPER_LEAD)
+        give_order(sc, IP_KEEPER_LEAD);
 }
 
-static void log_network(const struct node *n, const struct uplink_report *before)
+static void log_network(const struct sidecar *sc, const struct uplink_report *before)
 {
-    const struct uplink_report *now = &n->floating_ips.report.network;
+    const struct uplink_report *now = &sc->floating_ips.report.network;
 
     if (now->silent & ~before->silent)
         log_warning("network", "No neighbour answers in the network of a floating IP",
                     advise("{list} shows whether the other members are answered"), "lease=%s neighbours=%s",
-                    n->config->name, LOG_QUOTE(now->neighbours));
+                    sc->config->name, LOG_QUOTE(now->neighbours));
     else if (before->silent != 0 && now->silent == 0)
         log_info("network", "No network of a floating IP is silent any more", NULL, "lease=%s",
-                 n->config->name);
+                 sc->config->name);
     if (now->conflict[0] && !before->conflict[0])
         log_error("network", "Another machine answers for a floating IP. This member keeps it",
-                  "Remove the address from that machine", "lease=%s conflict=%s", n->config->name,
+                  "Remove the address from that machine", "lease=%s conflict=%s", sc->config->name,
                   LOG_QUOTE(now->conflict));
 }
 
 /* The follower with the highest priority among those that are ready and better connected; NULL: none. */
-static const struct rows_member *find_answered_follower(const struct node *n)
+static const struct rows_member *find_answered_follower(const struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
+    const struct lease *l = &sc->lease;
     const struct rows_member *best = NULL;
 
-    if (l->role != LEASE_LEADER || l->handover.active || n->floating_ips.report.network.silent == 0)
+    if (l->role != LEASE_LEADER || l->handover.active || sc->floating_ips.report.network.silent == 0)
         return NULL;
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
-        const struct rows_member *m = client_member_info(n->client, p->member.name);
+        const struct rows_member *m = client_member_info(sc->client, p->member.name);
 
         if (m && lease_peer_alive(l, p) && rows_member_has_role(m, "follower") &&
             m->member.priority > (best ? best->member.priority : 0) &&
             !(m->differs & 1U << SETTING_ADDRESSES) &&
-            uplink_is_better(n->floating_ips.report.network.silent, m->detail.network.answered,
+            uplink_is_better(sc->floating_ips.report.network.silent, m->detail.network.answered,
                              m->detail.network.silent))
             best = m;
     }
@@ -201,36 +201,36 @@ static const struct rows_member *find_answered_follower(const struct node *n)
 }
 
 /* The machine that answers for a withheld address may be the leader, which has just added it. */
-bool floating_ips_needs_members(const struct node *n)
+bool floating_ips_needs_members(const struct sidecar *sc)
 {
-    return find_answered_follower(n) != NULL || n->floating_ips.report.why_withheld.reason[0];
+    return find_answered_follower(sc) != NULL || sc->floating_ips.report.why_withheld.reason[0];
 }
 
-void floating_ips_compare_networks(struct node *n)
+void floating_ips_compare_networks(struct sidecar *sc)
 {
-    struct floating_ips *f = &n->floating_ips;
-    const struct rows_member *m = find_answered_follower(n);
+    struct floating_ips *f = &sc->floating_ips;
+    const struct rows_member *m = find_answered_follower(sc);
     const struct uplink_comparison comparison = {.now_ns = clocks_boot_ns(),
                                                  .round = f->report.network.silent_rounds,
                                                  .follower = m ? hash_text(m->member.name) : 0,
                                                  .heartbeat = m ? m->member.heartbeat : 0,
-                                                 .blocked = lease_hold_left_ns(&n->lease) != 0 ||
-                                                            lease_stalled(&n->lease)};
+                                                 .blocked = lease_hold_left_ns(&sc->lease) != 0 ||
+                                                            lease_stalled(&sc->lease)};
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_ADDRESS}};
 
     if (!uplink_move_decide(&f->move, &comparison) || !m)
         return;
     log_warning("network", "The neighbours answer another member, but not this one. It hands over",
-                "Check this host's switch and its uplink", "lease=%s neighbours=%s to=%s", n->config->name,
+                "Check this host's switch and its uplink", "lease=%s neighbours=%s to=%s", sc->config->name,
                 LOG_QUOTE(f->report.network.neighbours), m->member.name);
     strcpy(e.request.target, m->member.name);
-    event_queue_push(&n->events, &e);
+    event_queue_push(&sc->events, &e);
 }
 
-void floating_ips_take_report(struct node *n)
+void floating_ips_take_report(struct sidecar *sc)
 {
-    struct floating_ips *f = &n->floating_ips;
+    struct floating_ips *f = &sc->floating_ips;
     bool was_lost = f->report.lost && f->report.problem.reason[0];
     const struct uplink_report network = f->report.network;
     const struct problem withheld = f->report.why_withheld;
@@ -239,33 +239,33 @@ void floating_ips_take_report(struct node *n)
     eventfd_read(f->fd, &count);
     if (f->keeper)
         ip_keeper_get_report(f->keeper, &f->report);
-    n->status_due = true;
-    log_network(n, &network);
+    sc->status_due = true;
+    log_network(sc, &network);
     if (f->report.why_withheld.reason[0] && strcmp(f->report.why_withheld.reason, withheld.reason) != 0)
         log_warning("floating-ip", "A new floating IP is withheld. This member checks it again by itself",
-                    f->report.why_withheld.remedy, "lease=%s why=%s", n->config->name,
+                    f->report.why_withheld.remedy, "lease=%s why=%s", sc->config->name,
                     LOG_QUOTE(f->report.why_withheld.reason));
-    floating_ips_observe_use(n);
+    floating_ips_observe_use(sc);
     if (f->report.network.silent == 0)
         f->move.first.follower = 0;
     if (!f->report.lost) {
         f->lost_since_ns = 0;
         f->lost_for_good = false;
-    } else if (!was_lost && f->report.problem.reason[0] && n->lease.role == LEASE_LEADER) {
+    } else if (!was_lost && f->report.problem.reason[0] && sc->lease.role == LEASE_LEADER) {
         log_error("floating-ip",
                   "A floating IP cannot be restored. If that lasts, and another member can lead, "
                   "this member hands over",
-                  f->report.problem.remedy, "lease=%s why=%s", n->config->name,
+                  f->report.problem.remedy, "lease=%s why=%s", sc->config->name,
                   LOG_QUOTE(f->report.problem.reason));
     }
 }
 
-enum floating_ips_result floating_ips_add(struct node *n)
+enum floating_ips_result floating_ips_add(struct sidecar *sc)
 {
-    const struct floating_ips *f = &n->floating_ips;
+    const struct floating_ips *f = &sc->floating_ips;
 
     if (f->order.task != IP_KEEPER_START)
-        give_order(n, IP_KEEPER_START);
+        give_order(sc, IP_KEEPER_START);
     if (!f->keeper)
         return f->order.ips.count == 0 ? FLOATING_IPS_DONE : FLOATING_IPS_FAILED;
     if (f->report.order_id != f->order.id)
@@ -275,12 +275,12 @@ enum floating_ips_result floating_ips_add(struct node *n)
     return f->report.problem.reason[0] ? FLOATING_IPS_FAILED : FLOATING_IPS_PENDING;
 }
 
-bool floating_ips_remove(struct node *n)
+bool floating_ips_remove(struct sidecar *sc)
 {
-    const struct floating_ips *f = &n->floating_ips;
+    const struct floating_ips *f = &sc->floating_ips;
 
     if (f->order.task != IP_KEEPER_REMOVE)
-        give_order(n, IP_KEEPER_REMOVE);
+        give_order(sc, IP_KEEPER_REMOVE);
     return !f->keeper || (f->report.order_id == f->order.id && f->report.done);
 }
 

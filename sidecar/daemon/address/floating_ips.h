@@ -5,7 +5,7 @@
 #include "optional/address/uplink_move.h"
 #include "report/view.h"
 
-struct node;
+struct sidecar;
 
 struct floating_ips {
     struct ip_keeper *keeper; /* NULL: none was needed so far */
@@ -19,13 +19,13 @@ struct floating_ips {
     struct used_ips used;
 };
 
-int floating_ips_init(struct node *node); /* 0 or -errno */
-void floating_ips_reload(struct node *node);
-void floating_ips_update(struct node *node); /* after each step */
-void floating_ips_take_report(struct node *node);
+int floating_ips_init(struct sidecar *sidecar); /* 0 or -errno */
+void floating_ips_reload(struct sidecar *sidecar);
+void floating_ips_update(struct sidecar *sidecar); /* after each step */
+void floating_ips_take_report(struct sidecar *sidecar);
 
 /* Takes note of the addresses that the lease uses now. Call it after each read of the members. */
-void floating_ips_observe_use(struct node *node);
+void floating_ips_observe_use(struct sidecar *sidecar);
 
 /* Is it known whether this member would add @address? Until then, other members must not count on it. */
 bool floating_ips_is_decided(const struct floating_ips *floating_ips, const struct address *address);
@@ -35,20 +35,21 @@ bool floating_ips_is_decided(const struct floating_ips *floating_ips, const stru
  * if it surely would not. Otherwise floating_ips_kept() has the answer after the keeper's report; NULL: not
  * yet.
  */
-bool floating_ips_seek_kept(struct node *node, const char *target);
+bool floating_ips_seek_kept(struct sidecar *sidecar, const char *target);
 const struct problem *floating_ips_kept(const struct floating_ips *floating_ips);
 
 /* R27: hands over if the neighbours answer only another member. Call it after each read of the members. */
-void floating_ips_compare_networks(struct node *node);
-bool floating_ips_needs_members(const struct node *node); /* after a report: read the members now? */
+void floating_ips_compare_networks(struct sidecar *sidecar);
+bool floating_ips_needs_members(const struct sidecar *sidecar); /* after a report: read the members now? */
 
 /*
  * floating_ips_add() and floating_ips_remove() give the keeper their order only once. Call them again after
  * each report, for the result.
  */
 enum floating_ips_result { FLOATING_IPS_DONE, FLOATING_IPS_PENDING, FLOATING_IPS_FAILED };
-enum floating_ips_result floating_ips_add(struct node *node);
-bool floating_ips_remove(struct node *node); /* true: no address is on this host, or can still be added */
+enum floating_ips_result floating_ips_add(struct sidecar *sidecar);
+bool floating_ips_remove(
+    struct sidecar *sidecar); /* true: no address is on this host, or can still be added */
 
 /* Is it still unknown whether this host could add its floating IPs? */
 bool floating_ips_unchecked(const struct floating_ips *floating_ips);

@@ -12,42 +12,42 @@
 
 static void *track_thread(void *userdata)
 {
-    const struct node *n = userdata;
+    const struct sidecar *sc = userdata;
 
-    track_units(n->config->track_unit, n->tracking.fds[1]);
+    track_units(sc->config->track_unit, sc->tracking.fds[1]);
     return NULL;
 }
 
-int tracking_start(struct node *n, loop_fn on_change)
+int tracking_start(struct sidecar *sc, loop_fn on_change)
 {
-    struct tracking *t = &n->tracking;
+    struct tracking *t = &sc->tracking;
 
-    if (!n->config->track_unit[0])
+    if (!sc->config->track_unit[0])
         return 0;
     *t = (struct tracking){.on_change = on_change, .unchecked = true};
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, t->fds) < 0)
         return -errno;
-    int r = loop_watch(n->loop, t->fds[0], on_change, n);
+    int r = loop_watch(sc->loop, t->fds[0], on_change, sc);
 
-    return r < 0 ? r : thread_start_detached(track_thread, n, STACK_SIZE);
+    return r < 0 ? r : thread_start_detached(track_thread, sc, STACK_SIZE);
 }
 
-static void log_change(const struct node *n)
+static void log_change(const struct sidecar *sc)
 {
-    const struct tracking *t = &n->tracking;
+    const struct tracking *t = &sc->tracking;
 
     if (t->down)
         log_warning(
             "tracked-unit",
-            "A tracked unit is down. This member is not elected, and hands over if another one is ready",
-            t->problem.remedy, "lease=%s why=%s", n->config->name, LOG_QUOTE(t->problem.reason));
+            "A tracked unit is down. This member is not eligible, and hands over if another one is ready",
+            t->problem.remedy, "lease=%s why=%s", sc->config->name, LOG_QUOTE(t->problem.reason));
     else
-        log_info("tracked-unit", "The tracked units run", NULL, "lease=%s", n->config->name);
+        log_info("tracked-unit", "The tracked units run", NULL, "lease=%s", sc->config->name);
 }
 
-void tracking_take_report(struct node *n)
+void tracking_take_report(struct sidecar *sc)
 {
-    struct tracking *t = &n->tracking;
+    struct tracking *t = &sc->tracking;
     const struct track_report *r = &t->report;
     bool was_down = t->down;
 
@@ -58,11 +58,12 @@ void tracking_take_report(struct node *n)
         else if (t->since_ns == 0)
             t->since_ns = clocks_boot_ns();
     }
-    uint64_t grace_ns = r->state == TRACK_DOWN ? 0 : clocks_until_ns(t->since_ns + n->config->track_grace_ns);
+    uint64_t grace_ns =
+        r->state == TRACK_DOWN ? 0 : clocks_until_ns(t->since_ns + sc->config->track_grace_ns);
 
     t->down = r->state != TRACK_UP && grace_ns == 0;
     if (r->state != TRACK_UP && !t->down)
-        loop_set_timer(n->loop, NODE_TIMER_TRACKING, grace_ns, t->on_change, n);
+        loop_set_timer(sc->loop, TIMER_TRACKING, grace_ns, t->on_change, sc);
     t->problem = (struct problem){0};
     if (t->down || r->state == TRACK_RESTARTING) /* a unit that reloads still serves */
         problem_set(&t->problem, "the tracked unit %s %s\n%s", r->unit, r->how,
@@ -71,5 +72,5 @@ void tracking_take_report(struct node *n)
                         : FORMAT(PROBLEM_TEXT_SIZE,
                                  "see systemctl status %s, and start it: galera-lease never does", r->unit));
     if (t->down != was_down)
-        log_change(n);
+        log_change(sc);
 }

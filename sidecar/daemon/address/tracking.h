@@ -9,7 +9,7 @@
 #include "util/loop.h"
 #include "util/problem.h"
 
-struct node;
+struct sidecar;
 
 struct tracking {
     int fds[2]; /* ours, and the thread's */
@@ -22,5 +22,5 @@ struct tracking {
 };
 
 /* @on_change must call tracking_take_report(). 0 or -errno. */
-int tracking_start(struct node *node, loop_fn on_change);
-void tracking_take_report(struct node *node);
+int tracking_start(struct sidecar *sidecar, loop_fn on_change);
+void tracking_take_report(struct sidecar *sidecar);

@@ -8,12 +8,12 @@
 #include "controller/controller.h"
 #include "controller/hook/hook.h"
 
-struct node;
+struct sidecar;
 
 struct watched_tree {
-    struct node *node;
+    struct sidecar *sidecar;
     struct child child; /* the outer supervisor; pidfd -1: none; pid 0: a child of the previous sidecar */
-    uint64_t standby;   /* pidref of the outer supervisor */
+    uint64_t outer;     /* pidref of the outer supervisor */
     struct hook_output output;
     bool main_end_logged;
 };
@@ -25,16 +25,16 @@ struct controller_watch {
 };
 
 /* Also takes over the processes that the previous sidecar left running. */
-void controller_watch_init(struct node *node);
+void controller_watch_init(struct sidecar *sidecar);
 
 /* Call before a promote, when no process of the last promote is left. */
-void controller_watch_reset(struct node *node);
+void controller_watch_reset(struct sidecar *sidecar);
 
 /* After a promote: takes over the surviving processes from @run. */
-void controller_watch_take_trees(struct node *node, struct hook_run *run);
+void controller_watch_take_trees(struct sidecar *sidecar, struct hook_run *run);
 
 /* The processes of the promote hook have ended. Records how, unless we stopped them. */
-void controller_watch_record_exit(const struct node *node);
+void controller_watch_record_exit(const struct sidecar *sidecar);
 
-struct controller_ref controller_watch_ref(const struct node *node); /* for the probe and the kill */
-bool controller_watch_any_left(const struct node *node);             /* may any process be left? */
+struct controller_ref controller_watch_ref(const struct sidecar *sidecar); /* for the probe and the kill */
+bool controller_watch_any_left(const struct sidecar *sidecar);             /* may any process be left? */

@@ -42,17 +42,17 @@ static void *search_thread(void *userdata)
     return NULL;
 }
 
-static bool may_be_untracked(const struct node *n)
+static bool may_be_untracked(const struct sidecar *sc)
 {
-    return n->copy_watch->adopts || (config_has_own_fence(n->config) && n->lease.role != LEASE_FOLLOWER);
+    return sc->copy_watch->adopts || (config_has_own_fence(sc->config) && sc->lease.role != LEASE_FOLLOWER);
 }
 
-static void start_pass(struct node *n)
+static void start_pass(struct sidecar *sc)
 {
-    struct copy_watch *w = n->copy_watch;
+    struct copy_watch *w = sc->copy_watch;
 
     w->ticks = 0;
-    w->search.may_be_untracked = may_be_untracked(n);
+    w->search.may_be_untracked = may_be_untracked(sc);
     w->has_result = true;
     w->busy = true;
     int r = thread_start_detached(search_thread, w, STACK_SIZE);
@@ -63,9 +63,9 @@ static void start_pass(struct node *n)
     }
 }
 
-static void report_copies(struct node *n)
+static void report_copies(struct sidecar *sc)
 {
-    struct copy_watch *w = n->copy_watch;
+    struct copy_watch *w = sc->copy_watch;
     const struct copies *found = &w->search.found;
     struct copies now = {0};
 
@@ -73,82 +73,82 @@ static void report_copies(struct node *n)
         if (pidref_age_ms(c->process) < REPORT_AGE_MS)
             continue;
         if (!copies_contain(&w->reported, c->process) && pidref_pid(c->process) != w->alarmed_pid)
-            escapes_report_copy(n, c->text);
+            escapes_report_copy(sc, c->text);
         now.list[now.count++] = *c;
     }
     w->reported = now;
     if (now.count == 0)
-        condition_clear(n, CONDITION_ROGUE);
+        condition_clear(sc, CONDITION_ROGUE);
     else
-        condition_set(n, CONDITION_ROGUE,
+        condition_set(sc, CONDITION_ROGUE,
                       FORMAT(PROBLEM_TEXT_SIZE, "%s%s", now.list[now.count - 1].text,
                              now.count > 1 ? FORMAT(32, ", and %zu more", now.count - 1) : ""),
                       advise(COPIES_REMEDY));
 }
 
-static void take_result(struct node *n)
+static void take_result(struct sidecar *sc)
 {
-    struct copy_watch *w = n->copy_watch;
+    struct copy_watch *w = sc->copy_watch;
 
     if (!w->has_result)
         return;
     w->has_result = false;
-    if (may_be_untracked(n) && !w->search.may_be_untracked) { /* the pass may have seen our own start */
+    if (may_be_untracked(sc) && !w->search.may_be_untracked) { /* the pass may have seen our own start */
         w->search.found = w->reported;
         w->search.known_digest = 0;
     }
-    report_copies(n);
+    report_copies(sc);
     if (w->error < 0)
-        condition_set(n, CONDITION_COPY_SEARCH, strerror(-w->error),
+        condition_set(sc, CONDITION_COPY_SEARCH, strerror(-w->error),
                       "check the memory and the limits of its sidecar");
     else
-        condition_clear(n, CONDITION_COPY_SEARCH);
+        condition_clear(sc, CONDITION_COPY_SEARCH);
 }
 
-void copy_watch_tick(struct node *n)
+void copy_watch_tick(struct sidecar *sc)
 {
-    struct copy_watch *w = n->copy_watch;
+    struct copy_watch *w = sc->copy_watch;
 
     if (!w)
         return;
-    w->adopts = w->adopts && n->lease.role != LEASE_FOLLOWER && !n->starts.promote_ran;
+    w->adopts = w->adopts && sc->lease.role != LEASE_FOLLOWER && !sc->starts.promote_ran;
     w->ticks++;
     if (w->busy) {
         if (w->ticks == HANG_TICKS)
-            condition_set(n, CONDITION_COPY_SEARCH, "the search hangs",
+            condition_set(sc, CONDITION_COPY_SEARCH, "the search hangs",
                           "look for a process, a mount or a name service that hangs on that host");
         return;
     }
-    take_result(n);
+    take_result(sc);
     if (w->ticks >= TICKS_PER_PASS)
-        start_pass(n);
+        start_pass(sc);
 }
 
-void copy_watch_search_now(struct node *n)
+void copy_watch_search_now(struct sidecar *sc)
 {
-    if (n->copy_watch && !n->copy_watch->busy) {
-        take_result(n);
-        start_pass(n);
+    if (sc->copy_watch && !sc->copy_watch->busy) {
+        take_result(sc);
+        start_pass(sc);
     }
 }
 
-void copy_watch_note_alarm(struct node *n, const char *text)
+void copy_watch_note_alarm(struct sidecar *sc, const char *text)
 {
-    if (n->copy_watch && sscanf(text, "process %d", &n->copy_watch->alarmed_pid) != 1)
-        n->copy_watch->alarmed_pid = 0;
+    if (sc->copy_watch && sscanf(text, "process %d", &sc->copy_watch->alarmed_pid) != 1)
+        sc->copy_watch->alarmed_pid = 0;
 }
 
-int copy_watch_init(struct node *n, bool adopts)
+int copy_watch_init(struct sidecar *sc, bool adopts)
 {
-    const struct config *c = n->config;
+    const struct config *c = sc->config;
 
     if (!config_driver(c)->wraps_scripts)
         return 0;
-    n->copy_watch = calloc(1, sizeof *n->copy_watch); /* never freed: a thread may hang */
-    if (!n->copy_watch)
+    sc->copy_watch = calloc(1, sizeof *sc->copy_watch); /* never freed: a thread may hang */
+    if (!sc->copy_watch)
         return -ENOMEM;
-    n->copy_watch->search = (struct copy_search){c->run_dir, c->scripts.pid_file, c->scripts.run_as};
-    n->copy_watch->adopts = adopts;
-    start_pass(n);
+    sc->copy_watch->search = (struct copy_search){c->run_dir, c->scripts.pid_file, c->scripts.run_as};
+    sc->copy_watch->adopts = adopts;
+    start_pass(sc);
     return 0;
 }

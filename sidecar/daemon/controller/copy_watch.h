@@ -8,20 +8,20 @@
  */
 #include <stdbool.h>
 
-struct node;
+struct sidecar;
 struct copy_watch;
 
 /*
  * Does nothing unless the controller uses scripts. @adopts: the daemon ran before this sidecar, on request
  * (R14).
  */
-int copy_watch_init(struct node *node, bool adopts);
+int copy_watch_init(struct sidecar *sidecar, bool adopts);
 
 /* Call it once a second. */
-void copy_watch_tick(struct node *node);
+void copy_watch_tick(struct sidecar *sidecar);
 
 /* Call when the holder has published a new identity of its daemon (R32.10). */
-void copy_watch_search_now(struct node *node);
+void copy_watch_search_now(struct sidecar *sidecar);
 
 /* Call it for each alarm `rogue`, with its @text. The process that it names gets no second alarm. */
-void copy_watch_note_alarm(struct node *node, const char *text);
+void copy_watch_note_alarm(struct sidecar *sidecar, const char *text);

@@ -22,9 +22,9 @@
 #define FENCE_REASON_MAX 31
 #define PROMOTE_MARKER   "promoting"
 
-void crash_cleanup_mark_promote(const struct node *n)
+void crash_cleanup_mark_promote(const struct sidecar *sc)
 {
-    const char *path = FSIO_PATH(n->config->run_dir, PROMOTE_MARKER);
+    const char *path = FSIO_PATH(sc->config->run_dir, PROMOTE_MARKER);
     char boot[CLOCKS_BOOT_ID_SIZE];
     int r = clocks_boot_id(boot);
 
@@ -34,42 +34,42 @@ void crash_cleanup_mark_promote(const struct node *n)
         log_warning("hook-record",
                     "Cannot record the running promote hook. If the sidecar is killed now, the next one does "
                     "not know that the hook was unfinished",
-                    "Check run_dir", "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-r));
+                    "Check run_dir", "lease=%s path=%s error=\"%s\"", sc->config->name, path, strerror(-r));
 }
 
-void crash_cleanup_unmark_promote(const struct node *n)
+void crash_cleanup_unmark_promote(const struct sidecar *sc)
 {
-    unlink(FSIO_PATH(n->config->run_dir, PROMOTE_MARKER));
+    unlink(FSIO_PATH(sc->config->run_dir, PROMOTE_MARKER));
 }
 
-bool crash_cleanup_kill_promote(const struct node *n)
+bool crash_cleanup_kill_promote(const struct sidecar *sc)
 {
     char boot[CLOCKS_BOOT_ID_SIZE], this_boot[CLOCKS_BOOT_ID_SIZE];
-    int r = fsio_read(FSIO_PATH(n->config->run_dir, PROMOTE_MARKER), boot, sizeof boot, NULL);
+    int r = fsio_read(FSIO_PATH(sc->config->run_dir, PROMOTE_MARKER), boot, sizeof boot, NULL);
 
     if (r == -ENOENT)
         return false;
     if (r < 0 || clocks_boot_id(this_boot) < 0 || strcmp(boot, this_boot) != 0) {
-        crash_cleanup_unmark_promote(n); /* from another boot, or never written: no process can be left */
+        crash_cleanup_unmark_promote(sc); /* from another boot, or never written: no process can be left */
         return false;
     }
     log_warning("hook-kill",
                 "Sidecar and guardian ended during the promote hook. Its remaining processes are killed",
-                NULL, "lease=%s hook=promote", n->config->name);
-    const struct controller_ref ref = {.run_dir = n->config->run_dir,
-                                       .lease = n->config->name,
-                                       .cgroup = n->cgroups.controller,
+                NULL, "lease=%s hook=promote", sc->config->name);
+    const struct controller_ref ref = {.run_dir = sc->config->run_dir,
+                                       .lease = sc->config->name,
+                                       .cgroup = sc->cgroups.controller,
                                        .promote_begun = true};
 
     controller_kill_wait(&ref, KILL_WAIT_NS); /* the first check confirms the stop */
-    crash_cleanup_unmark_promote(n);
+    crash_cleanup_unmark_promote(sc);
     return true;
 }
 
 /* The event gets the time of the fence, because the history is sorted by time. */
-void crash_cleanup_report_fence(struct node *n)
+void crash_cleanup_report_fence(struct sidecar *sc)
 {
-    const char *path = FSIO_PATH(n->config->run_dir, PAGE_FENCE_FILE);
+    const char *path = FSIO_PATH(sc->config->run_dir, PAGE_FENCE_FILE);
     char text[128], reason[FENCE_REASON_MAX + 1];
     struct statement_event event = {.what = "fenced", .reason = reason};
     uint64_t at_s;
@@ -82,6 +82,6 @@ void crash_cleanup_report_fence(struct node *n)
     event.at_ms = at_s * 1000;
     log_warning("fenced", "The guardian fenced the controller after the previous sidecar had ended",
                 "See the log of that sidecar for the cause", "lease=%s member=%s reason=%s epoch=%" PRIu64,
-                n->config->name, n->config->member, reason, event.epoch);
-    history_add(n, &event);
+                sc->config->name, sc->config->member, reason, event.epoch);
+    history_add(sc, &event);
 }

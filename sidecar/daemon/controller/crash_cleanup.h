@@ -3,9 +3,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct node;
+struct sidecar;
 
-void crash_cleanup_mark_promote(const struct node *node);
-void crash_cleanup_unmark_promote(const struct node *node);
-bool crash_cleanup_kill_promote(const struct node *node); /* true: a promote was unfinished */
-void crash_cleanup_report_fence(struct node *node);       /* adds an unreported fence to the history */
+void crash_cleanup_mark_promote(const struct sidecar *sidecar);
+void crash_cleanup_unmark_promote(const struct sidecar *sidecar);
+bool crash_cleanup_kill_promote(const struct sidecar *sidecar); /* true: a promote was unfinished */
+void crash_cleanup_report_fence(struct sidecar *sidecar);       /* adds an unreported fence to the history */

@@ -23,21 +23,21 @@ void crashes_read_exit_status(const char *run_dir, uint64_t epoch, char *ret, si
     utf8_copy(ret, size, line + prefix_length);
 }
 
-static void report_crash(struct node *n, uint64_t at_ms)
+static void report_crash(struct sidecar *sc, uint64_t at_ms)
 {
-    const char *cause = lease_reason_name(n->crashes.failed_reason);
+    const char *cause = lease_reason_name(sc->crashes.failed_reason);
     char status[ROWS_TEXT_MAX + 1], reason[ROWS_TEXT_MAX + 1];
     struct statement_event event = {
-        .at_ms = at_ms, .epoch = n->crashes.failed_epoch, .what = CRASH_LOOP_EVENT, .reason = reason};
+        .at_ms = at_ms, .epoch = sc->crashes.failed_epoch, .what = CRASH_LOOP_EVENT, .reason = reason};
 
-    crashes_read_exit_status(n->config->run_dir, event.epoch, status, sizeof status);
+    crashes_read_exit_status(sc->config->run_dir, event.epoch, status, sizeof status);
     snprintf(reason, sizeof reason, "%s%s%s", cause, status[0] ? ": " : "", status);
     utf8_sanitise(reason); /* a character may have been cut */
     log_warning("crashed", "The controller ended by itself, failed its checks or did not start",
                 "Read the controller's log", "lease=%s member=%s reason=%s epoch=%" PRIu64 " exit=%s",
-                n->config->name, n->config->member, cause, event.epoch,
+                sc->config->name, sc->config->member, cause, event.epoch,
                 LOG_QUOTE(status[0] ? status : "unknown"));
-    history_add(n, &event);
+    history_add(sc, &event);
 }
 
 /* A follower whose check hook fails also demotes as "unhealthy", but it has no controller. */
@@ -49,13 +49,13 @@ static bool is_crash(const struct lease_command *c)
 }
 
 /* The report waits for the confirmed stop, because the exit status may be written only then. */
-void crashes_detect_and_report(struct node *n, const struct lease_command *c, uint64_t at_ms)
+void crashes_detect_and_report(struct sidecar *sc, const struct lease_command *c, uint64_t at_ms)
 {
     if (is_crash(c)) {
-        n->crashes.failed_epoch = c->note.epoch;
-        n->crashes.failed_reason = c->note.reason;
-    } else if (c->note.note == LEASE_NOTE_STOPPED && n->crashes.failed_epoch != 0) {
-        report_crash(n, at_ms);
-        n->crashes.failed_epoch = 0;
+        sc->crashes.failed_epoch = c->note.epoch;
+        sc->crashes.failed_reason = c->note.reason;
+    } else if (c->note.note == LEASE_NOTE_STOPPED && sc->crashes.failed_epoch != 0) {
+        report_crash(sc, at_ms);
+        sc->crashes.failed_epoch = 0;
     }
 }

@@ -4,7 +4,7 @@
 
 #include "database/facts/crash_loop.h"
 
-struct node;
+struct sidecar;
 
 struct crashes {
     uint64_t failed_epoch; /* of a failed controller whose stop is not confirmed yet; 0: none */
@@ -12,7 +12,7 @@ struct crashes {
 };
 
 /* Call it for each note of the core. @at_ms is the note's wall time. */
-void crashes_detect_and_report(struct node *node, const struct lease_command *note, uint64_t at_ms);
+void crashes_detect_and_report(struct sidecar *sidecar, const struct lease_command *note, uint64_t at_ms);
 
 /*
  * Reads how the controller of @epoch ended. The drivers write "EPOCH TEXT" into a file. With custom hooks the

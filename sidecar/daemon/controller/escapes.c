@@ -30,57 +30,57 @@ static bool needs_no_process(const char *hook, const char *libexec_dir)
 }
 
 /* An adopted controller has had no promote, and so has no record of a tree. */
-static bool is_untracked(const struct node *n)
+static bool is_untracked(const struct sidecar *sc)
 {
-    const struct config *c = n->config;
-    const struct controller_ref ref = controller_watch_ref(n);
+    const struct config *c = sc->config;
+    const struct controller_ref ref = controller_watch_ref(sc);
 
-    if (n->escapes.needs_no_process || !(config_has_own_check(c) || config_has_own_fence(c)))
+    if (sc->escapes.needs_no_process || !(config_has_own_check(c) || config_has_own_fence(c)))
         return false;
     return !process_running(&ref) && tree_probe_all(c->run_dir) == TREE_STOPPED &&
            !unit_has_record(c->run_dir) && !unit_gate_is_open(c->run_dir);
 }
 
-static void update_untracked(struct node *n)
+static void update_untracked(struct sidecar *sc)
 {
-    bool untracked = is_untracked(n);
+    bool untracked = is_untracked(sc);
 
-    if (untracked && !n->escapes.untracked && !n->config->controller_untracked)
+    if (untracked && !sc->escapes.untracked && !sc->config->controller_untracked)
         log_warning("untracked",
                     "The promote hook has left no process. Only the fence hook can stop this controller",
                     "For a systemd unit, use controller_unit. Else prove the fence, and set "
                     "controller_untracked = true",
-                    "lease=%s member=%s", n->config->name, n->config->member);
-    n->escapes.untracked = untracked;
+                    "lease=%s member=%s", sc->config->name, sc->config->member);
+    sc->escapes.untracked = untracked;
 }
 
 /* ---------------------------------------------------------------- rogues */
 
-void escapes_begin_hook(struct node *n)
+void escapes_begin_hook(struct sidecar *sc)
 {
-    n->escapes.rogue[0] = n->escapes.notice[0] = '\0';
-    n->escapes.untracked = n->escapes.untracked && n->lease.role == LEASE_LEADER;
+    sc->escapes.rogue[0] = sc->escapes.notice[0] = '\0';
+    sc->escapes.untracked = sc->escapes.untracked && sc->lease.role == LEASE_LEADER;
 }
 
-void escapes_take_line(struct node *n, const char *line)
+void escapes_take_line(struct sidecar *sc, const char *line)
 {
-    if (!config_driver(n->config)->wraps_scripts || !starts_with(line, SCRIPTS_NOTICE))
+    if (!config_driver(sc->config)->wraps_scripts || !starts_with(line, SCRIPTS_NOTICE))
         return;
     if (starts_with(line, SCRIPTS_ROGUE_NOTICE))
-        utf8_copy(n->escapes.rogue, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_ROGUE_NOTICE));
-    utf8_copy(n->escapes.notice, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_NOTICE));
+        utf8_copy(sc->escapes.rogue, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_ROGUE_NOTICE));
+    utf8_copy(sc->escapes.notice, DETAIL_TEXT_SIZE, line + strlen(SCRIPTS_NOTICE));
 }
 
-static void queue_alarm(struct node *n)
+static void queue_alarm(struct sidecar *sc)
 {
-    n->escapes.alarm_due = true;
-    strcpy(n->escapes.alarm_text, n->escapes.rogue);
+    sc->escapes.alarm_due = true;
+    strcpy(sc->escapes.alarm_text, sc->escapes.rogue);
 }
 
-void escapes_report_copy(struct node *n, const char *text)
+void escapes_report_copy(struct sidecar *sc, const char *text)
 {
-    n->escapes.alarm_due = n->escapes.only_reported = true;
-    utf8_copy(n->escapes.alarm_text, DETAIL_TEXT_SIZE, text);
+    sc->escapes.alarm_due = sc->escapes.only_reported = true;
+    utf8_copy(sc->escapes.alarm_text, DETAIL_TEXT_SIZE, text);
 }
 
 static void on_line(void *userdata, const char *line)
@@ -105,60 +105,60 @@ static bool may_find_rogue(const struct config *c)
            controller_probe(&(struct controller_ref){.run_dir = c->run_dir}) == CONTROLLER_STOPPED;
 }
 
-void escapes_init(struct node *n, const struct lease_saved_state *saved)
+void escapes_init(struct sidecar *sc, const struct lease_saved_state *saved)
 {
-    const struct config *c = n->config;
+    const struct config *c = sc->config;
     const struct hook_spec spec = {.kind = HOOK_CHECK,
                                    .path = c->check,
-                                   .launcher = n->launcher_path,
+                                   .launcher = sc->launcher_path,
                                    .page_fd = -1,
                                    .budget_ns = c->timing.check_budget_ns};
     struct hook_facts facts = config_hook_facts(c);
 
     if (!expects_controller(saved) || saved->adopt)
         user_forget(c->run_dir);
-    n->escapes.needs_no_process =
+    sc->escapes.needs_no_process =
         config_has_own_check(c) && needs_no_process(c->promote, config_libexec_dir(c));
-    facts.promote_cgroup = n->cgroups.controller;
+    facts.promote_cgroup = sc->cgroups.controller;
     facts.role = lease_role_name(LEASE_BOOT);
     facts.reason = lease_reason_name(LEASE_REASON_START);
     if (saved->fencing && config_driver(c)->wraps_scripts) /* the hook prints why the stop is unconfirmed */
-        hook_run_blocking(&spec, &facts, on_line, n);
-    if (expects_controller(saved) || n->escapes.needs_no_process || !may_find_rogue(c))
+        hook_run_blocking(&spec, &facts, on_line, sc);
+    if (expects_controller(saved) || sc->escapes.needs_no_process || !may_find_rogue(c))
         return;
-    if (hook_run_blocking(&spec, &facts, on_line, n) == HOOK_OK)
-        queue_alarm(n);
+    if (hook_run_blocking(&spec, &facts, on_line, sc) == HOOK_OK)
+        queue_alarm(sc);
 }
 
-void escapes_end_hook(struct node *n, enum hook_outcome outcome)
+void escapes_end_hook(struct sidecar *sc, enum hook_outcome outcome)
 {
-    bool checks_leader = n->hooks.kind == LEASE_HOOK_CHECK && n->lease.role == LEASE_LEADER;
+    bool checks_leader = sc->hooks.kind == LEASE_HOOK_CHECK && sc->lease.role == LEASE_LEADER;
 
     if (checks_leader && outcome == HOOK_OK)
-        update_untracked(n);
-    n->escapes.pid_file_lost =
-        checks_leader && outcome == HOOK_OK && starts_with(n->escapes.notice, SCRIPTS_LOST_PID_FILE);
-    if (!n->escapes.rogue[0] || outcome != HOOK_FAILED ||
-        !(checks_leader || n->hooks.kind == LEASE_HOOK_PROMOTE))
+        update_untracked(sc);
+    sc->escapes.pid_file_lost =
+        checks_leader && outcome == HOOK_OK && starts_with(sc->escapes.notice, SCRIPTS_LOST_PID_FILE);
+    if (!sc->escapes.rogue[0] || outcome != HOOK_FAILED ||
+        !(checks_leader || sc->hooks.kind == LEASE_HOOK_PROMOTE))
         return;
-    queue_alarm(n);
+    queue_alarm(sc);
     if (checks_leader) /* both copies are stopped at once, and ours starts again */
-        event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
-                                                           .ended = {.parts_left = true, .dead = true}});
+        event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
+                                                            .ended = {.parts_left = true, .dead = true}});
 }
 
 /* ---------------------------------------------------------------- identities */
 
-bool escapes_observe_members(struct node *n)
+bool escapes_observe_members(struct sidecar *sc)
 {
     size_t count;
-    const struct rows_member *members = client_members(n->client, &count);
+    const struct rows_member *members = client_members(sc->client, &count);
     const char *identity = rows_controller_identity(members, count);
 
-    if (!config_driver(n->config)->wraps_scripts || !identity[0] || strlen(identity) >= IDENTITY_TEXT_SIZE ||
-        strcmp(identity, n->escapes.holder_identity) == 0 ||
-        fsio_replace_printf(FSIO_PATH(n->config->run_dir, IDENTITY_HOLDER_FILE), 0644, "%s", identity) < 0)
+    if (!config_driver(sc->config)->wraps_scripts || !identity[0] || strlen(identity) >= IDENTITY_TEXT_SIZE ||
+        strcmp(identity, sc->escapes.holder_identity) == 0 ||
+        fsio_replace_printf(FSIO_PATH(sc->config->run_dir, IDENTITY_HOLDER_FILE), 0644, "%s", identity) < 0)
         return false;
-    strcpy(n->escapes.holder_identity, identity);
+    strcpy(sc->escapes.holder_identity, identity);
     return true;
 }

@@ -11,7 +11,7 @@
 #include "database/sql/member_detail.h"
 #include "lease/core/lease.h"
 
-struct node;
+struct sidecar;
 
 struct escapes {
     char rogue[DETAIL_TEXT_SIZE];  /* what the last hook printed about a rogue controller, or empty */
@@ -26,16 +26,16 @@ struct escapes {
 };
 
 /* Looks for a rogue controller. Call before the core's first demote. Blocks for check_budget at most. */
-void escapes_init(struct node *node, const struct lease_saved_state *saved);
+void escapes_init(struct sidecar *sidecar, const struct lease_saved_state *saved);
 
-void escapes_begin_hook(struct node *node);
-void escapes_take_line(struct node *node, const char *line);
-void escapes_end_hook(struct node *node, enum hook_outcome outcome);
+void escapes_begin_hook(struct sidecar *sidecar);
+void escapes_take_line(struct sidecar *sidecar, const char *line);
+void escapes_end_hook(struct sidecar *sidecar, enum hook_outcome outcome);
 
 /* Queues the alarm for a copy that nothing stops (R13.5). */
-void escapes_report_copy(struct node *node, const char *text);
+void escapes_report_copy(struct sidecar *sidecar, const char *text);
 
 /*
  * Records the daemon's identity that the last holder has published (controller/identity.h). True: it is new.
  */
-bool escapes_observe_members(struct node *node);
+bool escapes_observe_members(struct sidecar *sidecar);

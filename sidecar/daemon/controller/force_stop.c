@@ -14,16 +14,16 @@
 #define EXIT_SYNTAX  2   /* a shell's exit code for a syntax error */
 #define EXIT_TIMEOUT 124 /* from timeout(1). Higher codes: the command could not be run, or was killed */
 
-static bool syncs(const struct node *n)
+static bool syncs(const struct sidecar *sc)
 {
-    return n->config->sync.count > 0 && n->sync.report.status.state != SYNC_STATE_OFF;
+    return sc->config->sync.count > 0 && sc->sync.report.status.state != SYNC_STATE_OFF;
 }
 
-void force_stop_begin(struct node *n)
+void force_stop_begin(struct sidecar *sc)
 {
-    n->force_stop = (struct force_stop){.phase = FORCE_STOP_STORING, .since_ns = clocks_boot_ns()};
-    if (syncs(n))
-        local_tell_worker(n->config->run_dir, SYNC_FIFO_PUSH); /* without a worker, the time runs out */
+    sc->force_stop = (struct force_stop){.phase = FORCE_STOP_STORING, .since_ns = clocks_boot_ns()};
+    if (syncs(sc))
+        local_tell_worker(sc->config->run_dir, SYNC_FIFO_PUSH); /* without a worker, the time runs out */
 }
 
 static bool refuse(char outcome[TEXT_SIZE], const char *why, const char *detail)
@@ -32,28 +32,29 @@ static bool refuse(char outcome[TEXT_SIZE], const char *why, const char *detail)
     return true;
 }
 
-static bool leads_undisturbed(const struct node *n)
+static bool leads_undisturbed(const struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
-    const struct rows_request *q = &n->requests.current;
+    const struct lease *l = &sc->lease;
+    const struct rows_request *q = &sc->requests.current;
 
-    return l->role == LEASE_LEADER && l->own.epoch == q->epoch && strcmp(q->target, n->config->member) == 0 &&
-           !l->handover.active && l->election.fit && l->guardian.up && !lease_stalled(l);
+    return l->role == LEASE_LEADER && l->own.epoch == q->epoch &&
+           strcmp(q->target, sc->config->member) == 0 && !l->handover.active && l->election.fit &&
+           l->guardian.up && !lease_stalled(l);
 }
 
-static bool stop_once_stored(struct node *n, char outcome[TEXT_SIZE])
+static bool stop_once_stored(struct sidecar *sc, char outcome[TEXT_SIZE])
 {
     static const char no_snapshot[] = "no whole snapshot was stored. ";
-    const struct sync_status *files = &n->sync.report.status;
+    const struct sync_status *files = &sc->sync.report.status;
     const struct lease_event e = {
         .type = LEASE_EVENT_REQUEST,
-        .request = {.id = n->requests.id, .kind = LEASE_REQUEST_RESTART, .forced = true}};
-    struct force_stop *f = &n->force_stop;
+        .request = {.id = sc->requests.id, .kind = LEASE_REQUEST_RESTART, .forced = true}};
+    struct force_stop *f = &sc->force_stop;
     bool answered = files->request_ns >= f->since_ns;
 
-    if (!leads_undisturbed(n))
+    if (!leads_undisturbed(sc))
         return refuse(outcome, "the controller might not start here again. ", advise("See {check}"));
-    if (syncs(n)) {
+    if (syncs(sc)) {
         if (!answered && clocks_boot_ns() - f->since_ns < LEASE_FLUSH_NS)
             return false;
         if (!answered || !files->request_ok)
@@ -65,8 +66,8 @@ static bool stop_once_stored(struct node *n, char outcome[TEXT_SIZE])
     }
     f->phase = FORCE_STOP_ASKED;
     f->since_ns = clocks_boot_ns();
-    f->fences = atomic_load(&n->guardian.page->fences);
-    event_queue_push(&n->events, &e);
+    f->fences = atomic_load(&sc->guardian.page->fences);
+    event_queue_push(&sc->events, &e);
     return false;
 }
 
@@ -106,14 +107,14 @@ static const char *describe_hook(const struct page_hook *h, char ret[TEXT_SIZE])
                        h->took_ns / NS_PER_MS);
 }
 
-static void report_verdict(const struct node *n, char outcome[TEXT_SIZE])
+static void report_verdict(const struct sidecar *sc, char outcome[TEXT_SIZE])
 {
-    const struct page_fence *f = &n->guardian.page->last_fence;
-    uint64_t took_ns = sub_u64(f->ended_ns, n->force_stop.since_ns);
-    uint64_t budget_ns = n->guardian.page->config.kill_budget_ns;
+    const struct page_fence *f = &sc->guardian.page->last_fence;
+    uint64_t took_ns = sub_u64(f->ended_ns, sc->force_stop.since_ns);
+    uint64_t budget_ns = sc->guardian.page->config.kill_budget_ns;
     struct drill_answer a = {.verdict = judge(f, took_ns <= budget_ns),
-                             .snapshot = n->force_stop.snapshot,
-                             .hooks = config_fence_digest(n->config)};
+                             .snapshot = sc->force_stop.snapshot,
+                             .hooks = config_fence_digest(sc->config)};
     const struct page_hook *blamed = a.verdict == VERDICT_CHECK_FAILED ? &f->check : &f->fence;
     const char *line = blamed->outcome != HOOK_OK || blamed->script_error ? blamed->line : "";
     char fence[TEXT_SIZE], check[TEXT_SIZE];
@@ -123,32 +124,32 @@ static void report_verdict(const struct node *n, char outcome[TEXT_SIZE])
                 describe_hook(&f->check, check), line[0] ? ": " : "", line);
     drill_answer_encode(&a, outcome);
     log_emit(a.verdict == VERDICT_PASSED ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING, "request",
-             "A drill has tested the fence", NULL, "lease=%s outcome=%s", n->config->name,
+             "A drill has tested the fence", NULL, "lease=%s outcome=%s", sc->config->name,
              LOG_QUOTE(outcome));
 }
 
-static bool advance(struct node *n, char outcome[TEXT_SIZE])
+static bool advance(struct sidecar *sc, char outcome[TEXT_SIZE])
 {
-    struct force_stop *f = &n->force_stop;
+    struct force_stop *f = &sc->force_stop;
 
     if (f->phase == FORCE_STOP_STORING)
-        return stop_once_stored(n, outcome);
-    if (f->phase == FORCE_STOP_ASKED && n->lease.role != LEASE_LEADER) {
-        if (!n->lease.restart.forced)
+        return stop_once_stored(sc, outcome);
+    if (f->phase == FORCE_STOP_ASKED && sc->lease.role != LEASE_LEADER) {
+        if (!sc->lease.restart.forced)
             return refuse(outcome, "another stop came first. ", advise("See {history}"));
         f->phase = FORCE_STOP_FENCING;
     }
-    if (f->phase != FORCE_STOP_FENCING || atomic_load(&n->guardian.page->fences) == f->fences)
+    if (f->phase != FORCE_STOP_FENCING || atomic_load(&sc->guardian.page->fences) == f->fences)
         return false;
-    report_verdict(n, outcome);
+    report_verdict(sc, outcome);
     return true;
 }
 
-bool force_stop_advance(struct node *n, char ret_outcome[ROWS_TEXT_MAX + 1])
+bool force_stop_advance(struct sidecar *sc, char ret_outcome[ROWS_TEXT_MAX + 1])
 {
-    bool ended = advance(n, ret_outcome);
+    bool ended = advance(sc, ret_outcome);
 
     if (ended)
-        n->force_stop.phase = FORCE_STOP_NONE;
+        sc->force_stop.phase = FORCE_STOP_NONE;
     return ended;
 }

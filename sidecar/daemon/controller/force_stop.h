@@ -5,7 +5,7 @@
  */
 #include "database/sql/rows.h"
 
-struct node;
+struct sidecar;
 
 struct force_stop {
     enum { FORCE_STOP_NONE, FORCE_STOP_STORING, FORCE_STOP_ASKED, FORCE_STOP_FENCING } phase;
@@ -14,7 +14,7 @@ struct force_stop {
     uint64_t fences;   /* page.fences before the stop */
 };
 
-void force_stop_begin(struct node *node); /* for the current request */
+void force_stop_begin(struct sidecar *sidecar); /* for the current request */
 
 /* Call after each step of the core, and each callback. True: the forced stop has ended, with @ret_outcome. */
-bool force_stop_advance(struct node *node, char ret_outcome[ROWS_TEXT_MAX + 1]);
+bool force_stop_advance(struct sidecar *sidecar, char ret_outcome[ROWS_TEXT_MAX + 1]);

@@ -19,9 +19,9 @@
 
 #define GUARDIAN_RETRY_NS (100 * LEASE_NS_PER_MS)
 
-static int make_page(struct node *n)
+static int make_page(struct sidecar *sc)
 {
-    const struct config *c = n->config;
+    const struct config *c = sc->config;
     struct page_config p = {.kill_budget_ns = c->timing.kill_budget_ns,
                             .margin_ns = c->timing.margin_ns,
                             .check_budget_ns = c->timing.check_budget_ns};
@@ -30,11 +30,11 @@ static int make_page(struct node *n)
     snprintf(p.member, sizeof p.member, "%s", c->member);
     snprintf(p.fence_hook, sizeof p.fence_hook, "%s", c->fence);
     snprintf(p.check_hook, sizeof p.check_hook, "%s", c->check);
-    snprintf(p.launcher, sizeof p.launcher, "%s", n->launcher_path);
+    snprintf(p.launcher, sizeof p.launcher, "%s", sc->launcher_path);
     snprintf(p.libexec_dir, sizeof p.libexec_dir, "%s", config_libexec_dir(c));
-    snprintf(p.cgroup_base, sizeof p.cgroup_base, "%s", n->cgroups.base);
-    snprintf(p.promote_cgroup, sizeof p.promote_cgroup, "%s", n->cgroups.controller);
-    snprintf(p.guardian_cgroup, sizeof p.guardian_cgroup, "%s", n->cgroups.guardian);
+    snprintf(p.cgroup_base, sizeof p.cgroup_base, "%s", sc->cgroups.base);
+    snprintf(p.promote_cgroup, sizeof p.promote_cgroup, "%s", sc->cgroups.controller);
+    snprintf(p.guardian_cgroup, sizeof p.guardian_cgroup, "%s", sc->cgroups.guardian);
     snprintf(p.run_dir, sizeof p.run_dir, "%s", c->run_dir);
     snprintf(p.state_dir, sizeof p.state_dir, "%s", c->state_dir);
     snprintf(p.unit, sizeof p.unit, "%s", c->controller_unit);
@@ -43,109 +43,109 @@ static int make_page(struct node *n)
     if (config_enables_watchdog(c))
         p.watchdog = config_requires_watchdog(c) ? PAGE_WATCHDOG_REQUIRED : PAGE_WATCHDOG_AUTOMATIC;
     p.watchdog_lease = config_watchdog_lease_times(&c->timing);
-    return page_create(&p, &n->guardian.page, &n->guardian.page_fd);
+    return page_create(&p, &sc->guardian.page, &sc->guardian.page_fd);
 }
 
-int guardian_init(struct node *n)
+int guardian_init(struct sidecar *sc)
 {
-    const struct config *c = n->config;
-    int r = make_page(n);
+    const struct config *c = sc->config;
+    int r = make_page(sc);
 
     if (r < 0)
         return directories_log_start_error(c, "-", "no memory to share with the guardian", r);
-    r = guardian_process_init(&n->guardian.process, n->guardian_path, n->guardian.page_fd, n->lock_fd);
+    r = guardian_process_init(&sc->guardian.process, sc->guardian_path, sc->guardian.page_fd, sc->lock_fd);
     if (r < 0)
         return directories_log_start_error(c, "-", "no descriptors to talk to the guardian", r);
-    if (n->guardian.predecessor == 0)
+    if (sc->guardian.predecessor == 0)
         return 0;
-    directories_record_guardian(c, n->guardian.predecessor);
+    directories_record_guardian(c, sc->guardian.predecessor);
     log_error("lock",
               "The previous guardian has not confirmed the stop, so the controller may still run. This "
               "sidecar starts nothing. If the lease is still this member's, it keeps it",
               advise("Stop the controller by hand. {status} says more"), "lease=%s pid=%d", c->name,
-              (int)pidref_pid(n->guardian.predecessor));
+              (int)pidref_pid(sc->guardian.predecessor));
     return 0;
 }
 
-static void queue_event(struct node *n, enum lease_guardian_event kind, uint64_t epoch)
+static void queue_event(struct sidecar *sc, enum lease_guardian_event kind, uint64_t epoch)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = kind, .epoch = epoch}};
 
-    event_queue_push(&n->events, &e);
+    event_queue_push(&sc->events, &e);
 }
 
 static void on_guardian_end(void *userdata)
 {
-    struct node *n = userdata;
+    struct sidecar *sc = userdata;
 
-    loop_unwatch(n->loop, n->guardian.process.pidfd);
-    int status = guardian_process_reap(&n->guardian.process);
+    loop_unwatch(sc->loop, sc->guardian.process.pidfd);
+    int status = guardian_process_reap(&sc->guardian.process);
 
-    errors_set_last(n, "the guardian ended: %s %d", WIFEXITED(status) ? "exit" : "signal",
+    errors_set_last(sc, "the guardian ended: %s %d", WIFEXITED(status) ? "exit" : "signal",
                     WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
-    if (!errors_throttle(n, n->errors.last))
+    if (!errors_throttle(sc, sc->errors.last))
         log_error("guardian",
                   "The guardian ended and is restarted. Until then only the sidecar can stop the controller. "
                   "If it dies repeatedly, the lease is released",
-                  NULL, "lease=%s status=\"%s\"", n->config->name, strchr(n->errors.last, ':') + 2);
-    queue_event(n, LEASE_GUARDIAN_DOWN, 0);
-    if (clocks_boot_ns() - n->guardian.started_ns > GUARDIAN_RETRY_NS)
-        guardian_start(n);
+                  NULL, "lease=%s status=\"%s\"", sc->config->name, strchr(sc->errors.last, ':') + 2);
+    queue_event(sc, LEASE_GUARDIAN_DOWN, 0);
+    if (clocks_boot_ns() - sc->guardian.started_ns > GUARDIAN_RETRY_NS)
+        guardian_start(sc);
     else
-        loop_set_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS / 2, guardian_start, n);
+        loop_set_timer(sc->loop, TIMER_GUARDIAN, GUARDIAN_RETRY_NS / 2, guardian_start, sc);
 }
 
 /* R7.7: takes the lock once it is free. False: the previous guardian still fences. */
-static bool take_lock(struct node *n)
+static bool take_lock(struct sidecar *sc)
 {
-    if (n->guardian.predecessor != 0 && flock(n->lock_fd, LOCK_EX | LOCK_NB) == 0) {
-        n->guardian.predecessor = 0;
-        cgroups_take_over(&n->cgroups);
-        crash_cleanup_report_fence(n);
-        late_fence_report_record(n);
+    if (sc->guardian.predecessor != 0 && flock(sc->lock_fd, LOCK_EX | LOCK_NB) == 0) {
+        sc->guardian.predecessor = 0;
+        cgroups_take_over(&sc->cgroups);
+        crash_cleanup_report_fence(sc);
+        late_fence_report_record(sc);
     }
-    return n->guardian.predecessor == 0;
+    return sc->guardian.predecessor == 0;
 }
 
 void guardian_start(void *userdata)
 {
-    struct node *n = userdata;
+    struct sidecar *sc = userdata;
 
-    if (!take_lock(n)) {
-        loop_set_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, n);
+    if (!take_lock(sc)) {
+        loop_set_timer(sc->loop, TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, sc);
         return;
     }
-    int r = guardian_process_start(&n->guardian.process);
+    int r = guardian_process_start(&sc->guardian.process);
 
-    n->guardian.started_ns = clocks_boot_ns();
-    n->counters.guardian_starts += r == 0;
+    sc->guardian.started_ns = clocks_boot_ns();
+    sc->counters.guardian_starts += r == 0;
     if (r == 0)
-        r = loop_watch(n->loop, n->guardian.process.pidfd, on_guardian_end, n);
+        r = loop_watch(sc->loop, sc->guardian.process.pidfd, on_guardian_end, sc);
     if (r < 0) {
         /* The loop does not watch this guardian, and the core has not been told of it. */
-        guardian_process_kill(&n->guardian.process);
-        errors_set_last(n, "guardian: %s", strerror(-r));
-        if (!errors_throttle(n, n->errors.last))
+        guardian_process_kill(&sc->guardian.process);
+        errors_set_last(sc, "guardian: %s", strerror(-r));
+        if (!errors_throttle(sc, sc->errors.last))
             log_error("guardian", "Cannot start the guardian, retrying. This member does not lead without it",
                       "Check libexec_dir and the limit on processes", "lease=%s path=%s error=\"%s\"",
-                      n->config->name, n->guardian_path, strerror(-r));
-        loop_set_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, n);
+                      sc->config->name, sc->guardian_path, strerror(-r));
+        loop_set_timer(sc->loop, TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, sc);
         return;
     }
-    directories_record_guardian(n->config, pidref_from_pid(n->guardian.process.pid));
-    queue_event(n, LEASE_GUARDIAN_UP, 0);
+    directories_record_guardian(sc->config, pidref_from_pid(sc->guardian.process.pid));
+    queue_event(sc, LEASE_GUARDIAN_UP, 0);
 }
 
-static void log_watchdog_state(struct node *n)
+static void log_watchdog_state(struct sidecar *sc)
 {
-    const struct config *c = n->config;
-    const char *fault = guardian_watchdog_fault(n);
+    const struct config *c = sc->config;
+    const char *fault = guardian_watchdog_fault(sc);
     bool current;
-    unsigned state = page_get_watchdog(n->guardian.page, &current);
+    unsigned state = page_get_watchdog(sc->guardian.page, &current);
 
-    if (state == n->guardian.logged_watchdog_state)
+    if (state == sc->guardian.logged_watchdog_state)
         return;
-    n->guardian.logged_watchdog_state = state;
+    sc->guardian.logged_watchdog_state = state;
     if (fault)
         log_warning("watchdog",
                     config_requires_watchdog(c)
@@ -158,41 +158,41 @@ static void log_watchdog_state(struct node *n)
                  c->watchdog_device, state == DEVICE_ARMED ? "yes" : "no");
 }
 
-bool guardian_read_report(struct node *n)
+bool guardian_read_report(struct sidecar *sc)
 {
     eventfd_t count;
 
-    if (eventfd_read(n->guardian.process.notify_fd, &count) < 0)
+    if (eventfd_read(sc->guardian.process.notify_fd, &count) < 0)
         return false;
-    log_watchdog_state(n);
+    log_watchdog_state(sc);
     return true;
 }
 
-void guardian_queue_fencing(struct node *n)
+void guardian_queue_fencing(struct sidecar *sc)
 {
-    queue_event(n, LEASE_GUARDIAN_FENCING, 0);
+    queue_event(sc, LEASE_GUARDIAN_FENCING, 0);
 }
 
-void guardian_queue_if_stopped(struct node *n)
+void guardian_queue_if_stopped(struct sidecar *sc)
 {
     uint64_t epoch;
 
-    if (page_is_stopped(n->guardian.page, &epoch) && floating_ips_remove(n))
-        queue_event(n, LEASE_GUARDIAN_STOPPED, epoch);
+    if (page_is_stopped(sc->guardian.page, &epoch) && floating_ips_remove(sc))
+        queue_event(sc, LEASE_GUARDIAN_STOPPED, epoch);
 }
 
 /* Fitness counts in elections only. A leader that has lost a required watchdog steps down. */
-static void step_down_if_no_watchdog(struct node *n)
+static void step_down_if_no_watchdog(struct sidecar *sc)
 {
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
 
-    if (!condition_holds(n, CONDITION_WATCHDOG) || n->guardian.logged_watchdog_state == DEVICE_UNTRIED ||
-        n->lease.role != LEASE_LEADER || n->lease.handover.active)
+    if (!condition_holds(sc, CONDITION_WATCHDOG) || sc->guardian.logged_watchdog_state == DEVICE_UNTRIED ||
+        sc->lease.role != LEASE_LEADER || sc->lease.handover.active)
         return;
     log_warning("watchdog", "The watchdog is required and cannot be used: this member steps down", NULL,
-                "lease=%s device=%s", n->config->name, n->config->watchdog_device);
-    event_queue_push(&n->events, &e);
+                "lease=%s device=%s", sc->config->name, sc->config->watchdog_device);
+    event_queue_push(&sc->events, &e);
 }
 
 /* For how many ticks (seconds) the guardian may show no progress. Includes a margin for a busy host. */
@@ -206,102 +206,102 @@ static uint64_t idle_tick_limit(const struct lease_timing *t)
  * SIGKILL still works, and the next guardian finds the order in the page (R5). We count ticks, not time,
  * because this process may have been suspended too.
  */
-void guardian_supervise(struct node *n)
+void guardian_supervise(struct sidecar *sc)
 {
-    uint64_t attempts = atomic_load(&n->guardian.page->fence_attempts), epoch;
+    uint64_t attempts = atomic_load(&sc->guardian.page->fence_attempts), epoch;
 
-    step_down_if_no_watchdog(n);
-    if (!page_is_fencing(n->guardian.page) || page_is_stopped(n->guardian.page, &epoch) ||
-        n->guardian.process.pid == 0 || attempts != n->guardian.attempts) {
-        n->guardian.attempts = attempts;
-        n->guardian.idle_ticks = 0;
+    step_down_if_no_watchdog(sc);
+    if (!page_is_fencing(sc->guardian.page) || page_is_stopped(sc->guardian.page, &epoch) ||
+        sc->guardian.process.pid == 0 || attempts != sc->guardian.attempts) {
+        sc->guardian.attempts = attempts;
+        sc->guardian.idle_ticks = 0;
         return;
     }
-    if (++n->guardian.idle_ticks < idle_tick_limit(&n->config->timing))
+    if (++sc->guardian.idle_ticks < idle_tick_limit(&sc->config->timing))
         return;
-    n->guardian.idle_ticks = 0;
+    sc->guardian.idle_ticks = 0;
     log_error("guardian",
               "The guardian is frozen during a fence, so the controller may still run. A new guardian "
               "replaces it and stops the controller",
-              NULL, "lease=%s pid=%d", n->config->name, (int)n->guardian.process.pid);
-    kill(n->guardian.process.pid, SIGKILL);
+              NULL, "lease=%s pid=%d", sc->config->name, (int)sc->guardian.process.pid);
+    kill(sc->guardian.process.pid, SIGKILL);
 }
 
 /* ---------------------------------------------------------------- the core's commands */
 
-void guardian_arm(struct node *n, const struct lease_command *c)
+void guardian_arm(struct sidecar *sc, const struct lease_command *c)
 {
-    n->guardian.deadline_ns = c->guardian.deadline_ns;
-    if (page_arm(n->guardian.page, c->guardian.epoch, c->guardian.deadline_ns, &n->clocks) == PAGE_FENCING)
-        guardian_queue_fencing(n);
-    guardian_process_wake(&n->guardian.process);
+    sc->guardian.deadline_ns = c->guardian.deadline_ns;
+    if (page_arm(sc->guardian.page, c->guardian.epoch, c->guardian.deadline_ns, &sc->clocks) == PAGE_FENCING)
+        guardian_queue_fencing(sc);
+    guardian_process_wake(&sc->guardian.process);
 }
 
-void guardian_extend(struct node *n, const struct lease_command *c)
+void guardian_extend(struct sidecar *sc, const struct lease_command *c)
 {
-    bool earlier = c->guardian.deadline_ns < n->guardian.deadline_ns;
+    bool earlier = c->guardian.deadline_ns < sc->guardian.deadline_ns;
 
-    n->guardian.deadline_ns = c->guardian.deadline_ns;
-    if (page_extend(n->guardian.page, c->guardian.deadline_ns, &n->clocks) == PAGE_FENCING)
-        guardian_queue_fencing(n);
+    sc->guardian.deadline_ns = c->guardian.deadline_ns;
+    if (page_extend(sc->guardian.page, c->guardian.deadline_ns, &sc->clocks) == PAGE_FENCING)
+        guardian_queue_fencing(sc);
     if (earlier) {
-        guardian_process_wake(&n->guardian.process); /* the guardian sleeps until the old deadline */
-        floating_ips_follow_earlier_deadline(&n->floating_ips);
+        guardian_process_wake(&sc->guardian.process); /* the guardian sleeps until the old deadline */
+        floating_ips_follow_earlier_deadline(&sc->floating_ips);
     }
 }
 
-void guardian_disarm(struct node *n)
+void guardian_disarm(struct sidecar *sc)
 {
-    if (page_disarm(n->guardian.page) == PAGE_FENCING)
-        guardian_queue_fencing(n);
-    guardian_process_wake(&n->guardian.process);
+    if (page_disarm(sc->guardian.page) == PAGE_FENCING)
+        guardian_queue_fencing(sc);
+    guardian_process_wake(&sc->guardian.process);
 }
 
-void guardian_fence(struct node *n, uint64_t epoch)
+void guardian_fence(struct sidecar *sc, uint64_t epoch)
 {
-    page_order_fence(n->guardian.page, epoch);
-    guardian_process_wake(&n->guardian.process);
+    page_order_fence(sc->guardian.page, epoch);
+    guardian_process_wake(&sc->guardian.process);
 }
 
 /* ---------------------------------------------------------------- the watchdog */
 
-static enum device_state watchdog_state(const struct node *n)
+static enum device_state watchdog_state(const struct sidecar *sc)
 {
     bool current;
 
-    return (enum device_state)page_get_watchdog(n->guardian.page, &current);
+    return (enum device_state)page_get_watchdog(sc->guardian.page, &current);
 }
 
-const char *guardian_watchdog_fault(const struct node *n)
+const char *guardian_watchdog_fault(const struct sidecar *sc)
 {
-    enum device_state state = watchdog_state(n);
+    enum device_state state = watchdog_state(sc);
 
-    return config_enables_watchdog(n->config) && state != DEVICE_USABLE && state != DEVICE_ARMED
+    return config_enables_watchdog(sc->config) && state != DEVICE_USABLE && state != DEVICE_ARMED
                ? device_state_text(state)
                : NULL;
 }
 
-void guardian_watchdog_status(const struct node *n, struct view_watchdog *ret)
+void guardian_watchdog_status(const struct sidecar *sc, struct view_watchdog *ret)
 {
-    const struct page *page = n->guardian.page;
-    enum device_state state = watchdog_state(n); /* read the state first: the guardian writes it last */
-    const char *fault = guardian_watchdog_fault(n);
+    const struct page *page = sc->guardian.page;
+    enum device_state state = watchdog_state(sc); /* read the state first: the guardian writes it last */
+    const char *fault = guardian_watchdog_fault(sc);
 
-    ret->configured = config_enables_watchdog(n->config);
+    ret->configured = config_enables_watchdog(sc->config);
     ret->armed = state == DEVICE_ARMED;
     if (!ret->configured)
         return;
-    snprintf(ret->device, sizeof ret->device, "%s", n->config->watchdog_device);
+    snprintf(ret->device, sizeof ret->device, "%s", sc->config->watchdog_device);
     snprintf(ret->fault, sizeof ret->fault, "%s", fault ? fault : "");
     snprintf(ret->fault_name, sizeof ret->fault_name, "%s", fault ? device_state_name(state) : "");
-    config_watchdog_format_remedy(n->config, state, (enum device_driver)atomic_load(&page->watchdog_driver),
+    config_watchdog_format_remedy(sc->config, state, (enum device_driver)atomic_load(&page->watchdog_driver),
                                   atomic_load(&page->watchdog_min_timeout_s), ret->remedy,
                                   sizeof ret->remedy);
 }
 
-void guardian_mark_stop_confirmed(struct node *n)
+void guardian_mark_stop_confirmed(struct sidecar *sc)
 {
-    atomic_store(&n->guardian.page->stop_confirmed, true);
-    if (config_enables_watchdog(n->config))
-        guardian_process_wake(&n->guardian.process);
+    atomic_store(&sc->guardian.page->stop_confirmed, true);
+    if (config_enables_watchdog(sc->config))
+        guardian_process_wake(&sc->guardian.process);
 }

@@ -8,7 +8,7 @@
 #include "lease/core/lease.h"
 #include "report/view.h"
 
-struct node;
+struct sidecar;
 
 struct guardian_link {
     struct page *page;
@@ -20,29 +20,29 @@ struct guardian_link {
     unsigned logged_watchdog_state; /* enum device_state */
 };
 
-int guardian_init(struct node *node); /* 0 or an exit code */
+int guardian_init(struct sidecar *sidecar); /* 0 or an exit code */
 
-void guardian_arm(struct node *node, const struct lease_command *command);
-void guardian_extend(struct node *node, const struct lease_command *command);
-void guardian_disarm(struct node *node);
-void guardian_fence(struct node *node, uint64_t epoch);
+void guardian_arm(struct sidecar *sidecar, const struct lease_command *command);
+void guardian_extend(struct sidecar *sidecar, const struct lease_command *command);
+void guardian_disarm(struct sidecar *sidecar);
+void guardian_fence(struct sidecar *sidecar, uint64_t epoch);
 
-void guardian_start(void *node); /* retried while it fails, or while the predecessor lives */
+void guardian_start(void *sidecar); /* retried while it fails, or while the predecessor lives */
 
 /* Call when the guardian's descriptor is readable. False: there was no report. */
-bool guardian_read_report(struct node *node);
-void guardian_queue_fencing(struct node *node);
-void guardian_queue_if_stopped(struct node *node); /* only if the guardian has confirmed the stop */
+bool guardian_read_report(struct sidecar *sidecar);
+void guardian_queue_fencing(struct sidecar *sidecar);
+void guardian_queue_if_stopped(struct sidecar *sidecar); /* only if the guardian has confirmed the stop */
 
 /*
  * Call every second. Kills a guardian that ignores an order to fence, so that a new guardian fences. A leader
  * without its required watchdog steps down.
  */
-void guardian_supervise(struct node *node);
+void guardian_supervise(struct sidecar *sidecar);
 
 /* Why the configured watchdog cannot be used; NULL: it can, or there is none. */
-const char *guardian_watchdog_fault(const struct node *node);
-void guardian_watchdog_status(const struct node *node, struct view_watchdog *ret);
+const char *guardian_watchdog_fault(const struct sidecar *sidecar);
+void guardian_watchdog_status(const struct sidecar *sidecar, struct view_watchdog *ret);
 
 /* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
-void guardian_mark_stop_confirmed(struct node *node);
+void guardian_mark_stop_confirmed(struct sidecar *sidecar);

@@ -7,7 +7,7 @@
 #include "daemon/controller/quick_check.h"
 #include "lease/core/lease.h"
 
-struct node;
+struct sidecar;
 
 /* What a check hook must answer, for people. */
 #define CHECK_EXIT_CODES_TEXT "exit code 0: the controller runs; 3: nothing of it is left"
@@ -35,16 +35,16 @@ struct hooks {
     unsigned follower_checks;
 };
 
-int hooks_init(struct node *node); /* 0 or -errno */
-void hooks_reload(struct node *node);
-void hooks_start(struct node *node, const struct lease_command *command);
-void hooks_kill(struct node *node, uint32_t id);
-void hooks_continue(struct node *node); /* continues a hook that waits for floating IPs or a hold */
+int hooks_init(struct sidecar *sidecar); /* 0 or -errno */
+void hooks_reload(struct sidecar *sidecar);
+void hooks_start(struct sidecar *sidecar, const struct lease_command *command);
+void hooks_kill(struct sidecar *sidecar, uint32_t id);
+void hooks_continue(struct sidecar *sidecar); /* continues a hook that waits for floating IPs or a hold */
 
 /* What all hooks share, also precheck and notify. Any thread: a reload changes none of it. */
-struct hook_facts hooks_make_facts(const struct node *node);
-struct hook_spec hooks_make_spec(const struct node *node, enum hook_kind kind, const char *path,
+struct hook_facts hooks_make_facts(const struct sidecar *sidecar);
+struct hook_spec hooks_make_spec(const struct sidecar *sidecar, enum hook_kind kind, const char *path,
                                  const char *cgroup, uint64_t budget_ns);
 
 /* Follows the core when a write stall pauses the promote hook's budget (R15). */
-void hooks_sync_budget(struct node *n);
+void hooks_sync_budget(struct sidecar *sc);

@@ -14,7 +14,7 @@
 
 #define TENTH_NS (NS_PER_S / 10)
 
-static void raise_alarm(struct node *n, uint64_t epoch, uint64_t at_ms, const char *text)
+static void raise_alarm(struct sidecar *sc, uint64_t epoch, uint64_t at_ms, const char *text)
 {
     struct statement_event event = {
         .at_ms = at_ms, .epoch = epoch, .what = "late-fence", .reason = text, .alarm = true};
@@ -22,18 +22,18 @@ static void raise_alarm(struct node *n, uint64_t epoch, uint64_t at_ms, const ch
     log_error("late-fence", "The fence has outlasted the lease, so two controllers may have run",
               advise("Check the controller's data, and make the fence hook kill at once. Then run {alarm "
                      "ack} --reason TEXT"),
-              "lease=%s member=%s epoch=%" PRIu64 " reason=%s", n->config->name, n->config->member, epoch,
+              "lease=%s member=%s epoch=%" PRIu64 " reason=%s", sc->config->name, sc->config->member, epoch,
               LOG_QUOTE(text));
-    n->counters.late_fences++;
-    history_add(n, &event);
-    notifications_queue_alarm(n, &event);
+    sc->counters.late_fences++;
+    history_add(sc, &event);
+    notifications_queue_alarm(sc, &event);
 }
 
-static void report_late_stop(struct node *n, uint64_t epoch, uint64_t at_ms, uint64_t late_ns)
+static void report_late_stop(struct sidecar *sc, uint64_t epoch, uint64_t at_ms, uint64_t late_ns)
 {
     uint64_t tenths = late_ns / TENTH_NS + 1;
 
-    raise_alarm(n, epoch, at_ms,
+    raise_alarm(sc, epoch, at_ms,
                 FORMAT(ROWS_TEXT_MAX,
                        "the fence outlasted the lease, so two controllers may have run for up to %" PRIu64
                        ".%" PRIu64 " s",
@@ -44,117 +44,118 @@ static void report_late_stop(struct node *n, uint64_t epoch, uint64_t at_ms, uin
  * A stop may never be confirmed, so the alarm cannot wait for it. It waits one ttl, so that a stop that is
  * only slow does not raise two alarms.
  */
-static void report_if_overdue(struct node *n, bool overdue)
+static void report_if_overdue(struct sidecar *sc, bool overdue)
 {
-    struct late_fence *f = &n->late_fence;
+    struct late_fence *f = &sc->late_fence;
 
     if (!overdue || f->overdue_since_ns == 0)
-        f->overdue_since_ns = overdue ? n->clocks.boot_ns : 0;
-    if (!overdue || f->overdue_reported || n->clocks.boot_ns - f->overdue_since_ns < n->config->timing.ttl_ns)
+        f->overdue_since_ns = overdue ? sc->clocks.boot_ns : 0;
+    if (!overdue || f->overdue_reported ||
+        sc->clocks.boot_ns - f->overdue_since_ns < sc->config->timing.ttl_ns)
         return;
     f->overdue_reported = true;
-    raise_alarm(n, f->epoch, clocks_wall_ms(),
+    raise_alarm(sc, f->epoch, clocks_wall_ms(),
                 "the lease has ended, and the stop is still not confirmed, so two controllers may run");
 }
 
 /* R7.8: the fence is that of the previous sidecar. Its guardian measures how late the stop is. */
-static void follow_inherited_fence(struct node *n)
+static void follow_inherited_fence(struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
-    struct late_fence *f = &n->late_fence;
+    const struct lease *l = &sc->lease;
+    struct late_fence *f = &sc->late_fence;
 
-    if (n->guardian.predecessor != 0 && l->holding && l->deadline_ns > f->kept_deadline_ns) {
+    if (sc->guardian.predecessor != 0 && l->holding && l->deadline_ns > f->kept_deadline_ns) {
         f->kept_deadline_ns = l->deadline_ns;
-        fsio_replace_printf(FSIO_PATH(n->config->run_dir, PAGE_KEPT_FILE), 0600, "%" PRIu64 "\n",
-                            n->clocks.boot_ns + l->deadline_ns - n->clocks.fast_ns);
+        fsio_replace_printf(FSIO_PATH(sc->config->run_dir, PAGE_KEPT_FILE), 0600, "%" PRIu64 "\n",
+                            sc->clocks.boot_ns + l->deadline_ns - sc->clocks.fast_ns);
     }
     f->epoch = l->epoch_started ?: l->guardian.epoch;
-    report_if_overdue(n, l->now.fast_ns >= max_u64(l->deadline_ns, l->holding ? 0 : l->disk.deadline_ns));
+    report_if_overdue(sc, l->now.fast_ns >= max_u64(l->deadline_ns, l->holding ? 0 : l->disk.deadline_ns));
 }
 
-static void log_if_exit_waits(struct node *n)
+static void log_if_exit_waits(struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
+    const struct lease *l = &sc->lease;
 
-    if (!l->shutting_down || !l->holding || l->stop.phase != LEASE_STOP_FENCE || n->late_fence.exit_logged)
+    if (!l->shutting_down || !l->holding || l->stop.phase != LEASE_STOP_FENCE || sc->late_fence.exit_logged)
         return;
-    n->late_fence.exit_logged = true;
+    sc->late_fence.exit_logged = true;
     log_warning("stopping",
                 "The sidecar keeps the lease until the stop is confirmed, or until it is killed. After a "
                 "restart, the next sidecar keeps it. Otherwise another host starts a second controller",
-                "If this lasts, stop the controller by hand", "lease=%s", n->config->name);
+                "If this lasts, stop the controller by hand", "lease=%s", sc->config->name);
 }
 
 /*
  * Only a confirmed lease counts. The deadline in a state file is earlier than the lease's real end, and its
  * controller has usually stopped.
  */
-void late_fence_update(struct node *n)
+void late_fence_update(struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
-    struct page *page = n->guardian.page;
-    struct late_fence *f = &n->late_fence;
+    const struct lease *l = &sc->lease;
+    struct page *page = sc->guardian.page;
+    struct late_fence *f = &sc->late_fence;
 
-    log_if_exit_waits(n);
+    log_if_exit_waits(sc);
     if (l->stop.required && l->stop.phase == LEASE_STOP_FENCE &&
         (l->role == LEASE_BOOT || l->reason == LEASE_REASON_RESUME)) {
-        follow_inherited_fence(n);
+        follow_inherited_fence(sc);
         return;
     }
     if (l->holding && l->deadline_ns != 0 && l->guardian.armed && !l->controller.stopped) {
         if (f->epoch == 0)
             atomic_store(&page->found_stopped_ns, 0);
         f->epoch = l->guardian.epoch;
-        atomic_store(&page->lease_end_ns, n->clocks.boot_ns + l->deadline_ns - n->clocks.fast_ns);
+        atomic_store(&page->lease_end_ns, sc->clocks.boot_ns + l->deadline_ns - sc->clocks.fast_ns);
     }
     uint64_t late_ns = page_late_ns(page);
 
     if (!l->controller.stopped) {
-        report_if_overdue(n, late_ns != 0);
+        report_if_overdue(sc, late_ns != 0);
         return;
     }
     if (late_ns != 0)
-        report_late_stop(n, f->epoch, clocks_wall_ms(), late_ns);
+        report_late_stop(sc, f->epoch, clocks_wall_ms(), late_ns);
     atomic_store(&page->lease_end_ns, 0);
     *f = (struct late_fence){0};
 }
 
-void late_fence_report_record(struct node *n)
+void late_fence_report_record(struct sidecar *sc)
 {
-    const char *path = FSIO_PATH(n->config->state_dir, PAGE_LATE_FILE);
+    const char *path = FSIO_PATH(sc->config->state_dir, PAGE_LATE_FILE);
     uint64_t epoch, at_ms, late_ns;
     char text[128];
 
-    if (n->guardian.predecessor != 0)
+    if (sc->guardian.predecessor != 0)
         return;
-    unlink(FSIO_PATH(n->config->run_dir, PAGE_KEPT_FILE));
+    unlink(FSIO_PATH(sc->config->run_dir, PAGE_KEPT_FILE));
     if (fsio_read(path, text, sizeof text, NULL) < 0)
         return;
     unlink(path);
     if (sscanf(text, "%" SCNu64 " %" SCNu64 " %" SCNu64, &epoch, &at_ms, &late_ns) == 3)
-        report_late_stop(n, epoch, at_ms, late_ns);
+        report_late_stop(sc, epoch, at_ms, late_ns);
 }
 
-void late_fence_note_takeover(struct node *n)
+void late_fence_note_takeover(struct sidecar *sc)
 {
-    strcpy(n->lost_holder.name, n->lease.claim.previous);
-    n->lost_holder.epoch = n->lease.claim.expected.epoch;
+    strcpy(sc->lost_holder.name, sc->lease.claim.previous);
+    sc->lost_holder.epoch = sc->lease.claim.expected.epoch;
 }
 
 /* R5.15: raises the alarm for a silent holder with an unconfirmed stop. A live holder does so itself. */
-void late_fence_observe_members(struct node *n)
+void late_fence_observe_members(struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
-    struct lost_holder *lost = &n->lost_holder;
+    const struct lease *l = &sc->lease;
+    struct lost_holder *lost = &sc->lost_holder;
 
     if (!lost->name[0] || l->role == LEASE_ACQUIRING)
         return;
-    const struct rows_member *m = client_member_info(n->client, lost->name);
+    const struct rows_member *m = client_member_info(sc->client, lost->name);
 
     if (m && l->epoch_started > lost->epoch && rows_member_reason(m) == ROWS_REASON_UNSTOPPED) {
-        if (!rows_member_silent(m, n->config->timing.ttl_ns / LEASE_NS_PER_MS, &l->row))
+        if (!rows_member_silent(m, sc->config->timing.ttl_ns / LEASE_NS_PER_MS, &l->row))
             return;
-        raise_alarm(n, lost->epoch, clocks_wall_ms(),
+        raise_alarm(sc, lost->epoch, clocks_wall_ms(),
                     FORMAT(ROWS_TEXT_MAX,
                            "the controller may still run on %s: its sidecar is gone, and its stop is still "
                            "not confirmed",

@@ -5,7 +5,7 @@
 
 #include "lease/core/lease.h"
 
-struct node;
+struct sidecar;
 
 struct late_fence {
     uint64_t epoch;            /* of the controller that may run; 0: none */
@@ -21,8 +21,8 @@ struct lost_holder {
     uint64_t epoch;
 };
 
-void late_fence_update(struct node *node);        /* after each step of the core */
-void late_fence_report_record(struct node *node); /* at the start: reports a guardian's saved alarm */
+void late_fence_update(struct sidecar *sidecar);        /* after each step of the core */
+void late_fence_report_record(struct sidecar *sidecar); /* at the start: reports a guardian's saved alarm */
 
-void late_fence_note_takeover(struct node *node); /* when we claim an expired lease */
-void late_fence_observe_members(struct node *node);
+void late_fence_note_takeover(struct sidecar *sidecar); /* when we claim an expired lease */
+void late_fence_observe_members(struct sidecar *sidecar);

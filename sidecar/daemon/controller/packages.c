@@ -37,34 +37,34 @@ static void *wait_thread(void *userdata)
     return NULL;
 }
 
-void packages_end_wait(struct node *n)
+void packages_end_wait(struct sidecar *sc)
 {
-    struct packages *p = &n->packages;
+    struct packages *p = &sc->packages;
 
     if (p->waits_since_ns == 0)
         return;
-    loop_unwatch(n->loop, p->wait_fd);
+    loop_unwatch(sc->loop, p->wait_fd);
     close(p->wait_fd);
     p->waits_since_ns = 0;
-    package_stop_unmark(n->config->run_dir, PACKAGE_AWAITED);
+    package_stop_unmark(sc->config->run_dir, PACKAGE_AWAITED);
 }
 
 static void on_wait_end(void *userdata)
 {
-    struct node *n = userdata;
+    struct sidecar *sc = userdata;
 
-    if (lease_awaits_package(&n->lease))
+    if (lease_awaits_package(&sc->lease))
         log_info("package", "The package has started the controller, or the package manager has ended", NULL,
-                 "lease=%s waited_ms=%" PRIu64, n->config->name,
-                 (clocks_boot_ns() - n->packages.waits_since_ns) / NS_PER_MS);
-    packages_end_wait(n);
-    event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_TICK});
+                 "lease=%s waited_ms=%" PRIu64, sc->config->name,
+                 (clocks_boot_ns() - sc->packages.waits_since_ns) / NS_PER_MS);
+    packages_end_wait(sc);
+    event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_TICK});
 }
 
 /* If this fails, the controller starts at once. A replaced program is still reported. */
-void packages_begin_wait(struct node *n)
+void packages_begin_wait(struct sidecar *sc)
 {
-    struct packages *p = &n->packages;
+    struct packages *p = &sc->packages;
     struct wait_task *t = p->waits_since_ns == 0 ? malloc(sizeof *t) : NULL;
     int fds[2];
 
@@ -72,39 +72,39 @@ void packages_begin_wait(struct node *n)
         free(t);
         return;
     }
-    *t = (struct wait_task){fds[1], n->config->controller_unit};
+    *t = (struct wait_task){fds[1], sc->config->controller_unit};
     p->wait_fd = fds[0];
     p->waits_since_ns = clocks_boot_ns();
     p->restarts = true;
-    package_stop_mark(n->config->run_dir, PACKAGE_AWAITED);
-    if (loop_watch(n->loop, fds[0], on_wait_end, n) < 0 ||
+    package_stop_mark(sc->config->run_dir, PACKAGE_AWAITED);
+    if (loop_watch(sc->loop, fds[0], on_wait_end, sc) < 0 ||
         thread_start_detached(wait_thread, t, STACK_SIZE) < 0) {
-        packages_end_wait(n);
+        packages_end_wait(sc);
         close(fds[1]);
         free(t);
     }
 }
 
 /* A holder that loses the lease keeps waiting as a follower, and is not eligible meanwhile. */
-void packages_update(struct node *n)
+void packages_update(struct sidecar *sc)
 {
-    bool runs = n->lease.role == LEASE_PROMOTING || n->lease.role == LEASE_LEADER;
+    bool runs = sc->lease.role == LEASE_PROMOTING || sc->lease.role == LEASE_LEADER;
 
-    if (runs && !n->packages.controller_runs)
-        package_stop_clear(n->config->run_dir);
-    n->packages.controller_runs = runs;
-    if (n->lease.role == LEASE_BOOT || n->lease.role == LEASE_DEMOTING || n->lease.role == LEASE_ACQUIRING)
+    if (runs && !sc->packages.controller_runs)
+        package_stop_clear(sc->config->run_dir);
+    sc->packages.controller_runs = runs;
+    if (sc->lease.role == LEASE_BOOT || sc->lease.role == LEASE_DEMOTING || sc->lease.role == LEASE_ACQUIRING)
         return;
     if (runs)
-        packages_end_wait(n);
-    n->packages.restarts = false;
+        packages_end_wait(sc);
+    sc->packages.restarts = false;
 }
 
-bool packages_wait_is_overdue(const struct node *n)
+bool packages_wait_is_overdue(const struct sidecar *sc)
 {
-    uint64_t since_ns = n->packages.waits_since_ns;
+    uint64_t since_ns = sc->packages.waits_since_ns;
 
-    return since_ns != 0 && clocks_until_ns(since_ns + n->config->start_timeout_ns) == 0;
+    return since_ns != 0 && clocks_until_ns(since_ns + sc->config->start_timeout_ns) == 0;
 }
 
 /* ---------------------------------------------------------------- in the poller's thread */
@@ -157,14 +157,14 @@ static void read_version_if_changed(struct packages *p, const char *units)
  */
 static void poll_package(void *userdata, struct poller_result *ret)
 {
-    struct node *n = userdata;
-    const struct config *c = n->config;
+    struct sidecar *sc = userdata;
+    const struct config *c = sc->config;
     char program[PATH_MAX];
 
-    read_version_if_changed(&n->packages, c->controller_unit);
-    ret->tag = atomic_load(&n->guardian.page->epoch);
+    read_version_if_changed(&sc->packages, c->controller_unit);
+    ret->tag = atomic_load(&sc->guardian.page->epoch);
     ret->ok = !find_old_program(c->run_dir, program) || package_manager_runs();
-    snprintf(ret->text, sizeof ret->text, "%s\n%.*s", n->packages.polled_version, DETAIL_TEXT_SIZE,
+    snprintf(ret->text, sizeof ret->text, "%s\n%.*s", sc->packages.polled_version, DETAIL_TEXT_SIZE,
              ret->ok ? "" : program);
 }
 
@@ -172,40 +172,40 @@ static void poll_package(void *userdata, struct poller_result *ret)
 
 static void on_poll(void *userdata)
 {
-    struct node *n = userdata;
-    struct packages *p = &n->packages;
+    struct sidecar *sc = userdata;
+    struct packages *p = &sc->packages;
     struct poller_result result;
     char *program = result.text;
-    bool was_old = packages_old_program(n)[0];
+    bool was_old = packages_old_program(sc)[0];
 
     if (!poller_take_result(p->poller, &result))
         return;
     utf8_copy(p->version, sizeof p->version, strsep(&program, "\n"));
     utf8_copy(p->old_program, sizeof p->old_program, program);
     p->old_program_epoch = result.tag;
-    if (!was_old && packages_old_program(n)[0])
+    if (!was_old && packages_old_program(sc)[0])
         log_warning("package", "The controller's program was replaced, and the old one still runs",
-                    advise("Run {restart}"), "lease=%s program=%s", n->config->name,
+                    advise("Run {restart}"), "lease=%s program=%s", sc->config->name,
                     LOG_QUOTE(p->old_program));
 }
 
-const char *packages_version(const struct node *n)
+const char *packages_version(const struct sidecar *sc)
 {
-    return n->config->controller_version[0] ? n->config->controller_version : n->packages.version;
+    return sc->config->controller_version[0] ? sc->config->controller_version : sc->packages.version;
 }
 
-const char *packages_old_program(const struct node *n)
+const char *packages_old_program(const struct sidecar *sc)
 {
-    bool still_runs = n->lease.role == LEASE_LEADER && n->lease.own.epoch == n->packages.old_program_epoch;
+    bool still_runs = sc->lease.role == LEASE_LEADER && sc->lease.own.epoch == sc->packages.old_program_epoch;
 
-    return still_runs ? n->packages.old_program : "";
+    return still_runs ? sc->packages.old_program : "";
 }
 
-void packages_start(struct node *n)
+void packages_start(struct sidecar *sc)
 {
-    if (package_stop_has(n->config->run_dir, PACKAGE_AWAITED)) /* the previous sidecar was waiting */
-        packages_begin_wait(n);
-    monitors_start_poller(n, "package", poll_package, on_poll, &n->packages.poller);
+    if (package_stop_has(sc->config->run_dir, PACKAGE_AWAITED)) /* the previous sidecar was waiting */
+        packages_begin_wait(sc);
+    monitors_start_poller(sc, "package", poll_package, on_poll, &sc->packages.poller);
 }
 
 void packages_end(struct packages *p)

@@ -8,7 +8,7 @@
 #include "database/sql/rows.h"
 #include "optional/web/monitor/poller.h"
 
-struct node;
+struct sidecar;
 
 struct packages {
     uint64_t waits_since_ns; /* when the wait for a package began; 0: no wait */
@@ -26,16 +26,16 @@ struct packages {
     char polled_version[ROWS_WORD_MAX + 1];
 };
 
-void packages_start(struct node *node);
+void packages_start(struct sidecar *sidecar);
 void packages_end(struct packages *packages);
 
 /* The core hears of the wait from fitness_report_if_changed(), which also follows each step. */
-void packages_begin_wait(struct node *node);
-void packages_end_wait(struct node *node);
+void packages_begin_wait(struct sidecar *sidecar);
+void packages_end_wait(struct sidecar *sidecar);
 
-void packages_update(struct node *node); /* after each step */
-bool packages_wait_is_overdue(const struct node *node);
+void packages_update(struct sidecar *sidecar); /* after each step */
+bool packages_wait_is_overdue(const struct sidecar *sidecar);
 
 /* Each returns "" if the version is unknown, or if no replaced program was found. */
-const char *packages_version(const struct node *node);
-const char *packages_old_program(const struct node *node);
+const char *packages_version(const struct sidecar *sidecar);
+const char *packages_old_program(const struct sidecar *sidecar);

@@ -23,26 +23,26 @@ static void mark_up(struct starts *s, uint64_t epoch)
 }
 
 /* A stop within its time limit is no outage. */
-static bool holder_is_up(const struct node *n, const struct rows_member *m)
+static bool holder_is_up(const struct sidecar *sc, const struct rows_member *m)
 {
-    if (rows_member_silent(m, n->config->timing.ttl_ns / LEASE_NS_PER_MS, &n->lease.row))
+    if (rows_member_silent(m, sc->config->timing.ttl_ns / LEASE_NS_PER_MS, &sc->lease.row))
         return false;
     if (rows_member_has_role(m, "demoting"))
-        return m->member.epoch_seen == n->starts.up_epoch && rows_member_reason(m) != ROWS_REASON_UNSTOPPED;
+        return m->member.epoch_seen == sc->starts.up_epoch && rows_member_reason(m) != ROWS_REASON_UNSTOPPED;
     return rows_member_has_role(m, "leader") && !member_status_unproven(m);
 }
 
-void starts_observe_members(struct node *n)
+void starts_observe_members(struct sidecar *sc)
 {
-    struct starts *s = &n->starts;
-    uint64_t epoch = n->lease.row.version.epoch;
+    struct starts *s = &sc->starts;
+    uint64_t epoch = sc->lease.row.version.epoch;
     size_t count;
-    const struct rows_member *members = client_members(n->client, &count);
+    const struct rows_member *members = client_members(sc->client, &count);
 
     for (const struct rows_member *m = members; m < members + count; m++) {
         const struct member_start *start = &m->detail.start;
 
-        if (m->held_last && !n->lease.holding && holder_is_up(n, m))
+        if (m->held_last && !sc->lease.holding && holder_is_up(sc, m))
             mark_up(s, m->member.epoch_seen);
         /* A controller may have run well between two of our reads. */
         if (start->result == START_GOOD && start->epoch > s->up_epoch)
@@ -57,32 +57,32 @@ void starts_observe_members(struct node *n)
 
 /* ---------------------------------------------------------------- causes */
 
-const char *starts_timeout_hint(const struct node *n, const struct hook_run *run)
+const char *starts_timeout_hint(const struct sidecar *sc, const struct hook_run *run)
 {
-    const struct config *c = n->config;
+    const struct config *c = sc->config;
 
-    if (n->hooks.kind != LEASE_HOOK_PROMOTE || run->current_part + 1 != run->part_count ||
+    if (sc->hooks.kind != LEASE_HOOK_PROMOTE || run->current_part + 1 != run->part_count ||
         (c->is_shipped[SCRIPT_PROMOTE] && !config_driver(c)->wraps_scripts))
         return NULL;
     return "A start must return: if it is slow, raise promote_budget. For a program that stays in the "
            "foreground, use --command (controller_command)";
 }
 
-void starts_record_hook(struct node *n, const struct hook_run *run, enum hook_outcome outcome,
+void starts_record_hook(struct sidecar *sc, const struct hook_run *run, enum hook_outcome outcome,
                         const char *detail)
 {
     const char *path = run && run->current_part < run->part_count ? run->parts[run->current_part] : NULL;
-    const char *extra = n->config->extra_hooks;
-    char *text = n->hooks.kind == LEASE_HOOK_PROMOTE ? n->starts.start_failure : n->starts.stop_failure;
+    const char *extra = sc->config->extra_hooks;
+    char *text = sc->hooks.kind == LEASE_HOOK_PROMOTE ? sc->starts.start_failure : sc->starts.stop_failure;
     bool is_extra = path && extra[0] && config_paths_overlap(extra, path);
 
     text[0] = '\0';
-    if (n->hooks.kind == LEASE_HOOK_PROMOTE)
-        n->starts.promote_ran = outcome == HOOK_OK || (path && !is_extra && outcome != HOOK_NOT_RUN);
+    if (sc->hooks.kind == LEASE_HOOK_PROMOTE)
+        sc->starts.promote_ran = outcome == HOOK_OK || (path && !is_extra && outcome != HOOK_NOT_RUN);
     if (outcome == HOOK_OK)
         return;
     if (path) {
-        if (config_driver(n->config)->wraps_scripts && !is_extra)
+        if (config_driver(sc->config)->wraps_scripts && !is_extra)
             snprintf(text, DETAIL_TEXT_SIZE, "%s ", hook_kind_name(run->kind));
         else
             snprintf(text, DETAIL_TEXT_SIZE, "the %s hook %s ",
@@ -92,56 +92,56 @@ void starts_record_hook(struct node *n, const struct hook_run *run, enum hook_ou
         else
             strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, "%s",
                                  outcome == HOOK_TIMED_OUT ? "did not end in time" : "could not be run");
-        if (outcome == HOOK_TIMED_OUT && !detail[0] && starts_timeout_hint(n, run))
-            strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, ". %s", starts_timeout_hint(n, run));
+        if (outcome == HOOK_TIMED_OUT && !detail[0] && starts_timeout_hint(sc, run))
+            strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, ". %s", starts_timeout_hint(sc, run));
     }
     strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, "%s%s", path && detail[0] ? ": " : "", detail);
     utf8_sanitise(text);
 }
 
-void starts_record_timeout(struct node *n)
+void starts_record_timeout(struct sidecar *sc)
 {
-    const struct hooks *h = &n->hooks;
+    const struct hooks *h = &sc->hooks;
     bool runs = h->id != 0 && h->kind != LEASE_HOOK_CHECK && !h->start_waits;
 
-    if (runs && n->lease.now.fast_ns >= h->until_fast_ns)
-        starts_record_hook(n, &h->run, HOOK_TIMED_OUT, "");
+    if (runs && sc->lease.now.fast_ns >= h->until_fast_ns)
+        starts_record_hook(sc, &h->run, HOOK_TIMED_OUT, "");
 }
 
-static const char *find_cause(const struct node *n, enum lease_reason reason)
+static const char *find_cause(const struct sidecar *sc, enum lease_reason reason)
 {
-    const struct poller_result *health = &n->monitors.last_health;
-    const char *files = n->sync.report.status.problem.reason;
+    const struct poller_result *health = &sc->monitors.last_health;
+    const char *files = sc->sync.report.status.problem.reason;
 
     if (reason == LEASE_REASON_SYNC && files[0])
         return files;
     if (reason != LEASE_REASON_UNHEALTHY)
         return reason_explain(reason);
-    return health->tag == n->starts.last.epoch && !health->ok
+    return health->tag == sc->starts.last.epoch && !health->ok
                ? "health_url did not report a healthy controller"
                : "the controller did not pass its check";
 }
 
 /* The sidecar's log has all that a hook prints. */
-static void name_sidecar_log(const struct node *n, char ret[DETAIL_TEXT_SIZE])
+static void name_sidecar_log(const struct sidecar *sc, char ret[DETAIL_TEXT_SIZE])
 {
     if (getenv("INVOCATION_ID"))
-        snprintf(ret, DETAIL_TEXT_SIZE, "journalctl -u galera-lease@%s", n->config->name);
+        snprintf(ret, DETAIL_TEXT_SIZE, "journalctl -u galera-lease@%s", sc->config->name);
     else
         strcpy(ret, "the output of galera-lease run");
 }
 
-static void name_controller_log(const struct node *n, char log[DETAIL_TEXT_SIZE])
+static void name_controller_log(const struct sidecar *sc, char log[DETAIL_TEXT_SIZE])
 {
     char path[DETAIL_TEXT_SIZE];
     struct strbuf command;
 
-    if (n->config->controller_unit[0]) {
+    if (sc->config->controller_unit[0]) {
         strbuf_init(&command, log, DETAIL_TEXT_SIZE);
-        strbuf_add(&command, "journalctl -u galera-lease@%s", n->config->name);
-        WORDLIST_FOREACH (unit, n->config->controller_unit)
+        strbuf_add(&command, "journalctl -u galera-lease@%s", sc->config->name);
+        WORDLIST_FOREACH (unit, sc->config->controller_unit)
             strbuf_add(&command, " -u %s", unit.word);
-    } else if (fsio_read(FSIO_PATH(n->config->run_dir, COMMAND_LOG_PATH_FILE), path, sizeof path, NULL) ==
+    } else if (fsio_read(FSIO_PATH(sc->config->run_dir, COMMAND_LOG_PATH_FILE), path, sizeof path, NULL) ==
                    0 &&
                path[0] == '/') {
         path[strcspn(path, "\n")] = '\0';
@@ -150,20 +150,20 @@ static void name_controller_log(const struct node *n, char log[DETAIL_TEXT_SIZE]
 }
 
 /* The exit status that a driver has recorded says more than the failure of its hook. */
-static void refine_cause(struct node *n)
+static void refine_cause(struct sidecar *sc)
 {
-    struct member_start *last = &n->starts.last;
+    struct member_start *last = &sc->starts.last;
     char status[DETAIL_TEXT_SIZE];
 
-    if (n->starts.start_failure[0])
-        strcpy(last->cause, n->starts.start_failure);
-    crashes_read_exit_status(n->config->run_dir, last->epoch, status, sizeof status);
+    if (sc->starts.start_failure[0])
+        strcpy(last->cause, sc->starts.start_failure);
+    crashes_read_exit_status(sc->config->run_dir, last->epoch, status, sizeof status);
     if (!status[0])
         return;
     utf8_copy(last->cause, sizeof last->cause,
-              n->config->controller_unit[0] ? status
-                                            : FORMAT(DETAIL_TEXT_SIZE, "the controller ended: %s", status));
-    name_controller_log(n, last->log);
+              sc->config->controller_unit[0] ? status
+                                             : FORMAT(DETAIL_TEXT_SIZE, "the controller ended: %s", status));
+    name_controller_log(sc, last->log);
 }
 
 /* ---------------------------------------------------------------- results */
@@ -175,11 +175,11 @@ static void set_result(struct starts *s, enum start_result result, uint64_t epoc
     s->open_epoch = 0;
 }
 
-static void record_failure(struct node *n, uint64_t epoch, enum lease_reason reason)
+static void record_failure(struct sidecar *sc, uint64_t epoch, enum lease_reason reason)
 {
-    struct starts *s = &n->starts;
+    struct starts *s = &sc->starts;
 
-    starts_record_timeout(n); /* the hook is killed only after the heartbeat that reports this failure */
+    starts_record_timeout(sc); /* the hook is killed only after the heartbeat that reports this failure */
     set_result(s, START_FAILED, epoch);
     s->last.repeated = epoch > s->up_epoch + 1;
     s->failed_after_ns = clocks_boot_ns() - s->opened_ns;
@@ -187,15 +187,15 @@ static void record_failure(struct node *n, uint64_t epoch, enum lease_reason rea
     s->promote_ran =
         s->promote_ran && (reason == LEASE_REASON_PROMOTE_FAILED || reason == LEASE_REASON_UNHEALTHY);
     s->awaits_exit_status = true;
-    utf8_copy(s->last.cause, sizeof s->last.cause, find_cause(n, reason));
-    name_sidecar_log(n, s->last.log);
-    if (reason == LEASE_REASON_UNHEALTHY || n->config->controller_unit[0])
-        name_controller_log(n, s->last.log);
-    refine_cause(n);
+    utf8_copy(s->last.cause, sizeof s->last.cause, find_cause(sc, reason));
+    name_sidecar_log(sc, s->last.log);
+    if (reason == LEASE_REASON_UNHEALTHY || sc->config->controller_unit[0])
+        name_controller_log(sc, s->last.log);
+    refine_cause(sc);
 }
 
 /* A holder that knows that it cannot start makes no attempt (R9). It is reported as unfit. */
-static bool is_failure(const struct node *n, const struct lease_command *c)
+static bool is_failure(const struct sidecar *sc, const struct lease_command *c)
 {
     enum lease_reason reason = c->note.reason;
 
@@ -203,44 +203,44 @@ static bool is_failure(const struct node *n, const struct lease_command *c)
         return false;
     if (c->note.from == LEASE_ACQUIRING)
         return reason == LEASE_REASON_SYNC || reason == LEASE_REASON_GUARDIAN ||
-               (reason == LEASE_REASON_UNVERIFIED && !n->lease.restart.impossible);
+               (reason == LEASE_REASON_UNVERIFIED && !sc->lease.restart.impossible);
     if (c->note.from == LEASE_LEADER)
-        return n->lease.verdict.failed;
+        return sc->lease.verdict.failed;
     return c->note.from == LEASE_PROMOTING &&
            (reason == LEASE_REASON_PROMOTE_FAILED || reason == LEASE_REASON_DEADLINE);
 }
 
 /* R22.3: a drill leaves a failed host at once. The restart there may have passed a check, but proves nothing.
  */
-static bool drill_cuts_retry_short(const struct node *n, const struct lease_command *c)
+static bool drill_cuts_retry_short(const struct sidecar *sc, const struct lease_command *c)
 {
-    const struct starts *s = &n->starts;
+    const struct starts *s = &sc->starts;
 
     return c->note.from == LEASE_LEADER && c->note.reason == LEASE_REASON_SWITCHOVER &&
-           n->requests.current.origin == ORIGIN_DRILL && s->failure.result == START_FAILED &&
+           sc->requests.current.origin == ORIGIN_DRILL && s->failure.result == START_FAILED &&
            s->failure.epoch + 1 == c->note.epoch && clocks_boot_ns() - s->opened_ns < s->failed_after_ns;
 }
 
 /* down_since_ns must be set before a heartbeat tells of the failure. */
-static void track_failed_stop(struct node *n)
+static void track_failed_stop(struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
+    const struct lease *l = &sc->lease;
 
-    if (l->stop.phase == LEASE_STOP_FENCE && l->holding && !rows_lease_is_barred(&l->row))
-        n->starts.down_since_ns = n->starts.up_ns;
+    if (l->stop.phase == LEASE_STOP_FENCE && l->holding && !rows_lease_is_blocked(&l->row))
+        sc->starts.down_since_ns = sc->starts.up_ns;
 }
 
-void starts_apply_note(struct node *n, const struct lease_command *c)
+void starts_apply_note(struct sidecar *sc, const struct lease_command *c)
 {
-    struct starts *s = &n->starts;
+    struct starts *s = &sc->starts;
 
     if (c->note.note == LEASE_NOTE_STOPPED) {
         if (s->awaits_exit_status)
-            refine_cause(n);
+            refine_cause(sc);
         s->awaits_exit_status = false;
         s->start_failure[0] = s->stop_failure[0] = '\0';
     }
-    track_failed_stop(n);
+    track_failed_stop(sc);
     if (c->note.note != LEASE_NOTE_ROLE)
         return;
     bool resumes = c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_LEADER &&
@@ -256,37 +256,37 @@ void starts_apply_note(struct node *n, const struct lease_command *c)
             s->failure = s->last;
         s->resumed = resumes;
         s->awaits_exit_status = false;
-    } else if (is_failure(n, c)) {
-        record_failure(n, c->note.epoch, c->note.reason);
+    } else if (is_failure(sc, c)) {
+        record_failure(sc, c->note.epoch, c->note.reason);
     } else if (c->note.role != LEASE_LEADER) {
         s->open_epoch = 0;
-        if (drill_cuts_retry_short(n, c))
+        if (drill_cuts_retry_short(sc, c))
             s->last = s->failure;
     }
 }
 
-bool starts_is_unproven(const struct node *n)
+bool starts_is_unproven(const struct sidecar *sc)
 {
-    return n->lease.role == LEASE_LEADER && n->starts.open_epoch != 0 && !n->starts.resumed;
+    return sc->lease.role == LEASE_LEADER && sc->starts.open_epoch != 0 && !sc->starts.resumed;
 }
 
-void starts_update(struct node *n)
+void starts_update(struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
-    struct starts *s = &n->starts;
+    const struct lease *l = &sc->lease;
+    struct starts *s = &sc->starts;
     bool stop_failed = l->stop.phase == LEASE_STOP_FENCE;
 
     if (s->open_epoch != 0 && l->role == LEASE_LEADER && l->verdict.good_fast_ns != 0) {
         set_result(s, START_GOOD, s->open_epoch);
         s->down_since_ns = 0;
-        n->heartbeat_due = n->status_due = true;
+        sc->heartbeat_due = sc->status_due = true;
     }
-    bool works = l->role == LEASE_LEADER && !starts_is_unproven(n);
+    bool works = l->role == LEASE_LEADER && !starts_is_unproven(sc);
     bool stops = l->role == LEASE_DEMOTING && l->holding && l->own.epoch == s->up_epoch && !stop_failed;
 
     if (works || stops)
         mark_up(s, l->own.epoch);
-    else if (l->watch.row_known && (s->up_ns == 0 || rows_lease_is_barred(&l->row)))
+    else if (l->watch.row_known && (s->up_ns == 0 || rows_lease_is_blocked(&l->row)))
         mark_up(s, l->row.version.epoch);
-    track_failed_stop(n);
+    track_failed_stop(sc);
 }

@@ -7,7 +7,7 @@
 #include "database/sql/member_detail.h"
 #include "lease/core/lease.h"
 
-struct node;
+struct sidecar;
 
 struct starts {
     struct member_start last; /* START_NEVER: none since this sidecar began */
@@ -26,17 +26,17 @@ struct starts {
     uint64_t up_epoch, up_ns; /* the last sign of a working controller on any host; CLOCK_BOOTTIME */
 };
 
-void starts_apply_note(struct node *node, const struct lease_command *note);
-void starts_update(struct node *node);          /* after the steps of the core */
-void starts_observe_members(struct node *node); /* after each read of the members */
+void starts_apply_note(struct sidecar *sidecar, const struct lease_command *note);
+void starts_update(struct sidecar *sidecar);          /* after the steps of the core */
+void starts_observe_members(struct sidecar *sidecar); /* after each read of the members */
 
 /* For a promote or demote hook that has ended, or could not begin (@run is NULL). @detail may be empty. */
-void starts_record_hook(struct node *node, const struct hook_run *run, enum hook_outcome outcome,
+void starts_record_hook(struct sidecar *sidecar, const struct hook_run *run, enum hook_outcome outcome,
                         const char *detail);
-void starts_record_timeout(struct node *node); /* records the running hook if it is out of time */
+void starts_record_timeout(struct sidecar *sidecar); /* records the running hook if it is out of time */
 
 /* This member leads, and its start has no result yet. */
-bool starts_is_unproven(const struct node *node);
+bool starts_is_unproven(const struct sidecar *sidecar);
 
 /* The likely mistake behind a hook that has not ended in time; NULL: none. */
-const char *starts_timeout_hint(const struct node *node, const struct hook_run *run);
+const char *starts_timeout_hint(const struct sidecar *sidecar, const struct hook_run *run);

@@ -16,25 +16,25 @@
 #define LEFTOVERS_NS (5 * NS_PER_S)
 #define LOG_WAIT_NS  (1 * NS_PER_S)
 
-void stops_begin_demote(struct node *n)
+void stops_begin_demote(struct sidecar *sc)
 {
-    if (n->stops.current.graceful || !lease_stop_is_graceful(&n->lease))
+    if (sc->stops.current.graceful || !lease_stop_is_graceful(&sc->lease))
         return;
-    unlink(FSIO_PATH(n->config->run_dir, CONTROLLER_FORCE_FILE));
-    n->stops.current = (struct current_stop){.epoch = n->lease.own.epoch,
-                                             .graceful = true,
-                                             .untracked = !controller_watch_any_left(n),
-                                             .began_ns = clocks_boot_ns()};
+    unlink(FSIO_PATH(sc->config->run_dir, CONTROLLER_FORCE_FILE));
+    sc->stops.current = (struct current_stop){.epoch = sc->lease.own.epoch,
+                                              .graceful = true,
+                                              .untracked = !controller_watch_any_left(sc),
+                                              .began_ns = clocks_boot_ns()};
 }
 
 /*
  * R5.12: many checks report a stopping daemon as unhealthy. Only the tracked processes show that it has
  * ended.
  */
-static bool still_runs(struct node *n, enum hook_outcome outcome)
+static bool still_runs(struct sidecar *sc, enum hook_outcome outcome)
 {
-    struct current_stop *s = &n->stops.current;
-    const struct controller_ref ref = controller_watch_ref(n);
+    struct current_stop *s = &sc->stops.current;
+    const struct controller_ref ref = controller_watch_ref(sc);
 
     if (outcome == HOOK_OK)
         return true;
@@ -47,77 +47,77 @@ static bool still_runs(struct node *n, enum hook_outcome outcome)
     return tracked && clocks_boot_ns() - s->leftovers_since_ns < LEFTOVERS_NS;
 }
 
-bool stops_keeps_waiting(struct node *n, enum hook_outcome outcome)
+bool stops_keeps_waiting(struct sidecar *sc, enum hook_outcome outcome)
 {
-    struct current_stop *s = &n->stops.current;
+    struct current_stop *s = &sc->stops.current;
 
-    if (n->lease.stop.phase != LEASE_STOP_WAIT || !still_runs(n, outcome))
+    if (sc->lease.stop.phase != LEASE_STOP_WAIT || !still_runs(sc, outcome))
         return false;
     s->waits = true;
     if (!s->wait_logged && clocks_boot_ns() - s->began_ns >= LOG_WAIT_NS) {
         s->wait_logged = true;
         log_info("stopping", "The demote hook has returned. The stop waits until the controller has ended",
-                 NULL, "lease=%s check=%s", n->config->name, hook_outcome_name(outcome));
+                 NULL, "lease=%s check=%s", sc->config->name, hook_outcome_name(outcome));
     }
     return true;
 }
 
 /* Keeps only the first cause, because it explains the later ones. */
-static void record_force(struct node *n, const char *why)
+static void record_force(struct sidecar *sc, const char *why)
 {
-    struct current_stop *s = &n->stops.current;
+    struct current_stop *s = &sc->stops.current;
 
     if (s->graceful && !s->force[0])
         utf8_copy(s->force, sizeof s->force, why);
 }
 
-void stops_record_killed_leftovers(struct node *n)
+void stops_record_killed_leftovers(struct sidecar *sc)
 {
-    record_force(n, "processes were left after the check had reported the stop");
+    record_force(sc, "processes were left after the check had reported the stop");
 }
 
-static void record_fence(struct node *n)
+static void record_fence(struct sidecar *sc)
 {
-    double seconds = (double)(clocks_boot_ns() - n->stops.current.began_ns) / NS_PER_S;
+    double seconds = (double)(clocks_boot_ns() - sc->stops.current.began_ns) / NS_PER_S;
 
-    if (n->starts.stop_failure[0])
-        record_force(n, n->starts.stop_failure);
-    else if (n->hooks.bad_check_code != 0)
-        record_force(n, FORMAT(64, "the check hook failed with exit status %d", n->hooks.bad_check_code));
+    if (sc->starts.stop_failure[0])
+        record_force(sc, sc->starts.stop_failure);
+    else if (sc->hooks.bad_check_code != 0)
+        record_force(sc, FORMAT(64, "the check hook failed with exit status %d", sc->hooks.bad_check_code));
     else
-        record_force(n, FORMAT(64, "it had not stopped after %.1f s", seconds));
+        record_force(sc, FORMAT(64, "it had not stopped after %.1f s", seconds));
 }
 
-static void report_force(struct node *n, enum lease_reason reason)
+static void report_force(struct sidecar *sc, enum lease_reason reason)
 {
-    const struct current_stop *s = &n->stops.current;
+    const struct current_stop *s = &sc->stops.current;
     struct statement_event event = {
         .at_ms = clocks_wall_ms(), .epoch = s->epoch, .what = "forced-stop", .reason = s->force};
     char why[DETAIL_TEXT_SIZE];
 
-    if (fsio_read(FSIO_PATH(n->config->run_dir, CONTROLLER_FORCE_FILE), why, sizeof why, NULL) == 0)
-        record_force(n, why);
+    if (fsio_read(FSIO_PATH(sc->config->run_dir, CONTROLLER_FORCE_FILE), why, sizeof why, NULL) == 0)
+        record_force(sc, why);
     if (!s->force[0])
         return;
     log_warning("forced-stop", "The controller was stopped by force, although the stop was planned",
                 "Check that the demote hook ends all of it. If it only needs more time, raise stop_timeout",
-                "lease=%s member=%s reason=%s epoch=%" PRIu64 " why=%s", n->config->name, n->config->member,
+                "lease=%s member=%s reason=%s epoch=%" PRIu64 " why=%s", sc->config->name, sc->config->member,
                 lease_reason_name(reason), s->epoch, LOG_QUOTE(s->force));
-    history_add(n, &event);
+    history_add(sc, &event);
 }
 
-void stops_apply_note(struct node *n, const struct lease_command *c)
+void stops_apply_note(struct sidecar *sc, const struct lease_command *c)
 {
-    struct stops *s = &n->stops;
+    struct stops *s = &sc->stops;
 
     if (c->note.note == LEASE_NOTE_UNSTOPPED ||
         (c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FENCED))
-        record_fence(n);
+        record_fence(sc);
     if (c->note.note != LEASE_NOTE_STOPPED)
         return;
     if (s->current.graceful)
-        report_force(n, c->note.reason);
+        report_force(sc, c->note.reason);
     strcpy(s->last_force, s->current.force);
     s->current = (struct current_stop){0};
-    s->any_confirmed = n->status_due = true;
+    s->any_confirmed = sc->status_due = true;
 }

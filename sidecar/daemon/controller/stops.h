@@ -4,7 +4,7 @@
 #include "database/sql/member_detail.h"
 #include "lease/core/lease.h"
 
-struct node;
+struct sidecar;
 
 struct stops {
     struct current_stop {
@@ -20,10 +20,10 @@ struct stops {
     char last_force[DETAIL_TEXT_SIZE]; /* why the last stop needed force; empty: none, or not graceful */
 };
 
-void stops_begin_demote(struct node *node);
+void stops_begin_demote(struct sidecar *sidecar);
 
 /* Does this @outcome of the check hook mean that a graceful stop goes on waiting? */
-bool stops_keeps_waiting(struct node *node, enum hook_outcome outcome);
+bool stops_keeps_waiting(struct sidecar *sidecar, enum hook_outcome outcome);
 
-void stops_record_killed_leftovers(struct node *node);
-void stops_apply_note(struct node *node, const struct lease_command *note);
+void stops_record_killed_leftovers(struct sidecar *sidecar);
+void stops_apply_note(struct sidecar *sidecar, const struct lease_command *note);

@@ -76,7 +76,7 @@ static const char *describe_stop(enum watch_result result)
                : "systemd has stopped the controller, and it cannot start here now. The lease is handed over";
 }
 
-static void apply_requested_stop(struct node *n, enum watch_result result, const char *text)
+static void apply_requested_stop(struct sidecar *sc, enum watch_result result, const char *text)
 {
     bool stays = result == WATCH_STOPPED || result == WATCH_UPGRADING;
     struct lease_event leave = {
@@ -85,40 +85,40 @@ static void apply_requested_stop(struct node *n, enum watch_result result, const
                     .reason = result == WATCH_SHUTDOWN ? LEASE_REASON_SHUTDOWN : LEASE_REASON_STEP_DOWN}};
 
     log_info("controller", describe_stop(result), stays ? advise(HEALTH_RESTART_HINT) : NULL,
-             "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, n->lease.own.epoch, LOG_QUOTE(text));
+             "lease=%s epoch=%" PRIu64 " why=%s", sc->config->name, sc->lease.own.epoch, LOG_QUOTE(text));
     if (result == WATCH_UPGRADING) {
         /* The unit's own ExecStopPost= may not have recorded the stop. */
-        package_stop_mark(n->config->run_dir, PACKAGE_STOPPED);
-        packages_begin_wait(n);
+        package_stop_mark(sc->config->run_dir, PACKAGE_STOPPED);
+        packages_begin_wait(sc);
     }
     if (!stays)
-        event_queue_push(&n->events, &leave);
-    event_queue_push(&n->events,
+        event_queue_push(&sc->events, &leave);
+    event_queue_push(&sc->events,
                      &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
                                            .ended = {.parts_left = true,
                                                      .dead = true,
                                                      .requested = true,
-                                                     .upgrading = n->packages.waits_since_ns != 0}});
+                                                     .upgrading = sc->packages.waits_since_ns != 0}});
 }
 
-void unit_watch_explain_failed_start(struct node *n)
+void unit_watch_explain_failed_start(struct sidecar *sc)
 {
-    if (n->lease.role != LEASE_PROMOTING || !n->config->controller_unit[0] ||
-        !unit_start_was_cancelled(n->config->run_dir, n->lease.own.epoch))
+    if (sc->lease.role != LEASE_PROMOTING || !sc->config->controller_unit[0] ||
+        !unit_start_was_cancelled(sc->config->run_dir, sc->lease.own.epoch))
         return;
-    packages_begin_wait(n); /* without a package manager, the wait ends at once */
-    apply_requested_stop(n, WATCH_STOPPED, "it was stopped during its start");
+    packages_begin_wait(sc); /* without a package manager, the wait ends at once */
+    apply_requested_stop(sc, WATCH_STOPPED, "it was stopped during its start");
 }
 
 static void on_watch_report(void *userdata)
 {
-    struct node *n = userdata;
-    struct unit_watch *w = &n->unit_watch;
+    struct sidecar *sc = userdata;
+    struct unit_watch *w = &sc->unit_watch;
     struct watch_report m;
     ssize_t size = read(w->fd, &m, sizeof m);
 
     if (size == 0) /* there is nothing to watch */
-        loop_unwatch(n->loop, w->fd);
+        loop_unwatch(sc->loop, w->fd);
     if (size != (ssize_t)sizeof m)
         return;
     w->stopping = m.stopping;
@@ -127,28 +127,28 @@ static void on_watch_report(void *userdata)
     bool dead = m.result == WATCH_DEAD;
 
     if (!dead && m.result != WATCH_LEGACY_CGROUP_EMPTY) {
-        apply_requested_stop(n, m.result, m.text);
+        apply_requested_stop(sc, m.result, m.text);
         return;
     }
     if (dead && !w->death_logged)
         log_warning("controller", "The controller has ended. What is left of it is stopped",
                     m.stopped_cleanly ? advise(HEALTH_RESTART_HINT)
                                       : "journalctl -u with the unit's name says why",
-                    "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, w->epoch, LOG_QUOTE(m.text));
+                    "lease=%s epoch=%" PRIu64 " why=%s", sc->config->name, w->epoch, LOG_QUOTE(m.text));
     w->death_logged = true;
-    event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
-                                                       .ended = {.parts_left = dead, .dead = dead}});
+    event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
+                                                        .ended = {.parts_left = dead, .dead = dead}});
 }
 
-static void stop_thread(struct node *n)
+static void stop_thread(struct sidecar *sc)
 {
-    loop_unwatch(n->loop, n->unit_watch.fd);
-    close(n->unit_watch.fd);
-    n->unit_watch = (struct unit_watch){0};
+    loop_unwatch(sc->loop, sc->unit_watch.fd);
+    close(sc->unit_watch.fd);
+    sc->unit_watch = (struct unit_watch){0};
 }
 
 /* If this fails, the next step tries again. Meanwhile the routine check sees a dead daemon. */
-static void start_thread(struct node *n, uint64_t epoch)
+static void start_thread(struct sidecar *sc, uint64_t epoch)
 {
     struct watch_task *t = calloc(1, sizeof *t);
     int fds[2];
@@ -157,28 +157,29 @@ static void start_thread(struct node *n, uint64_t epoch)
         free(t);
         return;
     }
-    n->unit_watch = (struct unit_watch){.epoch = epoch, .fd = fds[0]};
+    sc->unit_watch = (struct unit_watch){.epoch = epoch, .fd = fds[0]};
     t->fd = fds[1];
     t->epoch = epoch;
-    strcpy(t->unit_names, n->config->controller_unit);
-    strcpy(t->run_dir, n->config->run_dir);
-    snprintf(t->sidecar_unit, sizeof t->sidecar_unit, "galera-lease@%s.service", n->config->name);
-    if (loop_watch(n->loop, fds[0], on_watch_report, n) < 0 ||
+    strcpy(t->unit_names, sc->config->controller_unit);
+    strcpy(t->run_dir, sc->config->run_dir);
+    snprintf(t->sidecar_unit, sizeof t->sidecar_unit, "galera-lease@%s.service", sc->config->name);
+    if (loop_watch(sc->loop, fds[0], on_watch_report, sc) < 0 ||
         thread_start_detached(watch_thread, t, STACK_SIZE) < 0) {
-        stop_thread(n);
+        stop_thread(sc);
         close(fds[1]);
         free(t);
     }
 }
 
-void unit_watch_update(struct node *n)
+void unit_watch_update(struct sidecar *sc)
 {
-    uint64_t epoch = n->lease.role == LEASE_LEADER && n->config->controller_unit[0] ? n->lease.own.epoch : 0;
+    uint64_t epoch =
+        sc->lease.role == LEASE_LEADER && sc->config->controller_unit[0] ? sc->lease.own.epoch : 0;
 
-    if (epoch == n->unit_watch.epoch)
+    if (epoch == sc->unit_watch.epoch)
         return;
-    if (n->unit_watch.epoch != 0)
-        stop_thread(n);
+    if (sc->unit_watch.epoch != 0)
+        stop_thread(sc);
     if (epoch != 0)
-        start_thread(n, epoch);
+        start_thread(sc, epoch);
 }

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct node;
+struct sidecar;
 
 struct unit_watch {
     uint64_t epoch; /* 0: no thread runs */
@@ -18,7 +18,7 @@ struct unit_watch {
 };
 
 /* Call after each step: starts or ends the thread as the role demands. */
-void unit_watch_update(struct node *node);
+void unit_watch_update(struct sidecar *sidecar);
 
 /* Call before the core hears that the promote hook has failed. */
-void unit_watch_explain_failed_start(struct node *node);
+void unit_watch_explain_failed_start(struct sidecar *sidecar);

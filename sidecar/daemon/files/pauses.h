@@ -2,7 +2,7 @@
 /* Pauses the controller when the worker for files asks for it, and ends each pause in time (R23). */
 #include "optional/files/pause.h"
 
-struct node;
+struct sidecar;
 
 struct pauses {
     int socket_fd;          /* to the worker */
@@ -12,7 +12,7 @@ struct pauses {
 };
 
 /* Returns the worker's end of a new socket, or a negative errno. */
-int pauses_connect(struct node *node);
-void pauses_disconnect(struct node *node);
+int pauses_connect(struct sidecar *sidecar);
+void pauses_disconnect(struct sidecar *sidecar);
 
-void pauses_update(struct node *node); /* after each step of the core */
+void pauses_update(struct sidecar *sidecar); /* after each step of the core */

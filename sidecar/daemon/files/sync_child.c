@@ -39,12 +39,12 @@ static const char *const note_texts[SYNC_NOTES] = {
     [SYNC_NOTE_OLD] = "The controller starts on old files: the last leader had changes that it did not store",
 };
 
-static void report_note_with_age(struct node *n, enum sync_note note, bool alarm, const struct problem *text,
-                                 uint64_t files_age_ms)
+static void report_note_with_age(struct sidecar *sc, enum sync_note note, bool alarm,
+                                 const struct problem *text, uint64_t files_age_ms)
 {
     struct statement_event event = {.at_ms = clocks_wall_ms(),
                                     .epoch =
-                                        n->lease.own.epoch != 0 ? n->lease.own.epoch : n->lease.epoch_seen,
+                                        sc->lease.own.epoch != 0 ? sc->lease.own.epoch : sc->lease.epoch_seen,
                                     .what = sync_note_name(note),
                                     .reason = text->reason,
                                     .alarm = alarm,
@@ -52,30 +52,30 @@ static void report_note_with_age(struct node *n, enum sync_note note, bool alarm
 
     log_emit(alarm ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, event.what, note_texts[note],
              alarm ? advise("See remedy. Then run {alarm ack} --reason TEXT") : NULL,
-             "lease=%s member=%s epoch=%" PRIu64 " what=%s remedy=%s", n->config->name, n->config->member,
+             "lease=%s member=%s epoch=%" PRIu64 " what=%s remedy=%s", sc->config->name, sc->config->member,
              event.epoch, LOG_QUOTE(text->reason), LOG_QUOTE(text->remedy));
-    history_add(n, &event);
+    history_add(sc, &event);
     if (alarm) {
-        n->counters.sync_alarms[note]++;
-        notifications_queue_alarm(n, &event);
+        sc->counters.sync_alarms[note]++;
+        notifications_queue_alarm(sc, &event);
     }
 }
 
-static void report_sync_note(struct node *n, enum sync_note note, bool alarm, const struct problem *text)
+static void report_sync_note(struct sidecar *sc, enum sync_note note, bool alarm, const struct problem *text)
 {
-    report_note_with_age(n, note, alarm, text, 0);
+    report_note_with_age(sc, note, alarm, text, 0);
 }
 
 /* Publishes that files are unstored when the worker cannot do so. The worker corrects this report later. */
-static void publish_for_worker(struct node *n, const struct problem *problem)
+static void publish_for_worker(struct sidecar *sc, const struct problem *problem)
 {
-    struct sync_child *c = &n->sync;
+    struct sync_child *c = &sc->sync;
     struct sync_status status = c->report.status;
 
     /*
      * Report only as the owner of the files, or if the lease syncs files and no worker has read the head yet.
      */
-    if (!status.owner && (status.snapshot != 0 || !n->lease.row.syncs))
+    if (!status.owner && (status.snapshot != 0 || !sc->lease.row.syncs))
         return;
     status.problem = *problem;
     status.preference = SYNC_PREFER_UNSTORED;
@@ -85,59 +85,59 @@ static void publish_for_worker(struct node *n, const struct problem *problem)
     const struct statement_sync_report report =
         store_make_report(&status, (struct sync_position){0}, c->published_ns);
 
-    client_report_sync(n->client, &report);
+    client_report_sync(sc->client, &report);
 }
 
 /* A worker reports only between two pushes, and only if its own connection works. */
-static void publish_if_worker_is_late(struct node *n)
+static void publish_if_worker_is_late(struct sidecar *sc)
 {
-    const struct sync_child *c = &n->sync;
+    const struct sync_child *c = &sc->sync;
     uint64_t now_ns = clocks_boot_ns();
     bool waits = sync_unstored_ns(&c->report.status, now_ns) >= PUBLISH_NS;
     bool silent = now_ns - c->heard_ns >= 2 * SYNC_REPORT_EVERY_NS;
 
     if ((waits || silent) && !c->report.published && c->order.epoch != 0 && !c->order.stalled &&
         now_ns - c->published_ns >= PUBLISH_NS)
-        publish_for_worker(n, silent ? &silence : &c->report.status.problem);
+        publish_for_worker(sc, silent ? &silence : &c->report.status.problem);
 }
 
-static void log_status(const struct node *n, const struct sync_status *s)
+static void log_status(const struct sidecar *sc, const struct sync_status *s)
 {
     if (s->problem.remedy[0])
         log_warning("sync",
                     s->fit ? "Files cannot be stored. A leader on another host would lack them"
                            : "The files are not ready on this host. This member cannot be elected",
-                    "See remedy", "lease=%s member=%s state=%s may_lead=%s why=%s remedy=%s", n->config->name,
-                    n->config->member, sync_state_name(s->state), s->fit ? "yes" : "no",
+                    "See remedy", "lease=%s member=%s state=%s may_lead=%s why=%s remedy=%s",
+                    sc->config->name, sc->config->member, sync_state_name(s->state), s->fit ? "yes" : "no",
                     LOG_QUOTE(s->problem.reason), LOG_QUOTE(s->problem.remedy));
     else
         log_info("sync", "File sync has no problem on this host", NULL,
-                 "lease=%s member=%s state=%s may_lead=%s", n->config->name, n->config->member,
+                 "lease=%s member=%s state=%s may_lead=%s", sc->config->name, sc->config->member,
                  sync_state_name(s->state), s->fit ? "yes" : "no");
 }
 
-static void accept_status(struct node *n, const struct sync_status *s)
+static void accept_status(struct sidecar *sc, const struct sync_status *s)
 {
-    struct sync_child *c = &n->sync;
+    struct sync_child *c = &sc->sync;
     const struct sync_status *old = &c->report.status;
 
     if ((s->problem.remedy[0] || old->problem.remedy[0]) &&
         strcmp(s->problem.reason, old->problem.reason) != 0)
-        log_status(n, s);
+        log_status(sc, s);
     if (s->edited.count > 0 && strcmp(s->edited.text, old->edited.text) != 0)
         log_warning("sync", "Synced files were changed on this follower. Its next start replaces them",
                     "To keep a change, make it on the leader, too", "lease=%s member=%s files=%s",
-                    n->config->name, n->config->member, LOG_QUOTE(s->edited.text));
+                    sc->config->name, sc->config->member, LOG_QUOTE(s->edited.text));
     /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c): padding is harmless */
-    n->status_due = n->status_due || memcmp(s, old, sizeof *s) != 0;
+    sc->status_due = sc->status_due || memcmp(s, old, sizeof *s) != 0;
     if (s->state != SYNC_STATE_UNKNOWN && s->pushes != old->pushes)
         c->missed_flush = false;
     c->report.status = *s;
 }
 
-static void accept_report(struct node *n, const struct sync_report *r)
+static void accept_report(struct sidecar *sc, const struct sync_report *r)
 {
-    struct sync_child *c = &n->sync;
+    struct sync_child *c = &sc->sync;
     struct lease_event e = {.type = LEASE_EVENT_SYNC, .sync = {.id = r->answered_id, .ok = r->answered_ok}};
 
     e.sync.corrected = r->corrected && !c->report.corrected;
@@ -153,9 +153,9 @@ static void accept_report(struct node *n, const struct sync_report *r)
      */
     if (c->deaths < DEATHS_MAX &&
         (r->status.state != SYNC_STATE_UNKNOWN || c->report.status.state == SYNC_STATE_UNKNOWN))
-        accept_status(n, &r->status);
+        accept_status(sc, &r->status);
     if (r->has_note && r->note < SYNC_NOTES)
-        report_note_with_age(n, r->note, r->alarm, &r->text, r->files_age_ms);
+        report_note_with_age(sc, r->note, r->alarm, &r->text, r->files_age_ms);
     if (r->answered_id == c->report.answered_id && !e.sync.corrected &&
         memcmp(r->preferred, c->report.preferred, sizeof r->preferred) == 0)
         return;
@@ -163,25 +163,25 @@ static void accept_report(struct node *n, const struct sync_report *r)
     c->report.answered_ok = r->answered_ok;
     memcpy(c->report.preferred, r->preferred, sizeof r->preferred);
     memcpy(e.sync.preferred, r->preferred, sizeof r->preferred);
-    event_queue_push(&n->events, &e);
+    event_queue_push(&sc->events, &e);
 }
 
 static void on_reports(void *userdata)
 {
-    struct node *n = userdata;
+    struct sidecar *sc = userdata;
     struct sync_report report;
 
-    for (unsigned i = 0; i < REPORTS_MAX && n->sync.process.socket_fd >= 0; i++) {
-        ssize_t size = recv(n->sync.process.socket_fd, &report, sizeof report, MSG_DONTWAIT);
+    for (unsigned i = 0; i < REPORTS_MAX && sc->sync.process.socket_fd >= 0; i++) {
+        ssize_t size = recv(sc->sync.process.socket_fd, &report, sizeof report, MSG_DONTWAIT);
 
         if (size == sizeof report)
-            accept_report(n, &report);
+            accept_report(sc, &report);
         else if (size >= 0 || errno != EAGAIN)
-            child_process_close_socket(&n->sync.process);
+            child_process_close_socket(&sc->sync.process);
         else
             break;
     }
-    fitness_report_if_changed(n);
+    fitness_report_if_changed(sc);
 }
 
 /* ------------------------------------------------------------------ the process */
@@ -193,61 +193,61 @@ static void send_order(struct sync_child *c)
             send(c->process.socket_fd, &c->order, sizeof c->order, MSG_DONTWAIT | MSG_NOSIGNAL) < 0;
 }
 
-static void log_end(struct node *n, const char *how)
+static void log_end(struct sidecar *sc, const char *how)
 {
-    if (!errors_throttle(n, FORMAT(ERRORS_TEXT_SIZE, "the worker for files: %s", how)))
+    if (!errors_throttle(sc, FORMAT(ERRORS_TEXT_SIZE, "the worker for files: %s", how)))
         log_error(
             "sync",
             "The worker that syncs files has ended or cannot start, retrying. Nothing is stored until then",
             "If it repeats, check the limits on memory and processes", "lease=%s error=\"%s\"",
-            n->config->name, how);
+            sc->config->name, how);
 }
 
 /* Reports a worker that is silent or keeps crashing: it cannot report that itself. */
-static void report_outage(struct node *n, const struct problem *problem)
+static void report_outage(struct sidecar *sc, const struct problem *problem)
 {
-    struct sync_status status = n->sync.report.status;
+    struct sync_status status = sc->sync.report.status;
 
     status.fit = false;
     status.push_fails = status.owner;
     status.state = status.owner ? SYNC_STATE_UNSTORED : SYNC_STATE_BLOCKED;
     status.unstored_since_ns =
-        status.owner && status.unstored_since_ns == 0 ? n->sync.heard_ns : status.unstored_since_ns;
+        status.owner && status.unstored_since_ns == 0 ? sc->sync.heard_ns : status.unstored_since_ns;
     status.problem = *problem;
-    accept_status(n, &status);
-    if (n->lease.role == LEASE_LEADER)
-        report_sync_note(n, SYNC_NOTE_UNSTORED, true, problem);
-    fitness_report_if_changed(n);
+    accept_status(sc, &status);
+    if (sc->lease.role == LEASE_LEADER)
+        report_sync_note(sc, SYNC_NOTE_UNSTORED, true, problem);
+    fitness_report_if_changed(sc);
 }
 
-static void start_if_due(struct node *n);
+static void start_if_due(struct sidecar *sc);
 
 static void on_end(void *userdata)
 {
     static const struct problem crash_loop = {"The worker for files keeps crashing",
                                               "Check the log, and the limit on the sidecar's memory"};
-    struct node *n = userdata;
-    struct sync_child *c = &n->sync;
+    struct sidecar *sc = userdata;
+    struct sync_child *c = &sc->sync;
 
-    on_reports(n);
+    on_reports(sc);
     int status = child_process_reap(&c->process);
 
     if (status != 0 && c->started_ns != 0) {
-        log_end(n, WIFEXITED(status) ? "exit" : FORMAT(32, "signal %d", WTERMSIG(status)));
+        log_end(sc, WIFEXITED(status) ? "exit" : FORMAT(32, "signal %d", WTERMSIG(status)));
         if (++c->deaths == DEATHS_MAX)
-            report_outage(n, &crash_loop);
+            report_outage(sc, &crash_loop);
     }
-    start_if_due(n);
+    start_if_due(sc);
 }
 
-static int start_process(struct node *n)
+static int start_process(struct sidecar *sc)
 {
     _cleanup_(closep) int config_fd = memfd_create("config", MFD_CLOEXEC);
-    int r = config_fd < 0 ? -errno : fsio_write_all(config_fd, (const char *)n->config, sizeof *n->config);
+    int r = config_fd < 0 ? -errno : fsio_write_all(config_fd, (const char *)sc->config, sizeof *sc->config);
 
     if (r < 0)
         return r;
-    _cleanup_(closep) int pause_fd = pauses_connect(n);
+    _cleanup_(closep) int pause_fd = pauses_connect(sc);
 
     if (pause_fd < 0)
         return pause_fd;
@@ -255,17 +255,17 @@ static int start_process(struct node *n)
                                           .fds = {config_fd, pause_fd},
                                           .on_readable = on_reports,
                                           .on_end = on_end,
-                                          .userdata = n};
+                                          .userdata = sc};
 
-    return child_process_start(&n->sync.process, n->loop, &program);
+    return child_process_start(&sc->sync.process, sc->loop, &program);
 }
 
-static void start_if_due(struct node *n)
+static void start_if_due(struct sidecar *sc)
 {
-    struct sync_child *c = &n->sync;
+    struct sync_child *c = &sc->sync;
     uint64_t now_ns = clocks_boot_ns();
 
-    if (n->config->sync.count == 0 || c->process.pid != 0 ||
+    if (sc->config->sync.count == 0 || c->process.pid != 0 ||
         (c->started_ns != 0 && now_ns - c->started_ns < RESTART_PAUSE_NS))
         return;
     if (c->report.status.state == SYNC_STATE_NONE) {
@@ -274,41 +274,41 @@ static void start_if_due(struct node *n)
         c->heard_ns = now_ns;
     }
     c->started_ns = now_ns;
-    int r = start_process(n);
+    int r = start_process(sc);
 
     c->order_due = true;
     if (r >= 0) {
         send_order(c);
         return;
     }
-    log_end(n, strerror(-r));
+    log_end(sc, strerror(-r));
 }
 
-void sync_child_init(struct node *n)
+void sync_child_init(struct sidecar *sc)
 {
-    n->sync.process = CHILD_PROCESS_NONE;
-    n->pauses.socket_fd = -1;
-    start_if_due(n);
+    sc->sync.process = CHILD_PROCESS_NONE;
+    sc->pauses.socket_fd = -1;
+    start_if_due(sc);
 }
 
 /* ------------------------------------------------------------------ the core's orders */
 
 /* The core has stopped waiting for a task, and the worker has not done it. */
-static void report_missed_task(struct node *n)
+static void report_missed_task(struct sidecar *sc)
 {
     static const struct problem late = {"The worker for files did not finish in time",
                                         "Check this host's disk, and run {check}"};
-    struct sync_child *c = &n->sync;
+    struct sync_child *c = &sc->sync;
     const struct problem *problem =
         c->report.status.problem.remedy[0] ? &c->report.status.problem : ADVISED_PROBLEM(late);
 
     if (c->order.task == LEASE_SYNC_FLUSH) {
-        c->missed_flush = n->status_due = true;
-        publish_for_worker(n, problem);
-        report_sync_note(n, SYNC_NOTE_UNSTORED, true, problem);
+        c->missed_flush = sc->status_due = true;
+        publish_for_worker(sc, problem);
+        report_sync_note(sc, SYNC_NOTE_UNSTORED, true, problem);
     } else if (c->order.task == LEASE_SYNC_PREPARE && c->report.answered_id != c->order.id &&
-               n->lease.reason == LEASE_REASON_SYNC) {
-        report_sync_note(n, SYNC_NOTE_FAILED, true, problem);
+               sc->lease.reason == LEASE_REASON_SYNC) {
+        report_sync_note(sc, SYNC_NOTE_FAILED, true, problem);
     }
 }
 
@@ -323,60 +323,60 @@ static void track_last_push(struct sync_child *c, const struct lease_sync_order 
         c->last_push = NULL;
 }
 
-void sync_child_update(struct node *n)
+void sync_child_update(struct sidecar *sc)
 {
-    struct sync_child *c = &n->sync;
-    struct lease_sync_order order = lease_sync_order(&n->lease);
+    struct sync_child *c = &sc->sync;
+    struct lease_sync_order order = lease_sync_order(&sc->lease);
 
-    if (!n->lease.config.settings.syncs || lease_sync_order_equal(&order, &c->order))
+    if (!sc->lease.config.settings.syncs || lease_sync_order_equal(&order, &c->order))
         return;
     if (c->order.task != LEASE_SYNC_NONE && c->report.answered_id == c->order.id && c->report.answered_ok)
         c->missed_flush =
             c->missed_flush && c->order.task == LEASE_SYNC_PREPARE && c->report.status.problem.reason[0];
     else if (order.id != c->order.id)
-        report_missed_task(n);
+        report_missed_task(sc);
     track_last_push(c, &order);
     c->order = order;
     c->order_due = true;
     send_order(c);
 }
 
-void sync_child_supervise(struct node *n)
+void sync_child_supervise(struct sidecar *sc)
 {
-    struct sync_child *c = &n->sync;
+    struct sync_child *c = &sc->sync;
 
-    if (n->config->sync.count == 0)
+    if (sc->config->sync.count == 0)
         return;
-    start_if_due(n);
+    start_if_due(sc);
     send_order(c);
     if (c->process.pid != 0 && clocks_boot_ns() - c->started_ns >= STEADY_NS)
         c->deaths = 0;
     if (!c->silent && clocks_boot_ns() - c->heard_ns >= SILENCE_NS) {
         c->silent = true;
-        report_outage(n, &silence);
+        report_outage(sc, &silence);
     }
-    publish_if_worker_is_late(n);
+    publish_if_worker_is_late(sc);
 }
 
-void sync_child_reload(struct node *n)
+void sync_child_reload(struct sidecar *sc)
 {
-    struct sync_child *c = &n->sync;
+    struct sync_child *c = &sc->sync;
 
-    if (n->config->sync.count == 0) {
+    if (sc->config->sync.count == 0) {
         child_process_close_socket(&c->process); /* the worker's last reports no longer count */
-        accept_report(n, &(struct sync_report){0});
+        accept_report(sc, &(struct sync_report){0});
     }
     c->started_ns = 0; /* restart at once, and do not log the kill as an error */
     child_process_kill(&c->process);
-    start_if_due(n);
+    start_if_due(sc);
 }
 
 /* Gives an idle worker time to close its database connection. Otherwise the server logs a warning. */
-void sync_child_end(struct node *n)
+void sync_child_end(struct sidecar *sc)
 {
-    struct sync_child *c = &n->sync;
+    struct sync_child *c = &sc->sync;
 
-    pauses_disconnect(n);
+    pauses_disconnect(sc);
     if (c->process.pid == 0)
         return;
     child_process_close_socket(&c->process);

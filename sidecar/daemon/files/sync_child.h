@@ -6,7 +6,7 @@
 #include "daemon/child_process.h"
 #include "daemon/files/sync_messages.h"
 
-struct node;
+struct sidecar;
 
 struct sync_child {
     struct child_process process;
@@ -21,11 +21,11 @@ struct sync_child {
     unsigned deaths; /* workers in a row that died soon after their start */
 };
 
-void sync_child_init(struct node *node);
-void sync_child_update(struct node *node);    /* after the core's steps */
-void sync_child_supervise(struct node *node); /* once a second */
-void sync_child_reload(struct node *node);    /* when an option of the worker has changed */
-void sync_child_end(struct node *node);
+void sync_child_init(struct sidecar *sidecar);
+void sync_child_update(struct sidecar *sidecar);    /* after the core's steps */
+void sync_child_supervise(struct sidecar *sidecar); /* once a second */
+void sync_child_reload(struct sidecar *sidecar);    /* when an option of the worker has changed */
+void sync_child_end(struct sidecar *sidecar);
 
 static inline bool sync_child_allows_election(const struct sync_child *child)
 {

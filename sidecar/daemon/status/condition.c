@@ -6,7 +6,7 @@
 #include "util/log.h"
 #include "util/utf8.h"
 
-static void log_set(const struct node *n, enum condition_code code, const struct problem *problem)
+static void log_set(const struct sidecar *sc, enum condition_code code, const struct problem *problem)
 {
     const struct condition_kind *kind = condition_kind(code);
     const struct condition_log *log = kind->log;
@@ -14,89 +14,90 @@ static void log_set(const struct node *n, enum condition_code code, const struct
     if (!log || (kind->effects & EFFECT_UNPUBLISHED))
         return;
     log_warning(
-        log->event, n->lease.role == LEASE_LEADER && log->set_as_leader ? log->set_as_leader : log->set,
-        problem->remedy[0] ? problem->remedy : NULL, "lease=%s member=%s%s why=%s", n->config->name,
-        n->config->member, kind->effects & EFFECT_UNFIT ? " may_lead=no" : "", LOG_QUOTE(problem->reason));
+        log->event, sc->lease.role == LEASE_LEADER && log->set_as_leader ? log->set_as_leader : log->set,
+        problem->remedy[0] ? problem->remedy : NULL, "lease=%s member=%s%s why=%s", sc->config->name,
+        sc->config->member, kind->effects & EFFECT_UNFIT ? " may_lead=no" : "", LOG_QUOTE(problem->reason));
 }
 
-static void log_if_cleared(const struct node *n, enum condition_code code)
+static void log_if_cleared(const struct sidecar *sc, enum condition_code code)
 {
     const struct condition_kind *kind = condition_kind(code);
 
-    CONDITIONS_FOREACH (c, &n->conditions)
+    CONDITIONS_FOREACH (c, &sc->conditions)
         if (condition_kind(c->code)->log == kind->log)
             return;
     if (kind->log)
-        log_info(kind->log->event, kind->log->cleared, NULL, "lease=%s member=%s%s", n->config->name,
-                 n->config->member, kind->effects & EFFECT_UNFIT ? " may_lead=yes" : "");
+        log_info(kind->log->event, kind->log->cleared, NULL, "lease=%s member=%s%s", sc->config->name,
+                 sc->config->member, kind->effects & EFFECT_UNFIT ? " may_lead=yes" : "");
 }
 
 /* The list has sanitised texts, so @problem is sanitised for the comparison. */
-static bool is_listed(const struct node *n, enum condition_code code, const struct problem *problem)
+static bool is_listed(const struct sidecar *sc, enum condition_code code, const struct problem *problem)
 {
     struct problem clean;
 
     utf8_copy(clean.reason, sizeof clean.reason, problem->reason);
     utf8_copy(clean.remedy, sizeof clean.remedy, problem->remedy);
-    CONDITIONS_FOREACH (c, &n->conditions)
+    CONDITIONS_FOREACH (c, &sc->conditions)
         if (c->code == code && strcmp(c->text, clean.reason) == 0 && strcmp(c->remedy, clean.remedy) == 0)
             return true;
     return false;
 }
 
-static void replace(struct node *n, enum condition_code code, const struct problem *problems, size_t count)
+static void replace(struct sidecar *sc, enum condition_code code, const struct problem *problems,
+                    size_t count)
 {
     size_t before = 0, added = 0;
 
-    CONDITIONS_FOREACH (c, &n->conditions)
+    CONDITIONS_FOREACH (c, &sc->conditions)
         before += c->code == code;
     for (size_t i = 0; i < count; i++) {
-        if (is_listed(n, code, &problems[i]))
+        if (is_listed(sc, code, &problems[i]))
             continue;
         added++;
-        log_set(n, code, &problems[i]);
+        log_set(sc, code, &problems[i]);
     }
     if (added == 0 && count == before)
         return;
-    conditions_remove(&n->conditions, code);
+    conditions_remove(&sc->conditions, code);
     for (size_t i = 0; i < count; i++)
-        conditions_add(&n->conditions, code, problems[i].reason, problems[i].remedy);
-    log_if_cleared(n, code);
-    if (!(condition_kind(code)->effects & EFFECT_UNPUBLISHED) && !n->lease.exited)
-        n->heartbeat_due = n->status_due = true;
+        conditions_add(&sc->conditions, code, problems[i].reason, problems[i].remedy);
+    log_if_cleared(sc, code);
+    if (!(condition_kind(code)->effects & EFFECT_UNPUBLISHED) && !sc->lease.exited)
+        sc->heartbeat_due = sc->status_due = true;
 }
 
-void condition_set(struct node *n, enum condition_code code, const char *text, const char *remedy)
+void condition_set(struct sidecar *sc, enum condition_code code, const char *text, const char *remedy)
 {
     struct problem problem;
 
     utf8_copy(problem.reason, sizeof problem.reason, text);
     utf8_copy(problem.remedy, sizeof problem.remedy, remedy);
-    replace(n, code, &problem, 1);
+    replace(sc, code, &problem, 1);
 }
 
-void condition_clear(struct node *n, enum condition_code code)
+void condition_clear(struct sidecar *sc, enum condition_code code)
 {
-    replace(n, code, NULL, 0);
+    replace(sc, code, NULL, 0);
 }
 
-void condition_set_if(struct node *n, bool holds, enum condition_code code, const char *text)
+void condition_set_if(struct sidecar *sc, bool holds, enum condition_code code, const char *text)
 {
     if (holds)
-        condition_set(n, code, text, NULL);
+        condition_set(sc, code, text, NULL);
     else
-        condition_clear(n, code);
+        condition_clear(sc, code);
 }
 
-void condition_set_each(struct node *n, enum condition_code code, const struct problem *problems,
+void condition_set_each(struct sidecar *sc, enum condition_code code, const struct problem *problems,
                         size_t count)
 {
     while (count > 0 && !problems[count - 1].reason[0])
         count--;
-    replace(n, code, problems, count);
+    replace(sc, code, problems, count);
 }
 
-bool condition_holds(const struct node *n, enum condition_code code)
+bool condition_holds(const struct sidecar *sc, enum condition_code code)
 {
-    return conditions_find(&n->conditions, code) != NULL;
+    return conditions_find(&sc->conditions, code) != NULL;
 }

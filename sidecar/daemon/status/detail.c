@@ -56,25 +56,25 @@ static void describe_controller(const struct config *c, struct member_setting *r
         set_text(ret, "its own hooks");
 }
 
-static void describe_scripts(const struct node *n, struct member_setting *ret)
+static void describe_scripts(const struct sidecar *sc, struct member_setting *ret)
 {
     char own[IDENTITY_TEXT_SIZE];
-    bool has_own = fsio_read(FSIO_PATH(n->config->run_dir, IDENTITY_OWN_FILE), own, sizeof own, NULL) == 0;
+    bool has_own = fsio_read(FSIO_PATH(sc->config->run_dir, IDENTITY_OWN_FILE), own, sizeof own, NULL) == 0;
 
-    member_setting_set_scripts(ret, has_own ? own : n->escapes.holder_identity);
+    member_setting_set_scripts(ret, has_own ? own : sc->escapes.holder_identity);
 }
 
 /* Lists the floating IPs without their interfaces, whose names may differ by host. */
-static void describe_addresses(const struct node *n, struct member_setting *ret)
+static void describe_addresses(const struct sidecar *sc, struct member_setting *ret)
 {
-    const struct floating_ip_list ips = config_floating_ips(&n->config->floating_ip);
+    const struct floating_ip_list ips = config_floating_ips(&sc->config->floating_ip);
     char texts[FLOATING_IPS_MAX][ADDRESS_TEXT_SIZE + 4];
     const char *items[FLOATING_IPS_MAX] = {0};
     size_t count = 0;
 
     for (size_t i = 0; i < ips.count; i++) {
         snprintf(texts[i], sizeof texts[i], "%s/%u", ADDRESS_TEXT(&ips.list[i].address), ips.list[i].bits);
-        if (floating_ips_is_decided(&n->floating_ips, &ips.list[i].address))
+        if (floating_ips_is_decided(&sc->floating_ips, &ips.list[i].address))
             items[count++] = texts[i];
     }
     member_setting_set(ret, items, count);
@@ -89,17 +89,17 @@ static void describe_sync(const struct config *c, struct member_setting *ret)
     member_setting_set(ret, items, c->sync.count);
 }
 
-static void describe_sync_state(const struct node *n, struct member_sync *ret)
+static void describe_sync_state(const struct sidecar *sc, struct member_sync *ret)
 {
-    const struct sync_status *s = &n->sync.report.status;
+    const struct sync_status *s = &sc->sync.report.status;
 
-    if (n->config->priority != 0)
+    if (sc->config->priority != 0)
         strcpy(ret->access, s->access_warning);
-    if (s->edited.count > 0 && n->config->priority != 0) {
+    if (s->edited.count > 0 && sc->config->priority != 0) {
         utf8_copy(ret->edited, sizeof ret->edited, s->edited.text);
         ret->edited_digest = s->edited_digest;
     }
-    if (n->starts.last.result == START_FAILED && n->starts.promote_ran) {
+    if (sc->starts.last.result == START_FAILED && sc->starts.promote_ran) {
         ret->suspects_since = s->suspects.since;
         strcpy(ret->suspects, s->suspects.names.text);
         strcpy(ret->suspect_paths, s->suspects.settings);
@@ -115,44 +115,44 @@ static void describe_network(const struct uplink_report *r, struct member_networ
 }
 
 /* R19: reports the new floating IPs that this member withholds. */
-static void update_withheld(struct node *n)
+static void update_withheld(struct sidecar *sc)
 {
-    const struct ip_keeper_report *r = &n->floating_ips.report;
+    const struct ip_keeper_report *r = &sc->floating_ips.report;
     char list[DETAIL_TEXT_SIZE] = "";
 
     for (const struct ip_keeper_address *a = r->addresses; a < r->addresses + r->count; a++)
         if (a->withheld)
             strbuf_append_item(list, sizeof list, ADDRESS_TEXT(&a->address));
-    condition_set_if(n, list[0], CONDITION_WITHHELD, list);
+    condition_set_if(sc, list[0], CONDITION_WITHHELD, list);
 }
 
 /* R18.28: publishes what file sync would miss or damage, one condition for each kind. */
-static void update_gaps(struct node *n)
+static void update_gaps(struct sidecar *sc)
 {
     static const enum condition_code codes[] = {[SYNC_GAP_LINK] = CONDITION_LINK,
                                                 [SYNC_GAP_PATH] = CONDITION_SEED,
                                                 [SYNC_GAP_EXCLUDE] = CONDITION_EXCLUDE,
                                                 [SYNC_GAP_DATABASE] = CONDITION_DATABASE};
-    const struct sync_status *s = &n->sync.report.status;
+    const struct sync_status *s = &sc->sync.report.status;
 
     for (enum sync_gap_kind kind = 0; kind < SYNC_GAP_KINDS; kind++) {
-        const char *text = n->config->priority != 0 || s->owner ? s->gap.text[kind] : "";
+        const char *text = sc->config->priority != 0 || s->owner ? s->gap.text[kind] : "";
 
-        if (kind == SYNC_GAP_PATH && s->unseeded_path[0] && n->lease.role == LEASE_LEADER)
+        if (kind == SYNC_GAP_PATH && s->unseeded_path[0] && sc->lease.role == LEASE_LEADER)
             text = s->unseeded_path;
-        condition_set_if(n, text[0], codes[kind], text);
+        condition_set_if(sc, text[0], codes[kind], text);
     }
 }
 
 /* These conditions only warn. They depend on the role and the configuration, too, so no event sets them. */
-static void update_warnings(struct node *n)
+static void update_warnings(struct sidecar *sc)
 {
-    update_withheld(n);
-    update_gaps(n);
-    condition_set_if(n, n->escapes.untracked && !n->config->controller_untracked, CONDITION_DECLARATION,
+    update_withheld(sc);
+    update_gaps(sc);
+    condition_set_if(sc, sc->escapes.untracked && !sc->config->controller_untracked, CONDITION_DECLARATION,
                      "controller_untracked");
-    condition_set_if(n, n->escapes.pid_file_lost, CONDITION_PID_FILE, n->config->scripts.pid_file);
-    condition_set_if(n, n->hooks.extra_hooks_missed && n->lease.role == LEASE_LEADER,
+    condition_set_if(sc, sc->escapes.pid_file_lost, CONDITION_PID_FILE, sc->config->scripts.pid_file);
+    condition_set_if(sc, sc->hooks.extra_hooks_missed && sc->lease.role == LEASE_LEADER,
                      CONDITION_CONTROLLER_RESTART, "extra_hooks");
 }
 
@@ -160,25 +160,26 @@ static void update_warnings(struct node *n)
  * In an overload each member's database node is silent now and then. So the stored conditions are kept: their
  * changes must not add writes.
  */
-static void describe_conditions(const struct node *n, const struct rows_member *stored,
+static void describe_conditions(const struct sidecar *sc, const struct rows_member *stored,
                                 struct member_detail *d)
 {
-    const struct condition *step = conditions_first(&n->conditions, EFFECT_STEP);
+    const struct condition *step = conditions_first(&sc->conditions, EFFECT_STEP);
 
     d->pending.step = step ? step->code : CONDITION_NONE;
     utf8_copy(d->pending.what, sizeof d->pending.what, step ? step->text : "");
-    d->has_conditions_column = client_can_publish_conditions(n->client);
-    if (stored && client_overload_pause_ns(n->client) != 0)
+    d->has_conditions_column = client_can_publish_conditions(sc->client);
+    if (stored && client_overload_pause_ns(sc->client) != 0)
         strcpy(d->conditions, stored->detail.conditions);
     else if (d->has_conditions_column)
-        conditions_encode(&n->conditions, d->conditions);
+        conditions_encode(&sc->conditions, d->conditions);
 }
 
-static uint64_t find_down_since_ns(const struct node *n)
+static uint64_t find_down_since_ns(const struct sidecar *sc)
 {
-    if (lease_awaits_package(&n->lease))
-        return n->packages.waits_since_ns;
-    return n->lease.role == LEASE_LEADER && n->tracking.down ? n->tracking.since_ns : n->starts.down_since_ns;
+    if (lease_awaits_package(&sc->lease))
+        return sc->packages.waits_since_ns;
+    return sc->lease.role == LEASE_LEADER && sc->tracking.down ? sc->tracking.since_ns
+                                                               : sc->starts.down_since_ns;
 }
 
 void detail_list_extra_hooks(const char *path, struct member_setting *ret)
@@ -232,36 +233,37 @@ static uint64_t digest_of(const struct member_detail *d, uint64_t down_since_ns)
     return add_text(add_text(hash, d->start.cause), d->start.log);
 }
 
-void detail_publish(struct node *n)
+void detail_publish(struct sidecar *sc)
 {
-    const struct config *c = n->config;
-    const struct rows_member *stored = client_member_info(n->client, c->member);
-    uint64_t now_ns = clocks_boot_ns(), down_since_ns = find_down_since_ns(n);
+    const struct config *c = sc->config;
+    const struct rows_member *stored = client_member_info(sc->client, c->member);
+    uint64_t now_ns = clocks_boot_ns(), down_since_ns = find_down_since_ns(sc);
     struct member_detail d = {.failover_ms = lease_timing_failover_ns(&c->timing) / LEASE_NS_PER_MS,
-                              .settings[SETTING_EXTRA_HOOKS] = n->fitness.extra_hooks,
-                              .start = n->starts.last,
+                              .settings[SETTING_EXTRA_HOOKS] = sc->fitness.extra_hooks,
+                              .start = sc->starts.last,
                               .down_ms = down_since_ns ? 1 + (now_ns - down_since_ns) / LEASE_NS_PER_MS : 0};
 
-    if (n->lease.name.state != LEASE_NAME_OURS) /* R10: the row may belong to another sidecar with our name */
+    if (sc->lease.name.state !=
+        LEASE_NAME_OURS) /* R10: the row may belong to another sidecar with our name */
         return;
     if (config_driver(c)->wraps_scripts)
-        describe_scripts(n, &d.settings[SETTING_CONTROLLER]);
+        describe_scripts(sc, &d.settings[SETTING_CONTROLLER]);
     else
         describe_controller(c, &d.settings[SETTING_CONTROLLER]);
-    describe_addresses(n, &d.settings[SETTING_ADDRESSES]);
+    describe_addresses(sc, &d.settings[SETTING_ADDRESSES]);
     describe_sync(c, &d.settings[SETTING_SYNC]);
-    describe_sync_state(n, &d.files);
-    describe_network(&n->floating_ips.report.network, &d.network);
-    update_warnings(n);
-    describe_conditions(n, stored, &d);
-    strcpy(d.old_program, packages_old_program(n));
+    describe_sync_state(sc, &d.files);
+    describe_network(&sc->floating_ips.report.network, &d.network);
+    update_warnings(sc);
+    describe_conditions(sc, stored, &d);
+    strcpy(d.old_program, packages_old_program(sc));
     d.digest = digest_of(&d, down_since_ns);
     bool is_stored =
         stored && stored->detail.digest == d.digest && strcmp(stored->detail.conditions, d.conditions) == 0;
-    bool is_under_way = now_ns - n->detail.sent_ns < 2 * lease_timing_heartbeat_ns(&c->timing);
+    bool is_under_way = now_ns - sc->detail.sent_ns < 2 * lease_timing_heartbeat_ns(&c->timing);
 
-    if (d.digest == n->detail.sent_digest && (is_stored || is_under_way))
+    if (d.digest == sc->detail.sent_digest && (is_stored || is_under_way))
         return;
-    if (client_send_detail(n->client, &d) == 0)
-        n->detail = (struct detail){.sent_digest = d.digest, .sent_ns = now_ns};
+    if (client_send_detail(sc->client, &d) == 0)
+        sc->detail = (struct detail){.sent_digest = d.digest, .sent_ns = now_ns};
 }

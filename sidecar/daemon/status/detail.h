@@ -3,7 +3,7 @@
 #include "config/config.h"
 #include "database/sql/member_detail.h"
 
-struct node;
+struct sidecar;
 
 struct detail {
     uint64_t sent_digest, sent_ns;
@@ -13,7 +13,7 @@ struct detail {
  * Writes our row if it has changed, or if the last read of the members showed other values. At rest it sends
  * nothing.
  */
-void detail_publish(struct node *node);
+void detail_publish(struct sidecar *sidecar);
 
 /* The names of the hooks in @path, which may be empty. It can block, so a poller calls it. */
 void detail_list_extra_hooks(const char *path, struct member_setting *ret);

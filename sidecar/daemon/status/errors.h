@@ -5,7 +5,7 @@
 
 #include "database/client/client.h"
 
-struct node;
+struct sidecar;
 
 #define ERRORS_RECENT_MAX 16
 #define ERRORS_TEXT_SIZE  256
@@ -20,9 +20,9 @@ struct errors {
     } recent[ERRORS_RECENT_MAX];
 };
 
-void errors_set_last(struct node *node, const char *format, ...) __attribute__((format(printf, 2, 3)));
-bool errors_throttle(struct node *node, const char *text); /* true: a repeat; false: log it now */
-void errors_report_if_failed(struct node *node, const struct client_answer *answer);
-void errors_report_timeout(struct node *node,
+void errors_set_last(struct sidecar *sidecar, const char *format, ...) __attribute__((format(printf, 2, 3)));
+bool errors_throttle(struct sidecar *sidecar, const char *text); /* true: a repeat; false: log it now */
+void errors_report_if_failed(struct sidecar *sidecar, const struct client_answer *answer);
+void errors_report_timeout(struct sidecar *sidecar,
                            /* Reports that @endpoint did not answer in time. Does nothing for NULL. */
                            const char *endpoint);

@@ -9,7 +9,7 @@
 #include "database/sql/rows.h"
 #include "optional/web/monitor/poller.h"
 
-struct node;
+struct sidecar;
 
 struct fitness {
     bool started;
@@ -25,10 +25,11 @@ struct fitness {
     struct own_address address;
 };
 
-void fitness_start(struct node *node); /* if a configured precheck cannot start, this member never leads */
+void fitness_start(
+    struct sidecar *sidecar); /* if a configured precheck cannot start, this member never leads */
 void fitness_end(struct fitness *fitness);
 
-void fitness_report_if_changed(struct node *node);
-void fitness_update_endpoint(struct node *node);  /* after a database answer or a tick */
-void fitness_update_watchdog(struct node *node);  /* after a report of the guardian */
-void fitness_mark_save_failed(struct node *node); /* the state file could not be written */
+void fitness_report_if_changed(struct sidecar *sidecar);
+void fitness_update_endpoint(struct sidecar *sidecar);  /* after a database answer or a tick */
+void fitness_update_watchdog(struct sidecar *sidecar);  /* after a report of the guardian */
+void fitness_mark_save_failed(struct sidecar *sidecar); /* the state file could not be written */

@@ -9,47 +9,47 @@
 #define OPEN_ALARMS_INTERVAL_NS (5 * LEASE_NS_PER_S)
 #define ALARMS_VALID_NS         (3 * ALARMS_INTERVAL_NS)
 
-static struct crash_loop_window configured_window(const struct node *n)
+static struct crash_loop_window configured_window(const struct sidecar *sc)
 {
-    return crash_loop_window(&n->config->timing, n->config->restart_window_ns);
+    return crash_loop_window(&sc->config->timing, sc->config->restart_window_ns);
 }
 
 /*
  * Every restart raises the epoch, so a new crash shows there first. A known crash loop is read again, to
  * notice its end.
  */
-static void query_crashes_if_due(struct node *n)
+static void query_crashes_if_due(struct sidecar *sc)
 {
-    struct known_facts *k = &n->facts;
-    bool at_rest = report_has(&n->status.view.report, REPORT_LEADER) &&
-                   !report_has(&n->status.view.report, REPORT_CRASH_LOOP);
+    struct known_facts *k = &sc->facts;
+    bool at_rest = report_has(&sc->status.view.report, REPORT_LEADER) &&
+                   !report_has(&sc->status.view.report, REPORT_CRASH_LOOP);
 
     if (++k->ticks % CRASHES_QUERY_TICKS != 0 ||
-        (k->known_epoch == n->lease.epoch_seen && (k->summary.crash_loop.crashes == 0 || at_rest)))
+        (k->known_epoch == sc->lease.epoch_seen && (k->summary.crash_loop.crashes == 0 || at_rest)))
         return;
-    if (client_read_crash_loop(n->client, configured_window(n)) == 0)
-        k->queried_epoch = n->lease.epoch_seen;
+    if (client_read_crash_loop(sc->client, configured_window(sc)) == 0)
+        k->queried_epoch = sc->lease.epoch_seen;
 }
 
-void lease_facts_query_if_due(struct node *n)
+void lease_facts_query_if_due(struct sidecar *sc)
 {
-    struct known_facts *k = &n->facts;
+    struct known_facts *k = &sc->facts;
     uint64_t now_ns = clocks_boot_ns();
     uint64_t interval_ns = k->summary.alarms.total > 0 ? OPEN_ALARMS_INTERVAL_NS : ALARMS_INTERVAL_NS;
 
-    if (n->exiting || k->members_read_ns == 0 || client_overload_pause_ns(n->client) != 0)
+    if (sc->exiting || k->members_read_ns == 0 || client_overload_pause_ns(sc->client) != 0)
         return;
-    query_crashes_if_due(n);
+    query_crashes_if_due(sc);
     if ((k->alarms_asked_ns == 0 || now_ns - k->alarms_asked_ns >= interval_ns) &&
-        client_read_alarms(n->client) == 0)
+        client_read_alarms(sc->client) == 0)
         k->alarms_asked_ns = now_ns;
 }
 
 /* After a failed read, the last answer stays. */
-void lease_facts_record_answer(struct node *n, const struct client_answer *a)
+void lease_facts_record_answer(struct sidecar *sc, const struct client_answer *a)
 {
     const struct table *table = a->outcome == LEASE_RESULT_OK && a->table ? *a->table : NULL;
-    struct known_facts *k = &n->facts;
+    struct known_facts *k = &sc->facts;
 
     if (table && a->kind == CLIENT_MEMBERS) {
         rows_hold_decode(table, ROWS_COLUMN_HOLD, &k->summary.hold);
@@ -58,7 +58,7 @@ void lease_facts_record_answer(struct node *n, const struct client_answer *a)
         open_alarms_decode(table, &k->summary.alarms);
         k->alarms_read_ns = clocks_boot_ns();
     } else if (table && a->kind == CLIENT_CRASH_LOOP) {
-        crash_loop_decode(table, configured_window(n), &k->summary.crash_loop);
+        crash_loop_decode(table, configured_window(sc), &k->summary.crash_loop);
         /* The event of the last crash may come later than the epoch, so a series of crashes is read twice. */
         if (k->summary.crash_loop.crashes == 0 || k->answered_epoch == k->queried_epoch)
             k->known_epoch = k->queried_epoch;
@@ -80,14 +80,14 @@ static bool is_older_than(uint64_t read_ns, uint64_t limit_ns)
     return read_ns == 0 || clocks_boot_ns() - read_ns > limit_ns;
 }
 
-void lease_facts_make_report(struct node *n)
+void lease_facts_make_report(struct sidecar *sc)
 {
     static struct rows_member members[LEASE_MEMBERS_MAX + 1]; /* only the pages in use cost memory */
     static struct sync_summary files;
-    struct known_facts *k = &n->facts;
-    struct view *v = &n->status.view;
+    struct known_facts *k = &sc->facts;
+    struct view *v = &sc->status.view;
     const struct view_now now = {.clocks = v->at, .wall_s = v->details.written_s};
-    struct lease_facts facts = {.lease = n->config->name,
+    struct lease_facts facts = {.lease = sc->config->name,
                                 .failover_ms = lease_timing_failover_ns(&v->timing) / LEASE_NS_PER_MS,
                                 .members = members,
                                 .summary = &k->summary,
@@ -96,20 +96,20 @@ void lease_facts_make_report(struct node *n)
                                                (!v->row_known || view_database_is_silent(v, &now)),
                                 .members_unknown = is_older_than(k->members_read_ns, 2 * v->timing.ttl_ns),
                                 .alarms_unknown = is_older_than(k->alarms_read_ns, ALARMS_VALID_NS),
-                                .local = {.member = n->config->member,
+                                .local = {.member = sc->config->member,
                                           .runs = true,
                                           .leads = v->role == LEASE_LEADER,
                                           .reason = v->details.why_not[0] ? v->details.why_not : NULL,
                                           .remedy = v->details.remedy[0] ? v->details.remedy : NULL}};
-    const struct rows_member *read = client_members(n->client, &facts.member_count);
+    const struct rows_member *read = client_members(sc->client, &facts.member_count);
 
     memcpy(members, read, facts.member_count * sizeof *read);
     facts.context = view_update_members(v, &now, members, &facts.member_count);
     if (facts.context.freshness.stale_ms == 0 && /* this sidecar has only just started */
         member_status_leader_unknown(&facts.context, members, facts.member_count))
         facts.members_unknown = true;
-    k->summary.unrenewed_ms = sightings_lease_age_ms(client_sightings(n->client), 0);
-    if (n->lease.holding)
+    k->summary.unrenewed_ms = sightings_lease_age_ms(client_sightings(sc->client), 0);
+    if (sc->lease.holding)
         update_own_hold(v, &k->summary.hold);
     v->details.crash_loop = k->summary.crash_loop;
     v->details.alarms = k->summary.alarms;

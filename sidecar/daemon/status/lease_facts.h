@@ -5,7 +5,7 @@
  */
 #include "database/client/client.h"
 
-struct node;
+struct sidecar;
 
 struct known_facts {
     struct lease_summary summary;
@@ -21,8 +21,8 @@ static inline void lease_facts_expect_alarm(struct known_facts *facts)
     facts->alarms_asked_ns = 0;
 }
 
-void lease_facts_query_if_due(struct node *node); /* once a second */
-void lease_facts_record_answer(struct node *node, const struct client_answer *answer);
+void lease_facts_query_if_due(struct sidecar *sidecar); /* once a second */
+void lease_facts_record_answer(struct sidecar *sidecar, const struct client_answer *answer);
 
 /* Fills the report of the view, from the rest of the view. */
-void lease_facts_make_report(struct node *node);
+void lease_facts_make_report(struct sidecar *sidecar);

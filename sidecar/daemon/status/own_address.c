@@ -16,67 +16,67 @@ void own_address_reset(struct own_address *own, struct config *config)
     strcpy(own->found, config->address);
 }
 
-void own_address_look(struct node *n)
+void own_address_look(struct sidecar *sc)
 {
-    struct own_address *own = &n->fitness.address;
-    const struct config *c = n->config;
+    struct own_address *own = &sc->fitness.address;
+    const struct config *c = sc->config;
     char network[CONFIG_TEXT_MAX], address[CONFIG_TEXT_MAX];
 
     if (clocks_boot_ns() < own->due_ns)
         return;
-    pthread_mutex_lock(&n->config_lock);
+    pthread_mutex_lock(&sc->config_lock);
     const struct floating_ip_list floating = config_floating_ips(&c->floating_ip);
 
     strcpy(network, c->address_network);
     strcpy(address, c->address);
-    pthread_mutex_unlock(&n->config_lock);
+    pthread_mutex_unlock(&sc->config_lock);
     config_find_address(network, &floating, c->run_dir, address);
     own->due_ns = network[0] && !address[0] ? 0 : clocks_boot_ns() + LOOK_EVERY_NS;
-    pthread_mutex_lock(&n->config_lock);
+    pthread_mutex_lock(&sc->config_lock);
     if (network[0] && strcmp(network, c->address_network) == 0) /* a reload may have come between */
         strcpy(own->found, address);
-    pthread_mutex_unlock(&n->config_lock);
+    pthread_mutex_unlock(&sc->config_lock);
 }
 
 /* A host that never had an address in that network may be at another site. It gets no condition. */
-static void report_change(struct node *n)
+static void report_change(struct sidecar *sc)
 {
-    const struct config *c = n->config;
+    const struct config *c = sc->config;
 
-    n->heartbeat_due = n->status_due = true;
+    sc->heartbeat_due = sc->status_due = true;
     if (c->address[0])
         log_info("address", "This host has a new address", NULL, "lease=%s network=%s address=%s", c->name,
                  c->address_network, c->address);
     else
-        condition_set(n, CONDITION_ADDRESS_GONE, c->address_network,
+        condition_set(sc, CONDITION_ADDRESS_GONE, c->address_network,
                       "repair that host's network, or correct the option address and reload");
 }
 
-void own_address_update(struct node *n)
+void own_address_update(struct sidecar *sc)
 {
-    struct own_address *own = &n->fitness.address;
-    const struct config *c = n->config;
+    struct own_address *own = &sc->fitness.address;
+    const struct config *c = sc->config;
 
-    pthread_mutex_lock(&n->config_lock);
+    pthread_mutex_lock(&sc->config_lock);
     bool changed = strcmp(c->address, own->found) != 0;
 
     strcpy(own->active, own->found);
-    pthread_mutex_unlock(&n->config_lock);
+    pthread_mutex_unlock(&sc->config_lock);
     if (changed)
-        report_change(n);
+        report_change(sc);
     if (c->address[0] || !c->address_network[0])
-        condition_clear(n, CONDITION_ADDRESS_GONE);
-    if (own->hooks_got_it && n->lease.role == LEASE_LEADER && c->address_network[0] && c->address[0] &&
+        condition_clear(sc, CONDITION_ADDRESS_GONE);
+    if (own->hooks_got_it && sc->lease.role == LEASE_LEADER && c->address_network[0] && c->address[0] &&
         strcmp(own->promoted, c->address) != 0)
-        condition_set(n, CONDITION_ADDRESS_STALE, c->address, advise("to run them again: {restart}"));
+        condition_set(sc, CONDITION_ADDRESS_STALE, c->address, advise("to run them again: {restart}"));
     else
-        condition_clear(n, CONDITION_ADDRESS_STALE);
+        condition_clear(sc, CONDITION_ADDRESS_STALE);
 }
 
-const char *own_address_for_promote(struct node *n)
+const char *own_address_for_promote(struct sidecar *sc)
 {
-    struct own_address *own = &n->fitness.address;
+    struct own_address *own = &sc->fitness.address;
 
-    own->hooks_got_it = n->config->extra_hooks[0] || !n->config->is_shipped[SCRIPT_PROMOTE];
-    return strcpy(own->promoted, n->config->address);
+    own->hooks_got_it = sc->config->extra_hooks[0] || !sc->config->is_shipped[SCRIPT_PROMOTE];
+    return strcpy(own->promoted, sc->config->address);
 }

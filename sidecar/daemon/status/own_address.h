@@ -2,7 +2,7 @@
 /* Follows this host's address, if the option `address` is a network (R10.3). */
 #include "config/config.h"
 
-struct node;
+struct sidecar;
 
 struct own_address {
     char *active;                   /* the option in the active configuration */
@@ -16,10 +16,10 @@ struct own_address {
 void own_address_reset(struct own_address *own, struct config *config);
 
 /* In the thread of the start check, so that it needs no thread or timer of its own. */
-void own_address_look(struct node *node);
+void own_address_look(struct sidecar *sidecar);
 
 /* In the loop's thread, after that. */
-void own_address_update(struct node *node);
+void own_address_update(struct sidecar *sidecar);
 
 /* The address for a promote hook that starts now. */
-const char *own_address_for_promote(struct node *node);
+const char *own_address_for_promote(struct sidecar *sidecar);

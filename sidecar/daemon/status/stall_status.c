@@ -15,10 +15,10 @@ bool stall_status_is_stall_error(unsigned error)
 }
 
 /* A read may show a heartbeat long after it was written, and wall clocks may differ: take the older time. */
-static uint64_t holder_last_heartbeat_ns(const struct node *n)
+static uint64_t holder_last_heartbeat_ns(const struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
-    const struct rows_member *info = client_member_info(n->client, l->row.holder);
+    const struct lease *l = &sc->lease;
+    const struct rows_member *info = client_member_info(sc->client, l->row.holder);
 
     if (!info || !rows_member_has_role(info, "leader") || info->seen_ms >= l->now.slow_ns / LEASE_NS_PER_MS)
         return 0;
@@ -30,26 +30,26 @@ static uint64_t holder_last_heartbeat_ns(const struct node *n)
     return 0;
 }
 
-void stall_status_track_writes(struct node *n, const struct client_answer *a)
+void stall_status_track_writes(struct sidecar *sc, const struct client_answer *a)
 {
-    struct stall_status *s = &n->stall_status;
+    struct stall_status *s = &sc->stall_status;
     bool is_write = a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT;
 
     if (s->written_fast_ns == 0 || (is_write && !stall_status_is_stall_error(a->error))) {
-        clocks_sample(&n->clocks);
-        s->written_fast_ns = n->clocks.fast_ns;
+        clocks_sample(&sc->clocks);
+        s->written_fast_ns = sc->clocks.fast_ns;
     }
 }
 
-void stall_status_track_holder(struct node *n)
+void stall_status_track_holder(struct sidecar *sc)
 {
-    n->stall_status.holder_heartbeat_slow_ns = holder_last_heartbeat_ns(n);
+    sc->stall_status.holder_heartbeat_slow_ns = holder_last_heartbeat_ns(sc);
 }
 
-uint64_t stall_status_holder_seen_ns(const struct node *n)
+uint64_t stall_status_holder_seen_ns(const struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
-    uint64_t beat_ns = n->stall_status.holder_heartbeat_slow_ns;
+    const struct lease *l = &sc->lease;
+    uint64_t beat_ns = sc->stall_status.holder_heartbeat_slow_ns;
     uint64_t seen_ns =
         l->pulse.seen_slow_ns > l->watch.since_slow_ns ? l->pulse.seen_slow_ns : l->watch.since_slow_ns;
 
@@ -66,18 +66,18 @@ static bool holder_leads_in_stall(const struct lease *l)
                       : l->row.state == LEASE_ROW_HELD;
 }
 
-struct freshness stall_status_freshness(const struct node *n)
+struct freshness stall_status_freshness(const struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
+    const struct lease *l = &sc->lease;
     const struct lease_timing *t = &l->config.timing;
-    uint64_t overdue_ns = 2 * lease_timing_heartbeat_ns(t), written_ns = n->stall_status.written_fast_ns;
+    uint64_t overdue_ns = 2 * lease_timing_heartbeat_ns(t), written_ns = sc->stall_status.written_fast_ns;
 
     if (holder_leads_in_stall(l))
         return (struct freshness){.stale_ms = lease_stall_ns(l) / LEASE_NS_PER_MS,
                                   .evidence = EVIDENCE_PULSE};
 
     /* Reads answer, but neither our writes nor the holder's arrive. */
-    uint64_t unseen_ns = l->now.slow_ns - stall_status_holder_seen_ns(n);
+    uint64_t unseen_ns = l->now.slow_ns - stall_status_holder_seen_ns(sc);
     bool reads_work = l->watch.row_known && l->now.fast_ns - l->watch.read_fast_ns < t->ttl_ns;
 
     if (!l->holding && reads_work && written_ns != 0 && l->watch.read_fast_ns > written_ns + overdue_ns &&
@@ -87,10 +87,10 @@ struct freshness stall_status_freshness(const struct node *n)
 }
 
 /* On the holder, the core's notes log the start and the end of a stall. */
-static void log_stall(struct node *n)
+static void log_stall(struct sidecar *sc)
 {
-    struct stall_status *s = &n->stall_status;
-    const struct lease *l = &n->lease;
+    struct stall_status *s = &sc->stall_status;
+    const struct lease *l = &sc->lease;
     bool first = s->logged_fast_ns == 0;
 
     if (!first && l->now.fast_ns - s->logged_fast_ns < STALL_LOG_REPEAT_NS)
@@ -98,26 +98,26 @@ static void log_stall(struct node *n)
     s->logged_fast_ns = l->now.fast_ns;
     if (!first || !l->holding)
         log_warning("write-stall", "Writes are stalled; the leader keeps leading", NULL,
-                    "lease=%s leader=%s stalled_s=%" PRIu64, n->config->name, l->row.holder,
+                    "lease=%s leader=%s stalled_s=%" PRIu64, sc->config->name, l->row.holder,
                     lease_stall_ns(l) / LEASE_NS_PER_S);
 }
 
-void stall_status_update(struct node *n)
+void stall_status_update(struct sidecar *sc)
 {
-    struct stall_status *s = &n->stall_status;
-    const struct lease *l = &n->lease;
+    struct stall_status *s = &sc->stall_status;
+    const struct lease *l = &sc->lease;
     bool pulsing = holder_leads_in_stall(l);
     bool renewed = l->holding ? l->stall.since_fast_ns == 0 : l->pulse.seen_slow_ns == 0;
 
     if (l->stall.since_fast_ns != 0)
         s->began_fast_ns = l->stall.since_fast_ns;
     if (pulsing) {
-        log_stall(n);
+        log_stall(sc);
     } else if (renewed) {
         s->logged_fast_ns = 0;
     }
     if (pulsing != s->holder_pulsing && !l->exited) {
         s->holder_pulsing = pulsing;
-        n->status_due = true;
+        sc->status_due = true;
     }
 }

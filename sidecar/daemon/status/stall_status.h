@@ -3,7 +3,7 @@
 #include "database/facts/freshness.h"
 
 struct client_answer;
-struct node;
+struct sidecar;
 
 #define STALL_LOG_REPEAT_NS (600 * LEASE_NS_PER_S)
 
@@ -15,14 +15,15 @@ struct stall_status {
     bool holder_pulsing;               /* as the status file has it */
 };
 
-void stall_status_track_writes(struct node *node, const struct client_answer *answer); /* after the step */
-void stall_status_track_holder(struct node *node);
-void stall_status_update(struct node *node);
+void stall_status_track_writes(struct sidecar *sidecar,
+                               const struct client_answer *answer); /* after the step */
+void stall_status_track_holder(struct sidecar *sidecar);
+void stall_status_update(struct sidecar *sidecar);
 
-struct freshness stall_status_freshness(const struct node *node);
+struct freshness stall_status_freshness(const struct sidecar *sidecar);
 
 /* The holder's last sign of life, on the slow clock: a renewal, a pulse or a heartbeat. */
-uint64_t stall_status_holder_seen_ns(const struct node *node);
+uint64_t stall_status_holder_seen_ns(const struct sidecar *sidecar);
 
 /* Does a write stall cause this database error? */
 bool stall_status_is_stall_error(unsigned error);

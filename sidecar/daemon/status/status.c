@@ -25,9 +25,9 @@ _Static_assert(CONFIG_TEXT_MAX <= VIEW_TEXT_MAX && CONFIG_UNITS_SIZE <= VIEW_UNI
 
 /* ---------------------------------------------------------------- collecting */
 
-static void collect_leadership(const struct node *n, struct view *v)
+static void collect_leadership(const struct sidecar *sc, struct view *v)
 {
-    const struct lease *l = &n->lease;
+    const struct lease *l = &sc->lease;
     uint64_t demote_lead_ns = lease_timing_demote_lead_ns(&l->config.timing);
 
     v->role = l->role;
@@ -42,15 +42,15 @@ static void collect_leadership(const struct node *n, struct view *v)
     v->regression = l->regression;
     v->stop_unconfirmed = l->stop.phase == LEASE_STOP_FENCE;
     v->drifted = l->election.drifted;
-    v->health = monitors_health(n);
+    v->health = monitors_health(sc);
 }
 
-static void collect_stall(const struct node *n, struct view *v)
+static void collect_stall(const struct sidecar *sc, struct view *v)
 {
-    const struct lease *l = &n->lease;
+    const struct lease *l = &sc->lease;
     uint64_t valid_ns = lease_timing_valid_ns(l->config.timing.ttl_ns);
 
-    v->write_stall = stall_status_freshness(n);
+    v->write_stall = stall_status_freshness(sc);
     v->pulse_unreadable = !l->holding && l->watch.row_known && l->row.marked && l->row.pulse == 0;
     v->stall_timeout_ns = l->config.settings.stall_timeout_ns;
     v->stall_cover = lease_stall_cover(l);
@@ -58,33 +58,33 @@ static void collect_stall(const struct node *n, struct view *v)
         v->db_answered_fast_ns = l->stall.deadline_ns - valid_ns;
 }
 
-static void collect_holder(const struct node *n, struct view *v)
+static void collect_holder(const struct sidecar *sc, struct view *v)
 {
-    const struct lease *l = &n->lease;
-    const struct rows_member *holder = client_member_info(n->client, l->row.holder);
+    const struct lease *l = &sc->lease;
+    const struct rows_member *holder = client_member_info(sc->client, l->row.holder);
     bool pulsing = v->write_stall.evidence == EVIDENCE_PULSE;
 
     v->row = l->row;
     v->row_known = l->watch.row_known;
-    v->holder_seen_slow_ns = stall_status_holder_seen_ns(n);
+    v->holder_seen_slow_ns = stall_status_holder_seen_ns(sc);
     v->row_ttl_ns = l->watch.ttl_ns;
     v->holder_leads = holder && (rows_member_has_role(holder, "leader") || pulsing) &&
-                      strcmp(l->row.holder, n->config->member) != 0;
+                      strcmp(l->row.holder, sc->config->member) != 0;
     snprintf(v->leader_address, sizeof v->leader_address, "%s",
-             v->leads ? n->config->address
+             v->leads ? sc->config->address
              : holder ? holder->address
                       : "");
-    v->leader_port = v->leads ? (uint16_t)n->config->controller_port : holder ? holder->port : 0;
+    v->leader_port = v->leads ? (uint16_t)sc->config->controller_port : holder ? holder->port : 0;
 }
 
-static void collect_constants(struct node *n)
+static void collect_constants(struct sidecar *sc)
 {
-    const struct config *c = n->config;
-    struct view_constants *s = &n->status.view.constants;
+    const struct config *c = sc->config;
+    struct view_constants *s = &sc->status.view.constants;
 
     s->pid = getpid();
     s->tls = c->http_tls_cert[0] != '\0';
-    s->has_cgroups = n->cgroups.base[0] != '\0';
+    s->has_cgroups = sc->cgroups.base[0] != '\0';
     s->has_health_url = c->health_url[0] != '\0';
     strcpy(s->lease, c->name);
     strcpy(s->member, c->member);
@@ -94,65 +94,65 @@ static void collect_constants(struct node *n)
     strcpy(s->units, c->controller_unit);
 }
 
-static void collect_details(struct node *n, struct view_details *d)
+static void collect_details(struct sidecar *sc, struct view_details *d)
 {
-    const struct lease *l = &n->lease;
-    const struct why_not why = why_not_explain(n);
+    const struct lease *l = &sc->lease;
+    const struct why_not why = why_not_explain(sc);
 
-    collect_constants(n);
+    collect_constants(sc);
     d->written_s = (int64_t)time(NULL);
     d->starting = lease_controller_starting(l);
     d->name_confirmed = l->name.state == LEASE_NAME_OURS;
     d->reason = why.code;
-    d->last_start = n->starts.last;
+    d->last_start = sc->starts.last;
     d->rank = lease_rank(l);
     d->takeover_ns = lease_takeover_ns(l);
-    d->guardian_pid = n->guardian.process.pid;
+    d->guardian_pid = sc->guardian.process.pid;
     utf8_copy(d->why_not, sizeof d->why_not, why.reason);
     utf8_copy(d->remedy, sizeof d->remedy, why.remedy);
-    conditions_encode(&n->conditions, d->conditions);
-    utf8_copy(d->health_text, sizeof d->health_text, n->monitors.last_health.text);
-    utf8_copy(d->drift, sizeof d->drift, n->monitors.drift_list);
-    utf8_copy(d->last_error, sizeof d->last_error, n->errors.last);
-    d->last_error_at_s = n->errors.last_at_s;
+    conditions_encode(&sc->conditions, d->conditions);
+    utf8_copy(d->health_text, sizeof d->health_text, sc->monitors.last_health.text);
+    utf8_copy(d->drift, sizeof d->drift, sc->monitors.drift_list);
+    utf8_copy(d->last_error, sizeof d->last_error, sc->errors.last);
+    d->last_error_at_s = sc->errors.last_at_s;
     d->adoption.state = l->adoption.state;
     utf8_copy(d->adoption.refusal, sizeof d->adoption.refusal, lease_adoption_refusal(l));
-    d->adoption.stopped = n->stops.any_confirmed;
-    utf8_copy(d->forced_stop, sizeof d->forced_stop, n->stops.last_force);
+    d->adoption.stopped = sc->stops.any_confirmed;
+    utf8_copy(d->forced_stop, sizeof d->forced_stop, sc->stops.last_force);
     d->adoption.watch_left_ns = lease_adoption_watch_left_ns(l);
-    guardian_watchdog_status(n, &d->watchdog);
-    d->reload = *reload_status(n->reload);
-    d->failback = failback_status(n);
-    floating_ips_status(&n->floating_ips, &d->floating_ips);
-    d->sync = n->sync.report.status;
-    d->unstored = n->sync.report.unstored;
-    d->sync_usage = n->sync.report.usage;
-    d->missed_flush = n->sync.missed_flush;
-    client_get_status(n->client, &d->database);
-    d->loop_stall_max_ns = loop_longest_stall_ns(n->loop);
-    d->loop_stall_own_max_ns = loop_longest_own_stall_ns(n->loop);
-    d->lateness = *loop_lateness(n->loop);
-    d->receiver_count = notifications_status(&n->notifications, d->receivers);
+    guardian_watchdog_status(sc, &d->watchdog);
+    d->reload = *reload_status(sc->reload);
+    d->failback = failback_status(sc);
+    floating_ips_status(&sc->floating_ips, &d->floating_ips);
+    d->sync = sc->sync.report.status;
+    d->unstored = sc->sync.report.unstored;
+    d->sync_usage = sc->sync.report.usage;
+    d->missed_flush = sc->sync.missed_flush;
+    client_get_status(sc->client, &d->database);
+    d->loop_stall_max_ns = loop_longest_stall_ns(sc->loop);
+    d->loop_stall_own_max_ns = loop_longest_own_stall_ns(sc->loop);
+    d->lateness = *loop_lateness(sc->loop);
+    d->receiver_count = notifications_status(&sc->notifications, d->receivers);
 }
 
 /* Posts the whole view if there is an HTTP process. */
-static void collect_and_post(struct node *n, bool with_details)
+static void collect_and_post(struct sidecar *sc, bool with_details)
 {
-    struct view *v = &n->status.view;
+    struct view *v = &sc->status.view;
 
-    v->at = n->clocks;
-    v->timing = n->lease.config.timing;
-    v->db_answered_fast_ns = n->status.db_answered_fast_ns;
-    collect_leadership(n, v);
-    collect_stall(n, v);
-    collect_holder(n, v);
-    v->counters = n->counters;
+    v->at = sc->clocks;
+    v->timing = sc->lease.config.timing;
+    v->db_answered_fast_ns = sc->status.db_answered_fast_ns;
+    collect_leadership(sc, v);
+    collect_stall(sc, v);
+    collect_holder(sc, v);
+    v->counters = sc->counters;
     if (with_details) {
-        collect_details(n, &v->details);
-        lease_facts_make_report(n);
+        collect_details(sc, &v->details);
+        lease_facts_make_report(sc);
     }
-    if (n->http_child.double_buffer)
-        double_buffer_write(n->http_child.double_buffer, BUFFER_VIEW, v, view_size(v));
+    if (sc->http_child.double_buffer)
+        double_buffer_write(sc->http_child.double_buffer, BUFFER_VIEW, v, view_size(v));
 }
 
 /* ---------------------------------------------------------------- for status --is-leader */
@@ -161,98 +161,98 @@ static void collect_and_post(struct node *n, bool with_details)
  * R34: writes the end of our leadership for `status --is-leader`. The guardian's page is read after the file
  * is made, so a guardian that fences later replaces this very file.
  */
-static void update_leader_file(struct node *n)
+static void update_leader_file(struct sidecar *sc)
 {
-    struct status *s = &n->status;
-    const struct leader_times times = {n->clocks, s->view.leads ? s->view.lead_until_fast_ns : 0};
+    struct status *s = &sc->status;
+    const struct leader_times times = {sc->clocks, s->view.leads ? s->view.lead_until_fast_ns : 0};
 
     if (times.until_fast_ns == s->leader_until_ns)
         return;
-    const char *path = FSIO_PATH(n->config->run_dir, CONTROLLER_LEADER_FILE);
+    const char *path = FSIO_PATH(sc->config->run_dir, CONTROLLER_LEADER_FILE);
 
     if (s->leader_until_ns == 0)
         s->leader_fd = leader_file_create(path);
-    bool leads = times.until_fast_ns != 0 && !page_is_fencing(n->guardian.page);
+    bool leads = times.until_fast_ns != 0 && !page_is_fencing(sc->guardian.page);
     int r = leads && s->leader_fd >= 0 ? leader_file_write(s->leader_fd, &times) : s->leader_fd;
 
     s->leader_until_ns = leads && r >= 0 ? times.until_fast_ns : 0;
     if (s->leader_until_ns == 0)
         closep(&s->leader_fd);
-    if (r < 0 && !errors_throttle(n, CONTROLLER_LEADER_FILE))
+    if (r < 0 && !errors_throttle(sc, CONTROLLER_LEADER_FILE))
         log_warning("status",
                     "Cannot write a file in run_dir. This member leads, but status --is-leader says no",
                     "Check the space and the permissions of run_dir", "lease=%s path=%s error=\"%s\"",
-                    n->config->name, path, strerror(-r));
+                    sc->config->name, path, strerror(-r));
 }
 
 /* ---------------------------------------------------------------- for the HTTP process */
 
-void status_post(struct node *n)
+void status_post(struct sidecar *sc)
 {
-    collect_leadership(n, &n->status.view);
-    update_leader_file(n);
-    if (n->http_child.double_buffer)
-        collect_and_post(n, false);
+    collect_leadership(sc, &sc->status.view);
+    update_leader_file(sc);
+    if (sc->http_child.double_buffer)
+        collect_and_post(sc, false);
 }
 
-void status_post_with_details(struct node *n)
+void status_post_with_details(struct sidecar *sc)
 {
-    if (!n->http_child.double_buffer)
+    if (!sc->http_child.double_buffer)
         return;
-    clocks_sample(&n->clocks);
-    collect_and_post(n, true);
+    clocks_sample(&sc->clocks);
+    collect_and_post(sc, true);
 }
 
-bool status_record_answer(struct node *n, const struct client_answer *a)
+bool status_record_answer(struct sidecar *sc, const struct client_answer *a)
 {
-    const struct view *v = &n->status.view;
+    const struct view *v = &sc->status.view;
     bool answered = a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH ||
                     a->outcome == LEASE_RESULT_NO_ROW;
 
     if (!answered)
         return false;
-    clocks_sample(&n->clocks);
-    n->status.db_answered_fast_ns = n->clocks.fast_ns;
+    clocks_sample(&sc->clocks);
+    sc->status.db_answered_fast_ns = sc->clocks.fast_ns;
     /* The member table does not show the holder as leader yet. Read it now, not at our next heartbeat. */
-    return n->http_child.double_buffer && n->lease.role == LEASE_FOLLOWER && v->row_known &&
+    return sc->http_child.double_buffer && sc->lease.role == LEASE_FOLLOWER && v->row_known &&
            v->row.state == LEASE_ROW_HELD && !v->holder_leads;
 }
 
 /* ---------------------------------------------------------------- for this host */
 
 /* Logs the error, because an old file makes a healthy sidecar look stuck to `status` and `check`. */
-static void log_write_error(struct node *n, const char *path, int error)
+static void log_write_error(struct sidecar *sc, const char *path, int error)
 {
     bool full = error == -ENOSPC || error == -EDQUOT;
     char text[ERRORS_TEXT_SIZE];
 
     snprintf(text, sizeof text, "status.json: %s", strerror(-error));
-    if (errors_throttle(n, text))
+    if (errors_throttle(sc, text))
         return;
-    errors_set_last(n, "%s", text);
+    errors_set_last(sc, "%s", text);
     log_warning("status",
                 "Cannot write the status file. The lease is not affected. On this host, status and check "
                 "show old data and cannot tell whether the sidecar runs",
                 full ? "Free some space in run_dir. If controller.log grows there, set LOG of the process "
                        "hook to another file"
                      : "Fix run_dir",
-                "lease=%s path=%s error=\"%s\"", n->config->name, path, strerror(-error));
+                "lease=%s path=%s error=\"%s\"", sc->config->name, path, strerror(-error));
 }
 
 /* One line in `systemctl status`. */
-static void notify_service_manager(struct node *n, const char *reason)
+static void notify_service_manager(struct sidecar *sc, const char *reason)
 {
-    const struct lease *l = &n->lease;
-    char text[sizeof n->status.service_text];
+    const struct lease *l = &sc->lease;
+    char text[sizeof sc->status.service_text];
 
     if (l->role == LEASE_LEADER)
         snprintf(text, sizeof text, "STATUS=leader, epoch %" PRIu64 "%s", l->own.epoch,
                  lease_stalled(l) ? "; writes are stalled" : "");
     else
         snprintf(text, sizeof text, "STATUS=%s%s%s", lease_role_name(l->role), reason[0] ? ": " : "", reason);
-    if (strcmp(text, n->status.service_text) == 0)
+    if (strcmp(text, sc->status.service_text) == 0)
         return;
-    strcpy(n->status.service_text, text);
+    strcpy(sc->status.service_text, text);
     service_notify(text);
 }
 
@@ -266,27 +266,27 @@ static uint64_t digest_of(const struct lease_report *report)
     return hash;
 }
 
-void status_update_report(struct node *n)
+void status_update_report(struct sidecar *sc)
 {
-    collect_and_post(n, true);
-    if (digest_of(&n->status.view.report) != n->status.written_report && !n->lease.exited)
-        n->status_due = true;
+    collect_and_post(sc, true);
+    if (digest_of(&sc->status.view.report) != sc->status.written_report && !sc->lease.exited)
+        sc->status_due = true;
 }
 
 /* run_dir is memory, so this writes to no disk. */
-void status_write(struct node *n)
+void status_write(struct sidecar *sc)
 {
-    const char *path = FSIO_PATH(n->config->run_dir, "status.json");
+    const char *path = FSIO_PATH(sc->config->run_dir, "status.json");
 
-    n->status_due = false;
-    collect_and_post(n, true);
-    n->status.written_report = digest_of(&n->status.view.report);
-    notify_service_manager(n, n->status.view.details.why_not);
-    json_auto_t *json = view_json(&n->status.view);
+    sc->status_due = false;
+    collect_and_post(sc, true);
+    sc->status.written_report = digest_of(&sc->status.view.report);
+    notify_service_manager(sc, sc->status.view.details.why_not);
+    json_auto_t *json = view_json(&sc->status.view);
     _cleanup_(freep) char *text = json_dumps(json, JSON_INDENT(2));
 
     int r = text ? fsio_replace(path, text, strlen(text), 0644, false) : 0;
 
     if (r < 0)
-        log_write_error(n, path, r);
+        log_write_error(sc, path, r);
 }

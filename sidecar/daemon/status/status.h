@@ -7,7 +7,7 @@
  */
 #include "report/view.h"
 
-struct node;
+struct sidecar;
 
 struct status {
     int leader_fd;                /* see lease/state/leader_file.h; open while leader_until_ns is not 0 */
@@ -19,17 +19,17 @@ struct status {
 };
 
 /* Collects the whole view, and passes it to all readers. */
-void status_write(struct node *node);
+void status_write(struct sidecar *sidecar);
 
 /* Call after new facts. status.json is rewritten only if the findings have changed. */
-void status_update_report(struct node *node);
+void status_update_report(struct sidecar *sidecar);
 
 /*
  * These two post the view to the HTTP process, if there is one. status_post() also updates the file for
  * `status --is-leader` (R34).
  */
-void status_post(struct node *node);              /* all but the details */
-void status_post_with_details(struct node *node); /* the whole view; call it once a second */
+void status_post(struct sidecar *sidecar);              /* all but the details */
+void status_post_with_details(struct sidecar *sidecar); /* the whole view; call it once a second */
 
 /* For the answer to a lease statement. True: read the member table now. */
-bool status_record_answer(struct node *node, const struct client_answer *answer);
+bool status_record_answer(struct sidecar *sidecar, const struct client_answer *answer);

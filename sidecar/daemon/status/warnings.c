@@ -27,7 +27,7 @@ void warnings_check_config(const struct config *c)
             NULL, "lease=%s endpoint=%s", c->name, c->endpoints[0]);
 }
 
-static void warn_about_version(struct node *n, const char *endpoint, const char *version)
+static void warn_about_version(struct sidecar *sc, const char *endpoint, const char *version)
 {
     const char *wanted = "";
     enum version_result r = version_check(version, &wanted);
@@ -35,37 +35,37 @@ static void warn_about_version(struct node *n, const char *endpoint, const char 
 
     snprintf(text, sizeof text, "The server is older than %s, and has known bugs that affect leases", wanted);
     if (r == VERSION_TOO_OLD)
-        log_warning("server", text, "Upgrade the server", "lease=%s endpoint=%s version=%s", n->config->name,
+        log_warning("server", text, "Upgrade the server", "lease=%s endpoint=%s version=%s", sc->config->name,
                     endpoint, LOG_QUOTE(version));
     else if (r == VERSION_FOREIGN)
         log_warning("server",
                     "The server is not a known MariaDB version. galera-lease is tested with MariaDB only",
-                    NULL, "lease=%s endpoint=%s version=%s", n->config->name, endpoint, LOG_QUOTE(version));
+                    NULL, "lease=%s endpoint=%s version=%s", sc->config->name, endpoint, LOG_QUOTE(version));
 }
 
-static void warn_about_schema(struct node *n, const char *endpoint, uint32_t revision)
+static void warn_about_schema(struct sidecar *sc, const char *endpoint, uint32_t revision)
 {
-    if (revision >= SCHEMA_REVISION || n->warnings.old_schema_logged)
+    if (revision >= SCHEMA_REVISION || sc->warnings.old_schema_logged)
         return;
-    n->warnings.old_schema_logged = true;
+    sc->warnings.old_schema_logged = true;
     log_warning("schema", "The database schema is old or incomplete. The lease still works",
                 advise("On any host, run {init} once"), "lease=%s endpoint=%s revision=%u wanted=%u",
-                n->config->name, endpoint, revision, (unsigned)SCHEMA_REVISION);
+                sc->config->name, endpoint, revision, (unsigned)SCHEMA_REVISION);
 }
 
-void warnings_check_servers(struct node *n)
+void warnings_check_servers(struct sidecar *sc)
 {
-    const struct client_status *s = &n->status.view.details.database;
+    const struct client_status *s = &sc->status.view.details.database;
 
     for (unsigned role = 0; role < CLIENT_CONNECTIONS; role++) {
         size_t endpoint = s->connections[role].endpoint;
         const char *version = s->connections[role].version;
 
         if (s->connections[role].connected)
-            warn_about_schema(n, s->endpoints[endpoint].text, s->connections[role].revision);
-        if (!s->connections[role].connected || strcmp(n->warnings.versions[endpoint], version) == 0)
+            warn_about_schema(sc, s->endpoints[endpoint].text, s->connections[role].revision);
+        if (!s->connections[role].connected || strcmp(sc->warnings.versions[endpoint], version) == 0)
             continue;
-        snprintf(n->warnings.versions[endpoint], sizeof n->warnings.versions[endpoint], "%s", version);
-        warn_about_version(n, s->endpoints[endpoint].text, version);
+        snprintf(sc->warnings.versions[endpoint], sizeof sc->warnings.versions[endpoint], "%s", version);
+        warn_about_version(sc, s->endpoints[endpoint].text, version);
     }
 }

@@ -6,7 +6,7 @@
 #include "config/config.h"
 #include "database/client/client.h"
 
-struct node;
+struct sidecar;
 
 struct warnings {
     char versions[CLIENT_ENDPOINTS_MAX][64]; /* of the servers, as last checked */
@@ -14,4 +14,4 @@ struct warnings {
 };
 
 void warnings_check_config(const struct config *config);
-void warnings_check_servers(struct node *node); /* checks the servers in the last status */
+void warnings_check_servers(struct sidecar *sidecar); /* checks the servers in the last status */

@@ -31,83 +31,83 @@ static void drop_full_stop(struct why_not *w)
 
 /* ---------------------------------------------------------------- each status */
 
-static void explain_leader(const struct node *n, struct why_not *w)
+static void explain_leader(const struct sidecar *sc, struct why_not *w)
 {
-    if (n->lease.tracked_down) {
+    if (sc->lease.tracked_down) {
         w->code = ROWS_REASON_TRACKED_DOWN;
-        SET_REASON(w, "It leads, but %s.", n->tracking.problem.reason);
-    } else if (lease_controller_starting(&n->lease)) {
+        SET_REASON(w, "It leads, but %s.", sc->tracking.problem.reason);
+    } else if (lease_controller_starting(&sc->lease)) {
         w->code = ROWS_REASON_STARTING;
-    } else if (starts_is_unproven(n)) {
+    } else if (starts_is_unproven(sc)) {
         w->code = ROWS_REASON_UNPROVEN;
     }
 }
 
 /* The row is unchanged, but the holder has given another sign of life. */
-static bool holder_seen_recently(const struct node *n)
+static bool holder_seen_recently(const struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
-    uint64_t seen_ns = stall_status_holder_seen_ns(n);
+    const struct lease *l = &sc->lease;
+    uint64_t seen_ns = stall_status_holder_seen_ns(sc);
 
     return lease_stalled(l) || (seen_ns > l->watch.since_slow_ns &&
                                 l->now.slow_ns - seen_ns <= 2 * lease_timing_heartbeat_ns(&l->config.timing));
 }
 
-static void explain_held(const struct node *n, struct why_not *w)
+static void explain_held(const struct sidecar *sc, struct why_not *w)
 {
     uint64_t unchanged_ns, left_ns;
 
-    if (lease_waits_for_holder(&n->lease, &unchanged_ns, &left_ns) && !holder_seen_recently(n)) {
+    if (lease_waits_for_holder(&sc->lease, &unchanged_ns, &left_ns) && !holder_seen_recently(sc)) {
         w->code = ROWS_REASON_WAITS;
         drop_full_stop(w);
         ADD_REASON(w, ", silent for %.1f s; it may be taken in %.1f s.",
                    (double)unchanged_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
-    } else if (lease_must_watch_free_row(&n->lease)) {
+    } else if (lease_must_watch_free_row(&sc->lease)) {
         w->code = ROWS_REASON_WATCHES;
     }
 }
 
 /* After a hold, the wait for lost commits takes as long as the hold, so the reason gives the time left. */
-static void explain_watch(const struct node *n, struct why_not *w)
+static void explain_watch(const struct sidecar *sc, struct why_not *w)
 {
     uint64_t unchanged_ns, left_ns;
 
-    lease_waits_for_holder(&n->lease, &unchanged_ns, &left_ns);
+    lease_waits_for_holder(&sc->lease, &unchanged_ns, &left_ns);
     ADD_REASON(w, " It may be taken in %.1f s.", (double)left_ns / LEASE_NS_PER_S);
 }
 
-static void explain_unread(const struct node *n, struct why_not *w)
+static void explain_unread(const struct sidecar *sc, struct why_not *w)
 {
-    set_remedy(w, remedy_for(n->errors.database_code));
-    if (!n->errors.last[0])
+    set_remedy(w, remedy_for(sc->errors.database_code));
+    if (!sc->errors.last[0])
         return;
     drop_full_stop(w);
-    ADD_REASON(w, ": %s", n->errors.last);
+    ADD_REASON(w, ": %s", sc->errors.last);
 }
 
-static void explain_backoff(const struct node *n, struct why_not *w)
+static void explain_backoff(const struct sidecar *sc, struct why_not *w)
 {
-    const struct poller_result *health = &n->monitors.last_health;
+    const struct poller_result *health = &sc->monitors.last_health;
 
-    if (n->lease.reason == LEASE_REASON_STEP_DOWN || n->lease.reason == LEASE_REASON_SWITCHOVER) {
+    if (sc->lease.reason == LEASE_REASON_STEP_DOWN || sc->lease.reason == LEASE_REASON_SWITCHOVER) {
         SET_REASON(w, "It has handed the lease over.");
         return;
     }
     ADD_REASON(w, " That ends in %.1f s, or with a switchover to it.",
-               (double)lease_backoff_left_ns(&n->lease) / LEASE_NS_PER_S);
+               (double)lease_backoff_left_ns(&sc->lease) / LEASE_NS_PER_S);
     if (health->tag != 0 && !health->ok)
         ADD_REASON(w, " health_url said last: %s", health->text);
 }
 
-static void explain_retired(const struct node *n, struct why_not *w)
+static void explain_retired(const struct sidecar *sc, struct why_not *w)
 {
-    stop_text_retired_remedy(&n->lease.row, w->remedy, sizeof w->remedy);
+    stop_text_retired_remedy(&sc->lease.row, w->remedy, sizeof w->remedy);
 }
 
-static void explain_condition(const struct node *n, const struct condition *c, struct why_not *w)
+static void explain_condition(const struct sidecar *sc, const struct condition *c, struct why_not *w)
 {
     condition_sentence(c, w->reason, sizeof w->reason);
-    set_remedy(w, c->code == CONDITION_NODE_SILENT ? remedy_for(n->errors.database_code) : c->remedy);
+    set_remedy(w, c->code == CONDITION_NODE_SILENT ? remedy_for(sc->errors.database_code) : c->remedy);
     if (condition_has_effect(c, EFFECT_START_PROBLEM))
         w->code = ROWS_REASON_CANNOT_START;
     else if (c->code == CONDITION_FILES)
@@ -119,7 +119,7 @@ static void explain_condition(const struct node *n, const struct condition *c, s
 /* A status without an entry in this table has only the core's sentence. */
 static const struct {
     enum rows_reason code;
-    void (*explain)(const struct node *node, struct why_not *why);
+    void (*explain)(const struct sidecar *sidecar, struct why_not *why);
     const char *remedy;
     unsigned effect;      /* the first condition with this effect is the reason */
     bool beats_endpoints; /* keep this reason even if no endpoint is usable */
@@ -145,30 +145,30 @@ static const struct {
 /* ---------------------------------------------------------------- in any status */
 
 /* The guardian runs the hooks of a fence, so only its log has their results. */
-static void explain_failed_stop(const struct node *n, struct why_not *w)
+static void explain_failed_stop(const struct sidecar *sc, struct why_not *w)
 {
-    if (n->lease.role == LEASE_FENCED)
+    if (sc->lease.role == LEASE_FENCED)
         SET_REASON(w, "It is stopping its controller by force.");
-    if (n->escapes.notice[0])
-        ADD_REASON(w, " That is not confirmed: %s.", n->escapes.notice);
-    else if (n->hooks.bad_check_code != 0)
+    if (sc->escapes.notice[0])
+        ADD_REASON(w, " That is not confirmed: %s.", sc->escapes.notice);
+    else if (sc->hooks.bad_check_code != 0)
         ADD_REASON(
             w, " The check hook does not confirm it: exit code %d. Expected is " CHECK_EXIT_CODES_TEXT ".",
-            n->hooks.bad_check_code);
-    else if (n->starts.stop_failure[0])
-        ADD_REASON(w, " That is not confirmed: %s.", n->starts.stop_failure);
-    else if (n->guardian.predecessor != 0)
+            sc->hooks.bad_check_code);
+    else if (sc->starts.stop_failure[0])
+        ADD_REASON(w, " That is not confirmed: %s.", sc->starts.stop_failure);
+    else if (sc->guardian.predecessor != 0)
         ADD_REASON(w, " The guardian of the previous sidecar has not confirmed the stop.");
     else
         ADD_REASON(w, " It waits until the check hook reports the stop%s.",
-                   n->config->extra_hooks[0] ? ", and each extra hook succeeds" : "");
-    if (n->hooks.bad_check_code != 0)
+                   sc->config->extra_hooks[0] ? ", and each extra hook succeeds" : "");
+    if (sc->hooks.bad_check_code != 0)
         set_remedy(w, advise("run the check hook by hand ({check --hooks}), and fix what it reports"));
-    if (n->guardian.predecessor != 0)
+    if (sc->guardian.predecessor != 0)
         format_text(w->remedy, sizeof w->remedy,
                     "stop the controller by hand. The previous guardian still uses the old configuration. If "
                     "you have corrected that, let this sidecar fence: kill -KILL %d",
-                    (int)pidref_pid(n->guardian.predecessor));
+                    (int)pidref_pid(sc->guardian.predecessor));
 }
 
 /* The row is unchanged for a ttl, and names a much longer ttl: after a hold, or a manual edit. */
@@ -182,35 +182,35 @@ static bool is_waiting_for_long_ttl(const struct lease *l)
 }
 
 /* Each later case below replaces the reason or remedy of an earlier case. */
-struct why_not why_not_explain(const struct node *n)
+struct why_not why_not_explain(const struct sidecar *sc)
 {
-    const struct lease *l = &n->lease;
+    const struct lease *l = &sc->lease;
     enum lease_status status = lease_status(l);
-    const struct condition *condition = conditions_first(&n->conditions, statuses[status].effect);
-    const char *unusable = statuses[status].beats_endpoints ? NULL : client_unusable_reason(n->client);
+    const struct condition *condition = conditions_first(&sc->conditions, statuses[status].effect);
+    const char *unusable = statuses[status].beats_endpoints ? NULL : client_unusable_reason(sc->client);
     struct why_not w = {.code = statuses[status].code ?: ROWS_REASON_OTHER};
 
     SET_REASON(&w, "%s", lease_status_text(status));
     if (statuses[status].remedy)
         set_remedy(&w, advise(statuses[status].remedy));
     if (statuses[status].explain)
-        statuses[status].explain(n, &w);
+        statuses[status].explain(sc, &w);
     if (condition)
-        explain_condition(n, condition, &w);
+        explain_condition(sc, condition, &w);
     if (!w.remedy[0] && is_waiting_for_long_ttl(l))
         set_remedy(&w, advise("wait; or " REMEDY_RELEASE));
     if (lease_awaits_package(l)) {
-        w.code = packages_wait_is_overdue(n) ? ROWS_REASON_UPGRADE_OVERDUE : ROWS_REASON_UPGRADING;
+        w.code = packages_wait_is_overdue(sc) ? ROWS_REASON_UPGRADE_OVERDUE : ROWS_REASON_UPGRADING;
         SET_REASON(&w, "The controller was stopped while a package manager runs, and waits for it.");
     } else if (l->stop.phase == LEASE_STOP_FENCE && status != LEASE_STATUS_LEADER) {
         w.code = ROWS_REASON_UNSTOPPED;
-        explain_failed_stop(n, &w);
+        explain_failed_stop(sc, &w);
     } else if (unusable) {
         w.code = ROWS_REASON_OTHER;
     }
     if (unusable) {
         SET_REASON(&w, "%s", unusable);
-        set_remedy(&w, client_unusable_remedy(n->client));
+        set_remedy(&w, client_unusable_remedy(sc->client));
     }
     utf8_sanitise(w.reason); /* a character may have been cut */
     return w;

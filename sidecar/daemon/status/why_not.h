@@ -2,7 +2,7 @@
 /* Explains why this member does not lead: by the core's status, and by the first condition behind it. */
 #include "database/sql/rows.h"
 
-struct node;
+struct sidecar;
 
 struct why_not {
     enum rows_reason code; /* for the readers of the member table */
@@ -10,4 +10,4 @@ struct why_not {
     char remedy[PROBLEM_TEXT_SIZE]; /* the first thing to do; empty: nothing, or the reason has it */
 };
 
-struct why_not why_not_explain(const struct node *node);
+struct why_not why_not_explain(const struct sidecar *sidecar);

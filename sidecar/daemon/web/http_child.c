@@ -28,13 +28,13 @@
 /* The port may be in use, or the address may not exist yet. Any thread. */
 static void log_failure(void *userdata, int error)
 {
-    struct node *n = userdata;
-    const struct config *c = n->config;
+    struct sidecar *sc = userdata;
+    const struct config *c = sc->config;
 
-    pthread_mutex_lock(&n->config_lock);
+    pthread_mutex_lock(&sc->config_lock);
     const char *listen = strdupa(c->http_listen);
 
-    pthread_mutex_unlock(&n->config_lock);
+    pthread_mutex_unlock(&sc->config_lock);
     log_error("http",
               "Cannot set up HTTP, retrying. It is off, or keeps its previous certificate. The lease is "
               "not affected",
@@ -45,61 +45,61 @@ static void log_failure(void *userdata, int error)
               HTTP_START_RETRY_S);
 }
 
-static void on_outcome(struct node *n, int error)
+static void on_outcome(struct sidecar *sc, int error)
 {
-    struct http_child *h = &n->http_child;
-    const struct config *c = n->config;
+    struct http_child *h = &sc->http_child;
+    const struct config *c = sc->config;
 
     if (error == 0)
         log_info("http", "The HTTP server listens", NULL, "lease=%s listen=%s tls=%s", c->name,
                  c->http_listen, c->http_tls_cert[0] ? "yes" : "no");
     else if (error != h->outcome)
-        log_failure(n, error);
+        log_failure(sc, error);
     h->outcome = error;
     if (error == 0 && !h->serves) {
         h->serves = true;
-        n->heartbeat_due = true; /* the heartbeat publishes the port */
+        sc->heartbeat_due = true; /* the heartbeat publishes the port */
     }
 }
 
-static void log_confine_gaps(struct node *n, int gaps)
+static void log_confine_gaps(struct sidecar *sc, int gaps)
 {
-    if (n->http_child.gaps_logged)
+    if (sc->http_child.gaps_logged)
         return;
-    n->http_child.gaps_logged = true;
+    sc->http_child.gaps_logged = true;
     if (gaps & CONFINE_STILL_ROOT)
         log_warning("http", "The HTTP process cannot change its user. It runs as root, without capabilities",
                     "Give the sidecar CAP_SETUID and CAP_SETGID, or run it as another user", "lease=%s",
-                    n->config->name);
+                    sc->config->name);
     if (gaps & CONFINE_NO_FILTER)
         log_warning("http", "The HTTP process runs without a system call filter: this host has none for it",
-                    NULL, "lease=%s", n->config->name);
+                    NULL, "lease=%s", sc->config->name);
 }
 
-static void read_history_if_due(struct node *n)
+static void read_history_if_due(struct sidecar *sc)
 {
     uint64_t now = clocks_boot_ns();
 
-    if (n->exiting || now - n->http_child.history_read_ns < HISTORY_EVERY_NS)
+    if (sc->exiting || now - sc->http_child.history_read_ns < HISTORY_EVERY_NS)
         return;
-    n->http_child.history_read_ns = now;
-    client_read_for_dashboard(n->client);
+    sc->http_child.history_read_ns = now;
+    client_read_for_dashboard(sc->client);
 }
 
 /* False: the report is invalid, or exceeds a rate limit. */
-static bool handle_report(struct node *n, const struct http_report *r)
+static bool handle_report(struct sidecar *sc, const struct http_report *r)
 {
-    struct http_child *h = &n->http_child;
+    struct http_child *h = &sc->http_child;
 
     if (++h->report_count > REPORTS_PER_TICK_MAX)
         return false;
     if (r->kind == HTTP_REPORT_VIEWER)
-        read_history_if_due(n);
+        read_history_if_due(sc);
     else if (r->kind == HTTP_REPORT_CONFINE_GAPS)
-        log_confine_gaps(n, r->value);
+        log_confine_gaps(sc, r->value);
     else if (r->kind == HTTP_REPORT_OUTCOME && r->value <= 0 && r->value >= -EHWPOISON &&
              ++h->outcome_count <= OUTCOMES_PER_TICK_MAX)
-        on_outcome(n, r->value);
+        on_outcome(sc, r->value);
     else
         return false;
     return true;
@@ -107,14 +107,14 @@ static bool handle_report(struct node *n, const struct http_report *r)
 
 static void on_reports(void *userdata)
 {
-    struct node *n = userdata;
-    struct http_child *h = &n->http_child;
+    struct sidecar *sc = userdata;
+    struct http_child *h = &sc->http_child;
     struct http_report r;
     ssize_t size;
 
     do
         size = recv(h->process.socket_fd, &r, sizeof r, MSG_DONTWAIT | MSG_TRUNC);
-    while (size == sizeof r && handle_report(n, &r));
+    while (size == sizeof r && handle_report(sc, &r));
     if (size < 0 && errno == EAGAIN)
         return;
     child_process_kill(&h->process); /* the process is ending, or it misbehaves */
@@ -124,9 +124,9 @@ static void on_reports(void *userdata)
 /* ---------------------------------------------------------------- start and restart */
 
 /* The process is gone. Sets the time of the next start. */
-static void schedule_restart(struct node *n)
+static void schedule_restart(struct sidecar *sc)
 {
-    struct http_child *h = &n->http_child;
+    struct http_child *h = &sc->http_child;
     uint64_t now = clocks_boot_ns();
 
     if (now - h->started_ns >= STABLE_UPTIME_NS)
@@ -136,43 +136,43 @@ static void schedule_restart(struct node *n)
     h->serves = false;
 }
 
-static void log_end(struct node *n, const char *how, const char *detail)
+static void log_end(struct sidecar *sc, const char *how, const char *detail)
 {
     char text[ERRORS_TEXT_SIZE];
 
     snprintf(text, sizeof text, "the HTTP process: %s %s", how, detail);
-    if (!errors_throttle(n, text))
+    if (!errors_throttle(sc, text))
         log_error(
             "http",
             "The HTTP process has ended or cannot start, retrying. HTTP is off until then. The lease is "
             "not affected",
             "If it repeats, check the limits on memory and processes, and restart the sidecar",
-            "lease=%s error=\"%s %s\"", n->config->name, how, detail);
+            "lease=%s error=\"%s %s\"", sc->config->name, how, detail);
 }
 
-static void start_if_due(struct node *n);
+static void start_if_due(struct sidecar *sc);
 
 static void on_end(void *userdata)
 {
-    struct node *n = userdata;
-    struct http_child *h = &n->http_child;
+    struct sidecar *sc = userdata;
+    struct http_child *h = &sc->http_child;
     char number[16];
 
     if (h->process.socket_fd >= 0)
-        on_reports(n);
+        on_reports(sc);
     int status = child_process_reap(&h->process);
 
     snprintf(number, sizeof number, "%d", WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
     /* Log nothing if a reload has ended the process, or if the process has reported its own error. */
     if (h->started_ns != 0 && (h->serves || h->outcome == 0 || !WIFEXITED(status)))
-        log_end(n, WIFEXITED(status) ? "exit" : "signal", number);
-    schedule_restart(n);
-    start_if_due(n);
+        log_end(sc, WIFEXITED(status) ? "exit" : "signal", number);
+    schedule_restart(sc);
+    start_if_due(sc);
 }
 
-static void start_if_due(struct node *n)
+static void start_if_due(struct sidecar *sc)
 {
-    struct http_child *h = &n->http_child;
+    struct http_child *h = &sc->http_child;
 
     if (!h->double_buffer || h->process.pid != 0 || clocks_boot_ns() < h->restart_ns)
         return;
@@ -181,38 +181,38 @@ static void start_if_due(struct node *n)
                                           .fds = {h->buffer_fd, h->page_fd},
                                           .on_readable = on_reports,
                                           .on_end = on_end,
-                                          .userdata = n};
-    int r = child_process_start(&h->process, n->loop, &program);
+                                          .userdata = sc};
+    int r = child_process_start(&h->process, sc->loop, &program);
 
     if (r >= 0)
         return;
-    log_end(n, "start:", strerror(-r));
-    schedule_restart(n);
+    log_end(sc, "start:", strerror(-r));
+    schedule_restart(sc);
 }
 
 /* ---------------------------------------------------------------- begin and end */
 
-static int set_up(struct node *n)
+static int set_up(struct sidecar *sc)
 {
-    struct http_child *h = &n->http_child;
+    struct http_child *h = &sc->http_child;
     int r = 0;
 
     if (h->page_fd < 0)
-        r = h->page_fd = fsio_reopen_read_only(n->guardian.page_fd);
+        r = h->page_fd = fsio_reopen_read_only(sc->guardian.page_fd);
     if (r >= 0 && !h->mapped)
         r = double_buffer_create(&h->mapped, &h->buffer_fd);
-    if (r >= 0 && !h->keypair && n->config->http_tls_cert[0])
+    if (r >= 0 && !h->keypair && sc->config->http_tls_cert[0])
         r = keypair_reader_new(
-            &(struct keypair_config){.double_buffer = h->mapped, .on_error = log_failure, .userdata = n},
+            &(struct keypair_config){.double_buffer = h->mapped, .on_error = log_failure, .userdata = sc},
             &h->keypair);
     return r;
 }
 
-void http_child_reload(struct node *n)
+void http_child_reload(struct sidecar *sc)
 {
-    struct http_child *h = &n->http_child;
-    const struct config *c = n->config;
-    int r = c->http_listen[0] ? set_up(n) : 0;
+    struct http_child *h = &sc->http_child;
+    const struct config *c = sc->config;
+    int r = c->http_listen[0] ? set_up(sc) : 0;
 
     if (r < 0)
         log_error("http", "HTTP is off. The lease is not affected",
@@ -227,23 +227,23 @@ void http_child_reload(struct node *n)
     child_process_kill(&h->process);
 }
 
-void http_child_init(struct node *n)
+void http_child_init(struct sidecar *sc)
 {
-    n->http_child.process = CHILD_PROCESS_NONE;
-    n->http_child.page_fd = -1;
-    http_child_reload(n);
+    sc->http_child.process = CHILD_PROCESS_NONE;
+    sc->http_child.page_fd = -1;
+    http_child_reload(sc);
 }
 
-void http_child_supervise(struct node *n)
+void http_child_supervise(struct sidecar *sc)
 {
-    n->http_child.report_count = n->http_child.outcome_count = 0;
-    start_if_due(n);
+    sc->http_child.report_count = sc->http_child.outcome_count = 0;
+    start_if_due(sc);
 }
 
 /* The loop has ended. The short wait frees the port for the next sidecar. */
-void http_child_end(struct node *n)
+void http_child_end(struct sidecar *sc)
 {
-    struct http_child *h = &n->http_child;
+    struct http_child *h = &sc->http_child;
 
     h->keypair = keypair_reader_free(h->keypair);
     h->double_buffer = NULL; /* it stays mapped: the certificate reader may still write to it */
@@ -252,15 +252,15 @@ void http_child_end(struct node *n)
     child_process_kill(&h->process);
     child_process_await_end(&h->process);
     child_process_reap(&h->process);
-    schedule_restart(n);
+    schedule_restart(sc);
 }
 
-uint16_t http_child_port(const struct node *n)
+uint16_t http_child_port(const struct sidecar *sc)
 {
     struct sockaddr_storage address;
     socklen_t size;
 
-    if (!n->http_child.serves || parse_socket_address(n->config->http_listen, &address, &size) < 0)
+    if (!sc->http_child.serves || parse_socket_address(sc->config->http_listen, &address, &size) < 0)
         return 0;
     return ntohs(((struct sockaddr_in *)&address)->sin_port); /* same offset in IPv4 and IPv6 */
 }

@@ -11,7 +11,7 @@
 #include "optional/web/http/double_buffer.h"
 
 struct keypair_reader;
-struct node;
+struct sidecar;
 
 struct http_child {
     struct double_buffer *double_buffer; /* NULL: HTTP is off */
@@ -30,10 +30,10 @@ struct http_child {
 };
 
 /* Without http_listen all of these do nothing. */
-void http_child_init(struct node *node);      /* creates the double buffer */
-void http_child_supervise(struct node *node); /* once a second, after a view is posted */
-void http_child_reload(struct node *node);    /* ends the process; the next one has the new options */
-void http_child_end(struct node *node);
+void http_child_init(struct sidecar *sidecar);      /* creates the double buffer */
+void http_child_supervise(struct sidecar *sidecar); /* once a second, after a view is posted */
+void http_child_reload(struct sidecar *sidecar);    /* ends the process; the next one has the new options */
+void http_child_end(struct sidecar *sidecar);
 
 /* The HTTP port to publish in the member table; 0: HTTP is not served. */
-uint16_t http_child_port(const struct node *node);
+uint16_t http_child_port(const struct sidecar *sidecar);

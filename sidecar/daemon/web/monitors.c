@@ -9,23 +9,23 @@
 #include "optional/web/monitor/health_probe.h"
 #include "util/log.h"
 
-void monitors_start_poller(struct node *n, const char *what, poller_check_fn check, loop_fn on_result,
+void monitors_start_poller(struct sidecar *sc, const char *what, poller_check_fn check, loop_fn on_result,
                            struct poller **ret)
 {
-    int r = poller_new(check, n, n->config->timing.check_interval_ns, ret);
+    int r = poller_new(check, sc, sc->config->timing.check_interval_ns, ret);
 
     if (r == 0)
-        r = loop_watch(n->loop, poller_fd(*ret), on_result, n);
+        r = loop_watch(sc->loop, poller_fd(*ret), on_result, sc);
     if (r < 0)
         log_error("watch", "Cannot start this monitor. Its check does not run",
                   "Check the limit on processes, then restart the sidecar", "lease=%s what=%s error=\"%s\"",
-                  n->config->name, what, strerror(-r));
+                  sc->config->name, what, strerror(-r));
 }
 
 /* ---------------------------------------------------------------- health URL */
 
 struct probe_context {
-    const struct node *node;
+    const struct sidecar *sidecar;
     uint64_t epoch, version;
 };
 
@@ -33,7 +33,7 @@ struct probe_context {
 static bool is_probe_cancelled(void *userdata)
 {
     const struct probe_context *q = userdata;
-    const struct monitors *m = &q->node->monitors;
+    const struct monitors *m = &q->sidecar->monitors;
 
     return atomic_load(&m->ending) || atomic_load(&m->leading_epoch) != q->epoch ||
            atomic_load(&m->health_version) != q->version;
@@ -42,13 +42,13 @@ static bool is_probe_cancelled(void *userdata)
 /* Runs in the poller's thread. While this member does not lead, it sends no request and the tag is 0. */
 static void run_health_probe(void *userdata, struct poller_result *ret)
 {
-    struct node *n = userdata;
-    const struct config *c = n->config;
-    struct probe_context context = {.node = n,
-                                    .epoch = atomic_load(&n->monitors.leading_epoch),
-                                    .version = atomic_load(&n->monitors.health_version)};
+    struct sidecar *sc = userdata;
+    const struct config *c = sc->config;
+    struct probe_context context = {.sidecar = sc,
+                                    .epoch = atomic_load(&sc->monitors.leading_epoch),
+                                    .version = atomic_load(&sc->monitors.health_version)};
 
-    pthread_mutex_lock(&n->config_lock);
+    pthread_mutex_lock(&sc->config_lock);
     const char *pin = strdupa(c->health_pin), *text = strdupa(c->health_text);
     const char *url = strdupa(c->health_url), *ca_file = strdupa(c->health_ca);
     const struct http_client_request request = {.url = url,
@@ -57,7 +57,7 @@ static void run_health_probe(void *userdata, struct poller_result *ret)
                                                 .is_cancelled = is_probe_cancelled,
                                                 .userdata = &context};
 
-    pthread_mutex_unlock(&n->config_lock);
+    pthread_mutex_unlock(&sc->config_lock);
     if (context.epoch == 0 || !url[0])
         return;
     ret->ok = health_probe_run(request, pin, text, ret->text, sizeof ret->text) == HEALTH_PROBE_PASSED;
@@ -66,13 +66,13 @@ static void run_health_probe(void *userdata, struct poller_result *ret)
 
 static void on_health(void *userdata)
 {
-    struct node *n = userdata;
-    struct monitors *m = &n->monitors;
+    struct sidecar *sc = userdata;
+    struct monitors *m = &sc->monitors;
     struct poller_result result;
 
     if (!poller_take_result(m->health, &result) || result.tag == 0)
         return;
-    if (!result.ok && n->unit_watch.stopping) /* R9: a daemon may close its port long before it exits */
+    if (!result.ok && sc->unit_watch.stopping) /* R9: a daemon may close its port long before it exits */
         return;
     bool changed = result.tag != m->last_health.tag || result.ok != m->last_health.ok ||
                    strcmp(result.text, m->last_health.text) != 0;
@@ -81,81 +81,81 @@ static void on_health(void *userdata)
 
     m->last_health = result;
     if (result.ok)
-        n->counters.healthy_answers++;
+        sc->counters.healthy_answers++;
     else
-        n->counters.unhealthy_answers++;
+        sc->counters.unhealthy_answers++;
     if (changed && result.ok)
         log_info("health", "health_url reports a healthy controller", NULL,
-                 "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", n->config->name, n->config->member,
+                 "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", sc->config->name, sc->config->member,
                  result.tag);
     else if (changed)
         log_warning("health", "The check of health_url failed", NULL,
-                    "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", n->config->name,
-                    n->config->member, result.tag, LOG_QUOTE(result.text));
+                    "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", sc->config->name,
+                    sc->config->member, result.tag, LOG_QUOTE(result.text));
     if (result.ok)
         m->grace_until_ns = 0;
     if (clocks_boot_ns() >= m->grace_until_ns)
-        event_queue_push(&n->events, &e);
+        event_queue_push(&sc->events, &e);
     if (changed)
-        n->status_due = true;
+        sc->status_due = true;
 }
 
-void monitors_update_epoch(struct node *n)
+void monitors_update_epoch(struct sidecar *sc)
 {
-    atomic_store(&n->monitors.leading_epoch, n->lease.role == LEASE_LEADER ? n->lease.own.epoch : 0);
-    if (n->lease.role != LEASE_LEADER)
-        n->monitors.grace_until_ns = 0;
+    atomic_store(&sc->monitors.leading_epoch, sc->lease.role == LEASE_LEADER ? sc->lease.own.epoch : 0);
+    if (sc->lease.role != LEASE_LEADER)
+        sc->monitors.grace_until_ns = 0;
 }
 
 /* A typo must not restart a good controller at once. So new options get start_timeout, like a start (R9). */
-void monitors_reload_health(struct node *n)
+void monitors_reload_health(struct sidecar *sc)
 {
-    struct monitors *m = &n->monitors;
+    struct monitors *m = &sc->monitors;
     struct lease_event forget_failures = {.type = LEASE_EVENT_HEALTH,
-                                          .health = {.epoch = n->lease.own.epoch, .healthy = true}};
+                                          .health = {.epoch = sc->lease.own.epoch, .healthy = true}};
 
     atomic_fetch_add(&m->health_version, 1);
     if (m->health)
         poller_take_result(m->health, &m->last_health);
-    else if (n->config->health_url[0])
-        monitors_start_poller(n, "health", run_health_probe, on_health, &m->health);
+    else if (sc->config->health_url[0])
+        monitors_start_poller(sc, "health", run_health_probe, on_health, &m->health);
     m->last_health = (struct poller_result){0};
-    if (n->lease.role != LEASE_LEADER || n->lease.startup.active)
+    if (sc->lease.role != LEASE_LEADER || sc->lease.startup.active)
         return;
-    m->grace_until_ns = clocks_boot_ns() + n->config->start_timeout_ns;
-    event_queue_push(&n->events, &forget_failures);
+    m->grace_until_ns = clocks_boot_ns() + sc->config->start_timeout_ns;
+    event_queue_push(&sc->events, &forget_failures);
 }
 
-enum view_health monitors_health(const struct node *n)
+enum view_health monitors_health(const struct sidecar *sc)
 {
-    const struct monitors *m = &n->monitors;
+    const struct monitors *m = &sc->monitors;
 
-    if (!m->health || n->lease.role != LEASE_LEADER || m->last_health.tag != n->lease.own.epoch)
+    if (!m->health || sc->lease.role != LEASE_LEADER || m->last_health.tag != sc->lease.own.epoch)
         return VIEW_HEALTH_UNKNOWN;
     return m->last_health.ok ? VIEW_HEALTHY : VIEW_UNHEALTHY;
 }
 
 /* ---------------------------------------------------------------- files */
 
-static void renew_drift(struct node *n)
+static void renew_drift(struct sidecar *sc)
 {
-    const struct config *c = n->config;
+    const struct config *c = sc->config;
     const char *paths[CONFIG_LIST_MAX] = {0}, *patterns[CONFIG_LIST_MAX] = {0};
 
-    n->monitors.drift = drift_free(n->monitors.drift);
-    pthread_mutex_lock(&n->config_lock);
+    sc->monitors.drift = drift_free(sc->monitors.drift);
+    pthread_mutex_lock(&sc->config_lock);
     for (size_t i = 0; i < c->drift_paths.count; i++)
         paths[i] = c->drift_paths.text[i];
     for (size_t i = 0; i < c->ignore_lines.count; i++)
         patterns[i] = c->ignore_lines.text[i];
-    int r = drift_new(paths, c->drift_paths.count, patterns, c->ignore_lines.count, &n->monitors.drift);
+    int r = drift_new(paths, c->drift_paths.count, patterns, c->ignore_lines.count, &sc->monitors.drift);
 
     for (size_t i = 0; r == 0 && i < c->sync.count; i++)
-        r = drift_skip_synced(n->monitors.drift, c->sync.text[i]);
-    pthread_mutex_unlock(&n->config_lock);
+        r = drift_skip_synced(sc->monitors.drift, c->sync.text[i]);
+    pthread_mutex_unlock(&sc->config_lock);
     if (r == 0)
         return;
-    n->monitors.drift = drift_free(n->monitors.drift);
+    sc->monitors.drift = drift_free(sc->monitors.drift);
     log_error("watch", "The controller's files are not compared", NULL, "lease=%s what=files error=\"%s\"",
               c->name, strerror(-r));
 }
@@ -163,12 +163,12 @@ static void renew_drift(struct node *n)
 /* Runs in the poller's thread. The tag is the version of the options. */
 static void compute_drift_digest(void *userdata, struct poller_result *ret)
 {
-    struct node *n = userdata;
-    struct monitors *m = &n->monitors;
+    struct sidecar *sc = userdata;
+    struct monitors *m = &sc->monitors;
 
     ret->tag = atomic_load(&m->drift_options_version);
     if (ret->tag != m->drift_version)
-        renew_drift(n);
+        renew_drift(sc);
     m->drift_version = ret->tag;
     if (m->drift)
         drift_compute_digest(m->drift, ret->text);
@@ -177,9 +177,9 @@ static void compute_drift_digest(void *userdata, struct poller_result *ret)
 }
 
 /* Partial hashes came in the same schema revision as the details of a member. */
-static bool schema_knows_partial_hashes(const struct node *n)
+static bool schema_knows_partial_hashes(const struct sidecar *sc)
 {
-    const struct rows_member *own = client_member_info(n->client, n->config->member);
+    const struct rows_member *own = client_member_info(sc->client, sc->config->member);
 
     return own && own->detail.known;
 }
@@ -205,58 +205,58 @@ static void drop_partial_hashes(char *digest)
 
 static void on_drift_digest(void *userdata)
 {
-    struct node *n = userdata;
-    struct monitors *m = &n->monitors;
+    struct sidecar *sc = userdata;
+    struct monitors *m = &sc->monitors;
     struct poller_result result;
 
     if (!poller_take_result(m->drift_poller, &result) || result.tag != atomic_load(&m->drift_options_version))
         return;
-    if (!schema_knows_partial_hashes(n))
+    if (!schema_knows_partial_hashes(sc))
         drop_partial_hashes(result.text);
     if (strcmp(result.text, m->digest) == 0)
         return;
     memcpy(m->digest, result.text, sizeof m->digest);
     log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
-             n->config->name, n->config->member, m->digest);
-    n->heartbeat_due = true; /* drift affects the ranking */
+             sc->config->name, sc->config->member, m->digest);
+    sc->heartbeat_due = true; /* drift affects the ranking */
 }
 
-void monitors_set_drift(struct node *n, const char *drift)
+void monitors_set_drift(struct sidecar *sc, const char *drift)
 {
-    struct monitors *m = &n->monitors;
+    struct monitors *m = &sc->monitors;
 
     if (!drift || strcmp(drift, m->drift_list) == 0)
         return;
     snprintf(m->drift_list, sizeof m->drift_list, "%s", drift);
     if (drift[0])
         log_warning("drift",
-                    n->config->require_match
+                    sc->config->require_match
                         ? "This member's files differ from the leader's. It does not lead until they match"
-                        : "This member's files differ from the leader's. It is elected last",
-                    "Copy the files from the leader", "lease=%s member=%s what=%s", n->config->name,
-                    n->config->member, LOG_QUOTE(drift));
+                        : "This member's files differ from the leader's. It ranks last",
+                    "Copy the files from the leader", "lease=%s member=%s what=%s", sc->config->name,
+                    sc->config->member, LOG_QUOTE(drift));
     else
         log_info("drift", "This member's files match the leader's", NULL, "lease=%s member=%s",
-                 n->config->name, n->config->member);
+                 sc->config->name, sc->config->member);
 }
 
-void monitors_reload_drift(struct node *n)
+void monitors_reload_drift(struct sidecar *sc)
 {
-    struct monitors *m = &n->monitors;
+    struct monitors *m = &sc->monitors;
 
     atomic_fetch_add(&m->drift_options_version, 1);
-    if (m->drift_poller || n->config->drift_paths.count == 0)
+    if (m->drift_poller || sc->config->drift_paths.count == 0)
         return;
     strcpy(m->digest, DRIFT_UNREAD);
-    monitors_start_poller(n, "files", compute_drift_digest, on_drift_digest, &m->drift_poller);
+    monitors_start_poller(sc, "files", compute_drift_digest, on_drift_digest, &m->drift_poller);
 }
 
 /* ---------------------------------------------------------------- start and end */
 
-void monitors_start(struct node *n)
+void monitors_start(struct sidecar *sc)
 {
-    monitors_reload_health(n);
-    monitors_reload_drift(n);
+    monitors_reload_health(sc);
+    monitors_reload_drift(sc);
 }
 
 void monitors_end(struct monitors *m)

@@ -8,7 +8,7 @@
 
 #define MONITORS_END_TIMEOUT_NS (100 * LEASE_NS_PER_MS) /* the wait for a poller to end */
 
-struct node;
+struct sidecar;
 
 struct monitors {
     struct poller *health;            /* NULL: there has been no health URL */
@@ -25,20 +25,20 @@ struct monitors {
     atomic_bool ending;                                     /* tells the pollers that the sidecar ends */
 };
 
-void monitors_start(struct node *node);
-void monitors_reload_health(struct node *node);
-void monitors_reload_drift(struct node *node);
+void monitors_start(struct sidecar *sidecar);
+void monitors_reload_health(struct sidecar *sidecar);
+void monitors_reload_drift(struct sidecar *sidecar);
 void monitors_end(struct monitors *monitors);
 
 /* After each step of the core: tells the pollers whether this member leads. */
-void monitors_update_epoch(struct node *node);
+void monitors_update_epoch(struct sidecar *sidecar);
 
 /* @drift: the differing files, from our member row; NULL: the row is missing. */
-void monitors_set_drift(struct node *node, const char *drift);
+void monitors_set_drift(struct sidecar *sidecar, const char *drift);
 
 /* The last result of the health URL. */
-enum view_health monitors_health(const struct node *node);
+enum view_health monitors_health(const struct sidecar *sidecar);
 
 /* Runs @check every check_interval, and calls @on_result in the loop. Logs if that cannot start. */
-void monitors_start_poller(struct node *node, const char *what, poller_check_fn check, loop_fn on_result,
-                           struct poller **ret);
+void monitors_start_poller(struct sidecar *sidecar, const char *what, poller_check_fn check,
+                           loop_fn on_result, struct poller **ret);

@@ -5,7 +5,7 @@
  */
 #include "report/view.h"
 
-struct node;
+struct sidecar;
 struct receiver;
 
 struct notifications {
@@ -14,17 +14,17 @@ struct notifications {
 };
 
 /* If a receiver cannot be set up, this is logged and the sidecar still runs. */
-void notifications_start(struct node *node);
+void notifications_start(struct sidecar *sidecar);
 
 /* Call for every note. Each receiver has its own event filter. */
-void notifications_queue_note(struct node *node, const struct lease_command *note,
+void notifications_queue_note(struct sidecar *sidecar, const struct lease_command *note,
                               const struct statement_event *event);
 
 /* For an alarm that is no note of the core. */
-void notifications_queue_alarm(struct node *node, const struct statement_event *event);
+void notifications_queue_alarm(struct sidecar *sidecar, const struct statement_event *event);
 
 /* An unchanged webhook keeps its queue. A changed or removed one tries each of its notices once more. */
-void notifications_reload(struct node *node);
+void notifications_reload(struct sidecar *sidecar);
 
 /* Waits about one second in total for queued notices to be delivered. */
 void notifications_end(struct notifications *notifications);

@@ -102,7 +102,7 @@ static bool repeat_on_first_endpoint(struct client *client, const struct client_
     return true;
 }
 
-static void op_complete(struct client *client, size_t endpoint, struct worker_result *result, bool barred)
+static void op_complete(struct client *client, size_t endpoint, struct worker_result *result, bool blocked)
 {
     struct client_answer answer = {.kind = client->op.is_write ? CLIENT_WRITE : CLIENT_READ,
                                    .id = client->op.id,
@@ -118,7 +118,7 @@ static void op_complete(struct client *client, size_t endpoint, struct worker_re
     }
     if (repeat_on_first_endpoint(client, &answer))
         return;
-    answer.denied = barred || worker_error_scope(result->error) == WORKER_SCOPE_DATABASE;
+    answer.denied = blocked || worker_error_scope(result->error) == WORKER_SCOPE_DATABASE;
     if (answer.kind == CLIENT_READ && answer.outcome == LEASE_RESULT_OK &&
         answer.row.version.counter != client->pulse_mark.counter)
         route_slow_set_write_hangs(&client->route, false);
@@ -185,11 +185,11 @@ static void on_lease_result(struct client *client, enum client_connection_role r
 {
     size_t endpoint = client->route.connections[role].endpoint;
     bool ours = client->op.active && client->op.role == role;
-    bool barred = answer_barred(result->error, result->text);
+    bool blocked = answer_blocked(result->error, result->text);
 
     if (ours && send_next_statement(client, result))
         return;
-    if (barred) { /* R16: a stopped or retired lease refuses the write; that is no error */
+    if (blocked) { /* R16: a stopped or retired lease refuses the write; that is no error */
         result->error = 0;
         result->text[0] = '\0';
     }
@@ -222,7 +222,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
             route_defer_reconnect(&client->route);
     }
     if (ours)
-        op_complete(client, endpoint, result, barred);
+        op_complete(client, endpoint, result, blocked);
 }
 
 static void on_spare_result(struct client *client, struct worker_result *result)

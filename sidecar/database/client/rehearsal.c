@@ -165,11 +165,11 @@ static void on_result(struct rehearsal *r, struct rehearsal_endpoint *e, const s
         send_step(r, e, REHEARSE_CALL);
     } else if (e->step == REHEARSE_CALL && answer_procedure_missing(result->error)) {
         e->call = *result;
-        send_step(r, e, REHEARSE_FORM);
-    } else if (e->step == REHEARSE_FORM && answer_column_missing(result->error)) {
+        send_step(r, e, REHEARSE_LAYOUT);
+    } else if (e->step == REHEARSE_LAYOUT && answer_column_missing(result->error)) {
         finish(r, e, &(struct worker_result){.connected = true});
     } else {
-        finish(r, e, e->step == REHEARSE_FORM && !result->error ? &e->call : result);
+        finish(r, e, e->step == REHEARSE_LAYOUT && !result->error ? &e->call : result);
     }
 }
 

@@ -3,7 +3,7 @@
  * Chooses the statement for one write of the lease (R31). The sidecar does not know the table's layout. It
  * sends the next statement only if the answer proves that the last one has changed nothing:
  *
- *   a renewal ──► UPDATE, unless barred ── no match ──┐
+ *   a renewal ──► UPDATE, unless blocked ── no match ──┐
  *   a claim ────► UPDATE of no row ─────── allowed ───┴─► CALL write_lease ── no such procedure ──┐
  *   a release ────────────────────────────────────────────────────────────────────────────────────┴─► UPDATE
  *

@@ -124,7 +124,7 @@ bool answer_must_close(unsigned error)
     return error != 0 && !has_flag(error, CONNECTION_USABLE);
 }
 
-bool answer_barred(unsigned error, const char *text)
+bool answer_blocked(unsigned error, const char *text)
 {
     static const char begin[] = "galera_lease: the lease is "; /* as in sql/32_claim.sql */
 

@@ -113,7 +113,7 @@ static inline bool answer_interrupted(unsigned error)
 }
 
 /* The database has rejected a claim, because the lease is stopped or retired (R16). */
-bool answer_barred(unsigned error, const char *text);
+bool answer_blocked(unsigned error, const char *text);
 
 /* A lease table without triggers has refused a claim by UPDATE (R31). */
 bool answer_needs_procedure(unsigned error, const char *text);

@@ -145,8 +145,8 @@ static int install(struct schema_work *w)
         r = schema_accounts_set_up(w->sink, w->plan);
     if (r == 0 && !w->skip_schema)
         r = schema_work_grant_triggers(w);
-    if (r == 0 && !w->skip_schema && !schema_form_ready(w))
-        r = schema_form_set(w);
+    if (r == 0 && !w->skip_schema && !schema_layout_ready(w))
+        r = schema_layout_set(w);
     return r == 0 ? install_log_less(w) : r; /* last: a refusal replaces the connection */
 }
 
@@ -156,7 +156,7 @@ static bool is_up_to_date(const struct schema_work *w)
     bool schema_ok = w->version == SCHEMA_VERSION &&
                      (w->skip_schema ||
                       (!w->parts_missing && !w->parts_differ && !w->older_revision && !lacks_trigger_grant &&
-                       schema_form_ready(w) && schema_pulse_ready(w->sink, w->plan)));
+                       schema_layout_ready(w) && schema_pulse_ready(w->sink, w->plan)));
 
     return schema_ok && !w->needs_log_less && cluster_is_accepted(w->sink->db) &&
            lease_row_exists(w->sink, w->plan) && schema_accounts_ready(w->sink, w->plan);

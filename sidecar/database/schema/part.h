@@ -22,7 +22,7 @@ enum schema_file {
     SCHEMA_FILE_STOP,
     SCHEMA_FILE_SYNC,
     SCHEMA_FILE_COMPAT,
-    SCHEMA_FILE_TRIGGERS, /* only for that form of the lease table */
+    SCHEMA_FILE_TRIGGERS, /* only for that layout of the lease table */
     SCHEMA_FILE_ROLES,
     SCHEMA_FILE_CLUSTER,
     SCHEMA_FILE_LOG, /* the last one; optional */

@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "database/blocking/blocking.h"
-#include "database/schema/form.h"
+#include "database/schema/layout.h"
 #include "database/sql/version.h"
 
 #define SCHEMA_STEP_SIZE 384 /* also holds the list of all privileges that init needs */
@@ -30,7 +30,7 @@ struct schema_plan {
     bool change_logins;  /* also change the logins of existing accounts */
     bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
     bool standalone;     /* a single server: no replication needed */
-    enum schema_form form;
+    enum schema_layout layout;
     /* Called for each part that is added or replaced in an existing schema. May be NULL. */
     void (*on_change)(void *context, const char *what);
     void *context;
@@ -52,7 +52,7 @@ enum schema_result {
     SCHEMA_WRONG_CLUSTER,   /* the leases belong to cluster @ret_step, or this one has no uuid */
     SCHEMA_NOT_REPLICATED,  /* the error names the option at fault. No lease or account was changed */
     SCHEMA_GUARD_BROKEN,    /* all is installed, but guard() does not work; see the error */
-    /* With the next three, all is installed but the form. @ret_step names the members or leases. */
+    /* With the next three, all is installed but the layout. @ret_step names the members or leases. */
     SCHEMA_OLD_MEMBERS,
     SCHEMA_CLAIMING_MEMBERS,
     SCHEMA_LEASES_BUSY,

@@ -90,7 +90,7 @@ static int survey_objects(struct blocking *db, const char *sql, struct table **r
     for (unsigned tries = 1;; tries++) {
         int r = blocking_query(db, tries > 1, sql, ret, error);
 
-        if (r != BLOCKING_OK || tries == LIST_TRIES || schema_form_of(*ret) != SCHEMA_FORM_TRIGGERS ||
+        if (r != BLOCKING_OK || tries == LIST_TRIES || schema_layout_of(*ret) != SCHEMA_LAYOUT_TRIGGERS ||
             schema_names_have(*ret, "TRIGGER lease_moves_epoch"))
             return r;
         *ret = table_free(*ret);
@@ -131,7 +131,7 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
     if (r == BLOCKING_OK && ret->has_writers)
         r = survey_exempt_epoch(db, ret, error);
     ret->known = r == BLOCKING_OK;
-    ret->form = schema_form_of(ret->objects);
+    ret->layout = schema_layout_of(ret->objects);
     return r == BLOCKING_FAILED && answer_permanent(error->error) ? BLOCKING_OK : r;
 }
 
@@ -171,7 +171,7 @@ bool schema_survey_needs_column(const struct schema_survey *s, const struct sche
 {
     snprintf(ret_name, SCHEMA_NAME_SIZE, "%s.%.*s", table->name + strlen("TABLE "),
              (int)strcspn(definition, " "), definition);
-    if (starts_with(ret_name, "lease.claimed_")) /* they belong to the form */
+    if (starts_with(ret_name, "lease.claimed_")) /* they belong to the layout */
         return false;
     return !schema_names_have(s->columns, ret_name);
 }
@@ -198,9 +198,9 @@ static bool is_outdated(const struct table *code, const struct schema_part *part
            ((shown && !table_equals(code, row, 3, shown)) || !table_equals(code, row, 2, part->digest));
 }
 
-static bool belongs_to_form(const struct schema_part *part, enum schema_form form)
+static bool belongs_to_layout(const struct schema_part *part, enum schema_layout layout)
 {
-    return part->file != SCHEMA_FILE_TRIGGERS || form == SCHEMA_FORM_TRIGGERS;
+    return part->file != SCHEMA_FILE_TRIGGERS || layout == SCHEMA_LAYOUT_TRIGGERS;
 }
 
 enum schema_part_state schema_survey_part_state(const struct schema_survey *s, const struct schema_part *part)
@@ -208,7 +208,7 @@ enum schema_part_state schema_survey_part_state(const struct schema_survey *s, c
     bool exists = schema_names_have(s->objects, part->name);
     const char *shown = table_text(s->objects, find_row(s->objects, part->name), 1);
 
-    if (!belongs_to_form(part, s->form))
+    if (!belongs_to_layout(part, s->layout))
         return SCHEMA_PRESENT;
     switch (part->kind) {
     case SCHEMA_PART_TABLE: return exists && has_all_columns(s, part) ? SCHEMA_PRESENT : SCHEMA_MISSING;
@@ -355,9 +355,9 @@ static void read_report(struct blocking *db, struct schema_report *ret)
     ret->revision = revision;
     ret->older_revision = ret->revision < SCHEMA_REVISION;
     if (has_constraints || ret->revision < SCHEMA_REVISION_FOR_PLAIN)
-        ret->form = schema_form_of(objects);
+        ret->layout = schema_layout_of(objects);
     SCHEMA_FOREACH_PART (part, blocking_facts(db)->server) {
-        if (part->file == SCHEMA_FILE_LOG || !belongs_to_form(part, ret->form) ||
+        if (part->file == SCHEMA_FILE_LOG || !belongs_to_layout(part, ret->layout) ||
             (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))
             continue;
         bool exists = schema_names_have(objects, part->name);

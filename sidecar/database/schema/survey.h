@@ -1,7 +1,7 @@
 #pragma once
 /* Compares the schema in a database with the schema that this program would create. */
 #include "database/blocking/blocking.h"
-#include "database/schema/form.h"
+#include "database/schema/layout.h"
 #include "database/schema/part.h"
 
 #define SCHEMA_NAME_SIZE 128
@@ -12,7 +12,7 @@ struct schema_survey {
     struct table *objects; /* name, digest of the stored definition */
     struct table *columns; /* "table.column" */
     struct table *code;    /* object, revision, source, shown: as init left it */
-    enum schema_form form;
+    enum schema_layout layout;
     struct table *grants[SCHEMA_GRANTEES];
     bool has_writers;               /* else no table is protected */
     bool lacks_exempt_epoch;        /* see sql/37_protect.sql */
@@ -80,7 +80,7 @@ struct schema_report {
     bool older_revision; /* earlier revision: absent objects count as outdated, not missing */
     bool lacks_list;     /* it should, but the procedure for that is missing or denied */
     uint64_t revision;
-    enum schema_form form;
+    enum schema_layout layout;
     unsigned missing_count, missing_tables, outdated_count;
     char missing[300], outdated[300];     /* as many names as fit */
     uint32_t checksums[SCHEMA_PARTS_MAX]; /* by part, to compare two nodes; 0: none */

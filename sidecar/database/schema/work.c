@@ -69,7 +69,7 @@ int schema_work_survey(struct schema_work *w)
         return sink_result(r);
     w->parts_missing = w->parts_differ = w->needs_log_less = false;
     w->role_to_grant[0] = '\0';
-    schema_form_choose(w);
+    schema_layout_choose(w);
     w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
     w->older_revision = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
     SCHEMA_FOREACH_PART (part, w->sink->server) {
@@ -111,7 +111,7 @@ int schema_work_check_privileges(struct schema_work *w)
 {
     _cleanup_(table_freep) struct table *grants = NULL, *facts = NULL;
 
-    if (!w->survey.known && w->plan->form != SCHEMA_FORM_NONE) {
+    if (!w->survey.known && w->plan->layout != SCHEMA_LAYOUT_NONE) {
         strcpy(w->sink->step, "SELECT ON mysql.*");
         return SCHEMA_NO_PRIVILEGE;
     }
@@ -123,7 +123,7 @@ int schema_work_check_privileges(struct schema_work *w)
     if (r != 0)
         return r;
     if (w->skip_schema ||
-        (!w->parts_missing && !w->parts_differ && !w->older_revision && schema_form_ready(w)))
+        (!w->parts_missing && !w->parts_differ && !w->older_revision && schema_layout_ready(w)))
         return 0;
     grants = blocking_query_or_null(w->sink->db, "SHOW GRANTS");
     facts = blocking_query_or_null(w->sink->db, "%s", sink_dialect(w->sink)->schema->privilege_facts);
@@ -132,7 +132,7 @@ int schema_work_check_privileges(struct schema_work *w)
     list_missing_privileges(w->sink->server, grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])
         return 0;
-    if (w->parts_missing || schema_form_must_change(w))
+    if (w->parts_missing || schema_layout_must_change(w))
         return SCHEMA_NO_PRIVILEGE;
     w->skip_schema = true; /* the schema works without the update */
     report_skip_once(w, "left as it is: this account lacks ", w->sink->step);
@@ -275,7 +275,7 @@ static bool alters_requests(const struct schema_work *w)
 
 int schema_work_run(struct schema_work *w, enum schema_file from, enum schema_file to)
 {
-    int r = from <= SCHEMA_FILE_TABLES && alters_requests(w) ? schema_form_link_requests(w) : 0;
+    int r = from <= SCHEMA_FILE_TABLES && alters_requests(w) ? schema_layout_link_requests(w) : 0;
 
     for (enum schema_file file = from; r == 0 && file <= to; file++) {
         r = claim_revision(w, file);

@@ -1,5 +1,5 @@
 #pragma once
-/* Finds and runs the schema statements that init needs. Only for apply.c and form.c. */
+/* Finds and runs the schema statements that init needs. Only for apply.c and layout.c. */
 #include "database/schema/internal.h"
 #include "database/schema/survey.h"
 
@@ -16,7 +16,7 @@ struct schema_work {
     char role_to_grant[64]; /* a role to grant to another role; empty: none */
     bool skip_schema;       /* this account may not read the schema, or not change it */
     bool skip_reported;
-    enum schema_form wanted_form;
+    enum schema_layout wanted_layout;
 
     struct schema_part_set unrecorded_code; /* code that is not recorded yet */
 };
@@ -42,10 +42,10 @@ int schema_work_record_revision(struct schema_work *work);
 /* Tells the user of a change to an existing schema. */
 void schema_work_report(const struct schema_work *work, const char *what, const char *name);
 
-/* form.c. The first one sets wanted_form, after a survey. */
-void schema_form_choose(struct schema_work *work);
-bool schema_form_must_change(const struct schema_work *work);
-bool schema_form_ready(const struct schema_work *work);
-int schema_form_set(struct schema_work *work);
-/* Call before DDL on the table request. On the trigger form, each renewal locks that table. */
-int schema_form_link_requests(struct schema_work *work);
+/* layout.c. The first one sets wanted_layout, after a survey. */
+void schema_layout_choose(struct schema_work *work);
+bool schema_layout_must_change(const struct schema_work *work);
+bool schema_layout_ready(const struct schema_work *work);
+int schema_layout_set(struct schema_work *work);
+/* Call before DDL on the table request. On the trigger layout, each renewal locks that table. */
+int schema_layout_link_requests(struct schema_work *work);

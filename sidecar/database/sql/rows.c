@@ -83,7 +83,7 @@ static bool decode_state(const char *text, enum lease_row_state *ret_state)
  * Decodes stopped, retired and reviving (a digit each), then retired_by. An older schema has NULL. A bad
  * value does not make the row malformed.
  */
-static void decode_bar(const char *text, struct lease_row *row)
+static void decode_block(const char *text, struct lease_row *row)
 {
     if (strlen(text) < 3)
         return;
@@ -115,7 +115,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
         return false;
     if (!table_u64(table, row, 9, &out.pulse))
         out.pulse = 0;
-    decode_bar(table_text(table, row, 10), &out);
+    decode_block(table_text(table, row, 10), &out);
     out.syncs = table_equals(table, row, 11, "1");
     /* The nonce identifies the holder. A row with a nonce is held, even if it was edited to "free". */
     if (!rows_nonce_is_zero(&out.version.nonce) && out.state == LEASE_ROW_FREE)
@@ -150,13 +150,13 @@ static enum rows_reason decode_reason(const char *code, const char *sidecar)
  * R31: a member before 0.5.0 does not know that it cannot claim on a lease table without triggers. So each
  * reader shows it as not eligible.
  */
-static void set_barred(struct rows_member *m)
+static void set_blocked(struct rows_member *m)
 {
-    m->barred = true;
+    m->blocked = true;
     m->member.priority = 0;
     m->has_takeover = false;
     m->reason = ROWS_REASON_OTHER;
-    strcpy(m->why_not, ROWS_BARRED_TEXT);
+    strcpy(m->why_not, ROWS_BLOCKED_TEXT);
 }
 
 /* @buf may be NULL. */
@@ -212,8 +212,8 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     utf8_copy(out.seen_at, sizeof(out.seen_at), table_text(table, row, 14));
     out.reason = decode_reason(table_text(table, row, ROWS_COLUMN_REASON_CODE), out.sidecar);
     out.held_last = table_equals(table, row, ROWS_COLUMN_HELD_LAST, "1");
-    if (table_equals(table, row, ROWS_COLUMN_BARRED, "1"))
-        set_barred(&out);
+    if (table_equals(table, row, ROWS_COLUMN_BLOCKED, "1"))
+        set_blocked(&out);
     member_detail_decode(table, row, ROWS_COLUMN_DETAIL, out.seen_ms, &out.detail);
     if (strverscmp(out.sidecar, "0.6") < 0) /* ignore conditions left from before a downgrade */
         out.detail.conditions[0] = '\0';

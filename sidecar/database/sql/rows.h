@@ -25,7 +25,7 @@
 
 /* R31: true if the member m has a version that claims by UPDATE, not by write_lease. */
 #define ROWS_CLAIMS_BY_UPDATE_SQL "LEFT(m.sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.')"
-#define ROWS_BARRED_TEXT          "Its version of galera-lease cannot claim on the plain lease table."
+#define ROWS_BLOCKED_TEXT         "Its version of galera-lease cannot claim on the plain lease table."
 
 /* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
 bool rows_name_ok(const char *name);
@@ -47,7 +47,7 @@ enum {
     ROWS_COLUMN_SCHEMA_BITS = ROWS_COLUMN_HOLD + 2,
     ROWS_COLUMN_REASON_CODE, /* this and the rest: only with STATEMENT_HAS_DETAILS */
     ROWS_COLUMN_HELD_LAST,
-    ROWS_COLUMN_BARRED,
+    ROWS_COLUMN_BLOCKED,
     ROWS_COLUMN_DETAIL,
 };
 
@@ -101,7 +101,7 @@ struct rows_member {
     enum rows_reason reason; /* read it with rows_member_reason() */
     struct member_detail detail;
     bool cut_off;     /* a service network answers another member, but not this one (R27) */
-    bool barred;      /* its version cannot claim on a lease table without triggers */
+    bool blocked;     /* its version cannot claim on a lease table without triggers */
     bool held_last;   /* it is the current or last holder; known only with details */
     unsigned differs; /* settings that differ from that holder's: a bit for each enum setting */
     char difference[2 * ROWS_WORD_MAX]; /* `differs` as a sentence; empty: none */
@@ -174,7 +174,7 @@ bool rows_lease_has_all_columns(const struct table *table);
 const char *rows_state_name(enum lease_row_state state); /* as in the schema */
 
 /* Is the lease stopped or retired? */
-static inline bool rows_lease_is_barred(const struct lease_row *row)
+static inline bool rows_lease_is_blocked(const struct lease_row *row)
 {
     return row->stopped || row->retired;
 }

@@ -66,7 +66,7 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
     "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, "
 #define LEASE_COLUMNS "epoch, counter, nonce, ttl_ms, state, holder, target, epoch_table"
 #define MARK_SQL      "IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0))"
-#define BAR_SQL       "CONCAT(stopped_at IS NOT NULL, retired_at IS NOT NULL, reviving <> 0, retired_by)"
+#define BLOCK_SQL     "CONCAT(stopped_at IS NOT NULL, retired_at IS NOT NULL, reviving <> 0, retired_by)"
 
 /*
  * An older schema lacks some columns. A subquery then finds their names in the derived table "absent". That
@@ -75,10 +75,10 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
 int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns)
 {
     static const char current_sql[] = READ_COLUMNS MARK_SQL
-        ", " PULSE_READ_SQL ", " BAR_SQL ", sync FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'";
+        ", " PULSE_READ_SQL ", " BLOCK_SQL ", sync FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'";
     static const char any_revision_sql[] = READ_COLUMNS
         "(SELECT " MARK_SQL " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ_SQL
-        ", (SELECT " BAR_SQL " FROM galera_lease.lease_and_epoch WHERE name = '%s')"
+        ", (SELECT " BLOCK_SQL " FROM galera_lease.lease_and_epoch WHERE name = '%s')"
         ", (SELECT sync FROM galera_lease.lease_and_epoch WHERE name = '%s')"
         " FROM (SELECT " LEASE_COLUMNS " FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
         "(SELECT NULL AS mark, NULL AS pulse_ttl_ms, NULL AS stopped_at, NULL AS retired_at, "
@@ -199,7 +199,7 @@ int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step,
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
-    if (step == REHEARSE_FORM)
+    if (step == REHEARSE_LAYOUT)
         return statement_format(buffer, size, "SELECT claimed_nonce FROM galera_lease.lease WHERE FALSE");
     strcpy(wanted.holder, member);
     if (step == REHEARSE_UPDATE)
@@ -223,7 +223,7 @@ int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step,
     "p.name = m.name) FROM (SELECT 0 AS ready_at, 0.5 AS clock_offset_ms) absent)"
 
 /* R31: true if the member m claims by UPDATE, which a lease table without triggers refuses. */
-#define BARRED_SQL                                                                                           \
+#define BLOCKED_SQL                                                                                          \
     ROWS_CLAIMS_BY_UPDATE_SQL " AND (SELECT (SELECT claimed_nonce IS NOT NULL FROM galera_lease.lease "      \
                               "WHERE name = m.lease) FROM (SELECT NULL AS claimed_nonce) absent)"
 
@@ -260,7 +260,8 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
                has_ready ? TAKEOVER_MS("m.") : TAKEOVER_MS_ANY_REVISION);
     strbuf_add(&s, ", l.hold_until, l.hold_reason, %s%s ",
                schema & STATEMENT_FIND_EVENT_CODES ? "2 * " EVENT_CODES_EXIST_SQL " + " : "",
-               has_details ? "1, m.reason_code, m.name = l.holder, " BARRED_SQL ", " MEMBER_DETAIL_COLUMNS_SQL
+               has_details ? "1, m.reason_code, m.name = l.holder, " BLOCKED_SQL
+                             ", " MEMBER_DETAIL_COLUMNS_SQL
                            : MEMBER_DETAIL_EXISTS_SQL);
     if (has_details)
         strbuf_add(&s, ", %s ",

@@ -101,7 +101,7 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
 enum statement_rehearsal {
     REHEARSE_UPDATE, /* may the account renew? */
     REHEARSE_CALL,   /* the claim of a scratch lease; before revision 20 it matches no row */
-    REHEARSE_FORM,   /* reads a column that a lease table with triggers lacks */
+    REHEARSE_LAYOUT, /* reads a column that a lease table with triggers lacks */
 };
 
 int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,

@@ -39,7 +39,7 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
     }
     if (l->start_phase > LEASE_START_BUMP && l->epoch_seen > l->own.epoch)
         l->start_phase = LEASE_START_BUMP; /* R8: a member remembers a higher epoch */
-    if (l->start_phase == LEASE_START_BUMP && send_allowed(l) && !l->writes.unsettled)
+    if (l->start_phase == LEASE_START_BUMP && send_allowed(l) && !l->writes.unresolved)
         send_write(l, out, LEASE_WRITE_BUMP);
     if (l->start_phase == LEASE_START_SAVE) {
         if (l->save.id == 0 && l->disk.epoch >= l->own.epoch && !l->disk.deadline_erased)
@@ -47,10 +47,10 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
         else if (l->save.id == 0 && l->now.fast_ns >= l->next_send_fast_ns)
             send_save(l, out, SAVE_DURABLE);
     }
-    if (l->start_phase == LEASE_START_VERIFY && send_allowed(l) && !l->writes.unsettled)
+    if (l->start_phase == LEASE_START_VERIFY && send_allowed(l) && !l->writes.unresolved)
         send_read(l, out, READ_ON_CONTROLLER_NODE);
     if (l->start_phase == LEASE_START_READY && l->guardian.up && !l->guardian.fencing &&
-        !l->writes.unsettled && !roster_wait_before_start(l, out) &&
+        !l->writes.unresolved && !node_list_wait_before_start(l, out) &&
         (l->adoption.state == LEASE_ADOPTION_CLAIMING || sync_drive_prepare(l)))
         promote(l, out);
 }
@@ -71,13 +71,13 @@ static void drive_claim(struct lease *l, struct lease_commands *out)
     }
     if (!send_allowed(l))
         return;
-    if (l->writes.unsettled)
+    if (l->writes.unresolved)
         send_read(l, out, READ_CAUSAL);
     else if (l->claim.resume)
         send_write(l, out, LEASE_WRITE_RESUME);
-    else if (watch_barred(l) && !l->controller.stopped) /* R16: blocked, so the adoption fails */
+    else if (watch_blocked(l) && !l->controller.stopped) /* R16: blocked, so the adoption fails */
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
-    else if (!watch_barred(l) && l->now.slow_ns >= watch_takeable_slow_ns(l))
+    else if (!watch_blocked(l) && l->now.slow_ns >= watch_takeable_slow_ns(l))
         send_write(l, out, LEASE_WRITE_ACQUIRE);
     else /* meanwhile the lease was blocked (R16), or the database was restarted or lost its quorum (R4) */
         leave_fence(l, out, LEASE_REASON_LOST);
@@ -120,7 +120,7 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         leave_fence(l, out, LEASE_REASON_LOST);
         return;
     }
-    if (watch_barred(l)) { /* R16: the lease was blocked after our claim, so start nothing */
+    if (watch_blocked(l)) { /* R16: the lease was blocked after our claim, so start nothing */
         /* R18.13: force the handover. Otherwise a failed push of the files would restart the controller. */
         l->handover.forced = l->config.settings.syncs;
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);

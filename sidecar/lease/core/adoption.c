@@ -52,8 +52,8 @@ static enum lease_adoption_state find_refusal(const struct lease *l)
 {
     if (l->shutting_down || l->guardian.fencing)
         return LEASE_ADOPTION_INTERRUPTED;
-    if (watch_barred(l))
-        return LEASE_ADOPTION_BARRED;
+    if (watch_blocked(l))
+        return LEASE_ADOPTION_BLOCKED;
     if (l->watch.row_known && l->row.state != LEASE_ROW_FREE)
         return LEASE_ADOPTION_CONTESTED;
     if (other_member_alive(l) && !watch_only_we_may_claim(l))

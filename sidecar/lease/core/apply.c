@@ -94,7 +94,7 @@ static void apply_read(struct lease *l, const struct lease_event *e, struct leas
     }
     if (e->read.result == LEASE_RESULT_OK)
         watch_apply_read(l, e, &op);
-    settle_result(l, out, &op, e->read.result, &e->read.row);
+    resolve_result(l, out, &op, e->read.result, &e->read.row);
 }
 
 static void apply_write(struct lease *l, const struct lease_event *e, struct lease_commands *out)
@@ -105,10 +105,10 @@ static void apply_write(struct lease *l, const struct lease_event *e, struct lea
 
     l->op.id = 0;
     if (e->write.denied)
-        roster_drop_with_survey(l);
+        node_list_drop_with_survey(l);
     if (e->write.denied && op.kind == LEASE_WRITE_BUMP && l->holding)
-        l->writes.unsettled = true; /* R16: only a read shows whether the lease is blocked */
-    settle_result(l, out, &op, e->write.result, NULL);
+        l->writes.unresolved = true; /* R16: only a read shows whether the lease is blocked */
+    resolve_result(l, out, &op, e->write.result, NULL);
 }
 
 static void apply_guardian(struct lease *l, const struct lease_event *e, struct lease_commands *out)
@@ -146,7 +146,7 @@ static void apply_saved(struct lease *l, const struct lease_event *e)
     if (!e->saved.ok) {
         l->next_send_fast_ns = from_now(l, l->config.timing.ttl_ns / 20);
         if (l->role == LEASE_FENCED) /* we cannot release, so check whether the lease is gone */
-            l->writes.unsettled = true;
+            l->writes.unresolved = true;
         return;
     }
     l->disk.epoch = max_u64(l->disk.epoch, l->save.epoch);
@@ -273,9 +273,9 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
     case LEASE_EVENT_SETTINGS: apply_settings(l, e); break;
     case LEASE_EVENT_HEALTH: apply_health(l, e); break;
     case LEASE_EVENT_PART_ENDED: apply_part_ended(l, e); break;
-    case LEASE_EVENT_PROBE: roster_apply_probe(l, e, out); break;
+    case LEASE_EVENT_PROBE: node_list_apply_probe(l, e, out); break;
     case LEASE_EVENT_SHUTDOWN: l->shutting_down = true; break;
     case LEASE_EVENT_SYNC: sync_apply_event(l, e); break;
-    case LEASE_EVENT_ENDPOINTS: roster_apply_endpoints(l, e); break;
+    case LEASE_EVENT_ENDPOINTS: node_list_apply_endpoints(l, e); break;
     }
 }

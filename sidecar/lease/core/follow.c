@@ -12,7 +12,7 @@
  * R11: the end of a stop or retirement is not announced. So the first candidate may see it a whole poll after
  * us.
  */
-static uint64_t rank_delay_after_bar_slow_ns(const struct lease *l, unsigned rank)
+static uint64_t rank_delay_after_block_slow_ns(const struct lease *l, unsigned rank)
 {
     if (l->watch.unbarred_slow_ns == 0 || rank == 0 || watch_only_we_may_claim(l))
         return 0;
@@ -40,7 +40,7 @@ uint64_t follow_claim_due_slow_ns(const struct lease *l)
     at = add_ns(at, rank * RANK_STEP_NS);
     if (peers_other_is_target(l) || peers_other_awaits_turn(l))
         at = add_ns(at, l->config.timing.ttl_ns / 4);
-    return max_u64(at, rank_delay_after_bar_slow_ns(l, rank));
+    return max_u64(at, rank_delay_after_block_slow_ns(l, rank));
 }
 
 /*
@@ -79,7 +79,7 @@ bool follow_may_compete(const struct lease *l)
     return l->role == LEASE_FOLLOWER && l->watch.row_known && !l->watch.row_missing && follow_electable(l) &&
            l->guardian.up && !l->guardian.fencing && l->controller.stopped && !l->shutting_down &&
            !backoff_prevents_claim(l) && l->disk.deadline_erased && l->name.state == LEASE_NAME_OURS &&
-           !watch_barred(l) &&
+           !watch_blocked(l) &&
            (!l->claim.open || version_equal(&l->row.version, &l->claim.expected) || claim_obsolete(l));
 }
 
@@ -120,7 +120,7 @@ void follow_open_claim(struct lease *l, struct lease_commands *out)
         l->claim.epoch = new_epoch;
     }
     l->start_phase = LEASE_START_CLAIM;
-    l->writes.unsettled = false;
+    l->writes.unresolved = false;
     memcpy(l->claim.previous, l->row.holder, sizeof l->claim.previous);
 }
 
@@ -290,7 +290,7 @@ void follow_decide(struct lease *l, struct lease_commands *out)
     }
     if (late_claim_landed(l)) { /* the lease is ours: renew or release it */
         l->start_phase = LEASE_START_CLAIM;
-        l->writes.unsettled = true;
+        l->writes.unresolved = true;
         cancel_check(l, out);
         lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_FREE);
         send_read(l, out, READ_CAUSAL);

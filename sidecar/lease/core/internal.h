@@ -148,11 +148,11 @@ void deadline_disarm(struct lease *l, struct lease_commands *out);
 void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until_ns);
 void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save);
 
-/* settle.c */
-void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
-                   enum lease_result result, const struct lease_row *row);
-uint64_t settle_op_timeout_fast_ns(const struct lease *l);
-void settle_expire_op(struct lease *l, struct lease_commands *out);
+/* resolve.c */
+void resolve_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
+                    enum lease_result result, const struct lease_row *row);
+uint64_t resolve_op_timeout_fast_ns(const struct lease *l);
+void resolve_expire_op(struct lease *l, struct lease_commands *out);
 
 /* resume.c */
 void resume_handover(struct lease *l);
@@ -177,7 +177,7 @@ void follow_decide(struct lease *l, struct lease_commands *out);
 /* watch.c */
 bool watch_demands_sync(const struct lease *l);
 bool watch_stepped_down(const struct lease *l);
-bool watch_barred(const struct lease *l);
+bool watch_blocked(const struct lease *l);
 bool watch_only_we_may_claim(const struct lease *l);
 uint64_t watch_lost_commit_wait_ns(const struct lease *l);
 void watch_set_held_ttl(struct lease *l, uint64_t ttl_ns);
@@ -231,19 +231,19 @@ void leave_note_lapse(struct lease *l);
 void leave_decide_demoting(struct lease *l, struct lease_commands *out);
 void leave_decide_fenced(struct lease *l, struct lease_commands *out);
 
-/* roster.c */
-bool roster_should_mark(const struct lease *l);
-void roster_apply_confirmed_write(struct lease *l, const struct lease_op *op);
-void roster_apply_endpoints(struct lease *l, const struct lease_event *e);
-void roster_drop(struct lease *l);
-void roster_drop_with_survey(struct lease *l);
-void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
-void roster_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out);
-uint64_t roster_probe_timeout_fast_ns(const struct lease *l);
-void roster_expire_probe(struct lease *l);
-void roster_drive_survey(struct lease *l, struct lease_commands *out);
-uint64_t roster_wait_until_fast_ns(const struct lease *l);
-bool roster_wait_before_start(struct lease *l, struct lease_commands *out);
+/* node_list.c */
+bool node_list_should_mark(const struct lease *l);
+void node_list_apply_confirmed_write(struct lease *l, const struct lease_op *op);
+void node_list_apply_endpoints(struct lease *l, const struct lease_event *e);
+void node_list_drop(struct lease *l);
+void node_list_drop_with_survey(struct lease *l);
+void node_list_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
+void node_list_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out);
+uint64_t node_list_probe_timeout_fast_ns(const struct lease *l);
+void node_list_expire_probe(struct lease *l);
+void node_list_drive_survey(struct lease *l, struct lease_commands *out);
+uint64_t node_list_wait_until_fast_ns(const struct lease *l);
+bool node_list_wait_before_start(struct lease *l, struct lease_commands *out);
 
 /* stall.c */
 uint64_t stall_next_round_fast_ns(const struct lease *l);

@@ -18,7 +18,7 @@ static void check_holding_and_stop(const struct lease *l)
     if (l->role == LEASE_FOLLOWER)
         lease_assert(l->controller.stopped && !l->holding && l->stop.phase == LEASE_STOP_NONE);
     if (!l->holding) /* R15: only a holder pulses */
-        lease_assert(!l->probe.pulse && l->roster.endpoints == 0);
+        lease_assert(!l->probe.pulse && l->node_list.endpoints == 0);
     if (l->stop.phase == LEASE_STOP_CONFIRMED)
         lease_assert(l->controller.stopped);
     if (!l->controller.stopped && l->started && l->role == LEASE_DEMOTING)
@@ -30,7 +30,7 @@ static void check_write(const struct lease *l, const struct lease_command *c)
     if (c->write.kind == LEASE_WRITE_RELEASE)
         lease_assert(l->controller.stopped && l->disk.deadline_erased); /* R6.1, R7.5: stop and erase first */
     if (c->write.kind == LEASE_WRITE_ACQUIRE)
-        lease_assert(!watch_barred(l)); /* R16: no claim on a blocked lease */
+        lease_assert(!watch_blocked(l)); /* R16: no claim on a blocked lease */
     lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
                  c->write.wanted.version.epoch >= c->write.expected.epoch);
 }

@@ -80,7 +80,7 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
 void lease_clear_holding(struct lease *l)
 {
     l->holding = false;
-    l->writes.unsettled = l->writes.lapsed = false;
+    l->writes.unresolved = l->writes.lapsed = false;
     l->deadline_ns = 0;
     memset(&l->own, 0, sizeof l->own);
     l->resume.next_nonce = NO_NONCE;
@@ -93,7 +93,7 @@ void lease_clear_holding(struct lease *l)
     memset(l->handover.target, 0, sizeof l->handover.target);
     memset(&l->hold, 0, sizeof l->hold);
     l->stall = (struct lease_stall){0};
-    roster_drop(l);
+    node_list_drop(l);
 }
 
 /* ------------------------------------------------------------------ hooks */
@@ -220,8 +220,8 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
     memcpy(l->entropy, event->entropy, sizeof l->entropy);
 
     leave_note_lapse(l);
-    settle_expire_op(l, out);
-    roster_expire_probe(l);
+    resolve_expire_op(l, out);
+    node_list_expire_probe(l);
     apply_event(l, event, out);
     if (l->started)
         decide(l, out);
@@ -246,8 +246,8 @@ static uint64_t probe_wakeup_ns(const struct lease *l)
     uint64_t wake = earlier_wakeup(l, LEASE_NEVER, stall_next_round_fast_ns(l));
 
     if (l->probe.id != 0)
-        wake = earlier_wakeup(l, wake, roster_probe_timeout_fast_ns(l));
-    return l->role == LEASE_ACQUIRING ? earlier_wakeup(l, wake, roster_wait_until_fast_ns(l)) : wake;
+        wake = earlier_wakeup(l, wake, node_list_probe_timeout_fast_ns(l));
+    return l->role == LEASE_ACQUIRING ? earlier_wakeup(l, wake, node_list_wait_until_fast_ns(l)) : wake;
 }
 
 /* The earliest timer on the fast clock. */
@@ -256,7 +256,7 @@ static uint64_t fast_wakeup_ns(const struct lease *l)
     uint64_t wake = probe_wakeup_ns(l);
     bool is_follower = l->role == LEASE_FOLLOWER, is_leader = l->role == LEASE_LEADER;
 
-    wake = earlier_wakeup(l, wake, l->op.id != 0 ? settle_op_timeout_fast_ns(l) : l->next_send_fast_ns);
+    wake = earlier_wakeup(l, wake, l->op.id != 0 ? resolve_op_timeout_fast_ns(l) : l->next_send_fast_ns);
     if (l->hook.id != 0)
         wake = earlier_wakeup(l, wake, l->hook.until_fast_ns);
     else if (is_follower || is_leader || l->stop.phase == LEASE_STOP_CONFIRMED ||

@@ -84,8 +84,8 @@ static void drive_release(struct lease *l, struct lease_commands *out)
     if (l->save.id != 0 || !send_allowed(l))
         return;
     if (!l->disk.deadline_erased && deadline_outlasts_ttl(l) && l->watch.read_fast_ns != l->now.fast_ns)
-        l->writes.unsettled = true;
-    if (l->writes.unsettled)
+        l->writes.unresolved = true;
+    if (l->writes.unresolved)
         send_read(l, out, READ_CAUSAL);
     else if (!l->disk.deadline_erased)
         send_save(l, out, SAVE_ERASE);

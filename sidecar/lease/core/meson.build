@@ -1,7 +1,7 @@
 # The pure core: no clock, no I/O, no allocation. The same objects run in the daemon and in every driver.
 core_sources = files(
   'acquire.c', 'adoption.c', 'apply.c', 'deadline.c', 'failback.c', 'follow.c', 'invariant.c', 'lead.c',
-  'lease.c', 'leave.c', 'names.c', 'peers.c', 'resume.c', 'roster.c', 'send.c', 'settle.c', 'stall.c',
+  'lease.c', 'leave.c', 'names.c', 'peers.c', 'resume.c', 'node_list.c', 'send.c', 'resolve.c', 'stall.c',
   'sync.c',
   'status.c', 'stop.c', 'timing.c', 'watch.c')
 core_headers = files('internal.h', 'lease.h', 'message.h', 'state.h', 'timing.h')

@@ -127,7 +127,7 @@ enum lease_reason {
     LEASE_REASON_SHUTDOWN,       /* the sidecar was told to end */
     LEASE_REASON_DEADLINE,       /* the lease could not be renewed in time */
     LEASE_REASON_LOST,           /* the row names another holder, or no holder */
-    LEASE_REASON_TWIN,           /* the row has our nonce with a counter that we never wrote */
+    LEASE_REASON_CLONE,          /* the row has our nonce with a counter that we never wrote */
     LEASE_REASON_ROW_MISSING,    /* the lease row is gone */
     LEASE_REASON_REGRESSION,     /* the row went back: the database lost commits */
     LEASE_REASON_HIGHER_EPOCH,   /* a member remembers an epoch above ours */

@@ -80,7 +80,7 @@ static void fill_wanted_row(struct lease *l, enum lease_write kind, const struct
         break;
     }
     w->syncs = l->config.settings.syncs;
-    w->marked = kind != LEASE_WRITE_RELEASE && roster_should_mark(l);
+    w->marked = kind != LEASE_WRITE_RELEASE && node_list_should_mark(l);
     if (w->marked && w->ttl_ms > l->config.timing.ttl_ns / LEASE_NS_PER_MS)
         w->pulse_ttl_ms = (uint32_t)(l->config.timing.ttl_ns / LEASE_NS_PER_MS);
 }
@@ -133,7 +133,7 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
                               .sent_fast_ns = l->now.fast_ns,
                               .wanted = wanted};
     /* Only a new version of the row confirms the node list. A retry repeats an earlier version. */
-    l->op.confirms_roster = wanted.marked && l->writes.retry_limit_ns == 0;
+    l->op.confirms_node_list = wanted.marked && l->writes.retry_limit_ns == 0;
     c->write.op = l->op.id;
     c->write.kind = kind;
     c->write.expected = expected;
@@ -147,7 +147,7 @@ bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
 {
     if (!l->holding || !send_allowed(l))
         return false;
-    if (l->writes.unsettled) {
+    if (l->writes.unresolved) {
         send_read(l, out, READ_CAUSAL);
         return true;
     }

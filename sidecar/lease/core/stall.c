@@ -27,7 +27,7 @@ static bool needs_lease(const struct lease *l)
 /* After the demote point a claim may be on its way, which no pulse can stop. */
 static bool may_pulse(const struct lease *l)
 {
-    return l->roster.endpoints != 0 && needs_lease(l) && !stall_timed_out(l) && !deadline_demote_due(l);
+    return l->node_list.endpoints != 0 && needs_lease(l) && !stall_timed_out(l) && !deadline_demote_due(l);
 }
 
 /* LEASE_NEVER: no round is planned. */
@@ -75,8 +75,8 @@ static void apply_good_round(struct lease *l, struct lease_commands *out)
 /* Compares the view, to notice a new node, and the instance, because view ids repeat after a restart. */
 void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
-    bool good = e->probe.ok && e->probe.view == l->roster.view &&
-                e->probe.instance == l->roster.instance[e->probe.endpoint];
+    bool good = e->probe.ok && e->probe.view == l->node_list.view &&
+                e->probe.instance == l->node_list.instance[e->probe.endpoint];
 
     if (good && l->probe.waiting != 0)
         return; /* a challenger may watch the node that has not answered */
@@ -87,7 +87,7 @@ void stall_apply_round_result(struct lease *l, const struct lease_event *e, stru
 
 void stall_apply_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op)
 {
-    roster_apply_confirmed_write(l, op);
+    node_list_apply_confirmed_write(l, op);
     l->stall.confirmed_fast_ns = op->sent_fast_ns;
     l->stall.timeout_noted = false;
     if (l->stall.since_fast_ns != 0 && l->now.fast_ns < renewal_overdue_fast_ns(l)) {
@@ -105,10 +105,10 @@ void stall_drive_probes(struct lease *l, struct lease_commands *out)
         lease_emit_note(l, out, LEASE_NOTE_STALL_TIMEOUT, LEASE_REASON_NONE);
     }
     if (!may_pulse(l) || l->now.fast_ns < renewal_overdue_fast_ns(l)) {
-        roster_drive_survey(l, out);
+        node_list_drive_survey(l, out);
     } else if (!l->probe.pulse && l->now.fast_ns >= stall_next_round_fast_ns(l)) {
         l->stall.next_round_fast_ns = from_now(l, l->config.timing.renew_ns);
-        roster_send_probe(l, out, l->roster.endpoints, true);
+        node_list_send_probe(l, out, l->node_list.endpoints, true);
     }
 }
 

@@ -26,15 +26,15 @@ struct lease_op {
     bool controller_endpoint;
     enum lease_write kind;
     uint64_t sent_fast_ns;
-    uint64_t sent_slow_ns; /* set only for a read */
-    uint64_t epoch_seen;   /* the highest epoch known when this causal read was sent; else 0 */
-    bool confirms_roster;  /* a write that was sent after the survey's result was known */
+    uint64_t sent_slow_ns;   /* set only for a read */
+    uint64_t epoch_seen;     /* the highest epoch known when this causal read was sent; else 0 */
+    bool confirms_node_list; /* a write that was sent after the survey's result was known */
     struct lease_row wanted;
 };
 
 /* The node list: one endpoint for each node in a view of the cluster. Pulses go to these endpoints (R15). */
-struct lease_roster {
-    uint32_t endpoints; /* one bit for each index; 0: no roster */
+struct lease_node_list {
+    uint32_t endpoints; /* one bit for each index; 0: no node list */
     uint64_t view;
     uint64_t instance[LEASE_ENDPOINTS_MAX];
 };
@@ -48,9 +48,9 @@ struct lease_probe {
 };
 
 struct lease_survey {
-    struct lease_roster partial; /* the nodes that the running survey has found so far */
-    struct lease_roster result;  /* the node list of the last survey; empty if it was incomplete */
-    uint64_t sent_fast_ns;       /* when the last survey was sent; 0: the next survey is due */
+    struct lease_node_list partial; /* the nodes that the running survey has found so far */
+    struct lease_node_list result;  /* the node list of the last survey; empty if it was incomplete */
+    uint64_t sent_fast_ns;          /* when the last survey was sent; 0: the next survey is due */
 };
 
 /* The holder's side of a write stall. */
@@ -113,7 +113,7 @@ enum lease_adoption_state {
     LEASE_ADOPTION_UNELECTABLE,
     LEASE_ADOPTION_NOT_RUNNING,
     LEASE_ADOPTION_INTERRUPTED,
-    LEASE_ADOPTION_BARRED,
+    LEASE_ADOPTION_BLOCKED,
     LEASE_ADOPTION_OUTDATED,
     LEASE_ADOPTION_STATES
 };
@@ -149,7 +149,7 @@ struct lease_writes {
     bool retry_now;          /* send the next renewal at once, e.g. after an unconfirmed write */
     bool start_has_turn;     /* a slow write was just confirmed: the start goes before the next renewal */
     bool lapsed;             /* the lease ran out: later renewals allow no start (R4) */
-    bool unsettled;          /* a causal read must show whether our writes were applied */
+    bool unresolved;         /* a causal read must show whether our writes were applied */
 };
 
 /* A claim (acquire or resume). No new nonce is drawn while it is open (R3). */
@@ -362,7 +362,7 @@ struct lease {
     /* write stalls (R15) */
     bool all_read_pulse; /* all other members read pulses */
     struct lease_survey survey;
-    struct lease_roster roster; /* the node list for pulses; a write has confirmed it */
+    struct lease_node_list node_list; /* the node list for pulses; a write has confirmed it */
     struct lease_probe probe;
     struct lease_stall stall;
     struct lease_pulse_watch pulse;

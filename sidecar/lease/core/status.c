@@ -29,7 +29,7 @@ static enum lease_status follower_status(const struct lease *l)
         return LEASE_STATUS_DATABASE_SILENT;
     if (watch_demands_sync(l))
         return LEASE_STATUS_NO_SYNC;
-    if (watch_barred(l))
+    if (watch_blocked(l))
         return l->row.stopped ? LEASE_STATUS_STOPPED : LEASE_STATUS_RETIRED;
     if (!l->election.fit)
         return LEASE_STATUS_UNFIT;
@@ -91,14 +91,14 @@ bool lease_waits_for_holder(const struct lease *l, uint64_t *ret_unchanged_ns, u
     *ret_left_ns = sub_ns(watch_expiry_slow_ns(l), now);
     return l->role == LEASE_FOLLOWER && l->watch.row_known && l->row.state != LEASE_ROW_FREE &&
            *ret_unchanged_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen_recently(l) &&
-           !watch_barred(l) && peers_poll_pause_ns(l) == 0;
+           !watch_blocked(l) && peers_poll_pause_ns(l) == 0;
 }
 
 enum lease_stall_cover lease_stall_cover(const struct lease *l)
 {
     if (l->config.settings.stall_timeout_ns == 0 || l->config.endpoint_count == 0)
         return LEASE_COVER_OFF;
-    if (l->roster.endpoints != 0)
+    if (l->node_list.endpoints != 0)
         return LEASE_COVER_READY;
     if (!l->all_read_pulse)
         return LEASE_COVER_NEEDS_UPGRADE;
@@ -121,7 +121,7 @@ const char *lease_adoption_refusal(const struct lease *l)
         [LEASE_ADOPTION_UNELECTABLE] = "this member may not lead",
         [LEASE_ADOPTION_NOT_RUNNING] = "its check does not report it as running",
         [LEASE_ADOPTION_INTERRUPTED] = "the sidecar was told to end",
-        [LEASE_ADOPTION_BARRED] = "the lease is stopped or retired, or needs the option sync",
+        [LEASE_ADOPTION_BLOCKED] = "the lease is stopped or retired, or needs the option sync",
         [LEASE_ADOPTION_OUTDATED] = "its epoch is no longer the highest",
     };
 

@@ -9,13 +9,13 @@ static bool we_are_reviving(const struct lease *l, const struct lease_row *row)
 }
 
 /*
- * A stopped or retired lease is blocked ("barred"): the database rejects claims (R16). So no member sends a
+ * A stopped or retired lease is blocked: the database rejects claims (R16). So no member sends a
  * claim.
  *
  * Only reads show the block, because our own writes do not carry it. A leader does not read, and learns of a
  * stop through a step-down request.
  */
-static bool row_bars_us(const struct lease *l, const struct lease_row *row)
+static bool row_blocks_us(const struct lease *l, const struct lease_row *row)
 {
     if (row->syncs && !l->config.settings.syncs)
         return true;
@@ -28,22 +28,22 @@ bool watch_demands_sync(const struct lease *l)
     return l->watch.row_known && l->row.syncs && !l->config.settings.syncs;
 }
 
-bool watch_barred(const struct lease *l)
+bool watch_blocked(const struct lease *l)
 {
-    return l->watch.row_known && row_bars_us(l, &l->row);
+    return l->watch.row_known && row_blocks_us(l, &l->row);
 }
 
 bool watch_only_we_may_claim(const struct lease *l)
 {
-    return l->watch.row_known && l->row.retired && !watch_barred(l);
+    return l->watch.row_known && l->row.retired && !watch_blocked(l);
 }
 
 /* Records when a free lease is no longer blocked. Call before @row replaces l->row. */
-static void track_bar(struct lease *l, const struct lease_row *row)
+static void track_block(struct lease *l, const struct lease_row *row)
 {
     if (row->state != LEASE_ROW_FREE)
         l->watch.unbarred_slow_ns = 0;
-    else if (watch_barred(l) && !row_bars_us(l, row))
+    else if (watch_blocked(l) && !row_blocks_us(l, row))
         l->watch.unbarred_slow_ns = l->now.slow_ns;
 }
 
@@ -196,7 +196,7 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
     l->watch.ttl_ns = max_u64(l->watch.ttl_ns, row_ttl_ns(row));
     if (row->version.epoch >= l->epoch_seen && row->state != LEASE_ROW_FREE)
         l->watch.held_ttl_ns = row_ttl_ns(row);
-    track_bar(l, row);
+    track_block(l, row);
     l->row = *row;
     l->row.retired_by[LEASE_NAME_MAX] = '\0';
     l->row.holder[LEASE_NAME_MAX] = '\0';

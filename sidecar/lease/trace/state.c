@@ -96,8 +96,8 @@ int trace_summary_print(const struct lease *l, char *buf, size_t size)
         strbuf_add(&line, " crashed-early");
     if (l->claim.open)
         strbuf_add(&line, " claim");
-    if (l->writes.unsettled)
-        strbuf_add(&line, " unsettled");
+    if (l->writes.unresolved)
+        strbuf_add(&line, " unresolved");
     if (l->guardian.fencing)
         strbuf_add(&line, " fencing");
     if (l->controller.stopped)

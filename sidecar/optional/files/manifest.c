@@ -261,7 +261,8 @@ bool manifest_same_access(const struct manifest_entry *a, const struct manifest_
         return false;
     if (a->acl && b->acl)
         return a->mode == b->mode && strcmp(a->acl, b->acl) == 0;
-    /* Without a recorded ACL, the mode is either unchanged (0.3.0) or narrowed (manifest_use_old_form()). */
+    /* Without a recorded ACL, the mode is either unchanged (0.3.0) or narrowed (manifest_use_old_layout()).
+     */
     return a->mode == b->mode || acl_safe_mode(a->acl, a->mode) == acl_safe_mode(b->acl, b->mode);
 }
 

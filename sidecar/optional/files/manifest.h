@@ -55,11 +55,11 @@ enum sync_result manifest_load(const struct sync_id *root, const struct chunk_so
 bool manifest_list_chunks(const struct manifest *manifest, struct chunks *into);
 
 /* Does @manifest have ACLs or parents, which 0.3.0 cannot read? */
-bool manifest_needs_new_form(const struct manifest *manifest);
+bool manifest_needs_new_layout(const struct manifest *manifest);
 
 /* Drops ACLs and parents, and computes a new root. Narrows each mode so that no user gains by a lost ACL. */
-enum sync_result manifest_use_old_form(struct manifest *manifest, const struct seal_key *key,
-                                       struct problem *ret_problem);
+enum sync_result manifest_use_old_layout(struct manifest *manifest, const struct seal_key *key,
+                                         struct problem *ret_problem);
 
 /* The same paths, excludes and entries? The roots may still differ, by their format or by the parents. */
 bool manifest_same_files(const struct manifest *a, const struct manifest *b);

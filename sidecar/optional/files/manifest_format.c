@@ -13,7 +13,7 @@
  * A first exclude of "/" matches no path. It says that the manifest records all ACLs: no 'A' then means no
  * ACL.
  *
- * 'U' and 'A' make the *new form*, which 0.3.0 cannot read. It has the same version on purpose. After a
+ * 'U' and 'A' make the *new layout*, which 0.3.0 cannot read. It has the same version on purpose. After a
  * downgrade, 0.3.0 takes it for damaged: it prunes such a snapshot, and an owner stores its files again. A
  * later version would stop its prunes, and then its pushes.
  */
@@ -172,7 +172,7 @@ static void put_list(struct encoder *e, enum tag tag, char *const *texts, size_t
 
 static void put_excludes(struct encoder *e, const struct manifest *m)
 {
-    if (m->has_access && (m->exclude_count < SYNC_EXCLUDES_MAX || manifest_needs_new_form(m)) &&
+    if (m->has_access && (m->exclude_count < SYNC_EXCLUDES_MAX || manifest_needs_new_layout(m)) &&
         (m->exclude_count == 0 || strcmp(m->excludes[0], ACCESS_MARK) != 0))
         put_list(e, TAG_EXCLUDE, (char *[]){(char[]){ACCESS_MARK}}, 1);
     put_list(e, TAG_EXCLUDE, m->excludes, m->exclude_count);
@@ -228,7 +228,7 @@ enum sync_result manifest_encode(struct manifest *manifest, const struct seal_ke
     return e.failed ? sync_no_memory(ret_problem) : SYNC_OK;
 }
 
-bool manifest_needs_new_form(const struct manifest *manifest)
+bool manifest_needs_new_layout(const struct manifest *manifest)
 {
     for (size_t i = 0; i < manifest->entry_count; i++)
         if (acl_present(manifest->entries[i].acl))
@@ -236,8 +236,8 @@ bool manifest_needs_new_form(const struct manifest *manifest)
     return manifest->parent_count > 0;
 }
 
-enum sync_result manifest_use_old_form(struct manifest *manifest, const struct seal_key *key,
-                                       struct problem *ret_problem)
+enum sync_result manifest_use_old_layout(struct manifest *manifest, const struct seal_key *key,
+                                         struct problem *ret_problem)
 {
     for (size_t i = 0; i < manifest->entry_count; i++) {
         struct manifest_entry *entry = &manifest->entries[i];

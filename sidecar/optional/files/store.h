@@ -95,15 +95,15 @@ bool store_has_report(const struct store *store, const struct statement_sync_rep
 enum sync_result store_report(struct store *store, const struct statement_sync_report *report,
                               struct problem *ret_problem);
 
-/* ------------------------------------------------------------------ mixed versions (store_form.c) */
+/* ------------------------------------------------------------------ mixed versions (store_layout.c) */
 
 /* Finds another member, even one that is down, that cannot read the new manifest format; empty: none. */
 enum sync_result store_find_old_reader(struct store *store, char ret[LEASE_NAME_MAX + 1],
                                        struct problem *ret_problem);
 
 /* Converts @manifest to the old format if store_find_old_reader() finds a member. */
-enum sync_result store_choose_form(struct store *store, struct manifest *manifest,
-                                   struct problem *ret_problem);
+enum sync_result store_choose_layout(struct store *store, struct manifest *manifest,
+                                     struct problem *ret_problem);
 
 /* ------------------------------------------------------------------ under the guard (store_write.c) */
 

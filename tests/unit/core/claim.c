@@ -3,7 +3,7 @@
 
 #include "world.h"
 
-static void test_unsettled_nonce_is_not_replaced(void **state)
+static void test_unresolved_nonce_is_not_replaced(void **state)
 {
     struct world w;
     struct lease_nonce first;
@@ -144,14 +144,14 @@ static void test_late_confirmation_of_abandoned_claim_is_ignored(void **state)
     answer_write(&w, LEASE_RESULT_OK); /* the resume, at last */
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
     tick(&w, S);
-    answer_read(&w, LEASE_RESULT_OK); /* the row has our nonce, which settles the claim (R3) */
+    answer_read(&w, LEASE_RESULT_OK); /* the row has our nonce, which resolves the claim (R3) */
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
 }
 
 int core_claim(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_unsettled_nonce_is_not_replaced),
+        cmocka_unit_test(test_unresolved_nonce_is_not_replaced),
         cmocka_unit_test(test_claim_is_not_repeated_on_restarted_server),
         cmocka_unit_test(test_claim_is_replaced_after_row_went_back),
         cmocka_unit_test(test_claim_epoch_rises_above_remembered_epochs),

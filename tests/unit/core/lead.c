@@ -106,7 +106,7 @@ static void test_twin_write_fences(void **state)
     answer_write(&w, LEASE_RESULT_MISMATCH);
     answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.role, LEASE_FENCED);
-    assert_int_equal(w.lease.reason, LEASE_REASON_TWIN);
+    assert_int_equal(w.lease.reason, LEASE_REASON_CLONE);
 }
 
 static void test_silence_demotes_in_time(void **state)

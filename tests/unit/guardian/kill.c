@@ -132,7 +132,7 @@ static void record_lost_tree(void)
     snprintf(record, sizeof record, "%s", in_dir(TREE_RECORD "0"));
     int fd = tree_record_open(record);
 
-    assert_int_equal(tree_record_commit(fd, record, &(struct tree){.supervisor = pidref, .standby = pidref}),
+    assert_int_equal(tree_record_commit(fd, record, &(struct tree){.supervisor = pidref, .outer = pidref}),
                      0);
     close(fd);
     kill(dead_pid, SIGKILL);

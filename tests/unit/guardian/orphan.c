@@ -37,9 +37,9 @@ static uint64_t start_and_kill_supervisors(const char *cgroup)
     assert_int_equal(hook_run_blocking(&spec, &facts, NULL, NULL), HOOK_OK);
     wait_until("the controller runs", has_started);
     assert_int_equal(tree_probe(dir, 0, &tree), TREE_RUNNING);
-    pidref_kill(tree.standby, SIGSTOP); /* it would see the other's end */
+    pidref_kill(tree.outer, SIGSTOP); /* it would see the other's end */
     pidref_kill(tree.supervisor, SIGKILL);
-    pidref_kill(tree.standby, SIGKILL);
+    pidref_kill(tree.outer, SIGKILL);
     wait_until("the tree is lost", is_lost);
     uint64_t controller = pidref_from_pid(atoi(file_text("pid")));
 

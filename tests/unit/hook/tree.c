@@ -80,7 +80,7 @@ static void test_exit_of_tree_is_recorded(void **state)
     assert_tree_stops();
 }
 
-/* If the supervisor or the standby is killed, the other kills the tree. */
+/* If one supervisor is killed, the other kills the tree. */
 static void test_tree_dies_with_either_supervisor(void **state)
 {
     struct tree tree;
@@ -90,7 +90,7 @@ static void test_tree_dies_with_either_supervisor(void **state)
         uint64_t pidref = pidref_from_pid(start_controller(daemon_forms[2].body));
 
         assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
-        assert_true(pidref_kill(i == 0 ? tree.supervisor : tree.standby, SIGKILL));
+        assert_true(pidref_kill(i == 0 ? tree.supervisor : tree.outer, SIGKILL));
         assert_tree_stops();
         assert_false(pidref_alive(pidref));
     }
@@ -105,7 +105,7 @@ static void test_suspended_supervisor_still_kills(void **state)
     uint64_t pidref = pidref_from_pid(start_controller(daemon_forms[0].body));
 
     assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
-    assert_true(pidref_kill(tree.supervisor, SIGSTOP) && pidref_kill(tree.standby, SIGSTOP));
+    assert_true(pidref_kill(tree.supervisor, SIGSTOP) && pidref_kill(tree.outer, SIGSTOP));
     assert_int_equal(kill_trees(), TREE_STOPPED);
     assert_false(pidref_alive(pidref));
 }
@@ -119,9 +119,9 @@ static void test_tree_is_lost_without_both_supervisors(void **state)
     pid_t pid = start_controller(daemon_forms[2].body);
 
     assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
-    pidref_kill(tree.standby, SIGSTOP); /* it would see the other's end */
+    pidref_kill(tree.outer, SIGSTOP); /* it would see the other's end */
     pidref_kill(tree.supervisor, SIGKILL);
-    pidref_kill(tree.standby, SIGKILL);
+    pidref_kill(tree.outer, SIGKILL);
     for (int i = 0; i < 1000 && tree_probe_all(base_dir) == TREE_RUNNING; i++)
         poll(NULL, 0, 5);
     assert_int_equal(tree_probe_all(base_dir), TREE_LOST);

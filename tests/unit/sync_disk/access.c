@@ -99,7 +99,7 @@ static void test_change_of_only_the_acl_is_seen_as_root(void **state)
     assert_int_equal(t.kept.count, 1);
 }
 
-static void test_old_form_gives_the_group_no_mask_as_root(void **state)
+static void test_old_layout_gives_the_group_no_mask_as_root(void **state)
 {
     struct manifest *snapshot = push_key();
 
@@ -107,8 +107,8 @@ static void test_old_form_gives_the_group_no_mask_as_root(void **state)
     note_access("live");
     assert_has(reviewed(snapshot, "node3", REVIEW_OLD_ACL), "live/key while node3");
     assert_string_equal(reviewed(snapshot, "", REVIEW_OLD_ACL), "");
-    assert_ok(manifest_use_old_form(snapshot, &t.key, &t.problem));
-    assert_false(manifest_needs_new_form(snapshot));
+    assert_ok(manifest_use_old_layout(snapshot, &t.key, &t.problem));
+    assert_false(manifest_needs_new_layout(snapshot));
     assert_true(manifest_same_files(snapshot, &t.scan.manifest));
     put("live/key", "older");
     apply(snapshot);
@@ -260,7 +260,7 @@ static void test_parents_behind_a_link_as_root(void **state)
     assert_has(reviewed(snapshot, "", REVIEW_PARENTS), at("disk"));
 }
 
-static void test_plain_files_keep_the_old_form_as_root(void **state)
+static void test_plain_files_keep_the_old_layout_as_root(void **state)
 {
     (void)state;
     mount_tmpfs("/var", "mode=755");
@@ -269,7 +269,7 @@ static void test_plain_files_keep_the_old_form_as_root(void **state)
 
     const struct manifest *snapshot = push();
 
-    assert_true(snapshot->has_access && snapshot->exclude_count == 0 && !manifest_needs_new_form(snapshot));
+    assert_true(snapshot->has_access && snapshot->exclude_count == 0 && !manifest_needs_new_layout(snapshot));
 }
 
 /* ------------------------------------------------------------------ DynamicUser= */
@@ -335,7 +335,7 @@ int access_tests(void)
         TEST(test_text_of_an_acl),
         TEST(test_acls_move_with_the_files_as_root),
         TEST(test_change_of_only_the_acl_is_seen_as_root),
-        TEST(test_old_form_gives_the_group_no_mask_as_root),
+        TEST(test_old_layout_gives_the_group_no_mask_as_root),
         TEST(test_impossible_acl_is_found_beforehand_as_root),
         TEST(test_copies_inherit_no_acl_as_root),
         TEST(test_replaced_file_keeps_its_label_as_root),
@@ -344,7 +344,7 @@ int access_tests(void)
         TEST(test_parents_get_the_leaders_access_as_root),
         TEST(test_shared_parent_is_only_reported_as_root),
         TEST(test_parents_behind_a_link_as_root),
-        TEST(test_plain_files_keep_the_old_form_as_root),
+        TEST(test_plain_files_keep_the_old_layout_as_root),
         TEST(test_dynamic_user_is_that_of_this_host_as_root),
         TEST(test_advised_chown_can_be_pasted_as_root),
     };

@@ -372,7 +372,7 @@ static bool has_acl(const char *path)
            getxattr(path, "system.posix_acl_default", NULL, 0) > 0;
 }
 
-static void test_old_form_inherits_only_a_trusted_directorys_acl(void **state)
+static void test_old_layout_inherits_only_a_trusted_directorys_acl(void **state)
 {
     /* user::rwx, user:54321:rwx, group::r-x, mask::r-x, other::--- */
     static const char acl[] = "\2\0\0\0\1\0\7\0\0\0\0\0\2\0\7\0\x31\xd4\0\0\4\0\5\0\0\0\0\0"
@@ -383,7 +383,7 @@ static void test_old_form_inherits_only_a_trusted_directorys_acl(void **state)
 
     struct manifest *snapshot = push();
 
-    assert_ok(manifest_use_old_form(snapshot, &t.key, &t.problem));
+    assert_ok(manifest_use_old_layout(snapshot, &t.key, &t.problem));
     shell("rm -r live/file live/open/*");
     assert_int_equal(setxattr("live", "system.posix_acl_default", acl, sizeof acl - 1, 0), 0);
     assert_int_equal(setxattr("live/open", "system.posix_acl_default", acl, sizeof acl - 1, 0), 0);
@@ -431,7 +431,7 @@ int guard_tests(void)
         TEST(test_mounts_and_devices_below_a_path_are_not_read_as_root),
         TEST(test_swapped_directory_gets_no_file_and_no_mode),
         TEST(test_directory_is_closed_before_it_gets_private_files_as_root),
-        TEST(test_old_form_inherits_only_a_trusted_directorys_acl),
+        TEST(test_old_layout_inherits_only_a_trusted_directorys_acl),
         TEST(test_export_goes_only_where_no_other_user_can_reach),
     };
 

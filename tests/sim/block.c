@@ -1,5 +1,5 @@
 /*
- * The bars of R16. An operator stops the lease, and starts it again. Or a member retires it, as `disable`
+ * The blocks of R16. An operator stops the lease, and starts it again. Or a member retires it, as `disable`
  * does, and `enable` revives it there. The database rejects claims meanwhile.
  */
 #include "check.h"
@@ -14,7 +14,7 @@ static bool is_reviver(const struct lease_row *wanted, const struct lease_row *s
     return seen->reviving && strcmp(wanted->holder, seen->retired_by) == 0;
 }
 
-bool bar_rejects(const struct statement *s, const struct lease_row *seen)
+bool block_rejects(const struct statement *s, const struct lease_row *seen)
 {
     bool claims = s->kind == LEASE_WRITE_ACQUIRE || s->kind == LEASE_WRITE_BUMP;
 
@@ -22,8 +22,8 @@ bool bar_rejects(const struct statement *s, const struct lease_row *seen)
            (seen->stopped || (seen->retired && !is_reviver(&s->row, seen)) || (seen->syncs && !s->row.syncs));
 }
 
-/* A sidecar's write leaves the bars as they are, unless it ends a retirement. */
-void bar_carry_over(struct lease_row *wanted, const struct lease_row *seen)
+/* A sidecar's write leaves the blocks as they are, unless it ends a retirement. */
+void block_carry_over(struct lease_row *wanted, const struct lease_row *seen)
 {
     bool revives = !seen->stopped && wanted->state != LEASE_ROW_FREE && is_reviver(wanted, seen);
 
@@ -36,10 +36,10 @@ void bar_carry_over(struct lease_row *wanted, const struct lease_row *seen)
 }
 
 /* Each renewal of a stopped lease files a step-down. */
-void bar_on_commit(struct world *w, const struct lease_row *row)
+void block_on_commit(struct world *w, const struct lease_row *row)
 {
     if (row->stopped && row->state == LEASE_ROW_HELD)
-        world_schedule(w, w->options.network_ns, EV_REQUEST, FAULT_BAR, 0, 1, 0);
+        world_schedule(w, w->options.network_ns, EV_REQUEST, FAULT_BLOCK, 0, 1, 0);
 }
 
 /* ------------------------------------------------------------------ stop and start */
@@ -56,15 +56,15 @@ static bool set_stopped(struct world *w, bool stopped)
     return true;
 }
 
-bool bar_stop(struct world *w)
+bool block_stop(struct world *w)
 {
     if (!set_stopped(w, true))
         return false;
-    fault_undo_later(w, random_below(w, 3 * w->options.timing.ttl_ns), FAULT_BAR, 0, 0);
+    fault_undo_later(w, random_below(w, 3 * w->options.timing.ttl_ns), FAULT_BLOCK, 0, 0);
     return true;
 }
 
-void bar_start(struct world *w)
+void block_start(struct world *w)
 {
     set_stopped(w, false);
 }
@@ -83,7 +83,7 @@ static void set_retired(struct world *w, const struct host *by, bool reviving)
 }
 
 /* The other members stay, so that the database and the core alone keep them out. */
-bool bar_retire(struct world *w, struct host *h)
+bool block_retire(struct world *w, struct host *h)
 {
     const struct lease_row *row = &database_head(w)->row;
     const struct lease *l = &h->sidecar.lease;
@@ -105,7 +105,7 @@ bool bar_retire(struct world *w, struct host *h)
 }
 
 /* `enable`: only this member may claim, until its sidecar has adopted the controller or has stopped it. */
-void bar_revive(struct world *w, struct host *h)
+void block_revive(struct world *w, struct host *h)
 {
     const struct lease_row *row = &database_head(w)->row;
     bool commits = w->now >= w->db.stall_until;
@@ -129,7 +129,7 @@ void bar_revive(struct world *w, struct host *h)
 }
 
 /* Does a controller run without the lease, on the host that has retired it? */
-bool bar_retired_controller_runs(const struct world *w)
+bool block_retired_controller_runs(const struct world *w)
 {
     const struct host *h = w->retirement.host;
 

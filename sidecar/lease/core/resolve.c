@@ -61,7 +61,7 @@ static void accept_version(struct lease *l, const struct lease_version *v)
     if (!version_equal(v, &l->own))
         l->writes.retry_limit_ns = 0; /* the next write has a new version */
     l->holding = true;
-    l->writes.unsettled = false;
+    l->writes.unresolved = false;
     l->own = *v;
     l->resume.next_nonce = NO_NONCE;
     record_possible_write(l, v);
@@ -133,8 +133,8 @@ static bool release_landed(const struct lease *l, const struct lease_row *row)
            row->version.counter <= l->writes.counter_max;
 }
 
-static void settle_write(struct lease *l, struct lease_commands *out, const struct lease_op *op,
-                         enum lease_result result)
+static void resolve_write(struct lease *l, struct lease_commands *out, const struct lease_op *op,
+                          enum lease_result result)
 {
     bool claim = is_claim(op->kind);
 
@@ -168,23 +168,23 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
             handle_confirmed_write(l, out, op);
         }
         break;
-    case LEASE_RESULT_MISMATCH: l->writes.unsettled = true; break;
+    case LEASE_RESULT_MISMATCH: l->writes.unresolved = true; break;
     case LEASE_RESULT_UNKNOWN:
         if (!claim && l->holding)
             record_possible_write(l, &op->wanted.version);
-        l->writes.unsettled = l->writes.unsettled || reads_next;
+        l->writes.unresolved = l->writes.unresolved || reads_next;
         delay_next_send(l);
         break;
     case LEASE_RESULT_REFUSED:
     case LEASE_RESULT_NO_ROW:
-        l->writes.unsettled = l->writes.unsettled || reads_next;
+        l->writes.unresolved = l->writes.unresolved || reads_next;
         delay_next_send(l);
         break;
     }
 }
 
 /* Handles a causal read while we believe that we hold the lease (R2). */
-static void settle_held_lease(struct lease *l, struct lease_commands *out, const struct lease_row *row)
+static void resolve_held_lease(struct lease *l, struct lease_commands *out, const struct lease_row *row)
 {
     enum lease_reason reason = LEASE_REASON_LOST;
 
@@ -196,7 +196,7 @@ static void settle_held_lease(struct lease *l, struct lease_commands *out, const
             accept_version(l, &row->version);
             return;
         }
-        reason = went_back ? LEASE_REASON_REGRESSION : LEASE_REASON_TWIN;
+        reason = went_back ? LEASE_REASON_REGRESSION : LEASE_REASON_CLONE;
         if (went_back)
             l->regression = true;
     } else if (!row) {
@@ -205,16 +205,16 @@ static void settle_held_lease(struct lease *l, struct lease_commands *out, const
     lease_emit_note(l, out, LEASE_NOTE_LOST, reason);
     if (reason == LEASE_REASON_REGRESSION)
         lease_emit_note(l, out, LEASE_NOTE_REGRESSION, reason);
-    if (reason == LEASE_REASON_REGRESSION || reason == LEASE_REASON_TWIN)
+    if (reason == LEASE_REASON_REGRESSION || reason == LEASE_REASON_CLONE)
         l->abandoned.nonce = NO_NONCE;
     lease_clear_holding(l);
     leave_fence(l, out, reason);
 }
 
 /* Handles a causal read during an open claim. The claim has won, may still be applied, or has failed (R3). */
-static void settle_claim(struct lease *l, const struct lease_row *row)
+static void resolve_claim(struct lease *l, const struct lease_row *row)
 {
-    l->writes.unsettled = false;
+    l->writes.unresolved = false;
     if (row && l->claim.resume && resume_try_nonce(l, &row->version.nonce)) {
         /*
          * A renewal or resume of the previous sidecar was applied late. We may still resume. Writes that
@@ -237,8 +237,8 @@ static void settle_claim(struct lease *l, const struct lease_row *row)
     l->claim.open = false;
 }
 
-static void settle_read(struct lease *l, struct lease_commands *out, const struct lease_op *op,
-                        enum lease_result result, const struct lease_row *row)
+static void resolve_read(struct lease *l, struct lease_commands *out, const struct lease_op *op,
+                         enum lease_result result, const struct lease_row *row)
 {
     if (result == LEASE_RESULT_REFUSED || result == LEASE_RESULT_UNKNOWN || result == LEASE_RESULT_MISMATCH) {
         delay_next_send(l);
@@ -254,15 +254,15 @@ static void settle_read(struct lease *l, struct lease_commands *out, const struc
             delay_next_send(l);
         return;
     }
-    if (op->causal && l->writes.unsettled) {
+    if (op->causal && l->writes.unresolved) {
         if (l->claim.open)
-            settle_claim(l, row);
+            resolve_claim(l, row);
         else if (release_landed(l, row))
             handle_release(l, out);
         else if (l->holding)
-            settle_held_lease(l, out, row);
+            resolve_held_lease(l, out, row);
         else
-            l->writes.unsettled = false;
+            l->writes.unresolved = false;
         return;
     }
     if (row && l->claim.open && row->version.counter > l->claim.expected.counter &&
@@ -270,32 +270,32 @@ static void settle_read(struct lease *l, struct lease_commands *out, const struc
         l->claim.open = false; /* the row is past the expected version: the claim cannot be applied */
 }
 
-void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
-                   enum lease_result result, const struct lease_row *row)
+void resolve_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
+                    enum lease_result result, const struct lease_row *row)
 {
     if (!op->is_write && !op->causal)
         peers_record_read_time(l, op);
     if (op->is_write)
-        settle_write(l, out, op, result);
+        resolve_write(l, out, op, result);
     else
-        settle_read(l, out, op, result, row);
+        resolve_read(l, out, op, result, row);
 }
 
-uint64_t settle_op_timeout_fast_ns(const struct lease *l)
+uint64_t resolve_op_timeout_fast_ns(const struct lease *l)
 {
     return add_ns(l->op.sent_fast_ns, lease_timing_endpoint_timeout_ns(&l->config.timing));
 }
 
 /* R3: the loop enforces the time-out. We give up on an unanswered statement; it may still commit later. */
-void settle_expire_op(struct lease *l, struct lease_commands *out)
+void resolve_expire_op(struct lease *l, struct lease_commands *out)
 {
-    if (l->op.id == 0 || l->now.fast_ns < settle_op_timeout_fast_ns(l))
+    if (l->op.id == 0 || l->now.fast_ns < resolve_op_timeout_fast_ns(l))
         return;
     struct lease_op op = l->op;
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_CANCEL);
 
     c->cancel.op = op.id;
     l->op.id = 0;
-    settle_result(l, out, &op, LEASE_RESULT_UNKNOWN, NULL);
+    resolve_result(l, out, &op, LEASE_RESULT_UNKNOWN, NULL);
     l->next_send_fast_ns = l->now.fast_ns;
 }

@@ -1,10 +1,10 @@
 /*
- * The node list ("roster") has one endpoint for each node of the cluster. A survey of the endpoints builds
+ * The node list has one endpoint for each node of the cluster. A survey of the endpoints builds
  * it, and each round of pulses goes to all of them (R15).
  */
 #include "lease/core/internal.h"
 
-static bool roster_equal(const struct lease_roster *a, const struct lease_roster *b)
+static bool node_list_equal(const struct lease_node_list *a, const struct lease_node_list *b)
 {
     return a->endpoints == b->endpoints && a->view == b->view &&
            memcmp(a->instance, b->instance, sizeof a->instance) == 0;
@@ -16,86 +16,86 @@ static bool pulses_enabled(const struct lease *l)
 }
 
 /* Does the next write mark the row as one that pulses may extend? */
-bool roster_should_mark(const struct lease *l)
+bool node_list_should_mark(const struct lease *l)
 {
     return pulses_enabled(l) && l->survey.result.endpoints != 0;
 }
 
-static void set_survey_result(struct lease *l, const struct lease_roster *roster)
+static void set_survey_result(struct lease *l, const struct lease_node_list *node_list)
 {
-    if (!roster_equal(&l->survey.result, roster))
-        l->op.confirms_roster = false; /* the write under way was sent before this survey ended */
-    l->survey.result = *roster;
+    if (!node_list_equal(&l->survey.result, node_list))
+        l->op.confirms_node_list = false; /* the write under way was sent before this survey ended */
+    l->survey.result = *node_list;
 }
 
-static void use_roster(struct lease *l, const struct lease_roster *roster)
+static void use_node_list(struct lease *l, const struct lease_node_list *node_list)
 {
-    if (l->probe.pulse && !roster_equal(&l->roster, roster))
+    if (l->probe.pulse && !node_list_equal(&l->node_list, node_list))
         l->probe = (struct lease_probe){0};
-    l->roster = *roster;
+    l->node_list = *node_list;
 }
 
 /*
  * A node that has left the cluster gets no pulses, but may still show the old row. So a node list is used
  * only after a write that followed its survey: a claim based on the old row then fails.
  */
-void roster_apply_confirmed_write(struct lease *l, const struct lease_op *op)
+void node_list_apply_confirmed_write(struct lease *l, const struct lease_op *op)
 {
     if (!op->wanted.marked)
-        roster_drop(l);
-    else if (op->confirms_roster)
-        use_roster(l, &l->survey.result);
+        node_list_drop(l);
+    else if (op->confirms_node_list)
+        use_node_list(l, &l->survey.result);
 }
 
-void roster_drop(struct lease *l)
+void node_list_drop(struct lease *l)
 {
-    use_roster(l, &(struct lease_roster){0});
+    use_node_list(l, &(struct lease_node_list){0});
 }
 
 /*
  * Call after a denied write: pulses must not keep a lease that we may not write. The mark for pulses may be
  * what was denied, so the next write omits it.
  */
-void roster_drop_with_survey(struct lease *l)
+void node_list_drop_with_survey(struct lease *l)
 {
-    roster_drop(l);
-    set_survey_result(l, &(struct lease_roster){0});
+    node_list_drop(l);
+    set_survey_result(l, &(struct lease_node_list){0});
 }
 
 /* Returns an empty node list if one of its endpoints is gone: pulses must reach every node. */
-static struct lease_roster renumber(const struct lease_roster *old, const struct lease_event *e)
+static struct lease_node_list renumber(const struct lease_node_list *old, const struct lease_event *e)
 {
-    struct lease_roster roster = {.view = old->view};
+    struct lease_node_list node_list = {.view = old->view};
 
     if ((old->endpoints & ~e->endpoints.kept) != 0)
-        return (struct lease_roster){0};
+        return (struct lease_node_list){0};
     for (uint32_t i = 0; i < LEASE_ENDPOINTS_MAX; i++) {
         uint32_t index = (uint32_t)(e->endpoints.indexes >> i * LEASE_INDEX_BITS) % LEASE_ENDPOINTS_MAX;
 
         if (old->endpoints & 1u << i) {
-            roster.endpoints |= 1u << index;
-            roster.instance[index] = old->instance[i];
+            node_list.endpoints |= 1u << index;
+            node_list.instance[index] = old->instance[i];
         }
     }
-    return roster;
+    return node_list;
 }
 
 /* Pulses go on with the new indexes, because no write could confirm a new node list in a stall. */
-void roster_apply_endpoints(struct lease *l, const struct lease_event *e)
+void node_list_apply_endpoints(struct lease *l, const struct lease_event *e)
 {
     l->config.endpoint_count = (uint32_t)min_u64(e->endpoints.count, LEASE_ENDPOINTS_MAX);
-    l->roster = renumber(&l->roster, e);
+    l->node_list = renumber(&l->node_list, e);
     l->survey = (struct lease_survey){.result = renumber(&l->survey.result, e)};
     l->probe = (struct lease_probe){0};
 }
 
-void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse)
+void node_list_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse)
 {
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_PROBE);
 
     l->probe = (struct lease_probe){
         .id = lease_next_id(l), .pulse = pulse, .waiting = endpoints, .sent_fast_ns = l->now.fast_ns};
-    l->survey.partial = (struct lease_roster){0};
+    l->survey.partial = (struct lease_node_list){0};
     c->probe.id = l->probe.id;
     c->probe.endpoints = endpoints;
     c->probe.pulse = pulse;
@@ -107,35 +107,35 @@ static void end_survey(struct lease *l, bool complete)
 {
     if (!complete && l->survey.result.endpoints != 0)
         l->survey.sent_fast_ns = 0; /* the survey asked only the known nodes: ask all endpoints now */
-    set_survey_result(l, complete ? &l->survey.partial : &(struct lease_roster){0});
-    l->survey.partial = (struct lease_roster){0};
+    set_survey_result(l, complete ? &l->survey.partial : &(struct lease_node_list){0});
+    l->survey.partial = (struct lease_node_list){0};
     l->probe = (struct lease_probe){0};
 }
 
 /* Returns the number of different nodes. Two endpoints may lead to one node, as behind a proxy. */
-static uint32_t add_node(struct lease_roster *roster, uint32_t endpoint, uint64_t instance)
+static uint32_t add_node(struct lease_node_list *node_list, uint32_t endpoint, uint64_t instance)
 {
     uint32_t nodes = 0;
     bool listed = false;
 
     for (uint32_t i = 0; i < LEASE_ENDPOINTS_MAX; i++) {
-        nodes += roster->instance[i] != 0;
-        listed = listed || roster->instance[i] == instance;
+        nodes += node_list->instance[i] != 0;
+        listed = listed || node_list->instance[i] == instance;
     }
     if (listed)
         return nodes;
-    roster->endpoints |= 1u << endpoint;
-    roster->instance[endpoint] = instance;
+    node_list->endpoints |= 1u << endpoint;
+    node_list->instance[endpoint] = instance;
     return nodes + 1;
 }
 
 static void apply_survey_result(struct lease *l, const struct lease_event *e)
 {
-    struct lease_roster *partial = &l->survey.partial;
+    struct lease_node_list *partial = &l->survey.partial;
     bool ok = e->probe.ok && e->probe.instance != 0;
 
     if (ok && e->probe.view > partial->view)
-        *partial = (struct lease_roster){.view = e->probe.view};
+        *partial = (struct lease_node_list){.view = e->probe.view};
     /*
      * The cluster size includes arbitrators. We subtract none: after an arbitrator has left, the lower count
      * would hide a data node.
@@ -147,7 +147,7 @@ static void apply_survey_result(struct lease *l, const struct lease_event *e)
         end_survey(l, complete);
 }
 
-void roster_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+void node_list_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     uint32_t bit = e->probe.endpoint < LEASE_ENDPOINTS_MAX ? 1u << e->probe.endpoint : 0;
 
@@ -160,14 +160,14 @@ void roster_apply_probe(struct lease *l, const struct lease_event *e, struct lea
         apply_survey_result(l, e);
 }
 
-uint64_t roster_probe_timeout_fast_ns(const struct lease *l)
+uint64_t node_list_probe_timeout_fast_ns(const struct lease *l)
 {
     return add_ns(l->probe.sent_fast_ns, lease_timing_endpoint_timeout_ns(&l->config.timing));
 }
 
-void roster_expire_probe(struct lease *l)
+void node_list_expire_probe(struct lease *l)
 {
-    if (l->probe.id == 0 || l->now.fast_ns < roster_probe_timeout_fast_ns(l))
+    if (l->probe.id == 0 || l->now.fast_ns < node_list_probe_timeout_fast_ns(l))
         return;
     if (!l->probe.pulse)
         end_survey(l, false);
@@ -189,7 +189,7 @@ static bool claim_is_near(const struct lease *l)
 }
 
 /* A controller may stall the cluster as soon as it starts, so the nodes are surveyed before the claim. */
-void roster_drive_survey(struct lease *l, struct lease_commands *out)
+void node_list_drive_survey(struct lease *l, struct lease_commands *out)
 {
     uint64_t interval_ns = l->config.timing.ttl_ns / (l->holding ? 1 : 5);
     uint32_t known = l->survey.result.endpoints;
@@ -199,11 +199,11 @@ void roster_drive_survey(struct lease *l, struct lease_commands *out)
     if (l->survey.sent_fast_ns != 0 && l->now.fast_ns < add_ns(l->survey.sent_fast_ns, interval_ns))
         return;
     l->survey.sent_fast_ns = l->now.fast_ns;
-    roster_send_probe(l, out, known != 0 ? known : (1u << l->config.endpoint_count) - 1, false);
+    node_list_send_probe(l, out, known != 0 ? known : (1u << l->config.endpoint_count) - 1, false);
 }
 
 /* Until when a start waits for a running survey. */
-uint64_t roster_wait_until_fast_ns(const struct lease *l)
+uint64_t node_list_wait_until_fast_ns(const struct lease *l)
 {
     return l->probe.id != 0 ? add_ns(l->probe.sent_fast_ns, l->config.timing.ttl_ns / 20) : 0;
 }
@@ -212,12 +212,12 @@ uint64_t roster_wait_until_fast_ns(const struct lease *l)
  * True: the start must wait for a confirmed node list. The list can be missing after an unannounced release,
  * because such a lease is claimed at once.
  */
-bool roster_wait_before_start(struct lease *l, struct lease_commands *out)
+bool node_list_wait_before_start(struct lease *l, struct lease_commands *out)
 {
-    roster_drive_survey(l, out);
-    if (l->now.fast_ns < roster_wait_until_fast_ns(l))
+    node_list_drive_survey(l, out);
+    if (l->now.fast_ns < node_list_wait_until_fast_ns(l))
         return true;
-    if (!roster_should_mark(l) || roster_equal(&l->roster, &l->survey.result))
+    if (!node_list_should_mark(l) || node_list_equal(&l->node_list, &l->survey.result))
         return false;
     if (send_allowed(l))
         send_write(l, out, LEASE_WRITE_RENEW);

@@ -1,11 +1,11 @@
 /*
- * Changes the form of the lease table (R31). After each statement a claim has its fence, so init may be
+ * Changes the layout of the lease table (R31). After each statement a claim has its fence, so init may be
  * killed at any time. No DDL here can fail on a valid row: Galera's nodes would vote on that error.
  *
  * DDL on another table can abort a reader while it parses the triggers, and leave them broken in that node's
  * cache (link_set_error()). So that DDL comes first, and an ALTER of lease then empties the cache.
  */
-#include "database/schema/form.h"
+#include "database/schema/layout.h"
 
 #include <string.h>
 
@@ -18,22 +18,22 @@
 #include "util/utf8.h"
 
 /* As in sql/00_lock.sql and sql/10_tables.sql. */
-#define INIT_BAR  "init_needs_galera_lease_0_5_0"
-#define CLAIM_BAR "claim_needs_galera_lease_0_5_0"
-#define NO_NONCE  "x'00000000000000000000000000000000'"
+#define INIT_BLOCK  "init_needs_galera_lease_0_5_0"
+#define CLAIM_BLOCK "claim_needs_galera_lease_0_5_0"
+#define NO_NONCE    "x'00000000000000000000000000000000'"
 
-#define ADD_INIT_BAR                                                                                         \
-    "ADD CONSTRAINT " INIT_BAR " CHECK (LEFT(nonce, 4) IN (x'00000000', x'" SCHEMA_LOCK_NONCE_PREFIX "'))"
+#define ADD_INIT_BLOCK                                                                                       \
+    "ADD CONSTRAINT " INIT_BLOCK " CHECK (LEFT(nonce, 4) IN (x'00000000', x'" SCHEMA_LOCK_NONCE_PREFIX "'))"
 
 /* The CHECK passes a row whose claimed_nonce is NULL. So it refuses no claim yet. */
-#define ADD_CLAIM_BAR                                                                                        \
+#define ADD_CLAIM_BLOCK                                                                                      \
     "ADD claimed_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0, ADD claimed_nonce BINARY(4) NULL, "               \
-    "ADD CONSTRAINT " CLAIM_BAR " CHECK (claimed_nonce IS NULL OR nonce = " NO_NONCE                         \
+    "ADD CONSTRAINT " CLAIM_BLOCK " CHECK (claimed_nonce IS NULL OR nonce = " NO_NONCE                       \
     " OR (LEFT(nonce, 4) = claimed_nonce AND epoch <= claimed_epoch))"
-#define BAR_NEW_LEASES     "ALTER claimed_nonce SET DEFAULT ''"
+#define BLOCK_NEW_LEASES   "ALTER claimed_nonce SET DEFAULT ''"
 #define DROP_CLAIM_COLUMNS "DROP claimed_epoch, DROP claimed_nonce"
 
-#define BAR_FREE_LEASES_SQL                                                                                  \
+#define BLOCK_FREE_LEASES_SQL                                                                                \
     "UPDATE galera_lease.lease SET claimed_nonce = '' WHERE claimed_nonce IS NULL AND nonce = " NO_NONCE
 #define UNBARRED_LEASES_SQL "SELECT name FROM galera_lease.lease WHERE claimed_nonce IS NULL"
 
@@ -50,7 +50,7 @@
 /* That version sends claims also for a stopped lease. */
 #define CLAIMING_MEMBERS_SQL MEMBERS_SQL "m.sidecar LIKE '0.1.%' AND m.role <> 'ended'"
 
-#define STEP "the form of the lease table"
+#define STEP "the layout of the lease table"
 
 /* The triggers can write these tables. See sql/78_triggers.sql for their foreign keys. */
 static const char *const linked_tables[] = {"request", "epoch", "writer"};
@@ -70,19 +70,19 @@ static bool is_our_trigger(const char *object)
     return false;
 }
 
-enum schema_form schema_form_of(const struct table *objects)
+enum schema_layout schema_layout_of(const struct table *objects)
 {
     if (!schema_names_have(objects, "TABLE lease"))
-        return SCHEMA_FORM_NONE;
-    if (!schema_names_have(objects, "CONSTRAINT " CLAIM_BAR))
-        return SCHEMA_FORM_TRIGGERS;
+        return SCHEMA_LAYOUT_NONE;
+    if (!schema_names_have(objects, "CONSTRAINT " CLAIM_BLOCK))
+        return SCHEMA_LAYOUT_TRIGGERS;
     for (size_t i = 0; i < ARRAY_SIZE(linked_tables); i++)
         if (has_link(objects, linked_tables[i]))
-            return SCHEMA_FORM_MIXED;
+            return SCHEMA_LAYOUT_MIXED;
     for (size_t i = 0; i < objects->rows; i++)
         if (is_our_trigger(table_text(objects, i, 0)))
-            return SCHEMA_FORM_MIXED;
-    return SCHEMA_FORM_PLAIN;
+            return SCHEMA_LAYOUT_MIXED;
+    return SCHEMA_LAYOUT_PLAIN;
 }
 
 static int alter(struct schema_work *w, const char *table, const char *change)
@@ -130,20 +130,20 @@ static int drop_links(struct schema_work *w)
     return r;
 }
 
-/* A holder may have come since our check. Its row gets no bar, so it can go on renewing. */
-static int bar_old_claims(struct schema_work *w)
+/* A holder may have come since our check. Its row gets no block, so it can go on renewing. */
+static int block_old_claims(struct schema_work *w)
 {
-    bool lacks_bar = w->survey.form == SCHEMA_FORM_TRIGGERS;
+    bool lacks_block = w->survey.layout == SCHEMA_LAYOUT_TRIGGERS;
     int r = 0;
 
-    if (lacks_bar && schema_names_have(w->survey.columns, "lease.claimed_nonce")) /* dropped by hand */
+    if (lacks_block && schema_names_have(w->survey.columns, "lease.claimed_nonce")) /* dropped by hand */
         r = alter(w, "lease", DROP_CLAIM_COLUMNS);
-    if (r == 0 && lacks_bar)
-        r = alter(w, "lease", ADD_CLAIM_BAR);
+    if (r == 0 && lacks_block)
+        r = alter(w, "lease", ADD_CLAIM_BLOCK);
     if (r == 0)
-        r = alter(w, "lease", BAR_NEW_LEASES);
+        r = alter(w, "lease", BLOCK_NEW_LEASES);
     if (r == 0)
-        r = sink_run(w->sink, STEP, BAR_FREE_LEASES_SQL);
+        r = sink_run(w->sink, STEP, BLOCK_FREE_LEASES_SQL);
     return r == 0 ? refuse_if_any(w->sink, UNBARRED_LEASES_SQL, SCHEMA_LEASES_BUSY) : r;
 }
 
@@ -170,7 +170,7 @@ static int change_to_plain(struct schema_work *w)
     if (r == 0)
         r = drop_links(w);
     if (r == 0)
-        r = bar_old_claims(w);
+        r = block_old_claims(w);
     return r == 0 ? drop_triggers(w) : r;
 }
 
@@ -185,64 +185,64 @@ static int change_to_triggers(struct schema_work *w)
         if (!w->survey.has_writers || strcmp(linked_tables[i], "writer") != 0)
             r = add_link(w, linked_tables[i]);
     if (r == 0)
-        r = alter(w, "lease", BAR_NEW_LEASES); /* only to empty the cache */
-    w->survey.form = SCHEMA_FORM_TRIGGERS;     /* so the triggers count as missing */
+        r = alter(w, "lease", BLOCK_NEW_LEASES); /* only to empty the cache */
+    w->survey.layout = SCHEMA_LAYOUT_TRIGGERS;   /* so the triggers count as missing */
     if (r == 0)
         r = schema_work_run(w, SCHEMA_FILE_TRIGGERS, SCHEMA_FILE_TRIGGERS);
     if (r == 0)
         r = schema_work_record_revision(w);
-    return r == 0 ? alter(w, "lease", "DROP CONSTRAINT " CLAIM_BAR ", " DROP_CLAIM_COLUMNS) : r;
+    return r == 0 ? alter(w, "lease", "DROP CONSTRAINT " CLAIM_BLOCK ", " DROP_CLAIM_COLUMNS) : r;
 }
 
-static bool has_init_bar(const struct schema_work *w)
+static bool has_init_block(const struct schema_work *w)
 {
-    return schema_survey_has_object(&w->survey, "CONSTRAINT " INIT_BAR);
+    return schema_survey_has_object(&w->survey, "CONSTRAINT " INIT_BLOCK);
 }
 
-/* A dump or a schema of the first release has no table schema_lock. So the two bars can disagree. */
-static bool init_bar_fits(const struct schema_work *w)
+/* A dump or a schema of the first release has no table schema_lock. So the two blocks can disagree. */
+static bool init_block_fits(const struct schema_work *w)
 {
-    return !w->survey.known || has_init_bar(w) == (w->survey.form != SCHEMA_FORM_TRIGGERS);
+    return !w->survey.known || has_init_block(w) == (w->survey.layout != SCHEMA_LAYOUT_TRIGGERS);
 }
 
-void schema_form_choose(struct schema_work *w)
+void schema_layout_choose(struct schema_work *w)
 {
-    /* A lease table that was dropped is created in the plain form. That must not bar old sidecars. */
+    /* A lease table that was dropped is created in the plain layout. That must not block old sidecars. */
     bool had_triggers = w->version == SCHEMA_VERSION && w->survey.known &&
-                        w->survey.form == SCHEMA_FORM_NONE && !has_init_bar(w);
+                        w->survey.layout == SCHEMA_LAYOUT_NONE && !has_init_block(w);
 
-    if (w->plan->form != SCHEMA_FORM_NONE || had_triggers)
-        w->wanted_form = w->plan->form ?: SCHEMA_FORM_TRIGGERS;
+    if (w->plan->layout != SCHEMA_LAYOUT_NONE || had_triggers)
+        w->wanted_layout = w->plan->layout ?: SCHEMA_LAYOUT_TRIGGERS;
 }
 
-bool schema_form_must_change(const struct schema_work *w)
+bool schema_layout_must_change(const struct schema_work *w)
 {
-    return w->wanted_form != SCHEMA_FORM_NONE && w->wanted_form != w->survey.form;
+    return w->wanted_layout != SCHEMA_LAYOUT_NONE && w->wanted_layout != w->survey.layout;
 }
 
-bool schema_form_ready(const struct schema_work *w)
+bool schema_layout_ready(const struct schema_work *w)
 {
-    return !schema_form_must_change(w) && init_bar_fits(w);
+    return !schema_layout_must_change(w) && init_block_fits(w);
 }
 
-int schema_form_link_requests(struct schema_work *w)
+int schema_layout_link_requests(struct schema_work *w)
 {
-    return w->survey.form == SCHEMA_FORM_TRIGGERS ? add_link(w, "request") : 0;
+    return w->survey.layout == SCHEMA_LAYOUT_TRIGGERS ? add_link(w, "request") : 0;
 }
 
-int schema_form_set(struct schema_work *w)
+int schema_layout_set(struct schema_work *w)
 {
     int r = schema_work_survey(w);
 
-    if (r == 0 && schema_form_must_change(w)) {
-        bool plain = w->wanted_form == SCHEMA_FORM_PLAIN;
+    if (r == 0 && schema_layout_must_change(w)) {
+        bool plain = w->wanted_layout == SCHEMA_LAYOUT_PLAIN;
 
         r = plain ? change_to_plain(w) : change_to_triggers(w);
-        w->survey.form = w->wanted_form;
+        w->survey.layout = w->wanted_layout;
         if (r == 0)
-            schema_work_report(w, "changed the form of TABLE lease to ", plain ? "plain" : "triggers");
+            schema_work_report(w, "changed the layout of TABLE lease to ", plain ? "plain" : "triggers");
     }
-    if (r != 0 || init_bar_fits(w))
+    if (r != 0 || init_block_fits(w))
         return r;
-    return alter(w, "schema_lock", has_init_bar(w) ? "DROP CONSTRAINT " INIT_BAR : ADD_INIT_BAR);
+    return alter(w, "schema_lock", has_init_block(w) ? "DROP CONSTRAINT " INIT_BLOCK : ADD_INIT_BLOCK);
 }

@@ -7,7 +7,7 @@
 #include "util/format.h"
 #include "util/utf8.h"
 
-static bool reads_new_form(const char *version)
+static bool reads_new_layout(const char *version)
 {
     unsigned major = 0, minor = 0;
 
@@ -22,16 +22,16 @@ enum sync_result store_find_old_reader(struct store *s, char ret[LEASE_NAME_MAX 
 
     ret[0] = '\0';
     for (size_t i = 0; r == SYNC_OK && i < t->rows; i++)
-        if (!reads_new_form(table_text(t, i, 0)))
+        if (!reads_new_layout(table_text(t, i, 0)))
             utf8_copy(ret, LEASE_NAME_MAX + 1, table_text(t, i, 1));
     return r;
 }
 
-enum sync_result store_choose_form(struct store *s, struct manifest *manifest, struct problem *problem)
+enum sync_result store_choose_layout(struct store *s, struct manifest *manifest, struct problem *problem)
 {
     char old_reader[LEASE_NAME_MAX + 1] = "";
     enum sync_result r =
-        manifest_needs_new_form(manifest) ? store_find_old_reader(s, old_reader, problem) : SYNC_OK;
+        manifest_needs_new_layout(manifest) ? store_find_old_reader(s, old_reader, problem) : SYNC_OK;
 
-    return old_reader[0] ? manifest_use_old_form(manifest, s->key, problem) : r;
+    return old_reader[0] ? manifest_use_old_layout(manifest, s->key, problem) : r;
 }
