@@ -14,8 +14,7 @@ from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG, UNIT, Hosts, controller_pid
 from machines import ADDRESS
 from steps import wait_for, write
 
-DOC_PAGES = ("docs/guides/clustercontrol.md", "docs/cmon.md")
-DOC_TEXT = "\n".join((product.ROOT / page).read_text() for page in DOC_PAGES)
+DOC_TEXT = (product.ROOT / "docs/guides/clustercontrol.md").read_text()
 OWN_UNIT = "etc/systemd/system/cmon.service"
 HAPROXY = "etc/haproxy/haproxy.cfg"
 DOC_FILES = (
@@ -31,8 +30,12 @@ def code_blocks(page):
     return [textwrap.dedent(block) for block in re.findall(r"(?m)(?<=\n\n)(?:^ {4}.*\n)+", text)]
 
 
+def page_section(page, heading):
+    return (product.ROOT / page).read_text().split(f"\n## {heading}")[1].split("\n## ")[0]
+
+
 def read_doc_blocks():
-    blocks = code_blocks(DOC_TEXT)
+    blocks = code_blocks(DOC_TEXT + page_section("docs/guides/upgrade.md", "Replace cmon-files"))
     names = (
         "stop_new_host",
         "dump",

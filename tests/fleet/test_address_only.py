@@ -81,7 +81,7 @@ def test_hung_proxy_is_found_by_its_guide(proxies):
     lease, (first, second) = proxies, proxies.machines
     lease.set_up()
     assert "NOT tested: whether clients get an answer from haproxy" in lease.run(first, "drill --yes").stdout
-    guide = (product.ROOT / "docs/guides/move-only-an-address.md").read_text().split("## Find a proxy")[1]
+    guide = (product.ROOT / "docs/address.md").read_text().split("## Find a proxy")[1]
     frontend, option, reload = re.findall(r"(?m)(?:^ {4}.*\n)+", guide)[:3]
     for machine in lease.machines:
         for path, text in ("haproxy/haproxy.cfg", frontend), ("galera-lease/haproxy.conf", option):
@@ -155,7 +155,7 @@ def test_gateway_moves_nothing_but_a_dead_uplink_does(proxies):
 def test_move_from_keepalived_by_its_guide(proxies, prefix):
     lease, (master, backup) = proxies, proxies.machines
     lease.start_keepalived(ADDRESS + prefix)
-    guide = (product.ROOT / "docs/guides/move-only-an-address.md").read_text().split("## Move from keep")[1]
+    guide = (product.ROOT / "docs/address.md").read_text().split("## Move from keep")[1]
     guide = guide.replace("10.0.0.100", ADDRESS).replace("MASTER", master.address)
     blocks = re.findall(r"(?m)(?:^ {7}\S.*\n)+", guide)
     assert len(blocks) == 3

@@ -33,7 +33,7 @@ def set_up_with_copier(site, package):
     site.on_all(lambda m: m is first or run_lines(m, other_host, FIRST_HOST=first.address))
 
 
-@drill("cmon.md: Replace cmon-files")
+@drill("upgrade.md: Replace cmon-files")
 def test_installed_copier_works_until_it_is_replaced(fleet, tmp_path, endpoints):
     with cmon_site.without_readme_lease(fleet) as site:
         set_up_with_copier(site, stand_in.build(tmp_path, 1))

@@ -9,7 +9,7 @@ from steps import wait_for, write
 WORKER = "etc/systemd/system/cmon-worker.service"
 
 
-@drill("move-the-controller.md: Restart the controller")
+@drill("operate.md: Restart the controller")
 def test_restart_with_systemctl(drill_hosts, endpoints):
     leader = drill_hosts.leader()
     before = wait_for("the controller", lambda: int(controller_pid(leader)), 30)
@@ -19,7 +19,7 @@ def test_restart_with_systemctl(drill_hosts, endpoints):
     drills.cut_leader_off(drill_hosts, endpoints)
 
 
-@drill("add-or-remove-a-host.md: Remove a host", "add-or-remove-a-host.md: Add a host")
+@drill("operate.md: Remove a host", "operate.md: Add a host")
 def test_member_leaves_and_a_new_one_joins(drill_hosts, endpoints):
     hosts = drill_hosts
     leader, (machine, other) = hosts.leader(), hosts.followers()

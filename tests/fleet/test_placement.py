@@ -1,4 +1,4 @@
-"""The commands of floating-ip.md and prefer-a-host.md, and the extra hooks of write-hooks.md."""
+"""The commands of address.md and failover.md, and the extra hooks of hooks.md."""
 
 import json
 import re
@@ -7,15 +7,13 @@ import drills
 import pytest
 import shapes
 from cmon_hosts import controller_pid
-from cmon_site import code_blocks, run_lines
+from cmon_site import code_blocks, page_section, run_lines
 from failover import drill
 from machines import ADDRESS
-from product import ROOT
 from steps import switch_over, track_changes, wait_for, write
 
-GUIDES = ROOT / "docs/guides"
-ON_LEADER, ON_OTHERS = code_blocks((GUIDES / "floating-ip.md").read_text())
-PREFER, RELOAD, *_ = code_blocks((GUIDES / "prefer-a-host.md").read_text())
+ON_LEADER, ON_OTHERS = code_blocks(page_section("docs/address.md", "Add a floating IP"))
+PREFER, RELOAD, *_ = code_blocks(page_section("docs/failover.md", "Prefer a host"))
 FLOATING, FOREVER = f"{ADDRESS}100", 2**32 - 1
 SANDBOX = "/etc/systemd/system/galera-lease@cmon.service.d/sandbox.conf"
 ZONE = "$TTL 10\n@ SOA ns root 1 60 60 60 10\n@ NS ns\nns A 127.0.0.1\n"
@@ -45,7 +43,7 @@ def restored_config(hosts):
     wait_for("no floating IP", lambda: holders(hosts) == [], 10)
 
 
-@drill("floating-ip.md: Add a floating IP", in_ci="no-cut")
+@drill("address.md: Add a floating IP", "operate.md: Copy the configuration", in_ci="no-cut")
 def test_running_lease_gets_an_address(restored_config, drill_hosts, endpoints):
     hosts, leader, others = drill_hosts, drill_hosts.leader(), drill_hosts.followers()
     pid = controller_pid(leader)
@@ -132,7 +130,7 @@ def test_sidecars_in_an_old_sandbox_get_the_address_after_a_switchover(restored_
         assert holders(hosts) == [new]
 
 
-@drill("prefer-a-host.md: Prefer a host")
+@drill("failover.md: Prefer a host")
 def test_preferred_host_gets_the_controller_back(restored_config, drill_hosts, endpoints):
     hosts = drill_hosts
     hosts.leader().run("systemctl restart galera-lease@cmon")  # an operator may have chosen that leader
@@ -163,9 +161,9 @@ def name_server(fleet):
     server.run("systemctl stop named")
 
 
-@drill("write-hooks.md: Extra hooks")
+@drill("hooks.md: Extra hooks")
 def test_mount_and_name_follow_the_controller(hosts, name_server, install, endpoints):
-    page = (GUIDES / "write-hooks.md").read_text().split("\n## Extra hooks\n")[1].replace("10.0.0.", ADDRESS)
+    page = page_section("docs/hooks.md", "Extra hooks").replace("10.0.0.", ADDRESS)
     mount, dns, *_ = re.findall(r"(?ms)^```sh\n(.*?)^```", page)
     files = {
         "/etc/galera-lease/report.d/10-mount": mount,

@@ -11,7 +11,7 @@ import time
 import drills
 import pytest
 from cmon_hosts import Hosts
-from cmon_site import code_blocks
+from cmon_site import code_blocks, page_section
 from failover import drill
 from machines import ADDRESS, PACKAGES, command
 from product import ROOT
@@ -296,7 +296,7 @@ def test_log_rotation_works_on_each_host(install):
     lease = install(daemon("rotated", "KillMode=mixed\nExecReload=/usr/bin/touch /run/rotated.reloaded"))
     lease.adopt()
     pid = lease.main_pid(lease.first)
-    postrotate = code_blocks((ROOT / "docs/controllers.md").read_text().split("\n## Logs")[1])[0]
+    postrotate = code_blocks(page_section("docs/controllers.md", "Rotate the logs"))[0]
     assert lease.second.run("systemctl reload rotated", check=False).returncode != 0
     for machine in lease.machines:
         machine.run(postrotate.replace("UNIT", "rotated"))

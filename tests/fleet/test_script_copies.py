@@ -14,7 +14,7 @@ from steps import apt, wait_for
 pytestmark = pytest.mark.full
 
 DOWNLOADS = {"logrotate", "memcached"}
-GUIDE = (ROOT / "docs/guides/write-hooks.md").read_text()
+GUIDE = (ROOT / "docs/hooks.md").read_text()
 LIMIT_S = 10
 DAEMON = "#!/bin/sh\nwhile :; do sleep 1; done\n"
 NOTES_SIGNALS = "#!/bin/sh\ntrap 'echo $0 >>/tmp/signalled' HUP INT TERM CONT\nwhile :; do sleep 1; done\n"

@@ -14,7 +14,7 @@ from steps import apt, wait_for, write
 pytestmark = pytest.mark.full
 
 DOWNLOADS = {"tomcat10-user"}
-BLOCKS = code_blocks((ROOT / "docs/guides/write-hooks.md").read_text())
+BLOCKS = code_blocks((ROOT / "docs/hooks.md").read_text())
 [PROFILE] = [block for block in BLOCKS if "export CATALINA_BASE" in block]
 [ENABLE] = [block.strip() for block in BLOCKS if "catalina.sh start" in block]
 FETCH = (

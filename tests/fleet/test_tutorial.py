@@ -10,7 +10,7 @@ from machines import ADDRESS
 from product import ROOT
 from steps import wait_for, write
 
-PAGE = (ROOT / "docs/guides/tutorial.md").read_text().split("\n## 2. Create the service\n")[1]
+PAGE = (ROOT / "docs/guides/tutorial.md").read_text().split("\n## 2. Create the controller\n")[1]
 (UNIT,) = re.findall(r"(?ms)^```ini\n(.*?)^```", PAGE)
 START, _, INSTALL, ENABLE, JOIN, LOOK, WRITE, LOOK_AGAIN, MOVE_BACK, DISABLE, REMOVE, DROP = code_blocks(PAGE)
 CONFIG = "etc/galera-lease/hello.conf"
@@ -41,7 +41,7 @@ def empty_hosts(hosts):
 @pytest.mark.full
 @drill(
     "tutorial.md: 4. Enable the three hosts",
-    "tutorial.md: 6. Move the service back",
+    "tutorial.md: 6. Move the controller back",
     "tutorial.md: 7. Undo it",
 )
 def test_file_and_address_follow_the_leader(empty_hosts, endpoints):

@@ -129,7 +129,7 @@ def start_lease(group, release):
 
 
 def bring_lease_back(server, leader, follower):
-    """The steps of restore-the-database.md for a new cluster. Then the lease must do its whole job."""
+    """The steps of recover.md for a new cluster. Then the lease must do its whole job."""
     old_epoch = max(epoch for m in (leader, follower) for _, epoch, *_ in m.starts())
     (follower.root / "etc/a.cnf").unlink(missing_ok=True)
     for member in leader, follower:

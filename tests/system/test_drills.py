@@ -133,7 +133,7 @@ def site(group, endpoints):
 # ---------------------------------------------------------------- the controller
 
 
-@drill("move-the-controller.md: Move the controller", "README.md: Use it")
+@drill("operate.md: Move the controller", "README.md: Use it")
 def test_move_the_controller(site):
     _, second, _ = site.start()
     site.switch_to(second)
@@ -142,9 +142,9 @@ def test_move_the_controller(site):
 
 
 @drill(
-    "use-sql.md: Use SQL, or work without root",
-    "use-sql.md: From any SQL client",
-    "use-sql.md: From the command line",
+    "security.md: Give an operator an account",
+    "security.md: From any SQL client",
+    "security.md: From the command line",
     "galera-lease-sql.7.md: REQUESTS",
 )
 def test_operator_moves_the_controller(site):
@@ -169,7 +169,11 @@ def test_operator_moves_the_controller(site):
     site.cut_leader_off()
 
 
-@drill("upgrade-the-controller.md: All hosts at once", "galera-lease-sql.7.md: STOPPING AND RETIRING")
+@drill(
+    "operate.md: Stop the controller on all hosts",
+    "operate.md: All hosts at once",
+    "galera-lease-sql.7.md: STOPPING AND RETIRING",
+)
 def test_stop_and_start(site):
     leader, second, _ = site.start()
     site.run(second, "stop", "--reason", "upgrade to 2.4")
@@ -180,14 +184,14 @@ def test_stop_and_start(site):
     site.cut_leader_off()
 
 
-@drill("move-the-controller.md: Restart the controller")
+@drill("operate.md: Restart the controller")
 def test_restart_the_controller(site):
     _, second, _ = site.start()
     site.run(second, "restart", "--reason", "new settings")
     site.cut_leader_off()
 
 
-@drill("prefer-a-host.md: Keep a host from leading")
+@drill("failover.md: Keep a host from leading")
 def test_change_priority(site):
     _, second, third = site.start()
     reload(second, priority=0)
@@ -213,7 +217,7 @@ def test_copy_the_leaders_files(site):
 # ---------------------------------------------------------------- hosts and members
 
 
-@drill("move-the-controller.md: Reboot a host")
+@drill("operate.md: Reboot a host")
 def test_restart_a_host(site):
     leader, second, _ = site.start()
     site.switch_to(second)
@@ -224,7 +228,7 @@ def test_restart_a_host(site):
     site.cut_leader_off()
 
 
-@drill("add-or-remove-a-host.md: Add a host")
+@drill("operate.md: Add a host")
 def test_new_member(site):
     first, second, new = site.members
     second.options["priority"] = 0
@@ -236,7 +240,7 @@ def test_new_member(site):
     assert site.cut_leader_off() is new
 
 
-@drill("add-or-remove-a-host.md: Remove a host")
+@drill("operate.md: Remove a host")
 def test_rename_a_member(site):
     """The renamed leader keeps its state_dir. Its old epoch is not another member's."""
     leader, *_ = site.start()
@@ -251,7 +255,7 @@ def test_rename_a_member(site):
     assert "regression" not in [what for _, what, _ in alarms(site.group)]
 
 
-@drill("database-maintenance.md: The leader's host dies during a hold")
+@drill("database.md: The leader's host dies during a hold")
 @pytest.mark.parametrize("remedy", ["boot", "release"])
 def test_host_dies_during_a_hold(site, remedy):
     leader, second, _ = site.start()
@@ -325,7 +329,7 @@ def test_downgrade(site, release):
 # ---------------------------------------------------------------- credentials
 
 
-@drill("passwords-and-certificates.md: Change the sidecars' password")
+@drill("security.md: Change the sidecars' password")
 def test_new_password(site, change_password):
     leader, *followers = site.start()
     (site.group.dir / "password").write_text("another\n")
@@ -335,7 +339,7 @@ def test_new_password(site, change_password):
     site.group.end()
 
 
-@drill("passwords-and-certificates.md: Renew certificates")
+@drill("security.md: Renew certificates")
 def test_renew_certificates(site, tls_lab):
     """A follower's own node restarts, so it needs the new certificates to reach the others."""
     old, new = tls_lab.authority, Authority(site.group.dir / "new-ca", name="new")
@@ -356,7 +360,7 @@ def test_renew_certificates(site, tls_lab):
 # ---------------------------------------------------------------- the cluster
 
 
-@drill("schema-change.md: Change a schema")
+@drill("database.md: Change a schema")
 def test_schema_change(site):
     """The leader pulses if it reaches all nodes. Otherwise the procedure is a hold."""
     leader, *_ = site.start()
@@ -372,7 +376,7 @@ def test_schema_change(site):
     site.cut_leader_off()
 
 
-@drill("database-maintenance.md: Stop the whole cluster")
+@drill("database.md: Stop the whole cluster")
 def test_stop_the_cluster_in_a_hold(site):
     leader, *_ = site.start()
     site.run(leader, "hold", "--for", "30m", "--reason", "new disks")
@@ -448,8 +452,8 @@ def regressions(group):
 
 
 @drill(
-    "restore-the-database.md: Make a backup",
-    "restore-the-database.md: Restore a backup",
+    "recover.md: Back up the database",
+    "recover.md: Restore the database",
     "monitor.md: Acknowledge an alarm",
     in_ci="all",
 )
@@ -476,7 +480,7 @@ def test_restore(site, options):
     assert regressions(site.group) == []
 
 
-@drill("restore-the-database.md: Restore into a new cluster")
+@drill("recover.md: Restore into a new cluster")
 def test_restore_into_a_new_cluster(site):
     """The new cluster has another uuid, and neither the schema nor its owner and roles."""
     leader, *followers = site.start()
@@ -638,7 +642,7 @@ def test_restore_of_a_newer_backup_ends_above_that_of_an_older_one(group):
 # ---------------------------------------------------------------- settings
 
 
-@drill("change-a-setting.md: Edit and reload", "database-maintenance.md: Add or remove a database node")
+@drill("operate.md: Change a setting", "database.md: Add or remove a database node")
 def test_remove_and_add_a_database_node(site):
     spare = site.group.members.pop().node
     leader, _ = site.start()
@@ -660,7 +664,7 @@ def test_remove_and_add_a_database_node(site):
     site.cut_leader_off()
 
 
-@drill("change-a-setting.md: Change the ttl", "change-a-setting.md: Restart the sidecars")
+@drill("operate.md: Change the ttl", "operate.md: Restart the sidecars")
 def test_change_the_ttl(site):
     for member in site.members:
         member.options["ttl"] = f"{2 * TTL_S}s"
@@ -676,7 +680,7 @@ def test_change_the_ttl(site):
 
 
 @pytest.mark.full
-@drill("prove-the-standbys.md: Prove the fence")
+@drill("failover.md: Prove the fence")
 def test_prove_the_fence(site):
     leader, second, _ = site.start()
     done = second.cli("drill --force-stop --yes", inside=True, timeout=180)
@@ -684,7 +688,7 @@ def test_prove_the_fence(site):
     site.cut_leader_off()
 
 
-@drill("prove-the-standbys.md: Prove the standbys")
+@drill("failover.md: Prove the standbys")
 def test_prove_the_standbys(site):
     leader, second, _ = site.start()
     done = second.cli("drill --yes", inside=True, timeout=120)

@@ -41,7 +41,7 @@ def test_cron_line_of_an_ordinary_user(group):
     first, second = add(group, 2)
     first.prefix = ["sh", "-c", 'umask 077; exec "$@"', "sh"]
     start(group)
-    guide = (ROOT / "docs/guides/run-a-job.md").read_text()
+    guide = (ROOT / "docs/controllers.md").read_text()
     line = re.search(r"\* app (galera-lease .* && )", guide)[1] + "echo job"
     for mode in ("644", "600"):
         assert as_nobody(first, mode, line) == (0, "job\n") and as_nobody(second, mode, line) == (3, "")

@@ -99,7 +99,7 @@ def test_dump_loads_under_another_name(protected_lease, lab, exempt, tmp_path):
     assert root("USE app", "CREATE TRIGGER own BEFORE UPDATE ON job FOR EACH ROW SET NEW.v = 7") == ()
     login = f"--no-defaults --socket={lab.nodes[0].socket} --user=root"
     script = [f'{name}() {{ command {name} {login} "$@"; }}' for name in ("mariadb", "mariadb-dump")]
-    script += dba_page.commands("Copy a database with protected tables")
+    script += dba_page.commands("Copy a database with protected tables", dba_page.DEPRECATED)
     try:
         subprocess.run(["bash", "-eo", "pipefail", "-c", "\n".join(script)], cwd=tmp_path, check=True)
         assert root("SHOW TABLES FROM app_copy") == root("SHOW TABLES FROM app")
