@@ -5,7 +5,10 @@
 
 #include "config/running.h"
 #include "config/sandbox.h"
+#include "daemon/event_queue.h"
+#include "daemon/files/sync_child.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/condition.h"
 #include "util/advice.h"
 #include "util/fsio.h"
 #include "util/log.h"
@@ -50,7 +53,7 @@ static bool reload_is_unfinished(const struct sidecar *sc)
 
 void confinement_restart_if_due(struct sidecar *sc)
 {
-    const struct sync_status *files = &sc->sync.report.status;
+    const struct sync_status *files = sync_child_status(&sc->sync);
     struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
     bool idle = sc->lease.role == LEASE_FOLLOWER && !files->owner && files->state != SYNC_STATE_UNSTORED;
 

@@ -15,9 +15,24 @@
 #include "controller/freezer.h"
 #include "controller/proc/priority.h"
 #include "daemon/confinement.h"
+#include "daemon/controller/cgroups.h"
+#include "daemon/controller/crash_cleanup.h"
+#include "daemon/controller/escapes.h"
+#include "daemon/controller/guardian.h"
+#include "daemon/controller/packages.h"
 #include "daemon/daemon.h"
 #include "daemon/directories.h"
+#include "daemon/files/sync_child.h"
+#include "daemon/members.h"
+#include "daemon/reload.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/fitness.h"
+#include "daemon/status/status.h"
+#include "daemon/status/warnings.h"
+#include "daemon/tracing.h"
+#include "daemon/web/http_child.h"
+#include "daemon/web/monitors.h"
+#include "daemon/web/notifications.h"
 #include "lease/state/adoption.h"
 #include "optional/files/local.h"
 #include "optional/files/protocol.h"
@@ -170,17 +185,18 @@ static void take_adoption_request(const struct config *c, struct lease_saved_sta
 static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
 {
     const struct config *c = sc->config;
+    uint64_t predecessor = 0;
 
     if (!find_and_pin_helpers(sc) || !confinement_allows_config(c))
         return EXIT_RUN_CONFIG;
     service_notify("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
-    int r = directories_acquire(c, &sc->lock_fd, &sc->guardian.predecessor);
+    int r = directories_acquire(c, &sc->lock_fd, &predecessor);
 
     if (r != 0)
         return r;
     sc->machine = machine_read_mark(MACHINE_SYS, c->state_dir);
     load_state(c, saved, &sc->state_read_at);
-    saved->fencing = sc->guardian.predecessor != 0;
+    saved->fencing = predecessor != 0;
     swap_incarnation(sc, saved);
     take_adoption_request(c, saved);
     freezer_end(c->run_dir); /* R23: the last sidecar may have died while the controller was frozen */
@@ -192,7 +208,7 @@ static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
     const struct sync_record record = load_sync_record(c);
 
     protocol_amend_saved_state(&record, saved);
-    r = guardian_init(sc);
+    r = guardian_init(sc, predecessor);
     if (r != 0)
         return r;
     r = loop_new(&sc->loop);
@@ -241,7 +257,7 @@ static void clean_up_sidecar(struct sidecar *sc)
 {
     /* Nothing was started, and the check hook cannot confirm a stop: the guardian would fence for ever. */
     if (!sc->lease.controller.stopped && !sc->lease.stop.required)
-        guardian_process_kill(&sc->guardian.process);
+        guardian_kill(&sc->guardian);
     members_send_heartbeat(sc);
     status_write(sc);
     notifications_end(&sc->notifications);

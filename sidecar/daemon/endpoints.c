@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
 
 void endpoints_fill_config(const struct sidecar *sc, const struct config *c, struct client_config *ret)

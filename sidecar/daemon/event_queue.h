@@ -19,3 +19,8 @@ struct event_queue {
 /* The clocks and the entropy of @event are filled in later. */
 void event_queue_push(struct event_queue *queue, const struct lease_event *event);
 bool event_queue_pop(struct event_queue *queue, struct lease_event *ret); /* the oldest; false: none */
+
+static inline bool event_queue_is_empty(const struct event_queue *queue)
+{
+    return queue->count == 0;
+}

@@ -1,5 +1,12 @@
 /* Performs what the core returned. It decides nothing: each command has one meaning. */
+#include "daemon/address/floating_ips.h"
+#include "daemon/controller/guardian.h"
+#include "daemon/controller/hooks.h"
+#include "daemon/event_queue.h"
+#include "daemon/notes.h"
+#include "daemon/requests.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/errors.h"
 #include "util/clocks.h"
 #include "util/log.h"
 
@@ -65,12 +72,12 @@ static void execute_command(struct sidecar *sc, const struct lease_command *c)
     case LEASE_COMMAND_FENCE: guardian_fence(sc, c->guardian.epoch); break;
     case LEASE_COMMAND_DISARM: guardian_disarm(sc); break;
     case LEASE_COMMAND_SAVE: save_record(sc, c); break;
-    case LEASE_COMMAND_NOTE: report_note(sc, c); break;
+    case LEASE_COMMAND_NOTE: notes_apply(sc, c); break;
     case LEASE_COMMAND_PROBE:
         client_probe(sc->client, c->probe.id, c->probe.endpoints, c->probe.pulse ? &c->probe.nonce : NULL);
         break;
     case LEASE_COMMAND_EXIT:
-        report_exit(sc);
+        notes_log_exit(sc);
         loop_exit(sc->loop, 0);
         break;
     }

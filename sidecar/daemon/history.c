@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "daemon/sidecar.h"
+#include "daemon/status/lease_facts.h"
+#include "daemon/web/http_child.h"
 #include "database/link/answer.h"
 #include "util/format.h"
 #include "util/log.h"
@@ -20,7 +22,7 @@ void history_add(struct sidecar *sc, struct statement_event *event)
     if (event->alarm)
         lease_facts_expect_alarm(&sc->facts);
     if (!event->member)
-        dashboard_post_event(sc->http_child.double_buffer, &sc->history.recent, event);
+        dashboard_post_event(http_child_buffer(&sc->http_child), &sc->history.recent, event);
     if (client_send_event(sc->client, event) == -ENOBUFS)
         log_warning("history", "The queue to the database is full. This history entry is only in the log",
                     NULL, "lease=%s what=\"%s\"", sc->config->name, event->what);

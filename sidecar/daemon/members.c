@@ -2,8 +2,12 @@
 
 #include <stdio.h>
 
+#include "daemon/controller/packages.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/detail.h"
 #include "daemon/status/why_not.h"
+#include "daemon/web/http_child.h"
+#include "daemon/web/monitors.h"
 #include "util/build_version.h"
 #include "util/clocks.h"
 
@@ -31,7 +35,7 @@ void members_send_heartbeat(struct sidecar *sc)
                                                                                         : why.reason,
                                        .reason_code = rows_reason_code(why.code),
                                        .version = packages_version(sc),
-                                       .digest = sc->monitors.digest,
+                                       .digest = monitors_digest(&sc->monitors),
                                        .sidecar = build_version};
 
     sc->heartbeat_due = false;
@@ -103,8 +107,8 @@ void members_record_sightings(struct sidecar *sc, const struct client_answer *a)
     if (a->kind != CLIENT_MEMBERS)
         return;
     sightings_save(s, sc->config->run_dir);
-    if (sc->http_child.double_buffer)
-        double_buffer_write(sc->http_child.double_buffer, BUFFER_SIGHTINGS, s, sizeof *s);
+    if (http_child_buffer(&sc->http_child))
+        double_buffer_write(http_child_buffer(&sc->http_child), BUFFER_SIGHTINGS, s, sizeof *s);
 }
 
 /*

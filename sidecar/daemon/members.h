@@ -30,3 +30,10 @@ bool members_accept_list(struct sidecar *sidecar, const struct client_answer *an
  * and the lease change.
  */
 void members_record_sightings(struct sidecar *sidecar, const struct client_answer *answer);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const char *members_duplicate_address(const struct members *members)
+{
+    return members->duplicate_address;
+}

@@ -6,7 +6,22 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "daemon/controller/copy_watch.h"
+#include "daemon/controller/crashes.h"
+#include "daemon/controller/escapes.h"
+#include "daemon/controller/guardian.h"
+#include "daemon/controller/hooks.h"
+#include "daemon/controller/late_fence.h"
+#include "daemon/controller/starts.h"
+#include "daemon/controller/stops.h"
+#include "daemon/files/sync_child.h"
+#include "daemon/history.h"
+#include "daemon/members.h"
+#include "daemon/requests.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/stall_status.h"
+#include "daemon/status/status.h"
+#include "daemon/web/notifications.h"
 #include "database/facts/reason.h"
 #include "util/advice.h"
 #include "util/clocks.h"
@@ -81,21 +96,17 @@ static void get_host_names(const struct sidecar *sc, char *own_host, size_t size
         snprintf(own_host, size, "%s", sc->config->address);
     else if (gethostname(own_host, size) < 0)
         snprintf(own_host, size, "this host");
-    *ret_other_host = sc->members.duplicate_address[0] ? sc->members.duplicate_address
-                                                       : "a host whose configuration has no address";
+    *ret_other_host = members_duplicate_address(&sc->members)[0]
+                          ? members_duplicate_address(&sc->members)
+                          : "a host whose configuration has no address";
 }
 
 static bool is_requested(const struct sidecar *sc, enum lease_reason reason)
 {
-    return sc->requests.id != 0 &&
+    return requests_current_id(&sc->requests) != 0 &&
            (reason == LEASE_REASON_STEP_DOWN || reason == LEASE_REASON_SWITCHOVER ||
             reason == LEASE_REASON_HOLD ||
-            (reason == LEASE_REASON_RESTART && sc->requests.current.action == ACTION_RESTART));
-}
-
-static const char *describe_rogue(const struct sidecar *sc)
-{
-    return sc->escapes.alarm_due ? sc->escapes.alarm_text : sc->escapes.rogue;
+            (reason == LEASE_REASON_RESTART && requests_current(&sc->requests)->action == ACTION_RESTART));
 }
 
 /* Formats the note's reason. For a request, it adds who asked. */
@@ -104,23 +115,24 @@ static void format_reason(const struct sidecar *sc, const struct lease_command *
     enum lease_reason reason = c->note.reason;
 
     if (is_requested(sc, reason))
-        snprintf(buf, size, "%s, asked by %s%s%s%s", lease_reason_name(reason), sc->requests.current.who,
-                 reason_origin_mark(sc->requests.current.origin), sc->requests.current.reason[0] ? ": " : "",
-                 sc->requests.current.reason);
+        snprintf(
+            buf, size, "%s, asked by %s%s%s%s", lease_reason_name(reason),
+            requests_current(&sc->requests)->who, reason_origin_mark(requests_current(&sc->requests)->origin),
+            requests_current(&sc->requests)->reason[0] ? ": " : "", requests_current(&sc->requests)->reason);
     else if (c->note.note == LEASE_NOTE_DUPLICATE) {
         char own_host[sizeof sc->config->address];
         const char *other_host;
 
         get_host_names(sc, own_host, sizeof own_host, &other_host);
         snprintf(buf, size, "%s: on %s and on %s", lease_reason_name(reason), own_host, other_host);
-    } else if (c->note.note == LEASE_NOTE_ROGUE && describe_rogue(sc)[0]) {
-        snprintf(buf, size, "%s: %s", lease_reason_name(reason), describe_rogue(sc));
+    } else if (c->note.note == LEASE_NOTE_ROGUE && escapes_describe_rogue(&sc->escapes)[0]) {
+        snprintf(buf, size, "%s: %s", lease_reason_name(reason), escapes_describe_rogue(&sc->escapes));
     } else if (c->note.note == LEASE_NOTE_STALLED) {
         snprintf(buf, size, "writes are stalled; %s keeps %s", sc->config->member,
                  sc->lease.role == LEASE_DEMOTING ? "the lease while it stops" : "leading");
     } else if (c->note.note == LEASE_NOTE_STALL_ENDED || c->note.note == LEASE_NOTE_STALL_TIMEOUT) {
         snprintf(buf, size, "after %" PRIu64 " s",
-                 (sc->lease.now.fast_ns - sc->stall_status.began_fast_ns) / LEASE_NS_PER_S);
+                 (sc->lease.now.fast_ns - stall_status_began_fast_ns(&sc->stall_status)) / LEASE_NS_PER_S);
     } else {
         snprintf(buf, size, "%s", lease_reason_name(reason));
     }
@@ -175,11 +187,11 @@ static void log_note(const struct sidecar *sc, const struct lease_command *c)
         log_role(sc, c);
     else if (c->note.note == LEASE_NOTE_DUPLICATE)
         log_duplicate(sc);
-    else if (c->note.note == LEASE_NOTE_ROGUE && sc->escapes.only_reported)
+    else if (c->note.note == LEASE_NOTE_ROGUE && escapes_copy_keeps_running(&sc->escapes))
         log_error("rogue", "A copy of the controller runs here outside the lease. Two may act until it ends",
                   "Stop it, and find what has started it: logrotate, cron, a person",
                   "lease=%s member=%s reason=rogue epoch=%" PRIu64 " copy=%s", sc->config->name,
-                  sc->config->member, c->note.epoch, LOG_QUOTE(describe_rogue(sc)));
+                  sc->config->member, c->note.epoch, LOG_QUOTE(escapes_describe_rogue(&sc->escapes)));
     else if (c->note.note == LEASE_NOTE_NOT_ADOPTED)
         log_warning("not-adopted",
                     "The running controller is not taken over. It is stopped, and the leader starts it",
@@ -193,7 +205,7 @@ static void log_note(const struct sidecar *sc, const struct lease_command *c)
                  sc->config->name, sc->config->member, lease_reason_name(c->note.reason), c->note.epoch);
 }
 
-void report_note(struct sidecar *sc, const struct lease_command *c)
+void notes_apply(struct sidecar *sc, const struct lease_command *c)
 {
     bool role = c->note.note == LEASE_NOTE_ROLE;
     char reason[ROWS_TEXT_MAX + 1];
@@ -209,13 +221,13 @@ void report_note(struct sidecar *sc, const struct lease_command *c)
     starts_apply_note(sc, c);
     log_note(sc, c);
     if (c->note.note == LEASE_NOTE_ROGUE)
-        copy_watch_note_alarm(sc, describe_rogue(sc));
+        copy_watch_note_alarm(sc, escapes_describe_rogue(&sc->escapes));
     counters_count_note(&sc->counters, c->note.note, c->note.role, event.alarm);
     format_reason(sc, c, reason, sizeof reason);
     if (is_requested(sc, c->note.reason))
-        event.request_origin = action_origin_names[sc->requests.current.origin];
+        event.request_origin = action_origin_names[requests_current(&sc->requests)->origin];
     if (c->note.note == LEASE_NOTE_RELEASED && sc->lease.config.settings.syncs)
-        event.last_push = sc->sync.last_push ?: "unknown";
+        event.last_push = sync_child_last_push(&sc->sync) ?: "unknown";
     if (role && c->note.role == LEASE_PROMOTING) /* a claim whose answer was lost has no note "acquired" */
         history_add_lost_leader(sc, c->note.reason);
     if (role && c->note.role == LEASE_ACQUIRING && c->note.reason == LEASE_REASON_EXPIRED)
@@ -233,25 +245,25 @@ void report_note(struct sidecar *sc, const struct lease_command *c)
         guardian_mark_stop_confirmed(sc);
 }
 
-void report_rogue_if_due(struct sidecar *sc)
+void notes_raise_rogue_if_due(struct sidecar *sc)
 {
-    if (!sc->escapes.alarm_due)
+    if (!escapes_alarm_is_due(&sc->escapes))
         return;
-    report_note(sc, &(struct lease_command){.type = LEASE_COMMAND_NOTE,
+    notes_apply(sc, &(struct lease_command){.type = LEASE_COMMAND_NOTE,
                                             .note = {.note = LEASE_NOTE_ROGUE,
                                                      .reason = LEASE_REASON_ROGUE,
                                                      .from = sc->lease.role,
                                                      .role = sc->lease.role}});
-    sc->escapes.alarm_due = sc->escapes.only_reported = false;
+    escapes_clear_alarm(&sc->escapes);
 }
 
 /* If it started no controller, the sidecar ends even though the check hook has not confirmed a stop. */
-void report_exit(const struct sidecar *sc)
+void notes_log_exit(const struct sidecar *sc)
 {
     if (!sc->lease.controller.stopped)
         log_error("unstopped",
                   "The sidecar ends as requested. It has started no controller, but its check hook never "
                   "confirmed that none runs",
                   "Fix the check hook", "lease=%s check=%s code=%d expected=\"" CHECK_EXIT_CODES_TEXT "\"",
-                  sc->config->name, sc->config->check, sc->hooks.bad_check_code);
+                  sc->config->name, sc->config->check, hooks_bad_check_code(&sc->hooks));
 }

@@ -7,8 +7,8 @@
 
 struct sidecar;
 
-void report_note(struct sidecar *sidecar, const struct lease_command *command);
+void notes_apply(struct sidecar *sidecar, const struct lease_command *command);
 
 /* Raises the alarm for a rogue controller that the core has not seen (daemon/controller/escapes.h). */
-void report_rogue_if_due(struct sidecar *sidecar);
-void report_exit(const struct sidecar *sidecar);
+void notes_raise_rogue_if_due(struct sidecar *sidecar);
+void notes_log_exit(const struct sidecar *sidecar);

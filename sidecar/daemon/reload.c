@@ -12,8 +12,14 @@
 
 #include "config/refusal.h"
 #include "config/sandbox.h"
+#include "daemon/address/floating_ips.h"
 #include "daemon/endpoints.h"
+#include "daemon/event_queue.h"
+#include "daemon/files/sync_child.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/condition.h"
+#include "daemon/status/own_address.h"
+#include "daemon/status/warnings.h"
 #include "database/link/backoff.h"
 #include "optional/web/http/client.h"
 #include "util/advice.h"
@@ -137,7 +143,7 @@ static void apply_option(struct reload *r, size_t i)
         r->config->endpoint_count = r->loaded.endpoint_count;
     if (option_value(r->config, o) == r->config->address) {
         strcpy(r->config->address_network, r->loaded.address_network);
-        own_address_reset(&r->sidecar->fitness.address, r->config);
+        own_address_reset(&r->sidecar->own_address, r->config);
     }
 }
 
@@ -195,7 +201,7 @@ static struct why_fixed why_fixed(const struct reload *r, const struct option_ro
     }
     if (wordlist_has(SYNC_OPTIONS " ignore_lines", o->name) && r->config->sync.count > 0 &&
         r->loaded.sync.count == 0 &&
-        (sc->sync.report.status.state != SYNC_STATE_OFF || sc->sync.order.task != LEASE_SYNC_NONE))
+        (sync_child_status(&sc->sync)->state != SYNC_STATE_OFF || sync_child_has_order(&sc->sync)))
         return (struct why_fixed){
             OBSTACLE_SYNCING,
             advise("the files still move with the lease: run {files off} --reason TEXT, and reload again")};
@@ -399,7 +405,7 @@ int reload_start(struct sidecar *sc, struct config *config)
     sc->reload = r; /* never freed: its thread may hang in a read */
     r->sidecar = sc;
     r->config = config;
-    own_address_reset(&sc->fitness.address, config);
+    own_address_reset(&sc->own_address, config);
     prepare_for(r, config);
     config_refusal_load(config, &r->refusal);
     record_refusal(r);

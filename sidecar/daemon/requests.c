@@ -10,6 +10,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "daemon/address/floating_ips.h"
+#include "daemon/controller/force_stop.h"
+#include "daemon/controller/packages.h"
+#include "daemon/controller/stops.h"
+#include "daemon/event_queue.h"
+#include "daemon/files/sync_child.h"
+#include "daemon/members.h"
 #include "daemon/sidecar.h"
 #include "util/advice.h"
 #include "util/clocks.h"
@@ -73,9 +80,9 @@ static void finish_request(struct sidecar *sc, const char *outcome)
 {
     char text[ROWS_TEXT_MAX + 1] = "";
 
-    if (sc->requests.stopped && sc->stops.last_force[0]) {
+    if (sc->requests.stopped && stops_last_force(&sc->stops)[0]) {
         strbuf_append_or_cut(text, sizeof text, "%.190s" ACTION_FORCED_TEXT "%s", outcome,
-                             sc->stops.last_force);
+                             stops_last_force(&sc->stops));
         utf8_sanitise(text); /* a character may have been cut */
     }
     client_finish_request(sc->client, sc->requests.id, text[0] ? text : outcome);
@@ -393,7 +400,7 @@ static bool is_forced(const struct rows_request *q)
 /* Appends why files are not stored. */
 static void finish_with_unstored_files(struct sidecar *sc, const char *text)
 {
-    const char *reason = sc->sync.report.status.problem.reason;
+    const char *reason = sync_child_status(&sc->sync)->problem.reason;
     char outcome[ROWS_TEXT_MAX + 1] = "";
 
     strbuf_append_or_cut(outcome, sizeof outcome, "%s. %s", text, reason[0] ? reason : "The time ran out");
@@ -407,7 +414,7 @@ static void finish_with_unstored_files(struct sidecar *sc, const char *text)
  */
 static bool refuse_if_unstored(struct sidecar *sc)
 {
-    if (!sc->sync.report.status.push_fails || is_forced(&sc->requests.current))
+    if (!sync_child_status(&sc->sync)->push_fails || is_forced(&sc->requests.current))
         return false;
     finish_with_unstored_files(sc, "refused: " ACTION_UNSTORED_TEXT " (--force hands over without them)");
     return true;
@@ -590,7 +597,7 @@ void requests_apply_note(struct sidecar *sc, const struct lease_command *c)
         finish_with_unstored_files(sc,
                                    "refused: " ACTION_UNSTORED_TEXT ", so the controller starts here again "
                                    "(--force hands over without them)");
-    } else if (now_follower && sc->sync.missed_flush) {
+    } else if (now_follower && sync_child_missed_flush(&sc->sync)) {
         finish_with_unstored_files(sc, "done: the controller is stopped, but " ACTION_UNSTORED_TEXT);
     } else if (now_follower && !sc->requests.lease_released) {
         finish_request(

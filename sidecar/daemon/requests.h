@@ -42,3 +42,15 @@ void requests_continue_move(struct sidecar *sidecar); /* after each report about
 void requests_advance_force_stop(struct sidecar *sidecar);
 bool requests_delay_start(const struct sidecar *sidecar); /* R12.2: the promote hook must wait for a hold */
 const char *requests_hold_reason(const struct sidecar *sidecar, const struct lease_row *wanted);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const struct rows_request *requests_current(const struct requests *requests)
+{
+    return &requests->current;
+}
+
+static inline uint64_t requests_current_id(const struct requests *requests)
+{
+    return requests->id;
+}

@@ -43,7 +43,7 @@ static void step_core(struct sidecar *sc, struct lease_event *event)
     machine_mark_nonce(&sc->machine, event->entropy);
     if (event->type == LEASE_EVENT_START)
         subtract_elapsed(sc, &event->start); /* after the clock sample that the deadline counts from */
-    sc->tracing.current_event = event;
+    tracing_begin_step(&sc->tracing, event);
     lease_step(&sc->lease, event, &commands);
     counters_set_fencing(&sc->counters, sc->lease.guardian.fencing, clocks_boot_ns());
     status_post(sc); /* /leader must say no before a hook or the guardian acts */
@@ -76,7 +76,7 @@ static void run_steps(void *userdata)
     struct sidecar *sc = userdata;
     struct lease_event event;
 
-    if (sc->hooks.start_waits && sc->events.count == 0)
+    if (hooks_start_waits(&sc->hooks) && event_queue_is_empty(&sc->events))
         hooks_continue(sc);
     requests_advance_force_stop(sc);
     fitness_report_if_changed(sc);
@@ -84,7 +84,7 @@ static void run_steps(void *userdata)
         if (sc->lease.exited)
             continue;
         step_core(sc, &event);
-        if (sc->events.count > 0 && !sc->lease.exited)
+        if (!event_queue_is_empty(&sc->events) && !sc->lease.exited)
             continue;
         hooks_sync_budget(sc);
         floating_ips_update(sc);
@@ -97,7 +97,7 @@ static void run_steps(void *userdata)
         stall_status_update(sc);
         schedule_wake(sc);
     }
-    report_rogue_if_due(sc);
+    notes_raise_rogue_if_due(sc);
     if (sc->heartbeat_due)
         members_send_heartbeat(sc);
     if (sc->status_due)
@@ -156,7 +156,7 @@ static void on_saved(void *userdata)
         if (error < 0) {
             fitness_mark_save_failed(sc);
             errors_set_last(sc, "state file: %s", strerror(-error));
-            if (!errors_throttle(sc, sc->errors.last)) /* the write is retried */
+            if (!errors_throttle(sc, errors_last(&sc->errors))) /* the write is retried */
                 log_error(
                     "state",
                     "Cannot write the state file. Nothing is started or released until it can be written",
@@ -270,7 +270,8 @@ static void on_write(struct sidecar *sc, const struct client_answer *a)
 
 static void post_table(struct sidecar *sc, enum double_buffer_part part, const struct client_answer *a)
 {
-    dashboard_post_table(sc->http_child.double_buffer, part, a->table ? *a->table : NULL, sc->clocks.fast_ns);
+    dashboard_post_table(http_child_buffer(&sc->http_child), part, a->table ? *a->table : NULL,
+                         sc->clocks.fast_ns);
 }
 
 static void on_answer(const struct client_answer *a, void *userdata)
@@ -378,7 +379,7 @@ static int start_client(struct sidecar *sc)
 static void read_page(struct sidecar *sc)
 {
     run_steps(sc);
-    if (!page_is_fencing(sc->guardian.page))
+    if (!guardian_is_fencing(&sc->guardian))
         return;
     if (!sc->lease.guardian.fencing)
         guardian_queue_fencing(sc);
@@ -402,7 +403,7 @@ static void on_floating_ips(void *userdata)
     struct sidecar *sc = userdata;
 
     floating_ips_take_report(sc);
-    condition_set_each(sc, CONDITION_ADDRESS, &sc->floating_ips.report.problem, 1);
+    condition_set_each(sc, CONDITION_ADDRESS, &floating_ips_report(&sc->floating_ips)->problem, 1);
     fitness_report_if_changed(sc);
     detail_publish(sc);
     if (floating_ips_needs_members(sc))
@@ -410,15 +411,6 @@ static void on_floating_ips(void *userdata)
     requests_continue_move(sc);
     hooks_continue(sc);
     read_page(sc);
-}
-
-static void on_tracking(void *userdata)
-{
-    struct sidecar *sc = userdata;
-
-    tracking_take_report(sc);
-    condition_set_each(sc, CONDITION_TRACKED_UNIT, &sc->tracking.problem, !sc->tracking.report.leased);
-    condition_set_each(sc, CONDITION_OTHER_LEASE, &sc->tracking.problem, sc->tracking.report.leased);
 }
 
 int sidecar_start(struct sidecar *sc, const struct lease_saved_state *saved)
@@ -439,15 +431,15 @@ int sidecar_start(struct sidecar *sc, const struct lease_saved_state *saved)
     if (r >= 0)
         r = floating_ips_init(sc);
     if (r >= 0)
-        r = loop_watch(sc->loop, sc->floating_ips.fd, on_floating_ips, sc);
+        r = loop_watch(sc->loop, floating_ips_fd(&sc->floating_ips), on_floating_ips, sc);
     if (r >= 0)
-        r = tracking_start(sc, on_tracking);
+        r = tracking_start(sc);
     if (r >= 0)
         r = start_client(sc);
     if (r >= 0)
         r = loop_watch(sc->loop, client_fd(sc->client), on_client, sc);
     if (r >= 0)
-        r = loop_watch(sc->loop, sc->guardian.process.notify_fd, on_guardian_report, sc);
+        r = loop_watch(sc->loop, guardian_report_fd(&sc->guardian), on_guardian_report, sc);
     if (r < 0)
         return r;
     loop_set_after_callback(sc->loop, run_steps, sc);

@@ -40,6 +40,7 @@
 #include "daemon/status/errors.h"
 #include "daemon/status/fitness.h"
 #include "daemon/status/lease_facts.h"
+#include "daemon/status/own_address.h"
 #include "daemon/status/stall_status.h"
 #include "daemon/status/status.h"
 #include "daemon/status/warnings.h"
@@ -79,7 +80,6 @@ struct sidecar {
     struct lease_nonce incarnation;
     struct machine_mark machine; /* identifies this machine in our nonces */
 
-    struct event_queue events;
     bool heartbeat_due, status_due; /* any part may set these; they are acted on after the queued events */
     bool exiting;
     bool wants_restart;            /* restart the sidecar in a new sandbox once it is a follower */
@@ -90,13 +90,18 @@ struct sidecar {
 
     int lock_fd;
     char guardian_path[CONFIG_PATH_MAX + 32], launcher_path[CONFIG_PATH_MAX + 32];
+    struct cgroups cgroups; /* constant after the start */
 
-    /* The parts. Each is changed by the functions of its own header. */
+    /* From the layers below. Each part may use them. */
     struct client *client;
     struct saver *saver;
+    struct conditions conditions; /* changed only through status/condition.h */
+    struct counters counters;
+
+    /* The parts. Only a part's own files touch its fields; all others call the functions of its header. */
+    struct event_queue events;
     struct reload *reload;
     struct guardian_link guardian;
-    struct cgroups cgroups;
     struct controller_watch controller;
     struct hooks hooks;
     struct escapes escapes;
@@ -123,9 +128,8 @@ struct sidecar {
     struct warnings warnings;
     struct notifications notifications;
     struct monitors monitors;
-    struct conditions conditions;
     struct fitness fitness;
-    struct counters counters;
+    struct own_address own_address;
     struct http_child http_child;
     struct sync_child sync;
     struct pauses pauses;

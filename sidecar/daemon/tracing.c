@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/controller/guardian.h"
 #include "daemon/sidecar.h"
 #include "lease/trace/replay.h"
 #include "util/fsio.h"
@@ -119,10 +120,10 @@ static void order_fence_if_armed(struct sidecar *sc)
 {
     struct page_clock clock = {0};
 
-    if (page_read(sc->guardian.page, &clock).state != PAGE_STATE_ARMED)
+    if (page_read(guardian_page(&sc->guardian), &clock).state != PAGE_STATE_ARMED)
         return;
-    page_order_fence(sc->guardian.page, atomic_load(&sc->guardian.page->epoch));
-    guardian_process_wake(&sc->guardian.process);
+    page_order_fence(guardian_page(&sc->guardian), guardian_epoch(&sc->guardian));
+    guardian_wake(&sc->guardian);
 }
 
 static void log_last_steps(const struct sidecar *sc)

@@ -30,3 +30,9 @@ void tracing_record_step(struct tracing *tracing, const struct lease *after, con
 void tracing_log_problems(struct tracing *tracing, const char *lease);
 
 void tracing_end(struct tracing *tracing);
+
+/* Remembers @event for the log, in case an assertion of the core fails in its step. */
+static inline void tracing_begin_step(struct tracing *tracing, const struct lease_event *event)
+{
+    tracing->current_event = event;
+}

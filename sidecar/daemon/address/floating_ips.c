@@ -4,6 +4,8 @@
 #include <string.h>
 #include <sys/eventfd.h>
 
+#include "daemon/controller/guardian.h"
+#include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
 #include "optional/address/owned.h"
 #include "util/advice.h"
@@ -39,7 +41,8 @@ static int start_keeper(struct sidecar *sc)
 {
     struct floating_ips *f = &sc->floating_ips;
 
-    return ip_keeper_new(sc->config->name, sc->config->run_dir, sc->guardian.page, f->fd, &f->keeper);
+    return ip_keeper_new(sc->config->name, sc->config->run_dir, guardian_page(&sc->guardian), f->fd,
+                         &f->keeper);
 }
 
 static const struct ip_keeper_address *find_reported(const struct floating_ips *f, const struct address *a)

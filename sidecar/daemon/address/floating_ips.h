@@ -60,3 +60,20 @@ bool floating_ips_admit_write(struct floating_ips *floating_ips, uint32_t ttl_ms
 void floating_ips_follow_earlier_deadline(struct floating_ips *floating_ips);
 void floating_ips_count_renewal(struct floating_ips *floating_ips);
 void floating_ips_status(const struct floating_ips *floating_ips, struct view_floating_ips *ret);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const struct ip_keeper_report *floating_ips_report(const struct floating_ips *floating_ips)
+{
+    return &floating_ips->report;
+}
+
+static inline int floating_ips_fd(const struct floating_ips *floating_ips)
+{
+    return floating_ips->fd;
+}
+
+static inline bool floating_ips_lost_for_good(const struct floating_ips *floating_ips)
+{
+    return floating_ips->lost_for_good;
+}

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 
 #include "daemon/sidecar.h"
+#include "daemon/status/condition.h"
 #include "util/format.h"
 #include "util/log.h"
 #include "util/thread.h"
@@ -16,20 +17,6 @@ static void *track_thread(void *userdata)
 
     track_units(sc->config->track_unit, sc->tracking.fds[1]);
     return NULL;
-}
-
-int tracking_start(struct sidecar *sc, loop_fn on_change)
-{
-    struct tracking *t = &sc->tracking;
-
-    if (!sc->config->track_unit[0])
-        return 0;
-    *t = (struct tracking){.on_change = on_change, .unchecked = true};
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, t->fds) < 0)
-        return -errno;
-    int r = loop_watch(sc->loop, t->fds[0], on_change, sc);
-
-    return r < 0 ? r : thread_start_detached(track_thread, sc, STACK_SIZE);
 }
 
 static void log_change(const struct sidecar *sc)
@@ -45,8 +32,9 @@ static void log_change(const struct sidecar *sc)
         log_info("tracked-unit", "The tracked units run", NULL, "lease=%s", sc->config->name);
 }
 
-void tracking_take_report(struct sidecar *sc)
+static void take_report(void *userdata)
 {
+    struct sidecar *sc = userdata;
     struct tracking *t = &sc->tracking;
     const struct track_report *r = &t->report;
     bool was_down = t->down;
@@ -63,7 +51,7 @@ void tracking_take_report(struct sidecar *sc)
 
     t->down = r->state != TRACK_UP && grace_ns == 0;
     if (r->state != TRACK_UP && !t->down)
-        loop_set_timer(sc->loop, TIMER_TRACKING, grace_ns, t->on_change, sc);
+        loop_set_timer(sc->loop, TIMER_TRACKING, grace_ns, take_report, sc);
     t->problem = (struct problem){0};
     if (t->down || r->state == TRACK_RESTARTING) /* a unit that reloads still serves */
         problem_set(&t->problem, "the tracked unit %s %s\n%s", r->unit, r->how,
@@ -73,4 +61,20 @@ void tracking_take_report(struct sidecar *sc)
                                  "see systemctl status %s, and start it: galera-lease never does", r->unit));
     if (t->down != was_down)
         log_change(sc);
+    condition_set_each(sc, CONDITION_TRACKED_UNIT, &t->problem, !r->leased);
+    condition_set_each(sc, CONDITION_OTHER_LEASE, &t->problem, r->leased);
+}
+
+int tracking_start(struct sidecar *sc)
+{
+    struct tracking *t = &sc->tracking;
+
+    if (!sc->config->track_unit[0])
+        return 0;
+    *t = (struct tracking){.unchecked = true};
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, t->fds) < 0)
+        return -errno;
+    int r = loop_watch(sc->loop, t->fds[0], take_report, sc);
+
+    return r < 0 ? r : thread_start_detached(track_thread, sc, STACK_SIZE);
 }

@@ -6,14 +6,12 @@
  * Thread: the loop's. No function blocks.
  */
 #include "controller/systemd/track.h"
-#include "util/loop.h"
 #include "util/problem.h"
 
 struct sidecar;
 
 struct tracking {
     int fds[2]; /* ours, and the thread's */
-    loop_fn on_change;
     struct track_report report;
     uint64_t since_ns;      /* since when a unit is not up; 0: all are up */
     bool unchecked;         /* no report has come yet */
@@ -21,6 +19,26 @@ struct tracking {
     struct problem problem; /* why this member is not eligible */
 };
 
-/* @on_change must call tracking_take_report(). 0 or -errno. */
-int tracking_start(struct sidecar *sidecar, loop_fn on_change);
-void tracking_take_report(struct sidecar *sidecar);
+int tracking_start(struct sidecar *sidecar); /* 0 or -errno */
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const struct problem *tracking_problem(const struct tracking *tracking)
+{
+    return &tracking->problem;
+}
+
+static inline bool tracking_is_down(const struct tracking *tracking)
+{
+    return tracking->down;
+}
+
+static inline uint64_t tracking_down_since_ns(const struct tracking *tracking)
+{
+    return tracking->since_ns;
+}
+
+static inline bool tracking_is_unchecked(const struct tracking *tracking)
+{
+    return tracking->unchecked;
+}

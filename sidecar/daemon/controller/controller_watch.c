@@ -6,6 +6,8 @@
 #include "controller/command.h"
 #include "controller/proc/pidref.h"
 #include "controller/process.h"
+#include "daemon/controller/guardian.h"
+#include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
 #include "util/cleanup.h"
 #include "util/log.h"
@@ -86,9 +88,9 @@ void controller_watch_record_exit(const struct sidecar *sc)
 {
     char text[64];
 
-    if (sc->lease.role == LEASE_LEADER && !page_is_fencing(sc->guardian.page) &&
+    if (sc->lease.role == LEASE_LEADER && !guardian_is_fencing(&sc->guardian) &&
         process_format_exit(sc->config->run_dir, text, sizeof text))
-        controller_record_exit(sc->config->run_dir, atomic_load(&sc->guardian.page->epoch), text);
+        controller_record_exit(sc->config->run_dir, guardian_epoch(&sc->guardian), text);
 }
 
 static void queue_part_ended(struct sidecar *sc)

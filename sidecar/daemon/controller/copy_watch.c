@@ -8,7 +8,10 @@
 #include "controller/copies.h"
 #include "controller/pid_file.h"
 #include "controller/proc/pidref.h"
+#include "daemon/controller/escapes.h"
+#include "daemon/controller/starts.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/condition.h"
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/thread.h"
@@ -111,7 +114,7 @@ void copy_watch_tick(struct sidecar *sc)
 
     if (!w)
         return;
-    w->adopts = w->adopts && sc->lease.role != LEASE_FOLLOWER && !sc->starts.promote_ran;
+    w->adopts = w->adopts && sc->lease.role != LEASE_FOLLOWER && !starts_promote_ran(&sc->starts);
     w->ticks++;
     if (w->busy) {
         if (w->ticks == HANG_TICKS)

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "controller/controller.h"
+#include "daemon/history.h"
 #include "daemon/sidecar.h"
 #include "util/fsio.h"
 #include "util/log.h"

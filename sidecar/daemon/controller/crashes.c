@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "controller/controller.h"
+#include "daemon/history.h"
 #include "daemon/sidecar.h"
 #include "util/fsio.h"
 #include "util/log.h"

@@ -6,6 +6,9 @@
 #include "controller/proc/user.h"
 #include "controller/process.h"
 #include "controller/unit.h"
+#include "daemon/controller/controller_watch.h"
+#include "daemon/controller/hooks.h"
+#include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
@@ -132,14 +135,14 @@ void escapes_init(struct sidecar *sc, const struct lease_saved_state *saved)
 
 void escapes_end_hook(struct sidecar *sc, enum hook_outcome outcome)
 {
-    bool checks_leader = sc->hooks.kind == LEASE_HOOK_CHECK && sc->lease.role == LEASE_LEADER;
+    bool checks_leader = hooks_kind(&sc->hooks) == LEASE_HOOK_CHECK && sc->lease.role == LEASE_LEADER;
 
     if (checks_leader && outcome == HOOK_OK)
         update_untracked(sc);
     sc->escapes.pid_file_lost =
         checks_leader && outcome == HOOK_OK && starts_with(sc->escapes.notice, SCRIPTS_LOST_PID_FILE);
     if (!sc->escapes.rogue[0] || outcome != HOOK_FAILED ||
-        !(checks_leader || sc->hooks.kind == LEASE_HOOK_PROMOTE))
+        !(checks_leader || hooks_kind(&sc->hooks) == LEASE_HOOK_PROMOTE))
         return;
     queue_alarm(sc);
     if (checks_leader) /* both copies are stopped at once, and ours starts again */

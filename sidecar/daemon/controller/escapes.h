@@ -16,7 +16,7 @@ struct sidecar;
 struct escapes {
     char rogue[DETAIL_TEXT_SIZE];  /* what the last hook printed about a rogue controller, or empty */
     char notice[DETAIL_TEXT_SIZE]; /* the last SCRIPTS_NOTICE of that hook */
-    bool alarm_due;                /* for report_rogue_if_due() */
+    bool alarm_due;                /* for notes_raise_rogue_if_due() */
     char alarm_text[DETAIL_TEXT_SIZE];
     bool only_reported;    /* the due alarm is for a copy that nothing stops */
     bool needs_no_process; /* the promote hook has only shipped parts that start no process */
@@ -39,3 +39,45 @@ void escapes_report_copy(struct sidecar *sidecar, const char *text);
  * Records the daemon's identity that the last holder has published (controller/identity.h). True: it is new.
  */
 bool escapes_observe_members(struct sidecar *sidecar);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const char *escapes_notice(const struct escapes *escapes)
+{
+    return escapes->notice;
+}
+
+static inline bool escapes_alarm_is_due(const struct escapes *escapes)
+{
+    return escapes->alarm_due;
+}
+
+static inline bool escapes_copy_keeps_running(const struct escapes *escapes)
+{
+    return escapes->only_reported;
+}
+
+static inline const char *escapes_holder_identity(const struct escapes *escapes)
+{
+    return escapes->holder_identity;
+}
+
+static inline bool escapes_controller_is_untracked(const struct escapes *escapes)
+{
+    return escapes->untracked;
+}
+
+static inline bool escapes_pid_file_is_lost(const struct escapes *escapes)
+{
+    return escapes->pid_file_lost;
+}
+
+static inline const char *escapes_describe_rogue(const struct escapes *escapes)
+{
+    return escapes->alarm_due ? escapes->alarm_text : escapes->rogue;
+}
+
+static inline void escapes_clear_alarm(struct escapes *escapes)
+{
+    escapes->alarm_due = escapes->only_reported = false;
+}

@@ -1,5 +1,9 @@
 #include "daemon/controller/force_stop.h"
 
+#include "daemon/controller/guardian.h"
+#include "daemon/event_queue.h"
+#include "daemon/files/sync_child.h"
+#include "daemon/requests.h"
 #include "daemon/sidecar.h"
 #include "database/sql/drill.h"
 #include "optional/files/local.h"
@@ -16,7 +20,7 @@
 
 static bool syncs(const struct sidecar *sc)
 {
-    return sc->config->sync.count > 0 && sc->sync.report.status.state != SYNC_STATE_OFF;
+    return sc->config->sync.count > 0 && sync_child_status(&sc->sync)->state != SYNC_STATE_OFF;
 }
 
 void force_stop_begin(struct sidecar *sc)
@@ -35,7 +39,7 @@ static bool refuse(char outcome[TEXT_SIZE], const char *why, const char *detail)
 static bool leads_undisturbed(const struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;
-    const struct rows_request *q = &sc->requests.current;
+    const struct rows_request *q = requests_current(&sc->requests);
 
     return l->role == LEASE_LEADER && l->own.epoch == q->epoch &&
            strcmp(q->target, sc->config->member) == 0 && !l->handover.active && l->election.fit &&
@@ -45,10 +49,10 @@ static bool leads_undisturbed(const struct sidecar *sc)
 static bool stop_once_stored(struct sidecar *sc, char outcome[TEXT_SIZE])
 {
     static const char no_snapshot[] = "no whole snapshot was stored. ";
-    const struct sync_status *files = &sc->sync.report.status;
+    const struct sync_status *files = sync_child_status(&sc->sync);
     const struct lease_event e = {
         .type = LEASE_EVENT_REQUEST,
-        .request = {.id = sc->requests.id, .kind = LEASE_REQUEST_RESTART, .forced = true}};
+        .request = {.id = requests_current_id(&sc->requests), .kind = LEASE_REQUEST_RESTART, .forced = true}};
     struct force_stop *f = &sc->force_stop;
     bool answered = files->request_ns >= f->since_ns;
 
@@ -66,7 +70,7 @@ static bool stop_once_stored(struct sidecar *sc, char outcome[TEXT_SIZE])
     }
     f->phase = FORCE_STOP_ASKED;
     f->since_ns = clocks_boot_ns();
-    f->fences = atomic_load(&sc->guardian.page->fences);
+    f->fences = atomic_load(&guardian_page(&sc->guardian)->fences);
     event_queue_push(&sc->events, &e);
     return false;
 }
@@ -109,9 +113,9 @@ static const char *describe_hook(const struct page_hook *h, char ret[TEXT_SIZE])
 
 static void report_verdict(const struct sidecar *sc, char outcome[TEXT_SIZE])
 {
-    const struct page_fence *f = &sc->guardian.page->last_fence;
+    const struct page_fence *f = &guardian_page(&sc->guardian)->last_fence;
     uint64_t took_ns = sub_u64(f->ended_ns, sc->force_stop.since_ns);
-    uint64_t budget_ns = sc->guardian.page->config.kill_budget_ns;
+    uint64_t budget_ns = guardian_page(&sc->guardian)->config.kill_budget_ns;
     struct drill_answer a = {.verdict = judge(f, took_ns <= budget_ns),
                              .snapshot = sc->force_stop.snapshot,
                              .hooks = config_fence_digest(sc->config)};
@@ -139,7 +143,7 @@ static bool advance(struct sidecar *sc, char outcome[TEXT_SIZE])
             return refuse(outcome, "another stop came first. ", advise("See {history}"));
         f->phase = FORCE_STOP_FENCING;
     }
-    if (f->phase != FORCE_STOP_FENCING || atomic_load(&sc->guardian.page->fences) == f->fences)
+    if (f->phase != FORCE_STOP_FENCING || atomic_load(&guardian_page(&sc->guardian)->fences) == f->fences)
         return false;
     report_verdict(sc, outcome);
     return true;

@@ -11,8 +11,15 @@
 #include "config/watchdog.h"
 #include "controller/guardian/device.h"
 #include "controller/proc/pidref.h"
+#include "daemon/address/floating_ips.h"
+#include "daemon/controller/cgroups.h"
+#include "daemon/controller/crash_cleanup.h"
+#include "daemon/controller/late_fence.h"
 #include "daemon/directories.h"
+#include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/condition.h"
+#include "daemon/status/errors.h"
 #include "util/advice.h"
 #include "util/clocks.h"
 #include "util/log.h"
@@ -46,9 +53,11 @@ static int make_page(struct sidecar *sc)
     return page_create(&p, &sc->guardian.page, &sc->guardian.page_fd);
 }
 
-int guardian_init(struct sidecar *sc)
+int guardian_init(struct sidecar *sc, uint64_t predecessor)
 {
     const struct config *c = sc->config;
+
+    sc->guardian.predecessor = predecessor;
     int r = make_page(sc);
 
     if (r < 0)
@@ -83,11 +92,12 @@ static void on_guardian_end(void *userdata)
 
     errors_set_last(sc, "the guardian ended: %s %d", WIFEXITED(status) ? "exit" : "signal",
                     WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
-    if (!errors_throttle(sc, sc->errors.last))
+    if (!errors_throttle(sc, errors_last(&sc->errors)))
         log_error("guardian",
                   "The guardian ended and is restarted. Until then only the sidecar can stop the controller. "
                   "If it dies repeatedly, the lease is released",
-                  NULL, "lease=%s status=\"%s\"", sc->config->name, strchr(sc->errors.last, ':') + 2);
+                  NULL, "lease=%s status=\"%s\"", sc->config->name,
+                  strchr(errors_last(&sc->errors), ':') + 2);
     queue_event(sc, LEASE_GUARDIAN_DOWN, 0);
     if (clocks_boot_ns() - sc->guardian.started_ns > GUARDIAN_RETRY_NS)
         guardian_start(sc);
@@ -125,7 +135,7 @@ void guardian_start(void *userdata)
         /* The loop does not watch this guardian, and the core has not been told of it. */
         guardian_process_kill(&sc->guardian.process);
         errors_set_last(sc, "guardian: %s", strerror(-r));
-        if (!errors_throttle(sc, sc->errors.last))
+        if (!errors_throttle(sc, errors_last(&sc->errors)))
             log_error("guardian", "Cannot start the guardian, retrying. This member does not lead without it",
                       "Check libexec_dir and the limit on processes", "lease=%s path=%s error=\"%s\"",
                       sc->config->name, sc->guardian_path, strerror(-r));

@@ -20,7 +20,7 @@ struct guardian_link {
     unsigned logged_watchdog_state; /* enum device_state */
 };
 
-int guardian_init(struct sidecar *sidecar); /* 0 or an exit code */
+int guardian_init(struct sidecar *sidecar, uint64_t predecessor); /* 0 or an exit code */
 
 void guardian_arm(struct sidecar *sidecar, const struct lease_command *command);
 void guardian_extend(struct sidecar *sidecar, const struct lease_command *command);
@@ -46,3 +46,50 @@ void guardian_watchdog_status(const struct sidecar *sidecar, struct view_watchdo
 
 /* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
 void guardian_mark_stop_confirmed(struct sidecar *sidecar);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline int guardian_page_fd(const struct guardian_link *guardian)
+{
+    return guardian->page_fd;
+}
+
+static inline struct page *guardian_page(const struct guardian_link *guardian)
+{
+    return guardian->page;
+}
+
+static inline uint64_t guardian_predecessor(const struct guardian_link *guardian)
+{
+    return guardian->predecessor;
+}
+
+static inline pid_t guardian_pid(const struct guardian_link *guardian)
+{
+    return guardian->process.pid;
+}
+
+static inline int guardian_report_fd(const struct guardian_link *guardian)
+{
+    return guardian->process.notify_fd;
+}
+
+static inline bool guardian_is_fencing(const struct guardian_link *guardian)
+{
+    return page_is_fencing(guardian->page);
+}
+
+static inline uint64_t guardian_epoch(const struct guardian_link *guardian)
+{
+    return atomic_load(&guardian->page->epoch);
+}
+
+static inline void guardian_wake(struct guardian_link *guardian)
+{
+    guardian_process_wake(&guardian->process);
+}
+
+static inline void guardian_kill(struct guardian_link *guardian)
+{
+    guardian_process_kill(&guardian->process);
+}

@@ -5,7 +5,18 @@
 
 #include "controller/proc/user.h"
 #include "controller/unit.h"
+#include "daemon/address/floating_ips.h"
+#include "daemon/controller/controller_watch.h"
+#include "daemon/controller/crash_cleanup.h"
+#include "daemon/controller/escapes.h"
+#include "daemon/controller/guardian.h"
+#include "daemon/controller/starts.h"
+#include "daemon/controller/stops.h"
+#include "daemon/controller/unit_watch.h"
+#include "daemon/event_queue.h"
+#include "daemon/requests.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/own_address.h"
 #include "util/clocks.h"
 #include "util/format.h"
 #include "util/log.h"
@@ -41,8 +52,8 @@ static void on_hook_line(void *userdata, const char *line)
     if (sc->hooks.kind == LEASE_HOOK_PROMOTE && config_driver(sc->config)->prints_no_secret &&
         sc->hooks.run.current_part + 1 == sc->hooks.run.part_count)
         snprintf(sc->hooks.last_line, sizeof sc->hooks.last_line, "%s", line);
-    bool repeats =
-        check_has_failed_in_stall(sc) || (sc->lease.stop.phase == LEASE_STOP_WAIT && sc->stops.current.waits);
+    bool repeats = check_has_failed_in_stall(sc) ||
+                   (sc->lease.stop.phase == LEASE_STOP_WAIT && stops_is_waiting(&sc->stops));
 
     log_emit(repeats ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output", "The hook printed a line", NULL,
              "lease=%s hook=%s step=%s line=%s", sc->config->name, hook_kind_name(sc->hooks.run.kind),
@@ -69,7 +80,7 @@ static void prepare_promote(struct sidecar *sc)
     sc->hooks.extra_hooks_missed = false;
     user_forget(sc->config->run_dir); /* its groups may have changed */
     controller_watch_reset(sc);
-    page_clear_supervisors(sc->guardian.page);
+    page_clear_supervisors(guardian_page(&sc->guardian));
     crash_cleanup_mark_promote(sc);
 }
 
@@ -114,7 +125,8 @@ static void record_outcome(struct sidecar *sc, enum hook_outcome outcome)
         sc->hooks.bad_check_code = outcome == HOOK_FAILED ? sc->hooks.run.code : 0;
     else
         starts_record_hook(sc, &sc->hooks.run, outcome,
-                           sc->escapes.notice[0] ? sc->escapes.notice : sc->hooks.last_line);
+                           escapes_notice(&sc->escapes)[0] ? escapes_notice(&sc->escapes)
+                                                           : sc->hooks.last_line);
 }
 
 /* NULL: run no extra hooks. Units that `disable` leaves running keep what these hooks have set up. */
@@ -251,7 +263,7 @@ struct hook_spec hooks_make_spec(const struct sidecar *sc, enum hook_kind kind, 
                               .path = path,
                               .launcher = sc->launcher_path,
                               .cgroup = cgroup[0] ? cgroup : NULL,
-                              .page_fd = kind == HOOK_PROMOTE ? sc->guardian.page_fd : -1,
+                              .page_fd = kind == HOOK_PROMOTE ? guardian_page_fd(&sc->guardian) : -1,
                               .budget_ns = budget_ns};
 }
 
@@ -329,7 +341,7 @@ static void run_deferred_command(struct sidecar *sc)
 
 void hooks_continue(struct sidecar *sc)
 {
-    const struct problem *problem = &sc->floating_ips.report.problem;
+    const struct problem *problem = &floating_ips_report(&sc->floating_ips)->problem;
 
     if (sc->hooks.waiting_stop_id != 0)
         queue_result(sc, sc->hooks.waiting_stop_id, HOOK_STOPPED);
@@ -439,7 +451,7 @@ void hooks_kill(struct sidecar *sc, uint32_t id)
 void hooks_reload(struct sidecar *sc)
 {
     sc->hooks.extra_hooks_missed = sc->lease.holding && sc->config->extra_hooks[0];
-    page_set_extra_hooks(sc->guardian.page, sc->config->extra_hooks);
+    page_set_extra_hooks(guardian_page(&sc->guardian), sc->config->extra_hooks);
 }
 
 int hooks_init(struct sidecar *sc)

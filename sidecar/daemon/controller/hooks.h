@@ -48,3 +48,33 @@ struct hook_spec hooks_make_spec(const struct sidecar *sidecar, enum hook_kind k
 
 /* Follows the core when a write stall pauses the promote hook's budget (R15). */
 void hooks_sync_budget(struct sidecar *sc);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline enum lease_hook hooks_kind(const struct hooks *hooks)
+{
+    return hooks->kind;
+}
+
+static inline int hooks_bad_check_code(const struct hooks *hooks)
+{
+    return hooks->bad_check_code;
+}
+
+static inline bool hooks_start_waits(const struct hooks *hooks)
+{
+    return hooks->start_waits;
+}
+
+static inline bool hooks_extra_hooks_missed(const struct hooks *hooks)
+{
+    return hooks->extra_hooks_missed;
+}
+
+/* The promote or demote hook that still runs at the end of its budget; NULL: none. */
+static inline const struct hook_run *hooks_overdue_run(const struct hooks *hooks, uint64_t now_fast_ns)
+{
+    bool runs = hooks->id != 0 && hooks->kind != LEASE_HOOK_CHECK && !hooks->start_waits;
+
+    return runs && now_fast_ns >= hooks->until_fast_ns ? &hooks->run : NULL;
+}

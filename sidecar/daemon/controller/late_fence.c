@@ -5,7 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "daemon/controller/guardian.h"
+#include "daemon/history.h"
 #include "daemon/sidecar.h"
+#include "daemon/web/notifications.h"
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -64,7 +67,7 @@ static void follow_inherited_fence(struct sidecar *sc)
     const struct lease *l = &sc->lease;
     struct late_fence *f = &sc->late_fence;
 
-    if (sc->guardian.predecessor != 0 && l->holding && l->deadline_ns > f->kept_deadline_ns) {
+    if (guardian_predecessor(&sc->guardian) != 0 && l->holding && l->deadline_ns > f->kept_deadline_ns) {
         f->kept_deadline_ns = l->deadline_ns;
         fsio_replace_printf(FSIO_PATH(sc->config->run_dir, PAGE_KEPT_FILE), 0600, "%" PRIu64 "\n",
                             sc->clocks.boot_ns + l->deadline_ns - sc->clocks.fast_ns);
@@ -93,7 +96,7 @@ static void log_if_exit_waits(struct sidecar *sc)
 void late_fence_update(struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;
-    struct page *page = sc->guardian.page;
+    struct page *page = guardian_page(&sc->guardian);
     struct late_fence *f = &sc->late_fence;
 
     log_if_exit_waits(sc);
@@ -126,7 +129,7 @@ void late_fence_report_record(struct sidecar *sc)
     uint64_t epoch, at_ms, late_ns;
     char text[128];
 
-    if (sc->guardian.predecessor != 0)
+    if (guardian_predecessor(&sc->guardian) != 0)
         return;
     unlink(FSIO_PATH(sc->config->run_dir, PAGE_KEPT_FILE));
     if (fsio_read(path, text, sizeof text, NULL) < 0)

@@ -9,7 +9,10 @@
 #include "controller/systemd/package.h"
 #include "controller/systemd/package_stop.h"
 #include "controller/unit.h"
+#include "daemon/controller/guardian.h"
+#include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
+#include "daemon/web/monitors.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -162,7 +165,7 @@ static void poll_package(void *userdata, struct poller_result *ret)
     char program[PATH_MAX];
 
     read_version_if_changed(&sc->packages, c->controller_unit);
-    ret->tag = atomic_load(&sc->guardian.page->epoch);
+    ret->tag = guardian_epoch(&sc->guardian);
     ret->ok = !find_old_program(c->run_dir, program) || package_manager_runs();
     snprintf(ret->text, sizeof ret->text, "%s\n%.*s", sc->packages.polled_version, DETAIL_TEXT_SIZE,
              ret->ok ? "" : program);

@@ -39,3 +39,20 @@ bool packages_wait_is_overdue(const struct sidecar *sidecar);
 /* Each returns "" if the version is unknown, or if no replaced program was found. */
 const char *packages_version(const struct sidecar *sidecar);
 const char *packages_old_program(const struct sidecar *sidecar);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline bool packages_is_waiting(const struct packages *packages)
+{
+    return packages->waits_since_ns != 0;
+}
+
+static inline uint64_t packages_waits_since_ns(const struct packages *packages)
+{
+    return packages->waits_since_ns;
+}
+
+static inline bool packages_restart_is_due(const struct packages *packages)
+{
+    return packages->restarts;
+}

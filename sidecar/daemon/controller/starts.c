@@ -4,7 +4,12 @@
 #include <stdlib.h>
 
 #include "controller/command.h"
+#include "daemon/controller/crashes.h"
+#include "daemon/controller/hooks.h"
+#include "daemon/files/sync_child.h"
+#include "daemon/requests.h"
 #include "daemon/sidecar.h"
+#include "daemon/web/monitors.h"
 #include "database/facts/reason.h"
 #include "report/member_status.h"
 #include "util/format.h"
@@ -61,7 +66,7 @@ const char *starts_timeout_hint(const struct sidecar *sc, const struct hook_run 
 {
     const struct config *c = sc->config;
 
-    if (sc->hooks.kind != LEASE_HOOK_PROMOTE || run->current_part + 1 != run->part_count ||
+    if (hooks_kind(&sc->hooks) != LEASE_HOOK_PROMOTE || run->current_part + 1 != run->part_count ||
         (c->is_shipped[SCRIPT_PROMOTE] && !config_driver(c)->wraps_scripts))
         return NULL;
     return "A start must return: if it is slow, raise promote_budget. For a program that stays in the "
@@ -73,11 +78,12 @@ void starts_record_hook(struct sidecar *sc, const struct hook_run *run, enum hoo
 {
     const char *path = run && run->current_part < run->part_count ? run->parts[run->current_part] : NULL;
     const char *extra = sc->config->extra_hooks;
-    char *text = sc->hooks.kind == LEASE_HOOK_PROMOTE ? sc->starts.start_failure : sc->starts.stop_failure;
+    char *text =
+        hooks_kind(&sc->hooks) == LEASE_HOOK_PROMOTE ? sc->starts.start_failure : sc->starts.stop_failure;
     bool is_extra = path && extra[0] && config_paths_overlap(extra, path);
 
     text[0] = '\0';
-    if (sc->hooks.kind == LEASE_HOOK_PROMOTE)
+    if (hooks_kind(&sc->hooks) == LEASE_HOOK_PROMOTE)
         sc->starts.promote_ran = outcome == HOOK_OK || (path && !is_extra && outcome != HOOK_NOT_RUN);
     if (outcome == HOOK_OK)
         return;
@@ -101,17 +107,16 @@ void starts_record_hook(struct sidecar *sc, const struct hook_run *run, enum hoo
 
 void starts_record_timeout(struct sidecar *sc)
 {
-    const struct hooks *h = &sc->hooks;
-    bool runs = h->id != 0 && h->kind != LEASE_HOOK_CHECK && !h->start_waits;
+    const struct hook_run *run = hooks_overdue_run(&sc->hooks, sc->lease.now.fast_ns);
 
-    if (runs && sc->lease.now.fast_ns >= h->until_fast_ns)
-        starts_record_hook(sc, &h->run, HOOK_TIMED_OUT, "");
+    if (run)
+        starts_record_hook(sc, run, HOOK_TIMED_OUT, "");
 }
 
 static const char *find_cause(const struct sidecar *sc, enum lease_reason reason)
 {
-    const struct poller_result *health = &sc->monitors.last_health;
-    const char *files = sc->sync.report.status.problem.reason;
+    const struct poller_result *health = monitors_last_health(&sc->monitors);
+    const char *files = sync_child_status(&sc->sync)->problem.reason;
 
     if (reason == LEASE_REASON_SYNC && files[0])
         return files;
@@ -217,7 +222,7 @@ static bool drill_cuts_retry_short(const struct sidecar *sc, const struct lease_
     const struct starts *s = &sc->starts;
 
     return c->note.from == LEASE_LEADER && c->note.reason == LEASE_REASON_SWITCHOVER &&
-           sc->requests.current.origin == ORIGIN_DRILL && s->failure.result == START_FAILED &&
+           requests_current(&sc->requests)->origin == ORIGIN_DRILL && s->failure.result == START_FAILED &&
            s->failure.epoch + 1 == c->note.epoch && clocks_boot_ns() - s->opened_ns < s->failed_after_ns;
 }
 

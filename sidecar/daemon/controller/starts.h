@@ -40,3 +40,25 @@ bool starts_is_unproven(const struct sidecar *sidecar);
 
 /* The likely mistake behind a hook that has not ended in time; NULL: none. */
 const char *starts_timeout_hint(const struct sidecar *sidecar, const struct hook_run *run);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const struct member_start *starts_last(const struct starts *starts)
+{
+    return &starts->last;
+}
+
+static inline bool starts_promote_ran(const struct starts *starts)
+{
+    return starts->promote_ran;
+}
+
+static inline const char *starts_stop_failure(const struct starts *starts)
+{
+    return starts->stop_failure;
+}
+
+static inline uint64_t starts_down_since_ns(const struct starts *starts)
+{
+    return starts->down_since_ns;
+}

@@ -4,6 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "daemon/controller/controller_watch.h"
+#include "daemon/controller/hooks.h"
+#include "daemon/controller/starts.h"
+#include "daemon/history.h"
 #include "daemon/sidecar.h"
 #include "util/clocks.h"
 #include "util/format.h"
@@ -80,10 +84,11 @@ static void record_fence(struct sidecar *sc)
 {
     double seconds = (double)(clocks_boot_ns() - sc->stops.current.began_ns) / NS_PER_S;
 
-    if (sc->starts.stop_failure[0])
-        record_force(sc, sc->starts.stop_failure);
-    else if (sc->hooks.bad_check_code != 0)
-        record_force(sc, FORMAT(64, "the check hook failed with exit status %d", sc->hooks.bad_check_code));
+    if (starts_stop_failure(&sc->starts)[0])
+        record_force(sc, starts_stop_failure(&sc->starts));
+    else if (hooks_bad_check_code(&sc->hooks) != 0)
+        record_force(
+            sc, FORMAT(64, "the check hook failed with exit status %d", hooks_bad_check_code(&sc->hooks)));
     else
         record_force(sc, FORMAT(64, "it had not stopped after %.1f s", seconds));
 }

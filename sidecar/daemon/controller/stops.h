@@ -27,3 +27,20 @@ bool stops_keeps_waiting(struct sidecar *sidecar, enum hook_outcome outcome);
 
 void stops_record_killed_leftovers(struct sidecar *sidecar);
 void stops_apply_note(struct sidecar *sidecar, const struct lease_command *note);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline bool stops_is_waiting(const struct stops *stops)
+{
+    return stops->current.waits;
+}
+
+static inline const char *stops_last_force(const struct stops *stops)
+{
+    return stops->last_force;
+}
+
+static inline bool stops_any_confirmed(const struct stops *stops)
+{
+    return stops->any_confirmed;
+}

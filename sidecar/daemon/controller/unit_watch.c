@@ -10,6 +10,8 @@
 #include "controller/systemd/package_stop.h"
 #include "controller/systemd/watch.h"
 #include "controller/unit.h"
+#include "daemon/controller/packages.h"
+#include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -98,7 +100,7 @@ static void apply_requested_stop(struct sidecar *sc, enum watch_result result, c
                                            .ended = {.parts_left = true,
                                                      .dead = true,
                                                      .requested = true,
-                                                     .upgrading = sc->packages.waits_since_ns != 0}});
+                                                     .upgrading = packages_is_waiting(&sc->packages)}});
 }
 
 void unit_watch_explain_failed_start(struct sidecar *sc)

@@ -22,3 +22,10 @@ void unit_watch_update(struct sidecar *sidecar);
 
 /* Call before the core hears that the promote hook has failed. */
 void unit_watch_explain_failed_start(struct sidecar *sidecar);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline bool unit_watch_is_stopping(const struct unit_watch *watch)
+{
+    return watch->stopping;
+}

@@ -4,7 +4,9 @@
 #include <sys/socket.h>
 
 #include "controller/freezer.h"
+#include "daemon/controller/guardian.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/errors.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/log.h"
@@ -41,8 +43,8 @@ static void end_pause(void *userdata)
         loop_set_timer(sc->loop, TIMER_PAUSE, THAW_RETRY_NS, end_pause, sc);
         return;
     }
-    atomic_store(&sc->guardian.page->thaw_due_ns, 0);
-    uint64_t by_guardian_ns = atomic_load(&sc->guardian.page->thawed_ns);
+    atomic_store(&guardian_page(&sc->guardian)->thaw_due_ns, 0);
+    uint64_t by_guardian_ns = atomic_load(&guardian_page(&sc->guardian)->thawed_ns);
     uint64_t ended_ns = by_guardian_ns > p->began_ns ? by_guardian_ns : clocks_boot_ns();
 
     p->last.length_ns = ended_ns - p->began_ns;
@@ -54,8 +56,8 @@ static void end_pause(void *userdata)
 /* A start or a stop is never paused. A pause also needs a guardian, which thaws if the sidecar hangs. */
 static bool may_pause(const struct sidecar *sc)
 {
-    return sc->lease.role == LEASE_LEADER && !sc->lease.handover.active && sc->guardian.process.pid != 0 &&
-           !page_is_fencing(sc->guardian.page);
+    return sc->lease.role == LEASE_LEADER && !sc->lease.handover.active && guardian_pid(&sc->guardian) != 0 &&
+           !guardian_is_fencing(&sc->guardian);
 }
 
 static enum sync_pause_result begin_pause(struct sidecar *sc)
@@ -66,8 +68,8 @@ static enum sync_pause_result begin_pause(struct sidecar *sc)
         return SYNC_PAUSE_IMPOSSIBLE;
     if (!may_pause(sc) || sc->pauses.began_ns != 0 || now_ns < sc->pauses.allowed_ns)
         return SYNC_PAUSE_NONE;
-    atomic_store(&sc->guardian.page->thaw_due_ns, now_ns + GUARDIAN_LIMIT_NS);
-    guardian_process_wake(&sc->guardian.process);
+    atomic_store(&guardian_page(&sc->guardian)->thaw_due_ns, now_ns + GUARDIAN_LIMIT_NS);
+    guardian_wake(&sc->guardian);
     int r = loop_set_timer(sc->loop, TIMER_PAUSE, clocks_until_ns(now_ns + OWN_LIMIT_NS), end_pause, sc);
 
     if (r >= 0)
@@ -76,7 +78,7 @@ static enum sync_pause_result begin_pause(struct sidecar *sc)
         sc->pauses.began_ns = now_ns;
         return SYNC_PAUSE_HELD;
     }
-    atomic_store(&sc->guardian.page->thaw_due_ns, 0);
+    atomic_store(&guardian_page(&sc->guardian)->thaw_due_ns, 0);
     if (r < 0 &&
         !errors_throttle(sc, FORMAT(ERRORS_TEXT_SIZE, "a pause of the controller: %s", strerror(-r))))
         log_warning("sync", "The controller cannot be paused, so files that keep changing are not stored",

@@ -16,3 +16,8 @@ int pauses_connect(struct sidecar *sidecar);
 void pauses_disconnect(struct sidecar *sidecar);
 
 void pauses_update(struct sidecar *sidecar); /* after each step of the core */
+
+static inline void pauses_init(struct pauses *pauses)
+{
+    pauses->socket_fd = -1;
+}

@@ -6,7 +6,13 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
+#include "daemon/event_queue.h"
+#include "daemon/files/pauses.h"
+#include "daemon/history.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/errors.h"
+#include "daemon/status/fitness.h"
+#include "daemon/web/notifications.h"
 #include "optional/files/local.h"
 #include "optional/files/store.h"
 #include "util/advice.h"
@@ -287,7 +293,7 @@ static void start_if_due(struct sidecar *sc)
 void sync_child_init(struct sidecar *sc)
 {
     sc->sync.process = CHILD_PROCESS_NONE;
-    sc->pauses.socket_fd = -1;
+    pauses_init(&sc->pauses);
     start_if_due(sc);
 }
 

@@ -31,3 +31,30 @@ static inline bool sync_child_allows_election(const struct sync_child *child)
 {
     return child->report.status.state == SYNC_STATE_NONE || child->report.status.fit;
 }
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const struct sync_status *sync_child_status(const struct sync_child *child)
+{
+    return &child->report.status;
+}
+
+static inline const struct sync_report *sync_child_report(const struct sync_child *child)
+{
+    return &child->report;
+}
+
+static inline const char *sync_child_last_push(const struct sync_child *child)
+{
+    return child->last_push;
+}
+
+static inline bool sync_child_missed_flush(const struct sync_child *child)
+{
+    return child->missed_flush;
+}
+
+static inline bool sync_child_has_order(const struct sync_child *child)
+{
+    return child->order.task != LEASE_SYNC_NONE;
+}

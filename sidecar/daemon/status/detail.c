@@ -7,7 +7,15 @@
 #include <sys/stat.h>
 
 #include "controller/hook/backup.h"
+#include "daemon/address/floating_ips.h"
+#include "daemon/address/tracking.h"
+#include "daemon/controller/escapes.h"
+#include "daemon/controller/hooks.h"
+#include "daemon/controller/packages.h"
+#include "daemon/controller/starts.h"
+#include "daemon/files/sync_child.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/condition.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/hash.h"
@@ -61,7 +69,7 @@ static void describe_scripts(const struct sidecar *sc, struct member_setting *re
     char own[IDENTITY_TEXT_SIZE];
     bool has_own = fsio_read(FSIO_PATH(sc->config->run_dir, IDENTITY_OWN_FILE), own, sizeof own, NULL) == 0;
 
-    member_setting_set_scripts(ret, has_own ? own : sc->escapes.holder_identity);
+    member_setting_set_scripts(ret, has_own ? own : escapes_holder_identity(&sc->escapes));
 }
 
 /* Lists the floating IPs without their interfaces, whose names may differ by host. */
@@ -91,7 +99,7 @@ static void describe_sync(const struct config *c, struct member_setting *ret)
 
 static void describe_sync_state(const struct sidecar *sc, struct member_sync *ret)
 {
-    const struct sync_status *s = &sc->sync.report.status;
+    const struct sync_status *s = sync_child_status(&sc->sync);
 
     if (sc->config->priority != 0)
         strcpy(ret->access, s->access_warning);
@@ -99,7 +107,7 @@ static void describe_sync_state(const struct sidecar *sc, struct member_sync *re
         utf8_copy(ret->edited, sizeof ret->edited, s->edited.text);
         ret->edited_digest = s->edited_digest;
     }
-    if (sc->starts.last.result == START_FAILED && sc->starts.promote_ran) {
+    if (starts_last(&sc->starts)->result == START_FAILED && starts_promote_ran(&sc->starts)) {
         ret->suspects_since = s->suspects.since;
         strcpy(ret->suspects, s->suspects.names.text);
         strcpy(ret->suspect_paths, s->suspects.settings);
@@ -117,7 +125,7 @@ static void describe_network(const struct uplink_report *r, struct member_networ
 /* R19: reports the new floating IPs that this member withholds. */
 static void update_withheld(struct sidecar *sc)
 {
-    const struct ip_keeper_report *r = &sc->floating_ips.report;
+    const struct ip_keeper_report *r = floating_ips_report(&sc->floating_ips);
     char list[DETAIL_TEXT_SIZE] = "";
 
     for (const struct ip_keeper_address *a = r->addresses; a < r->addresses + r->count; a++)
@@ -133,7 +141,7 @@ static void update_gaps(struct sidecar *sc)
                                                 [SYNC_GAP_PATH] = CONDITION_SEED,
                                                 [SYNC_GAP_EXCLUDE] = CONDITION_EXCLUDE,
                                                 [SYNC_GAP_DATABASE] = CONDITION_DATABASE};
-    const struct sync_status *s = &sc->sync.report.status;
+    const struct sync_status *s = sync_child_status(&sc->sync);
 
     for (enum sync_gap_kind kind = 0; kind < SYNC_GAP_KINDS; kind++) {
         const char *text = sc->config->priority != 0 || s->owner ? s->gap.text[kind] : "";
@@ -149,10 +157,11 @@ static void update_warnings(struct sidecar *sc)
 {
     update_withheld(sc);
     update_gaps(sc);
-    condition_set_if(sc, sc->escapes.untracked && !sc->config->controller_untracked, CONDITION_DECLARATION,
-                     "controller_untracked");
-    condition_set_if(sc, sc->escapes.pid_file_lost, CONDITION_PID_FILE, sc->config->scripts.pid_file);
-    condition_set_if(sc, sc->hooks.extra_hooks_missed && sc->lease.role == LEASE_LEADER,
+    condition_set_if(sc, escapes_controller_is_untracked(&sc->escapes) && !sc->config->controller_untracked,
+                     CONDITION_DECLARATION, "controller_untracked");
+    condition_set_if(sc, escapes_pid_file_is_lost(&sc->escapes), CONDITION_PID_FILE,
+                     sc->config->scripts.pid_file);
+    condition_set_if(sc, hooks_extra_hooks_missed(&sc->hooks) && sc->lease.role == LEASE_LEADER,
                      CONDITION_CONTROLLER_RESTART, "extra_hooks");
 }
 
@@ -177,9 +186,10 @@ static void describe_conditions(const struct sidecar *sc, const struct rows_memb
 static uint64_t find_down_since_ns(const struct sidecar *sc)
 {
     if (lease_awaits_package(&sc->lease))
-        return sc->packages.waits_since_ns;
-    return sc->lease.role == LEASE_LEADER && sc->tracking.down ? sc->tracking.since_ns
-                                                               : sc->starts.down_since_ns;
+        return packages_waits_since_ns(&sc->packages);
+    return sc->lease.role == LEASE_LEADER && tracking_is_down(&sc->tracking)
+               ? tracking_down_since_ns(&sc->tracking)
+               : starts_down_since_ns(&sc->starts);
 }
 
 void detail_list_extra_hooks(const char *path, struct member_setting *ret)
@@ -239,8 +249,8 @@ void detail_publish(struct sidecar *sc)
     const struct rows_member *stored = client_member_info(sc->client, c->member);
     uint64_t now_ns = clocks_boot_ns(), down_since_ns = find_down_since_ns(sc);
     struct member_detail d = {.failover_ms = lease_timing_failover_ns(&c->timing) / LEASE_NS_PER_MS,
-                              .settings[SETTING_EXTRA_HOOKS] = sc->fitness.extra_hooks,
-                              .start = sc->starts.last,
+                              .settings[SETTING_EXTRA_HOOKS] = *fitness_extra_hooks(&sc->fitness),
+                              .start = *starts_last(&sc->starts),
                               .down_ms = down_since_ns ? 1 + (now_ns - down_since_ns) / LEASE_NS_PER_MS : 0};
 
     if (sc->lease.name.state !=
@@ -253,7 +263,7 @@ void detail_publish(struct sidecar *sc)
     describe_addresses(sc, &d.settings[SETTING_ADDRESSES]);
     describe_sync(c, &d.settings[SETTING_SYNC]);
     describe_sync_state(sc, &d.files);
-    describe_network(&sc->floating_ips.report.network, &d.network);
+    describe_network(&floating_ips_report(&sc->floating_ips)->network, &d.network);
     update_warnings(sc);
     describe_conditions(sc, stored, &d);
     strcpy(d.old_program, packages_old_program(sc));

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "daemon/sidecar.h"
+#include "daemon/status/stall_status.h"
 #include "database/link/answer.h"
 #include "database/link/worker.h"
 #include "util/clocks.h"
@@ -51,7 +52,7 @@ bool errors_throttle(struct sidecar *sc, const char *text)
 static bool admit_to_log(struct sidecar *sc)
 {
     bool timeout = stall_status_is_stall_error(sc->errors.database_code);
-    bool long_stall = sc->clocks.fast_ns - sc->stall_status.written_fast_ns > ERROR_REPEAT_NS;
+    bool long_stall = sc->clocks.fast_ns - stall_status_written_fast_ns(&sc->stall_status) > ERROR_REPEAT_NS;
 
     if (timeout && lease_stalled(&sc->lease))
         return false;

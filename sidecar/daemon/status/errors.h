@@ -23,6 +23,22 @@ struct errors {
 void errors_set_last(struct sidecar *sidecar, const char *format, ...) __attribute__((format(printf, 2, 3)));
 bool errors_throttle(struct sidecar *sidecar, const char *text); /* true: a repeat; false: log it now */
 void errors_report_if_failed(struct sidecar *sidecar, const struct client_answer *answer);
-void errors_report_timeout(struct sidecar *sidecar,
-                           /* Reports that @endpoint did not answer in time. Does nothing for NULL. */
-                           const char *endpoint);
+/* Reports that @endpoint did not answer in time. Does nothing for NULL. */
+void errors_report_timeout(struct sidecar *sidecar, const char *endpoint);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const char *errors_last(const struct errors *errors)
+{
+    return errors->last;
+}
+
+static inline int64_t errors_last_at_s(const struct errors *errors)
+{
+    return errors->last_at_s;
+}
+
+static inline unsigned errors_database_code(const struct errors *errors)
+{
+    return errors->database_code;
+}

@@ -3,7 +3,18 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "daemon/address/floating_ips.h"
+#include "daemon/address/tracking.h"
+#include "daemon/controller/guardian.h"
+#include "daemon/controller/hooks.h"
+#include "daemon/controller/packages.h"
+#include "daemon/event_queue.h"
+#include "daemon/files/sync_child.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/condition.h"
+#include "daemon/status/detail.h"
+#include "daemon/status/own_address.h"
+#include "daemon/web/monitors.h"
 #include "database/link/answer.h"
 #include "database/link/remedy.h"
 #include "util/advice.h"
@@ -17,13 +28,13 @@ static void update_waits(struct sidecar *sc)
 {
     static const struct problem package = {"a package manager has stopped it here, and still runs",
                                            "let that finish"};
-    const struct problem *files = &sc->sync.report.status.problem;
+    const struct problem *files = &sync_child_status(&sc->sync)->problem;
     bool lacks_files = !sync_child_allows_election(&sc->sync);
     bool unchecked = clocks_boot_ns() < sc->fitness.start_wait_end_ns ||
-                     floating_ips_unchecked(&sc->floating_ips) || sc->tracking.unchecked;
+                     floating_ips_unchecked(&sc->floating_ips) || tracking_is_unchecked(&sc->tracking);
 
     condition_set_each(sc, CONDITION_PACKAGE, &package,
-                       sc->packages.waits_since_ns != 0 && !sc->lease.holding);
+                       packages_is_waiting(&sc->packages) && !sc->lease.holding);
     condition_set_each(sc, CONDITION_FILES, files, lacks_files && files->remedy[0]);
     condition_set_if(sc, lacks_files && !condition_holds(sc, CONDITION_FILES), CONDITION_FILES_UNCHECKED,
                      files->reason);
@@ -38,11 +49,12 @@ void fitness_report_if_changed(struct sidecar *sc)
     bool fit = conditions_allow_election(&sc->conditions, sc->lease.adoption.until_fast_ns != 0);
     const struct lease_fitness now = {
         .fit = fit,
-        .cannot_start = !fit && conditions_prevent_start(&sc->conditions, sc->packages.restarts),
+        .cannot_start =
+            !fit && conditions_prevent_start(&sc->conditions, packages_restart_is_due(&sc->packages)),
         .cannot_claim = conditions_first(&sc->conditions, EFFECT_RANKS_LAST) != NULL,
-        .address_lost = sc->floating_ips.lost_for_good,
-        .tracked_down = sc->tracking.down,
-        .upgrading = sc->packages.waits_since_ns != 0};
+        .address_lost = floating_ips_lost_for_good(&sc->floating_ips),
+        .tracked_down = tracking_is_down(&sc->tracking),
+        .upgrading = packages_is_waiting(&sc->packages)};
 
     if (memcmp(&now, &sc->fitness.reported, sizeof now) == 0)
         return;

@@ -5,7 +5,6 @@
  * check.
  */
 #include "daemon/controller/start_check.h"
-#include "daemon/status/own_address.h"
 #include "database/sql/rows.h"
 #include "optional/web/monitor/poller.h"
 
@@ -22,14 +21,20 @@ struct fitness {
 
     /* start_poller also lists the extra hooks. It passes them on under config_lock. */
     struct member_setting extra_hooks, listed_extra_hooks;
-    struct own_address address;
 };
 
-void fitness_start(
-    struct sidecar *sidecar); /* if a configured precheck cannot start, this member never leads */
+/* If a configured precheck cannot start, this member never leads. */
+void fitness_start(struct sidecar *sidecar);
 void fitness_end(struct fitness *fitness);
 
 void fitness_report_if_changed(struct sidecar *sidecar);
 void fitness_update_endpoint(struct sidecar *sidecar);  /* after a database answer or a tick */
 void fitness_update_watchdog(struct sidecar *sidecar);  /* after a report of the guardian */
 void fitness_mark_save_failed(struct sidecar *sidecar); /* the state file could not be written */
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const struct member_setting *fitness_extra_hooks(const struct fitness *fitness)
+{
+    return &fitness->extra_hooks;
+}

@@ -1,6 +1,7 @@
 #include "daemon/status/lease_facts.h"
 
 #include "daemon/sidecar.h"
+#include "daemon/status/status.h"
 #include "report/lease_report.h"
 #include "util/format.h"
 
@@ -21,8 +22,8 @@ static struct crash_loop_window configured_window(const struct sidecar *sc)
 static void query_crashes_if_due(struct sidecar *sc)
 {
     struct known_facts *k = &sc->facts;
-    bool at_rest = report_has(&sc->status.view.report, REPORT_LEADER) &&
-                   !report_has(&sc->status.view.report, REPORT_CRASH_LOOP);
+    bool at_rest = report_has(&status_view(&sc->status)->report, REPORT_LEADER) &&
+                   !report_has(&status_view(&sc->status)->report, REPORT_CRASH_LOOP);
 
     if (++k->ticks % CRASHES_QUERY_TICKS != 0 ||
         (k->known_epoch == sc->lease.epoch_seen && (k->summary.crash_loop.crashes == 0 || at_rest)))
@@ -80,12 +81,11 @@ static bool is_older_than(uint64_t read_ns, uint64_t limit_ns)
     return read_ns == 0 || clocks_boot_ns() - read_ns > limit_ns;
 }
 
-void lease_facts_make_report(struct sidecar *sc)
+void lease_facts_make_report(struct sidecar *sc, struct view *v)
 {
     static struct rows_member members[LEASE_MEMBERS_MAX + 1]; /* only the pages in use cost memory */
     static struct sync_summary files;
     struct known_facts *k = &sc->facts;
-    struct view *v = &sc->status.view;
     const struct view_now now = {.clocks = v->at, .wall_s = v->details.written_s};
     struct lease_facts facts = {.lease = sc->config->name,
                                 .failover_ms = lease_timing_failover_ns(&v->timing) / LEASE_NS_PER_MS,

@@ -6,6 +6,7 @@
 #include "database/client/client.h"
 
 struct sidecar;
+struct view;
 
 struct known_facts {
     struct lease_summary summary;
@@ -25,4 +26,4 @@ void lease_facts_query_if_due(struct sidecar *sidecar); /* once a second */
 void lease_facts_record_answer(struct sidecar *sidecar, const struct client_answer *answer);
 
 /* Fills the report of the view, from the rest of the view. */
-void lease_facts_make_report(struct sidecar *sidecar);
+void lease_facts_make_report(struct sidecar *sidecar, struct view *view);

@@ -4,6 +4,7 @@
 
 #include "config/local.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/condition.h"
 #include "util/advice.h"
 #include "util/clocks.h"
 #include "util/log.h"
@@ -18,7 +19,7 @@ void own_address_reset(struct own_address *own, struct config *config)
 
 void own_address_look(struct sidecar *sc)
 {
-    struct own_address *own = &sc->fitness.address;
+    struct own_address *own = &sc->own_address;
     const struct config *c = sc->config;
     char network[CONFIG_TEXT_MAX], address[CONFIG_TEXT_MAX];
 
@@ -54,7 +55,7 @@ static void report_change(struct sidecar *sc)
 
 void own_address_update(struct sidecar *sc)
 {
-    struct own_address *own = &sc->fitness.address;
+    struct own_address *own = &sc->own_address;
     const struct config *c = sc->config;
 
     pthread_mutex_lock(&sc->config_lock);
@@ -75,7 +76,7 @@ void own_address_update(struct sidecar *sc)
 
 const char *own_address_for_promote(struct sidecar *sc)
 {
-    struct own_address *own = &sc->fitness.address;
+    struct own_address *own = &sc->own_address;
 
     own->hooks_got_it = sc->config->extra_hooks[0] || !sc->config->is_shipped[SCRIPT_PROMOTE];
     return strcpy(own->promoted, sc->config->address);

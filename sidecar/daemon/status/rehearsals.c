@@ -1,6 +1,7 @@
 #include "daemon/status/rehearsals.h"
 
 #include "daemon/sidecar.h"
+#include "daemon/status/condition.h"
 
 static bool may_ever_claim(const struct sidecar *sc)
 {

@@ -27,3 +27,15 @@ uint64_t stall_status_holder_seen_ns(const struct sidecar *sidecar);
 
 /* Does a write stall cause this database error? */
 bool stall_status_is_stall_error(unsigned error);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline uint64_t stall_status_began_fast_ns(const struct stall_status *status)
+{
+    return status->began_fast_ns;
+}
+
+static inline uint64_t stall_status_written_fast_ns(const struct stall_status *status)
+{
+    return status->written_fast_ns;
+}

@@ -7,8 +7,21 @@
 #include <unistd.h>
 
 #include "controller/controller.h"
+#include "daemon/address/floating_ips.h"
+#include "daemon/controller/guardian.h"
+#include "daemon/controller/starts.h"
+#include "daemon/controller/stops.h"
+#include "daemon/failback.h"
+#include "daemon/files/sync_child.h"
+#include "daemon/reload.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/errors.h"
+#include "daemon/status/lease_facts.h"
+#include "daemon/status/stall_status.h"
 #include "daemon/status/why_not.h"
+#include "daemon/web/http_child.h"
+#include "daemon/web/monitors.h"
+#include "daemon/web/notifications.h"
 #include "lease/state/leader_file.h"
 #include "report/view_json.h"
 #include "util/build_version.h"
@@ -104,30 +117,30 @@ static void collect_details(struct sidecar *sc, struct view_details *d)
     d->starting = lease_controller_starting(l);
     d->name_confirmed = l->name.state == LEASE_NAME_OURS;
     d->reason = why.code;
-    d->last_start = sc->starts.last;
+    d->last_start = *starts_last(&sc->starts);
     d->rank = lease_rank(l);
     d->takeover_ns = lease_takeover_ns(l);
-    d->guardian_pid = sc->guardian.process.pid;
+    d->guardian_pid = guardian_pid(&sc->guardian);
     utf8_copy(d->why_not, sizeof d->why_not, why.reason);
     utf8_copy(d->remedy, sizeof d->remedy, why.remedy);
     conditions_encode(&sc->conditions, d->conditions);
-    utf8_copy(d->health_text, sizeof d->health_text, sc->monitors.last_health.text);
-    utf8_copy(d->drift, sizeof d->drift, sc->monitors.drift_list);
-    utf8_copy(d->last_error, sizeof d->last_error, sc->errors.last);
-    d->last_error_at_s = sc->errors.last_at_s;
+    utf8_copy(d->health_text, sizeof d->health_text, monitors_last_health(&sc->monitors)->text);
+    utf8_copy(d->drift, sizeof d->drift, monitors_drift_list(&sc->monitors));
+    utf8_copy(d->last_error, sizeof d->last_error, errors_last(&sc->errors));
+    d->last_error_at_s = errors_last_at_s(&sc->errors);
     d->adoption.state = l->adoption.state;
     utf8_copy(d->adoption.refusal, sizeof d->adoption.refusal, lease_adoption_refusal(l));
-    d->adoption.stopped = sc->stops.any_confirmed;
-    utf8_copy(d->forced_stop, sizeof d->forced_stop, sc->stops.last_force);
+    d->adoption.stopped = stops_any_confirmed(&sc->stops);
+    utf8_copy(d->forced_stop, sizeof d->forced_stop, stops_last_force(&sc->stops));
     d->adoption.watch_left_ns = lease_adoption_watch_left_ns(l);
     guardian_watchdog_status(sc, &d->watchdog);
     d->reload = *reload_status(sc->reload);
     d->failback = failback_status(sc);
     floating_ips_status(&sc->floating_ips, &d->floating_ips);
-    d->sync = sc->sync.report.status;
-    d->unstored = sc->sync.report.unstored;
-    d->sync_usage = sc->sync.report.usage;
-    d->missed_flush = sc->sync.missed_flush;
+    d->sync = *sync_child_status(&sc->sync);
+    d->unstored = sync_child_report(&sc->sync)->unstored;
+    d->sync_usage = sync_child_report(&sc->sync)->usage;
+    d->missed_flush = sync_child_missed_flush(&sc->sync);
     client_get_status(sc->client, &d->database);
     d->loop_stall_max_ns = loop_longest_stall_ns(sc->loop);
     d->loop_stall_own_max_ns = loop_longest_own_stall_ns(sc->loop);
@@ -149,10 +162,10 @@ static void collect_and_post(struct sidecar *sc, bool with_details)
     v->counters = sc->counters;
     if (with_details) {
         collect_details(sc, &v->details);
-        lease_facts_make_report(sc);
+        lease_facts_make_report(sc, &sc->status.view);
     }
-    if (sc->http_child.double_buffer)
-        double_buffer_write(sc->http_child.double_buffer, BUFFER_VIEW, v, view_size(v));
+    if (http_child_buffer(&sc->http_child))
+        double_buffer_write(http_child_buffer(&sc->http_child), BUFFER_VIEW, v, view_size(v));
 }
 
 /* ---------------------------------------------------------------- for status --is-leader */
@@ -172,7 +185,7 @@ static void update_leader_file(struct sidecar *sc)
 
     if (s->leader_until_ns == 0)
         s->leader_fd = leader_file_create(path);
-    bool leads = times.until_fast_ns != 0 && !page_is_fencing(sc->guardian.page);
+    bool leads = times.until_fast_ns != 0 && !guardian_is_fencing(&sc->guardian);
     int r = leads && s->leader_fd >= 0 ? leader_file_write(s->leader_fd, &times) : s->leader_fd;
 
     s->leader_until_ns = leads && r >= 0 ? times.until_fast_ns : 0;
@@ -191,13 +204,13 @@ void status_post(struct sidecar *sc)
 {
     collect_leadership(sc, &sc->status.view);
     update_leader_file(sc);
-    if (sc->http_child.double_buffer)
+    if (http_child_buffer(&sc->http_child))
         collect_and_post(sc, false);
 }
 
 void status_post_with_details(struct sidecar *sc)
 {
-    if (!sc->http_child.double_buffer)
+    if (!http_child_buffer(&sc->http_child))
         return;
     clocks_sample(&sc->clocks);
     collect_and_post(sc, true);
@@ -214,7 +227,7 @@ bool status_record_answer(struct sidecar *sc, const struct client_answer *a)
     clocks_sample(&sc->clocks);
     sc->status.db_answered_fast_ns = sc->clocks.fast_ns;
     /* The member table does not show the holder as leader yet. Read it now, not at our next heartbeat. */
-    return sc->http_child.double_buffer && sc->lease.role == LEASE_FOLLOWER && v->row_known &&
+    return http_child_buffer(&sc->http_child) && sc->lease.role == LEASE_FOLLOWER && v->row_known &&
            v->row.state == LEASE_ROW_HELD && !v->holder_leads;
 }
 

@@ -33,3 +33,10 @@ void status_post_with_details(struct sidecar *sidecar); /* the whole view; call 
 
 /* For the answer to a lease statement. True: read the member table now. */
 bool status_record_answer(struct sidecar *sidecar, const struct client_answer *answer);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const struct view *status_view(const struct status *status)
+{
+    return &status->view;
+}

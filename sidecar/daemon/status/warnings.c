@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "daemon/sidecar.h"
+#include "daemon/status/status.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/log.h"
@@ -55,7 +56,7 @@ static void warn_about_schema(struct sidecar *sc, const char *endpoint, uint32_t
 
 void warnings_check_servers(struct sidecar *sc)
 {
-    const struct client_status *s = &sc->status.view.details.database;
+    const struct client_status *s = &status_view(&sc->status)->details.database;
 
     for (unsigned role = 0; role < CLIENT_CONNECTIONS; role++) {
         size_t endpoint = s->connections[role].endpoint;

@@ -4,7 +4,16 @@
 #include <string.h>
 
 #include "controller/proc/pidref.h"
+#include "daemon/address/tracking.h"
+#include "daemon/controller/escapes.h"
+#include "daemon/controller/guardian.h"
+#include "daemon/controller/hooks.h"
+#include "daemon/controller/packages.h"
+#include "daemon/controller/starts.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/errors.h"
+#include "daemon/status/stall_status.h"
+#include "daemon/web/monitors.h"
 #include "database/facts/sync_summary.h"
 #include "database/link/remedy.h"
 #include "report/stop_text.h"
@@ -35,7 +44,7 @@ static void explain_leader(const struct sidecar *sc, struct why_not *w)
 {
     if (sc->lease.tracked_down) {
         w->code = ROWS_REASON_TRACKED_DOWN;
-        SET_REASON(w, "It leads, but %s.", sc->tracking.problem.reason);
+        SET_REASON(w, "It leads, but %s.", tracking_problem(&sc->tracking)->reason);
     } else if (lease_controller_starting(&sc->lease)) {
         w->code = ROWS_REASON_STARTING;
     } else if (starts_is_unproven(sc)) {
@@ -78,16 +87,16 @@ static void explain_watch(const struct sidecar *sc, struct why_not *w)
 
 static void explain_unread(const struct sidecar *sc, struct why_not *w)
 {
-    set_remedy(w, remedy_for(sc->errors.database_code));
-    if (!sc->errors.last[0])
+    set_remedy(w, remedy_for(errors_database_code(&sc->errors)));
+    if (!errors_last(&sc->errors)[0])
         return;
     drop_full_stop(w);
-    ADD_REASON(w, ": %s", sc->errors.last);
+    ADD_REASON(w, ": %s", errors_last(&sc->errors));
 }
 
 static void explain_backoff(const struct sidecar *sc, struct why_not *w)
 {
-    const struct poller_result *health = &sc->monitors.last_health;
+    const struct poller_result *health = monitors_last_health(&sc->monitors);
 
     if (sc->lease.reason == LEASE_REASON_STEP_DOWN || sc->lease.reason == LEASE_REASON_SWITCHOVER) {
         SET_REASON(w, "It has handed the lease over.");
@@ -107,7 +116,8 @@ static void explain_retired(const struct sidecar *sc, struct why_not *w)
 static void explain_condition(const struct sidecar *sc, const struct condition *c, struct why_not *w)
 {
     condition_sentence(c, w->reason, sizeof w->reason);
-    set_remedy(w, c->code == CONDITION_NODE_SILENT ? remedy_for(sc->errors.database_code) : c->remedy);
+    set_remedy(w,
+               c->code == CONDITION_NODE_SILENT ? remedy_for(errors_database_code(&sc->errors)) : c->remedy);
     if (condition_has_effect(c, EFFECT_START_PROBLEM))
         w->code = ROWS_REASON_CANNOT_START;
     else if (c->code == CONDITION_FILES)
@@ -149,26 +159,26 @@ static void explain_failed_stop(const struct sidecar *sc, struct why_not *w)
 {
     if (sc->lease.role == LEASE_FENCED)
         SET_REASON(w, "It is stopping its controller by force.");
-    if (sc->escapes.notice[0])
-        ADD_REASON(w, " That is not confirmed: %s.", sc->escapes.notice);
-    else if (sc->hooks.bad_check_code != 0)
+    if (escapes_notice(&sc->escapes)[0])
+        ADD_REASON(w, " That is not confirmed: %s.", escapes_notice(&sc->escapes));
+    else if (hooks_bad_check_code(&sc->hooks) != 0)
         ADD_REASON(
             w, " The check hook does not confirm it: exit code %d. Expected is " CHECK_EXIT_CODES_TEXT ".",
-            sc->hooks.bad_check_code);
-    else if (sc->starts.stop_failure[0])
-        ADD_REASON(w, " That is not confirmed: %s.", sc->starts.stop_failure);
-    else if (sc->guardian.predecessor != 0)
+            hooks_bad_check_code(&sc->hooks));
+    else if (starts_stop_failure(&sc->starts)[0])
+        ADD_REASON(w, " That is not confirmed: %s.", starts_stop_failure(&sc->starts));
+    else if (guardian_predecessor(&sc->guardian) != 0)
         ADD_REASON(w, " The guardian of the previous sidecar has not confirmed the stop.");
     else
         ADD_REASON(w, " It waits until the check hook reports the stop%s.",
                    sc->config->extra_hooks[0] ? ", and each extra hook succeeds" : "");
-    if (sc->hooks.bad_check_code != 0)
+    if (hooks_bad_check_code(&sc->hooks) != 0)
         set_remedy(w, advise("run the check hook by hand ({check --hooks}), and fix what it reports"));
-    if (sc->guardian.predecessor != 0)
+    if (guardian_predecessor(&sc->guardian) != 0)
         format_text(w->remedy, sizeof w->remedy,
                     "stop the controller by hand. The previous guardian still uses the old configuration. If "
                     "you have corrected that, let this sidecar fence: kill -KILL %d",
-                    (int)pidref_pid(sc->guardian.predecessor));
+                    (int)pidref_pid(guardian_predecessor(&sc->guardian)));
 }
 
 /* The row is unchanged for a ttl, and names a much longer ttl: after a hold, or a manual edit. */

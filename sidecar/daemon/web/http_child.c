@@ -8,7 +8,9 @@
 #include <sys/wait.h>
 
 #include "controller/proc/confine.h"
+#include "daemon/controller/guardian.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/errors.h"
 #include "daemon/web/http_protocol.h"
 #include "optional/web/http/keypair.h"
 #include "optional/web/http/server.h"
@@ -198,7 +200,7 @@ static int set_up(struct sidecar *sc)
     int r = 0;
 
     if (h->page_fd < 0)
-        r = h->page_fd = fsio_reopen_read_only(sc->guardian.page_fd);
+        r = h->page_fd = fsio_reopen_read_only(guardian_page_fd(&sc->guardian));
     if (r >= 0 && !h->mapped)
         r = double_buffer_create(&h->mapped, &h->buffer_fd);
     if (r >= 0 && !h->keypair && sc->config->http_tls_cert[0])

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "daemon/controller/unit_watch.h"
+#include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
 #include "optional/web/monitor/drift.h"
 #include "optional/web/monitor/health_probe.h"
@@ -72,7 +74,8 @@ static void on_health(void *userdata)
 
     if (!poller_take_result(m->health, &result) || result.tag == 0)
         return;
-    if (!result.ok && sc->unit_watch.stopping) /* R9: a daemon may close its port long before it exits */
+    if (!result.ok &&
+        unit_watch_is_stopping(&sc->unit_watch)) /* R9: a daemon may close its port long before it exits */
         return;
     bool changed = result.tag != m->last_health.tag || result.ok != m->last_health.ok ||
                    strcmp(result.text, m->last_health.text) != 0;

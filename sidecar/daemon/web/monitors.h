@@ -42,3 +42,20 @@ enum view_health monitors_health(const struct sidecar *sidecar);
 /* Runs @check every check_interval, and calls @on_result in the loop. Logs if that cannot start. */
 void monitors_start_poller(struct sidecar *sidecar, const char *what, poller_check_fn check,
                            loop_fn on_result, struct poller **ret);
+
+/* ---------------------------------------------------------------- for the other parts */
+
+static inline const struct poller_result *monitors_last_health(const struct monitors *monitors)
+{
+    return &monitors->last_health;
+}
+
+static inline const char *monitors_digest(const struct monitors *monitors)
+{
+    return monitors->digest;
+}
+
+static inline const char *monitors_drift_list(const struct monitors *monitors)
+{
+    return monitors->drift_list;
+}

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/controller/hooks.h"
 #include "daemon/sidecar.h"
 #include "optional/web/notify/webhook.h"
 #include "util/cleanup.h"
