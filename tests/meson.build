@@ -19,7 +19,7 @@ if meson.version().version_compare('>= 0.57')
   add_test_setup('quick', exclude_suites: ['integration'], is_default: true)
 endif
 
-# Scenarios and simulator record their role changes there, for tests/lib/check-role-coverage.
+# Scenarios and simulator record their role changes there, for tests/runner/check-role-coverage.
 coverage = meson.project_build_root() / 'coverage'
 run_command('mkdir', '-p', coverage, check: true)
 

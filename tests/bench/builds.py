@@ -7,10 +7,10 @@ import pathlib
 import tempfile
 from typing import NamedTuple
 
-import released
-from bench_table import RUNS, SHORT, Tolerance, row, rows_against_release
-from mixed_versions import PREFIX, drop_schema, run_init
-from sidecars import BUILD, Group
+from members import released
+from members.mixed_versions import PREFIX, drop_schema, run_init
+from members.sidecars import BUILD, Group
+from observers.bench_table import RUNS, SHORT, Tolerance, row, rows_against_release
 
 TTL_S = 10
 ROUNDS = 1 if SHORT else max(2, RUNS // 2)

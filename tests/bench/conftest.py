@@ -16,11 +16,11 @@ _module.STALL_MAX = _module.BUSY_STALL_MAX = float("inf")  # benches do not asse
 
 import pytest
 
-pytest.register_assert_rewrite("bench_table")
-pytest_plugins = ["bench_table"]
+pytest.register_assert_rewrite("observers.bench_table")
+pytest_plugins = ["observers.bench_table"]
 
-from bench_table import SHORT
 from default_config import default_group  # noqa: F401
+from observers.bench_table import SHORT
 
 if not SHORT:  # the numbers of a short run do not matter
     cpu_lock = _module.cpu_lock

@@ -22,10 +22,10 @@ import subprocess
 import tempfile
 import time
 
-from member_steps import use_controller_command
-from observer import Observer
-from sidecars import TICKER, Group, wait_for
-from bench_table import TTL_S
+from members.member_steps import use_controller_command
+from members.sidecars import TICKER, Group, wait_for
+from observers.bench_table import TTL_S
+from observers.observer import Observer
 
 
 class GaleraLease:

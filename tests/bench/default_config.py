@@ -1,7 +1,7 @@
 """Three members with the default times, for the benches of failovers and write stalls."""
 
 import pytest
-from sidecars import wait_for
+from members.sidecars import wait_for
 
 TTL_S = 10
 TUNED_TTL_S = 4

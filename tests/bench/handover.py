@@ -2,9 +2,9 @@
 
 import contextlib
 
-from observer import Observer
-from sidecars import Group, wait_for
-from synced import switch_to
+from members.sidecars import Group, wait_for
+from members.synced import switch_to
+from observers.observer import Observer
 
 
 @contextlib.contextmanager

@@ -5,8 +5,8 @@ import re
 import time
 from datetime import datetime
 
-from bench_table import IDLE_S
-from sidecars import wait_for
+from members.sidecars import wait_for
+from observers.bench_table import IDLE_S
 
 
 def log_times(text, pattern):

@@ -11,11 +11,11 @@ from typing import NamedTuple
 
 import pytest
 import takeover_steps
-from bench_table import IDLE_S, QUICK_RUNS, RUNS, SHORT, TTL_S, row, row_with_aim, row_with_limit
-from bench_table import sleep_random_phase
 from contenders import EtcdLock, GaleraLease, TracedGaleraLease
 from measure import cpu_s, cpu_with_children_s, gap_ms, memory_mb, next_span
-from sidecars import boottime_ns, wait_for
+from members.sidecars import boottime_ns, wait_for
+from observers.bench_table import IDLE_S, QUICK_RUNS, RUNS, SHORT, TTL_S, row, row_with_aim, row_with_limit
+from observers.bench_table import sleep_random_phase
 
 WATCH_S = 5
 # The short run does not need etcd.

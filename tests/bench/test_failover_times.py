@@ -2,14 +2,14 @@
 
 import time
 
-import failover
 import pytest
-from bench_table import RUNS, SHORT, row_with_aim, row_with_limit, sleep_random_phase
+from cluster.lab import DEFAULT_TIMEOUTS, TUNED_TIMEOUTS
+from database.lease_row import wait_marked
 from default_config import TTL_S, TUNED_TTL_S, wait_settled
-from lab import DEFAULT_TIMEOUTS, TUNED_TIMEOUTS
-from lease_row import wait_marked
 from measure import gap_ms, next_span
-from sidecars import boottime_ns, wait_for
+from members.sidecars import boottime_ns, wait_for
+from observers import failover
+from observers.bench_table import RUNS, SHORT, row_with_aim, row_with_limit, sleep_random_phase
 
 STOP_S = 3 if SHORT else 30
 

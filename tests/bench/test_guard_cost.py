@@ -5,9 +5,9 @@ import time
 
 import pymysql
 import pytest
-from lease_forms import claim
-from bench_table import QUICK_RUNS, RUNS, Tolerance
 from builds import Figure, compare
+from database.lease_forms import claim
+from observers.bench_table import QUICK_RUNS, RUNS, Tolerance
 
 BATCH = 30
 BULK = 5000

@@ -5,12 +5,12 @@ import subprocess
 import time
 
 import pytest
-from certificates import Authority
-from webhook_sink import WebhookSink
+from cluster.certificates import Authority
 from measure import memory_mb
-from sidecars import Raw, wait_for
-from bench_table import IDLE_S, row, row_with_aim
-from webclient import http_request, connect_from
+from members.sidecars import Raw, wait_for
+from members.webclient import http_request, connect_from
+from observers.bench_table import IDLE_S, row, row_with_aim
+from observers.webhook_sink import WebhookSink
 
 PORT = 8008
 RATE = 5000

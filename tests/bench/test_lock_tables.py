@@ -10,11 +10,11 @@ import threading
 import time
 
 import pytest
-from bench_table import RUNS, SHORT, row
-from mixed_versions import drop_schema
-from sidecars import wait_for
-from sql_session import LOCK_WAIT, Session
-from synced import add_member, start_synced, write
+from database.sql_session import LOCK_WAIT, Session
+from members.mixed_versions import drop_schema
+from members.sidecars import wait_for
+from members.synced import add_member, start_synced, write
+from observers.bench_table import RUNS, SHORT, row
 
 DUMPS, LOCKS, LOADS = (1, 10, 1) if SHORT else (4 * RUNS, 120 * RUNS, 2 * RUNS)
 FILE_BYTES = 20_000

@@ -15,8 +15,8 @@ import time
 import pytest
 from builds import COUNT, CPU, Figure, compare
 from measure import server_counters, cpu_s, log_times, memory_mb, counter_overhead, rates_at_rest
-from sidecars import TICKER, boottime_ns
-from bench_table import IDLE_S, RUNS, SHORT, TTL_S, row
+from members.sidecars import TICKER, boottime_ns
+from observers.bench_table import IDLE_S, RUNS, SHORT, TTL_S, row
 
 KILLS = max(1, RUNS // 2)
 

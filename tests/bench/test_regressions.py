@@ -6,19 +6,19 @@ import subprocess
 import time
 
 import pytest
-import synced
-from bench_table import RUNS, SHORT, Tolerance, sleep_random_phase
 from builds import COUNT, CPU, MEMORY, MILLISECONDS, TTL_S, Figure, compare
+from database.lease_forms import claim
+from database.lease_row import wait_marked
+from database.sql_session import Session
 from default_config import wait_settled
-from lease_forms import claim
-from lease_row import wait_marked
 from measure import gap_ms, log_times, memory_mb, next_span, rates_at_rest, server_counters
-from member_steps import start_follower
-from mixed_versions import run_verb
-from observer import Observer
-from scripted import add_scripted
-from sidecars import boottime_ns, wait_for
-from sql_session import Session
+from members import synced
+from members.member_steps import start_follower
+from members.mixed_versions import run_verb
+from members.scripted import add_scripted
+from members.sidecars import boottime_ns, wait_for
+from observers.bench_table import RUNS, SHORT, Tolerance, sleep_random_phase
+from observers.observer import Observer
 
 pytestmark = pytest.mark.alone
 # 0.5.0 has none. In 51 s, each of 3 members sends up to 15 statements to each of 3 nodes.

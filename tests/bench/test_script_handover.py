@@ -5,11 +5,11 @@ import statistics
 import time
 
 import pytest
-from bench_table import RUNS, SHORT, TTL_S, row, row_with_limit
 from handover import other_group, time_handover_ms
-from member_steps import start_follower, start_leader, use_controller_command
-from scripted import add_scripted
-from sidecars import Group
+from members.member_steps import start_follower, start_leader, use_controller_command
+from members.scripted import add_scripted
+from members.sidecars import Group
+from observers.bench_table import RUNS, SHORT, TTL_S, row, row_with_limit
 
 pytestmark = pytest.mark.alone
 

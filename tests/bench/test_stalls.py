@@ -6,10 +6,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
-import write_stall
+from database.lease_row import alarms, wait_marked, wait_renewals
 from default_config import TTL_S, wait_settled
-from lease_row import alarms, wait_marked, wait_renewals
-from bench_table import RUNS, SHORT, row_with_limit, sleep_random_phase
+from faults import write_stall
+from observers.bench_table import RUNS, SHORT, row_with_limit, sleep_random_phase
 
 KINDS = (pytest.param("alter", marks=pytest.mark.alone), "flow-control", "huge-transaction", "lagging-ddl")
 STALL_S = 12 if SHORT else 30

@@ -3,8 +3,8 @@
 import subprocess
 
 import pytest
-from sidecars import BUILD
-from bench_table import summary
+from members.sidecars import BUILD
+from observers.bench_table import summary
 
 
 @pytest.mark.alone

@@ -14,10 +14,10 @@ import time
 import pytest
 from handover import other_group, time_handover_ms
 from measure import exact_cpu_s, log_times, memory_mb, server_counters
-from member_http import HTTP_PORT, metrics
-from member_steps import start_follower, start_leader
-from sidecars import wait_for
-from synced import (
+from members.member_http import HTTP_PORT, metrics
+from members.member_steps import start_follower, start_leader
+from members.sidecars import wait_for
+from members.synced import (
     add_member,
     head,
     start_synced,
@@ -28,7 +28,7 @@ from synced import (
     wait_state,
     worker_pid,
 )
-from bench_table import IDLE_S, QUICK_RUNS, RUNS, SHORT, TTL_S, row, row_with_aim, row_with_limit
+from observers.bench_table import IDLE_S, QUICK_RUNS, RUNS, SHORT, TTL_S, row, row_with_aim, row_with_limit
 
 pytestmark = pytest.mark.alone
 

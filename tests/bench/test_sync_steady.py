@@ -12,11 +12,11 @@ import threading
 import time
 
 import pytest
-import steady_writer
 from measure import server_counters
-from sidecars import wait_for, wait_value
-from synced import add_member, head, mark_as_seed, start_synced, sync_status, write
-from bench_table import SHORT, TTL_S, row, row_with_aim, row_with_limit
+from members.sidecars import wait_for, wait_value
+from members.synced import add_member, head, mark_as_seed, start_synced, sync_status, write
+from observers.bench_table import SHORT, TTL_S, row, row_with_aim, row_with_limit
+from programs import steady_writer
 
 pytestmark = pytest.mark.alone
 

@@ -4,10 +4,10 @@ import statistics
 import time
 
 import pytest
-from bench_table import RUNS, SHORT, Tolerance, row, row_with_limit
 from builds import Figure, compare
-from long_history import insert_starts
-from sql_session import Session
+from database.long_history import insert_starts
+from database.sql_session import Session
+from observers.bench_table import RUNS, SHORT, Tolerance, row, row_with_limit
 
 pytestmark = pytest.mark.alone
 

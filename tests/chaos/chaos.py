@@ -26,12 +26,12 @@ from collections import Counter
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
-import failover
 import plan
-from faults import RELEASES, Injector
 from checker import Checker
-from lease_row import is_marked, wait_renewals
-from sidecars import BUILD
+from database.lease_row import is_marked, wait_renewals
+from injector import RELEASES, Injector
+from members.sidecars import BUILD
+from observers import failover
 from testbed import POLL_S, PROMOTE_S, STOP_S, TTL_S, Testbed, new_lab
 
 FAILOVER_S = failover.bound_s(TTL_S, POLL_S)

@@ -13,9 +13,9 @@ import subprocess
 import threading
 
 import chaos
+from members.sidecars import BUILD, wait_for
+from observers.walltime import WallTime
 from plan import STALLS, Fault, Round
-from sidecars import BUILD, wait_for
-from walltime import WallTime
 from testbed import Testbed, new_lab
 
 ALWAYS_STOPPED_CHECK_HOOK = "#!/bin/sh\nexit 3\n"

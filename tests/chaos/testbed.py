@@ -3,10 +3,10 @@
 import time
 
 import pymysql
-from lab import Lab
-from observer import Observer
+from cluster.lab import Lab
 from commit_order import CommitOrder
-from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, TTL_DIVISORS, Group, wait_for
+from members.sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, TTL_DIVISORS, Group, wait_for
+from observers.observer import Observer
 
 TTL_S = 6.0
 POLL_S = TTL_S / TTL_DIVISORS["poll"]

@@ -8,11 +8,11 @@ import statistics
 import time
 
 from address_lease import NO_RESTART
-from bench_table import RUNS, row, row_with_aim, row_with_limit
 from cmon_hosts import Hosts
 from leases import kill, now
+from observers.bench_table import RUNS, row, row_with_aim, row_with_limit
 
-pytest_plugins = ["bench_table"]
+pytest_plugins = ["observers.bench_table"]
 
 DOWNLOADS = ("keepalived",)
 AIMS = {"HAProxy killed": 1, "planned move": 1, "dead uplink": 1.5, "host cut off": None}  # times its gap

@@ -8,12 +8,12 @@ import time
 import activity
 import drills
 import pytest
-from bench_table import RUNS, TTL_S, row, row_with_aim, row_with_limit, sleep_random_phase
+from cluster.lab import DEFAULT_TIMEOUTS, TUNED_TIMEOUTS
 from cmon_hosts import UNIT
-from lab import DEFAULT_TIMEOUTS, TUNED_TIMEOUTS
+from observers.bench_table import RUNS, TTL_S, row, row_with_aim, row_with_limit, sleep_random_phase
 from steps import wait_for, write
 
-pytest_plugins = ["bench_table"]
+pytest_plugins = ["observers.bench_table"]
 
 PACKAGES = ("corosync", "pacemaker", "pacemaker-cli-utils")
 COROSYNC = """totem {{

@@ -4,11 +4,11 @@ import statistics
 import time
 
 import activity
-from bench_table import QUICK_RUNS, row, row_with_aim
 from cmon_hosts import UNIT
+from observers.bench_table import QUICK_RUNS, row, row_with_aim
 from steps import wait_for, write
 
-pytest_plugins = ["bench_table"]
+pytest_plugins = ["observers.bench_table"]
 
 BARE = "a=$(date +%s%N); systemctl stop bare; systemctl start bare; echo $(($(date +%s%N) - a))"
 ELECTABLE = "mariadb -Ne 'SELECT COUNT(*) FROM galera_lease.member WHERE priority > 0'"

@@ -13,13 +13,19 @@ import pytest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "lib")]
 pytest.register_assert_rewrite(
-    "address_lease", "bench_table", "cmon_hosts", "cmon_site", "drills", "floating_lease", "synced_lease"
+    "address_lease",
+    "cmon_hosts",
+    "cmon_site",
+    "drills",
+    "floating_lease",
+    "observers.bench_table",
+    "synced_lease",
 )
 
 import address_lease
 import drills
 import product
-from certificates import Authority
+from cluster.certificates import Authority
 from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG, UNIT, Hosts
 from floating_lease import FloatingLease
 from leases import Lease

@@ -5,7 +5,7 @@ import re
 import time
 
 import activity
-import failover
+from observers import failover
 from steps import wait_for
 
 CONFIG = "etc/galera-lease/cmon.conf"

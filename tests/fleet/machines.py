@@ -53,7 +53,7 @@ PACKAGES = (
     *LIBRARIES[RELEASE],
 )
 BOOT_S = 180  # a busy host; an idle one needs 5
-DEBIAN = pathlib.Path(__file__).resolve().parent.parent / "lib/debian"
+DEBIAN = pathlib.Path(__file__).resolve().parent.parent / "runner/debian"
 
 
 def command(*args):

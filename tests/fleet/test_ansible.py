@@ -10,9 +10,9 @@ import subprocess
 import activity
 import drills
 import pytest
-import released as releases
 from cmon_hosts import controller_pid
 from machines import ADDRESS
+from members import released as releases
 from product import ROOT
 from steps import switch_over, track_changes, write
 

@@ -25,8 +25,8 @@ from cmon_site import (
     wait_healthy,
     without_readme_lease,
 )
-from failover import drill
 from machines import ADDRESS
+from observers.failover import drill
 from steps import switch_over, wait_for, write
 
 UNIT_COUNT = len(stand_in.LEASED.split())

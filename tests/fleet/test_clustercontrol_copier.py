@@ -5,10 +5,10 @@ import itertools
 import cmon_site
 import cmon_stand_in as stand_in
 import drills
-import released
 from cmon_hosts import controller_pid
 from cmon_site import add_cluster, clusters, code_blocks, run_block, run_lines
-from failover import drill
+from members import released
+from observers.failover import drill
 from steps import switch_over, wait_for, write
 
 EXAMPLE = "/usr/share/doc/galera-lease/examples/clustercontrol"

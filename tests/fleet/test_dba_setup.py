@@ -2,11 +2,11 @@
 
 import contextlib
 
-import dba_page
 import drills
 import pytest
 from cmon_hosts import controller_pid
-from failover import drill
+from database import dba_page
+from observers.failover import drill
 from steps import switch_over, write
 
 HEADING = "Install without an administrator's login"

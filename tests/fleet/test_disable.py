@@ -4,7 +4,7 @@ import activity
 import drills
 import pytest
 from cmon_hosts import UNIT, assert_blocked, assert_ungated, controller_pid
-from failover import drill
+from observers.failover import drill
 from steps import track_changes, wait_for, write
 
 SIDECAR = "galera-lease@cmon"

@@ -3,7 +3,7 @@
 import drills
 import pytest
 from cmon_hosts import REMOVE_CONFIG, controller_pid
-from failover import drill
+from observers.failover import drill
 from steps import wait_for, write
 
 WORKER = "etc/systemd/system/cmon-worker.service"

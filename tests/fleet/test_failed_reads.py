@@ -6,7 +6,7 @@ import shutil
 import pytest
 import shapes
 from conftest import BUILD
-from failing_reads import Result, sweep_files, sweep_statements
+from faults.failing_reads import Result, sweep_files, sweep_statements
 
 LIBRARY, LOG = "usr/local/lib/libfailing_reads.so", "var/log/reads"
 

@@ -2,7 +2,7 @@
 
 import pytest
 import shapes
-import write_stall
+from faults import write_stall
 from steps import switch_over, wait_for, write
 
 BUDGET_S = 10

@@ -1,7 +1,7 @@
 """enable with certificates that have only DNS names. These are not the names of the hosts."""
 
 import pytest
-from certificates import Authority
+from cluster.certificates import Authority
 from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG
 from steps import switch_over, write
 

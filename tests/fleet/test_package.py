@@ -8,7 +8,7 @@ import product
 import drills
 import pytest
 from cmon_hosts import DROP_IN, SPARE, UNIT, assert_blocked, assert_ungated, controller_pid
-from failover import drill
+from observers.failover import drill
 from steps import apt, switch_over, wait_for, write
 
 FIND_LEFTOVERS = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"

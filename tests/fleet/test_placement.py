@@ -8,8 +8,8 @@ import pytest
 import shapes
 from cmon_hosts import controller_pid
 from cmon_site import code_blocks, page_section, run_lines
-from failover import drill
 from machines import ADDRESS
+from observers.failover import drill
 from steps import switch_over, track_changes, wait_for, write
 
 ON_LEADER, ON_OTHERS = code_blocks(page_section("docs/address.md", "Add a floating IP"))

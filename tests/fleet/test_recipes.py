@@ -12,8 +12,9 @@ import drills
 import pytest
 from cmon_hosts import Hosts
 from cmon_site import code_blocks, page_section
-from failover import drill
 from machines import ADDRESS, PACKAGES, command
+from observers.failover import drill
+from observers.failover import drill
 from product import ROOT
 from shapes import Shape, daemon
 from steps import apt, wait_for

@@ -7,9 +7,9 @@ import subprocess
 import activity
 import drills
 import pytest
-import released
 from cmon_hosts import Hosts
-from failover import drill
+from members import released
+from observers.failover import drill
 from steps import apt, wait_for, write
 
 SERVICE = "sidecar-of-cmon"  # users chose this name themselves

@@ -5,9 +5,9 @@ import shutil
 import activity
 import drills
 import pytest
-import released as releases
 from cmon_hosts import controller_pid
-from failover import drill
+from members import released as releases
+from observers.failover import drill
 from steps import switch_over, wait_for, write
 
 PROCESSES = "systemctl show -p MainPID --value cmon galera-lease@cmon; pgrep -f 'guardian [0-9]'"

@@ -4,9 +4,9 @@ import time
 
 import drills
 import pytest
-from failover import drill
 from leases import SECOND, now
 from machines import ADDRESS
+from observers.failover import drill
 from script_lease import ENABLE, JOIN, STOP_S
 from steps import wait_for
 

@@ -12,11 +12,11 @@ import time
 
 import pytest
 import writer
+from faults.write_stall import sleeping_ddl
 from leases import kill
 from lineage import SCAN_S, Journal, Lineage, Run, State
 from shapes import AT_BOOT, Shape
 from steps import wait_for
-from write_stall import sleeping_ddl
 
 PROGRAM = "/usr/local/sbin/writer"
 LAG_S = 5  # the stored files are about a second old; the rest is for a busy host
@@ -38,7 +38,7 @@ def writer_shape(name, seed, as_command=False):
         synced=paths,
         # Each host has its own defaults. They must never spread.
         prepare=f"""set -e; mkdir {directory} {settings}; uname -n | tee {file} >{settings}/default
-            chown -R worker: {' '.join(paths)}
+            chown -R worker: {" ".join(paths)}
             touch /var/log/work/{name}.journal; chown worker /var/log/work/{name}.journal""",
     )
 

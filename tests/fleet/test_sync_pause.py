@@ -13,7 +13,7 @@ SHAPE = Shape(
     "busy",
     UNITS,
     {
-        "/usr/local/sbin/steady-writer": (ROOT / "tests/lib/steady_writer.py").read_text(),
+        "/usr/local/sbin/steady-writer": (ROOT / "tests/lib/programs/steady_writer.py").read_text(),
         UNITS[0]: f"[Unit]\nWants={UNITS[1]}\n{AT_BOOT}[Service]\n"
         f"ExecStart={WRITER} pair /var/lib/busy/pair 30 1000 /run/busy.pair\n",
         UNITS[1]: f"[Service]\nExecStart={WRITER} wal /var/lib/busy/db 1 20 /run/busy.db\n",

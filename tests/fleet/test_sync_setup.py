@@ -4,7 +4,7 @@ import shutil
 import time
 
 import pytest
-import released
+from members import released
 from shapes import AT_BOOT, WORK, Shape
 from steps import wait_for, write
 

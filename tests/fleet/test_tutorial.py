@@ -5,8 +5,8 @@ import re
 import drills
 import pytest
 from cmon_site import code_blocks, run_lines
-from failover import drill
 from machines import ADDRESS
+from observers.failover import drill
 from product import ROOT
 from steps import wait_for, write
 

@@ -8,7 +8,7 @@ import activity
 import drills
 import pytest
 from cmon_hosts import DROP_IN, assert_blocked
-from failover import drill
+from observers.failover import drill
 from steps import switch_over, wait_for
 
 REASON = "only-galera-lease-starts-it"

@@ -6,10 +6,10 @@ Each test has its own lease, which the released package has set up.
 import shutil
 
 import pytest
-import released
 import shapes
 from cmon_hosts import Hosts
 from leases import Lease, now
+from members import released
 from steps import wait_for
 
 # Its drop-in and its records are of an older kind. test_rolling_upgrade.py has the later releases.

@@ -6,11 +6,11 @@ import shutil
 import activity
 import drills
 import pytest
-import released
 from cmon_hosts import controller_pid
 from cmon_site import code_blocks, run_lines
 from floating_lease import CLIENT
 from machines import ADDRESS
+from members import released
 from product import ROOT
 from steps import wait_for, write
 

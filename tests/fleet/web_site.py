@@ -3,7 +3,7 @@
 import json
 import time
 
-from certificates import Authority
+from cluster.certificates import Authority
 from machines import ADDRESS
 from shapes import Shape
 from steps import wait_for, write
@@ -99,6 +99,8 @@ class WebSite(SyncedLease):
     def wait_warning(self, machine, about, cause):
         self.wait_check(
             machine,
-            lambda status, warnings: status != 0
-            and all(any(m.name in warning and cause in warning for warning in warnings) for m in about),
+            lambda status, warnings: (
+                status != 0
+                and all(any(m.name in warning and cause in warning for warning in warnings) for m in about)
+            ),
         )

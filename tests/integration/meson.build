@@ -6,7 +6,7 @@ test_db_live = executable('test_db_live',
 test('db_live', test_db_live, suite: 'integration', timeout: 120, is_parallel: false, priority: last)
 
 foreach name : ['hook_process_find', 'hook_process_start', 'hook_process_stop']
-  test(name, executable('test_' + name, 'test_' + name + '.c', '../lib/process_hook.c',
+  test(name, executable('test_' + name, 'test_' + name + '.c', '../lib/c/process_hook.c',
       include_directories: inc_tests, dependencies: [hook_dep, dep_cmocka]),
     env: {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOK': build_hooksdir / 'process'},
     depends: [exe_launch, exe_process], suite: 'integration', timeout: 120, is_parallel: false,
@@ -19,7 +19,7 @@ test('http_client', executable('test_http_client', 'test_http_client.c', include
   suite: 'integration')
 test('webhook', executable('test_webhook', 'test_webhook.c',
     dependencies: [notify_dep, http_client_dep, dep_cmocka],
-    c_args: '-DRECEIVER="@0@"'.format(source_root / 'tests/lib/receiver.py')),
+    c_args: '-DRECEIVER="@0@"'.format(source_root / 'tests/lib/programs/receiver.py')),
   suite: 'integration')
 test('start_check', executable('test_start_check', 'test_start_check.c', include_directories: inc_tests,
     dependencies: [daemon_dep, dep_cmocka]),

@@ -22,9 +22,9 @@ AGAINST = 'rows_against_release("gap", [{}, 0, 99], "ms", "old", [10], Tolerance
     ],
 )
 def test_verdict(tmp_path, call, remark, exit_code):
-    (tmp_path / "test_one.py").write_text(f"from bench_table import *\ndef test_one(): {call}\n")
+    (tmp_path / "test_one.py").write_text(f"from observers.bench_table import *\ndef test_one(): {call}\n")
     done = subprocess.run(
-        [sys.executable, "-B", "-m", "pytest", "-p", "bench_table", "-p", "no:cacheprovider"],
+        [sys.executable, "-B", "-m", "pytest", "-p", "observers.bench_table", "-p", "no:cacheprovider"],
         cwd=tmp_path,
         env={"PATH": os.environ["PATH"], "PYTHONPATH": str(LIB), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
         capture_output=True,

@@ -8,7 +8,7 @@ import pytest
 from program import VALID_CONFIG, run
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from certificates import Authority  # noqa: E402
+from cluster.certificates import Authority  # noqa: E402
 
 
 def certificate_warnings(directory, option, *certificates):

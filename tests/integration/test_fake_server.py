@@ -12,8 +12,8 @@ import sys
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from certificates import Authority  # noqa: E402
-from sidecars import BINARY, BUILD, CONNECTOR_RESTRICTS_AUTH  # noqa: E402
+from cluster.certificates import Authority  # noqa: E402
+from members.sidecars import BINARY, BUILD, CONNECTOR_RESTRICTS_AUTH  # noqa: E402
 
 PASSWORD = b"a-long-secret"
 MYSQL, PROTOCOL_41, SSL, SECURE_CONNECTION, PLUGIN_AUTH = 1, 1 << 9, 1 << 11, 1 << 15, 1 << 19

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from hook_host import (  # noqa: E402
+from members.hook_host import (  # noqa: E402
     BASH,
     DASH,
     RUNNING,

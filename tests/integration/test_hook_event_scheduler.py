@@ -6,7 +6,7 @@ import sys
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from hook_host import RUNNING, STOPPED, Host  # noqa: E402
+from members.hook_host import RUNNING, STOPPED, Host  # noqa: E402
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ import pytest
 from program import BUILD, HOOK_DIR
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from hook_host import RUNNING, STARTS_NOTHING, STOPPED, Host, make_host  # noqa: E402
+from members.hook_host import RUNNING, STARTS_NOTHING, STOPPED, Host, make_host  # noqa: E402
 
 COMMANDS = {
     "no_quotes": b"COMMAND=DIR/controller --in foreground\n",

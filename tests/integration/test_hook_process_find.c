@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "controller/proc/cgroup.h"
-#include "lib/process_hook.h"
+#include "lib/c/process_hook.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
 

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "controller/proc/cgroup.h"
-#include "lib/process_hook.h"
+#include "lib/c/process_hook.h"
 #include "util/fsio.h"
 
 /* Empty cgroups were removed. They are created again, and the controller runs in its own. */

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/process_hook.h"
+#include "lib/c/process_hook.h"
 #include "util/fsio.h"
 
 static void test_demote_stops_controller_with_sigterm(void **state)

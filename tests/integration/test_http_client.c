@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "lib/as_root.h"
+#include "lib/c/as_root.h"
 #include "optional/web/http/client.h"
 #include "util/clocks.h"
 #include "util/fsio.h"

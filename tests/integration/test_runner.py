@@ -12,7 +12,8 @@ TESTS = pathlib.Path(__file__).resolve().parents[1]
 RUNNER = ("run", "runner/report.sh", "runner/systems", "runner/install", "fleet/machines.py")
 SUITES = """runner/pytest runner/meson-test lint/run fuzz/run sanitize/run debian/run mutants/kill model/run
     rpm/run chaos/chaos.py debian/package ../packaging/quickstart ../build/tests/sim/sim""".split()
-HELPERS = "lib/debian fleet/check-boot lib/report-loop-stalls lib/released.py lib/check-role-coverage".split()
+HELPERS = """runner/debian fleet/check-boot runner/report-loop-stalls lib/members/released.py
+    runner/check-role-coverage""".split()
 TOOLS = "bash cat dirname mktemp tee tail head sed sort uniq grep awk rm mkdir xargs ninja id nice".split()
 LACKS = "echo it lacks a thing; exit 77"
 
@@ -89,7 +90,7 @@ def test_run_passes_if_all_has_run(tree):
 
 
 def test_group_counts_what_the_machine_cannot_run(tree, slices):
-    tree.script("tests/lib/debian", LACKS)
+    tree.script("tests/runner/debian", LACKS)
     tree.mysqld.unlink()
     assert tree.run("ci") == (0, 1)
     assert "not run: fleet: it lacks a thing\n" in tree.output.partition(" s in all")[2]
@@ -100,7 +101,7 @@ def test_group_counts_what_the_machine_cannot_run(tree, slices):
 @pytest.mark.parametrize("suite, parts", [("fleet", 1), ("mysql", 1), ("packages", 3), ("mutants", 2)])
 def test_named_suite_fails_if_it_cannot_run(tree, suite, parts):
     tree.use_real("debian/fleet.txt")
-    tree.script("tests/lib/debian", LACKS)
+    tree.script("tests/runner/debian", LACKS)
     tree.mysqld.unlink()
     assert tree.run(suite) == (parts, 0)
 
@@ -131,7 +132,7 @@ def test_wrong_path_of_mysql_fails(tree, slices):
 @needs_root
 @pytest.mark.parametrize("mirror_works, counts", [(True, (0, 2)), (False, (2, 0))])
 def test_release_is_skipped_only_if_a_working_mirror_lacks_it(tree, slices, mirror_works, counts):
-    tree.use_real("lib/debian")
+    tree.use_real("runner/debian")
     tree.script("bin/debootstrap", "exit 1")
     tree.script("bin/apt-get", f"case $3 in *SITE*) echo copy:{tree.root}/mirror ;; *) echo own ;; esac")
     tree.env["DEBOOTSTRAP_DIR"] = str(tree.root)

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "daemon/controller/start_check.h"
-#include "lib/as_root.h"
+#include "lib/c/as_root.h"
 #include "util/executable.h"
 
 #define TEST(f)         cmocka_unit_test_setup_teardown(f, setup, teardown)

@@ -8,7 +8,7 @@ import pytest
 from program import BINARY, ROOT, VALID_CONFIG, run
 
 sys.path.append(str(ROOT / "tests/lib"))
-from terminal import run_on_terminal, too_wide, unwrapped  # noqa: E402 - needs the path above
+from members.terminal import run_on_terminal, too_wide, unwrapped  # noqa: E402 - needs the path above
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ import sys
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from sidecars import BINARY, ROOT  # noqa: E402
+from members.sidecars import BINARY, ROOT  # noqa: E402
 
 DEBIAN_12 = 'ID=debian\nVERSION_ID="12"\n'
 

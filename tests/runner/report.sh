@@ -38,7 +38,7 @@ can_run() { # NAME PROBE…
 }
 
 can_boot_fleet() { # NAME
-    can_run "$1" tests/lib/debian check "${GALERA_LEASE_FLEET_RELEASE:-bookworm}" &&
+    can_run "$1" tests/runner/debian check "${GALERA_LEASE_FLEET_RELEASE:-bookworm}" &&
         can_run "$1" tests/fleet/check-boot "$GALERA_LEASE_FLEET_BASE"
 }
 

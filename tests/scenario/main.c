@@ -4,7 +4,7 @@
  *
  * A file mixes script and expected output. Output lines begin with two spaces, and '#' begins a comment.
  * --rewrite replaces the expected output, for review as a diff. --edges fails if no file takes some legal
- * role change. --coverage writes all role changes, for tests/lib/check-role-coverage.
+ * role change. --coverage writes all role changes, for tests/runner/check-role-coverage.
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -12,52 +12,57 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 pytest.register_assert_rewrite(
-    "adoption",
-    "check_report",
-    "db_faults",
-    "dba_page",
-    "ddl_load",
-    "disks",
-    "drill_steps",
-    "extra_servers",
-    "fault_fixtures",
-    "member_http",
-    "member_steps",
-    "mixed_versions",
-    "replicas",
-    "selftest_steps",
-    "sql_leases",
-    "sql_session",
-    "stall_steps",
-    "synced",
-    "thread_sampler",
+    "cluster.extra_servers",
+    "cluster.replicas",
+    "database.dba_page",
+    "database.ddl_load",
+    "database.sql_leases",
+    "database.sql_session",
+    "faults.db_faults",
+    "faults.disks",
+    "faults.fault_fixtures",
+    "members.adoption",
+    "members.check_report",
+    "members.drill_steps",
+    "members.member_http",
+    "members.member_steps",
+    "members.mixed_versions",
+    "members.selftest_steps",
+    "members.stall_steps",
+    "members.synced",
+    "observers.thread_sampler",
 )
 
-import role_coverage
-from canary import Canary
-from event_log import contradictions, first_missing, merged_events
-from expected_events import FAULT_MODULES, expected_sequences
-from lab import Lab
-from lease_forms import drop_unless_plain
-from mysql_lab import MySQLLab
-from observer import Observer
-from service_network import ServiceNetwork
-from sidecars import Group, closest_wait, wait_for
+from cluster.lab import Lab
+from cluster.mysql_lab import MySQLLab
+from cluster.service_network import ServiceNetwork
+from database.lease_forms import drop_unless_plain
+from members.sidecars import Group, closest_wait, wait_for
+from observers import role_coverage
+from observers.canary import Canary
+from observers.event_log import contradictions, first_missing, merged_events
+from observers.expected_events import FAULT_MODULES, expected_sequences
+from observers.observer import Observer
 
 # Fixtures that several test files use. pytest finds them by their names.
-from adoption import adoptable_controller  # noqa: F401
-from check_report import healthy_group  # noqa: F401
-from disks import small_disk_member  # noqa: F401
-from drill_steps import begin_drill  # noqa: F401
-from extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
-from fault_fixtures import change_password, proxied_member, set_schema_version, slow_claims  # noqa: F401
-from lease_forms import each_form, trigger_form  # noqa: F401
-from mixed_versions import current_tree, mixed_members, release, released_tree  # noqa: F401
-from replicas import replicas  # noqa: F401
-from scheduler_hook import event_schema  # noqa: F401
-from sql_leases import held_lease, lease, protected_lease  # noqa: F401
-from synced import synced_pair  # noqa: F401
-from takeover_faults import standby  # noqa: F401
+from cluster.extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
+from cluster.replicas import replicas  # noqa: F401
+from database.lease_forms import each_form, trigger_form  # noqa: F401
+from database.sql_leases import held_lease, lease, protected_lease  # noqa: F401
+from faults.disks import small_disk_member  # noqa: F401
+from faults.fault_fixtures import (  # noqa: F401
+    change_password,
+    proxied_member,
+    set_schema_version,
+    slow_claims,
+)
+from faults.takeover_faults import standby  # noqa: F401
+from members.adoption import adoptable_controller  # noqa: F401
+from members.check_report import healthy_group  # noqa: F401
+from members.drill_steps import begin_drill  # noqa: F401
+from members.mixed_versions import current_tree, mixed_members, release, released_tree  # noqa: F401
+from members.scheduler_hook import event_schema  # noqa: F401
+from members.synced import synced_pair  # noqa: F401
 
 STALL_MAX = 0.05  # seconds that one callback may block a sidecar's loop
 # Above this share of CPU pressure, a delay in the kernel or below it may hit a sidecar and miss the canary.

@@ -4,10 +4,10 @@ import signal
 
 import pytest
 
-from adoption import BOOT_ID, GRACEFUL, RESTART
-from service_network import V4, present
-from sidecars import wait_for
-from synced import add_member, mark_as_seed, wait_state, write
+from cluster.service_network import V4, present
+from members.adoption import BOOT_ID, GRACEFUL, RESTART
+from members.sidecars import wait_for
+from members.synced import add_member, mark_as_seed, wait_state, write
 
 pytestmark = pytest.mark.any_server
 

@@ -7,8 +7,8 @@ import time
 
 import pytest
 
-from certificates import Authority
-from sidecars import wait_for
+from cluster.certificates import Authority
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 FAILURES_FOR_LONG_PAUSE = 8  # failures; the pause is then 32 s

@@ -8,9 +8,9 @@ import threading
 
 import pytest
 
-import dba_page
-import released
-from backups import (
+from cluster.extra_servers import run_ok
+from database import dba_page
+from database.backups import (
     BACKUP_ACCOUNT,
     Automysqlbackup,
     MariadbBackup,
@@ -21,14 +21,14 @@ from backups import (
     new_server,
     run,
 )
-from db_faults import long_receive_queue
-from dba_page import run_script
-from extra_servers import run_ok
-from member_steps import start_follower, start_leader
-from mixed_versions import drop_schema, install, run_init
-from sidecars import wait_for
-from sql_session import Session
-from synced import add_member, mark_as_seed, wait_ready, wait_state, write
+from database.dba_page import run_script
+from database.sql_session import Session
+from faults.db_faults import long_receive_queue
+from members import released
+from members.member_steps import start_follower, start_leader
+from members.mixed_versions import drop_schema, install, run_init
+from members.sidecars import wait_for
+from members.synced import add_member, mark_as_seed, wait_ready, wait_state, write
 
 pytestmark = pytest.mark.deep
 

@@ -9,10 +9,10 @@ import pymysql
 import pytest
 from pymysql.constants import COMMAND, ER
 
-from lease_forms import FACTS, FORMS, claim, form_of
-from member_steps import start_leader
-from sidecars import wait_for
-from sql_session import Session
+from database.lease_forms import FACTS, FORMS, claim, form_of
+from database.sql_session import Session
+from members.member_steps import start_leader
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 

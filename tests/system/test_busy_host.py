@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from sidecars import wait_for
+from members.sidecars import wait_for
 
 FOREIGN_PROCESSES = 2000  # processes of another lease's controller, with a similar environment
 BUSY_LOOPS = 30

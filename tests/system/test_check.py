@@ -9,9 +9,9 @@ import subprocess
 
 import pytest
 
-from check_report import FAIL, OK, UNKNOWN, WARN, CheckReport, settled_report, use_sockets
-from member_steps import hook_script
-from sidecars import wait_for
+from members.check_report import FAIL, OK, UNKNOWN, WARN, CheckReport, settled_report, use_sockets
+from members.member_steps import hook_script
+from members.sidecars import wait_for
 
 
 def test_check_passes_on_healthy_lease(healthy_group):

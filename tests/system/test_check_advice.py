@@ -2,10 +2,10 @@
 
 import pytest
 
-from certificates import Authority
-from check_report import CheckReport
-from member_http import fetch
-from sidecars import wait_for
+from cluster.certificates import Authority
+from members.check_report import CheckReport
+from members.member_http import fetch
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 

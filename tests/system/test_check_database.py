@@ -5,9 +5,9 @@ import time
 import pymysql
 import pytest
 
-from check_report import FAIL, OK, CheckReport, settled_report, use_sockets
-from extra_servers import ExtraServer
-from sidecars import wait_for
+from cluster.extra_servers import ExtraServer
+from members.check_report import FAIL, OK, CheckReport, settled_report, use_sockets
+from members.sidecars import wait_for
 
 PROVIDER = "/usr/lib/galera/libgalera_smm.so"
 

@@ -9,13 +9,13 @@ import time
 
 import pytest
 
-from check_report import FAIL, OK, CheckReport, settled_report, use_sockets
-from db_faults import applier_held, create_lock_target, global_variable
-from disks import fill_disk
-from extra_servers import add_member_on, run_ok
-from lab import sh
-from sql_session import Session
-from takeover_faults import OWN_NAMES
+from cluster.extra_servers import add_member_on, run_ok
+from cluster.lab import sh
+from database.sql_session import Session
+from faults.db_faults import applier_held, create_lock_target, global_variable
+from faults.disks import fill_disk
+from faults.takeover_faults import OWN_NAMES
+from members.check_report import FAIL, OK, CheckReport, settled_report, use_sockets
 
 FENCING = pathlib.Path(__file__).resolve().parents[2] / "sql/30_fencing.sql"
 OWNER = "galera_lease_owner@localhost"

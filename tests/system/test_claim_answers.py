@@ -10,10 +10,10 @@ import time
 
 import pytest
 
-from db_faults import applier_held, create_lock_target, global_variable, input_dropped
-from lease_forms import call_sql, version_sql
-from sidecars import wait_for
-from sql_session import DEADLOCK, Session
+from database.lease_forms import call_sql, version_sql
+from database.sql_session import DEADLOCK, Session
+from faults.db_faults import applier_held, create_lock_target, global_variable, input_dropped
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 

@@ -5,9 +5,9 @@ import time
 
 import pytest
 
-from event_log import event_time
-from expected_events import LEADS, MISSES_DEADLINE, THEN_EXPIRES, UNDISTURBED, expect_events
-from sidecars import boottime_ns, wait_for
+from members.sidecars import boottime_ns, wait_for
+from observers.event_log import event_time
+from observers.expected_events import LEADS, MISSES_DEADLINE, THEN_EXPIRES, UNDISTURBED, expect_events
 
 TTL = 6.0
 

@@ -6,8 +6,8 @@ import time
 import pymysql
 import pytest
 
-from db_faults import applier_held, create_lock_target
-from sidecars import wait_for
+from faults.db_faults import applier_held, create_lock_target
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 

@@ -6,9 +6,9 @@ import signal
 
 import pytest
 
-from member_http import add_http_member, metrics, read_dashboard
-from member_steps import hook_script, start_follower, start_leader
-from sidecars import wait_for
+from members.member_http import add_http_member, metrics, read_dashboard
+from members.member_steps import hook_script, start_follower, start_leader
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.any_server
 

@@ -7,7 +7,8 @@ import time
 
 import pytest
 
-from member_http import (
+from database.sql_session import Session
+from members.member_http import (
     add_http_member,
     fetch,
     read_dashboard,
@@ -15,8 +16,7 @@ from member_http import (
     status_code,
     wait_dashboard,
 )
-from sidecars import wait_for, wait_value
-from sql_session import Session
+from members.sidecars import wait_for, wait_value
 
 TTL = 6.0
 HOSTILE_HTML = "<script>alert(1)</script><img src=x onerror=\"alert('x')\">"

@@ -5,12 +5,12 @@ import subprocess
 
 import pytest
 
-import dba_page
-import released
-from dba_page import leftovers, run_script
-from extra_servers import PASSWORD, add_member_on, run_ok
-from mixed_versions import install, run_verb
-from sidecars import BINARY
+from cluster.extra_servers import PASSWORD, add_member_on, run_ok
+from database import dba_page
+from database.dba_page import leftovers, run_script
+from members import released
+from members.mixed_versions import install, run_verb
+from members.sidecars import BINARY
 
 pytestmark = pytest.mark.deep
 

@@ -8,12 +8,19 @@ import time
 import pymysql
 import pytest
 
-from member_steps import start_leader
-from mixed_versions import drop_schema, run_verb
-from selftest_steps import run_selftest
-from sidecars import ROOT, wait_for
-from sql_session import DEADLOCK, Session
-from write_sets import c_texts, c_writes, logged_write_sets, mark_procedure_writes, routines, script_writes
+from database.sql_session import DEADLOCK, Session
+from database.write_sets import (
+    c_texts,
+    c_writes,
+    logged_write_sets,
+    mark_procedure_writes,
+    routines,
+    script_writes,
+)
+from members.member_steps import start_leader
+from members.mixed_versions import drop_schema, run_verb
+from members.selftest_steps import run_selftest
+from members.sidecars import ROOT, wait_for
 
 pytestmark = pytest.mark.deep
 

@@ -14,15 +14,15 @@ import time
 
 import pytest
 
-import released
-from db_faults import global_variable
-from ddl_load import Load, our_tables
-from member_steps import start_follower, start_leader
-from mixed_versions import drop_schema, install, run_init, run_verb
-from sidecars import wait_for
-from sql_session import Session
-from synced import add_member, head, mark_as_seed, sync_option, wait_state, write
-from write_stall import Alter, Ddl, FlowControl
+from database.ddl_load import Load, our_tables
+from database.sql_session import Session
+from faults.db_faults import global_variable
+from faults.write_stall import Alter, Ddl, FlowControl
+from members import released
+from members.member_steps import start_follower, start_leader
+from members.mixed_versions import drop_schema, install, run_init, run_verb
+from members.sidecars import wait_for
+from members.synced import add_member, head, mark_as_seed, sync_option, wait_state, write
 
 pytestmark = [pytest.mark.deep, pytest.mark.full]
 

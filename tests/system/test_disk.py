@@ -6,8 +6,9 @@ import time
 
 import pytest
 
-from disks import change_boot_id, fill_disk
-from expected_events import (
+from faults.disks import change_boot_id, fill_disk
+from members.sidecars import wait_for
+from observers.expected_events import (
     LEADS,
     SIDECAR_DIES,
     UNDISTURBED,
@@ -15,8 +16,7 @@ from expected_events import (
     expect_events_by_case,
     stop_sequences,
 )
-from observer import spans, wait_stopped, wait_watched
-from sidecars import wait_for
+from observers.observer import spans, wait_stopped, wait_watched
 
 TTL = 6.0
 

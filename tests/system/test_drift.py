@@ -5,10 +5,10 @@ import signal
 
 import pytest
 
-import synced
-from member_steps import start_follower
-from sidecars import Raw, wait_for
-from sql_session import Session
+from database.sql_session import Session
+from members import synced
+from members.member_steps import start_follower
+from members.sidecars import Raw, wait_for
 
 CONFIG_TEXT = "# the same everywhere\nhostname = {}\njobs = 4\n"
 

@@ -8,22 +8,22 @@ import time
 
 import pytest
 
-import failover
-import released
-import write_stall
-from certificates import Authority
-from db_faults import update_trigger
-from disks import reset_host
-from failover import drill
-from lab import NO_UUID
-from lease_row import alarms, is_marked, wait_marked, wait_renewals
-from member_steps import hook_script, reload, start_follower
-from mixed_versions import drop_schema, install
-from observer import spans, wait_stopped
-from sidecars import HOOK_DIR, Raw, wait_for
-from sql_leases import APP_SCHEMA
-from sql_session import NO_REFERENCED_ROW, Session
-from stall_steps import assert_undisturbed
+from cluster.certificates import Authority
+from cluster.lab import NO_UUID
+from database.lease_row import alarms, is_marked, wait_marked, wait_renewals
+from database.sql_leases import APP_SCHEMA
+from database.sql_session import NO_REFERENCED_ROW, Session
+from faults import write_stall
+from faults.db_faults import update_trigger
+from faults.disks import reset_host
+from members import released
+from members.member_steps import hook_script, reload, start_follower
+from members.mixed_versions import drop_schema, install
+from members.sidecars import HOOK_DIR, Raw, wait_for
+from members.stall_steps import assert_undisturbed
+from observers import failover
+from observers.failover import drill
+from observers.observer import spans, wait_stopped
 
 pytestmark = pytest.mark.deep
 

@@ -6,11 +6,11 @@ import time
 
 import pytest
 
-import write_stall
-from extra_servers import run_ok
-from sidecars import wait_for
-from sql_session import Session
-from stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
+from cluster.extra_servers import run_ok
+from database.sql_session import Session
+from faults import write_stall
+from members.sidecars import wait_for
+from members.stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
 
 pytestmark = pytest.mark.deep
 

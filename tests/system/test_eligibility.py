@@ -5,10 +5,10 @@ import shutil
 import time
 
 import pytest
-from db_faults import applier_held, create_lock_target, global_variable
-from expected_events import LEADS, UNDISTURBED, expect_events, stop_sequences
-from member_steps import hook_script
-from sidecars import wait_for
+from faults.db_faults import applier_held, create_lock_target, global_variable
+from members.member_steps import hook_script
+from members.sidecars import wait_for
+from observers.expected_events import LEADS, UNDISTURBED, expect_events, stop_sequences
 
 TTL = 6.0
 

@@ -7,11 +7,18 @@ import time
 import pymysql
 import pytest
 
-from db_faults import global_variable, kill_sessions
-from expected_events import LEADS, MISSES_DEADLINE, SIDECAR_DIES, THEN_EXPIRES, UNDISTURBED, expect_events
-from lease_row import wait_marked
-from member_steps import assert_exits_within
-from sidecars import boottime_ns, wait_for
+from database.lease_row import wait_marked
+from faults.db_faults import global_variable, kill_sessions
+from members.member_steps import assert_exits_within
+from members.sidecars import boottime_ns, wait_for
+from observers.expected_events import (
+    LEADS,
+    MISSES_DEADLINE,
+    SIDECAR_DIES,
+    THEN_EXPIRES,
+    UNDISTURBED,
+    expect_events,
+)
 
 TTL = 6.0
 

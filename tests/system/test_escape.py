@@ -9,8 +9,8 @@ import tempfile
 
 import pytest
 
-from observer import spans, wait_stopped, wait_watched
-from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for
+from members.sidecars import LIBEXEC, TICKER, boottime_ns, wait_for
+from observers.observer import spans, wait_stopped, wait_watched
 
 TTL = 6.0
 USER = "games"  # Debian has it, and nothing runs as it

@@ -9,8 +9,8 @@ import time
 
 import pytest
 
-from scheduler_hook import SCHEDULER_HOOK, run_scheduler_hook
-from sidecars import wait_for
+from members.scheduler_hook import SCHEDULER_HOOK, run_scheduler_hook
+from members.sidecars import wait_for
 
 RUNNING, STOPPED = 0, 3
 GRANTS = "SUPER, SET USER, PROCESS, CONNECTION ADMIN, EVENT"

@@ -5,10 +5,10 @@ import signal
 
 import pytest
 
-from lease_row import wait_renewals
-from member_steps import published_priority, reload, write_script
-from sidecars import wait_for
-from stall_steps import start_members
+from database.lease_row import wait_renewals
+from members.member_steps import published_priority, reload, write_script
+from members.sidecars import wait_for
+from members.stall_steps import start_members
 
 
 def write_scripts(member):

@@ -5,11 +5,11 @@ import time
 
 import pytest
 
-import write_stall
-from lease_row import wait_marked, wait_renewals
-from member_steps import hook_script, published_priority, reload, start_follower
-from sidecars import Raw, wait_for
-from stall_steps import TTL, assert_undisturbed, start_members
+from database.lease_row import wait_marked, wait_renewals
+from faults import write_stall
+from members.member_steps import hook_script, published_priority, reload, start_follower
+from members.sidecars import Raw, wait_for
+from members.stall_steps import TTL, assert_undisturbed, start_members
 
 pytestmark = [pytest.mark.any_server, pytest.mark.deep]
 

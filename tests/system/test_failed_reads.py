@@ -10,12 +10,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-import own_etc
-import synced
-from check_report import settled_report, use_sockets
-from failing_reads import KILLED, TURNS_MAX, Result, sweep_files, sweep_statements
-from member_steps import published_priority, start_follower, start_leader
-from sidecars import BINARY, BUILD, UNUSED_PROGRAM, wait_for
+from faults.failing_reads import KILLED, TURNS_MAX, Result, sweep_files, sweep_statements
+from members import own_etc, synced
+from members.check_report import settled_report, use_sockets
+from members.member_steps import published_priority, start_follower, start_leader
+from members.sidecars import BINARY, BUILD, UNUSED_PROGRAM, wait_for
 
 OTHER_CLUSTER = "00000000-1111-2222-3333-444444444444"
 

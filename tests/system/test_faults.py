@@ -10,11 +10,11 @@ import time
 
 import pytest
 
-from db_faults import applier_held, create_lock_target
-from expected_events import LEADS, MISSES_DEADLINE, SIDECAR_DIES, UNDISTURBED, expect_events
-from member_steps import assert_exits_within
-from observer import spans, wait_stopped, wait_watched
-from sidecars import BUILD, LIBEXEC, boottime_ns, wait_for
+from faults.db_faults import applier_held, create_lock_target
+from members.member_steps import assert_exits_within
+from members.sidecars import BUILD, LIBEXEC, boottime_ns, wait_for
+from observers.expected_events import LEADS, MISSES_DEADLINE, SIDECAR_DIES, UNDISTURBED, expect_events
+from observers.observer import spans, wait_stopped, wait_watched
 
 TTL = 6.0
 

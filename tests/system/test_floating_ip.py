@@ -10,14 +10,14 @@ import time
 
 import pytest
 
-import write_stall
-from freezer import freeze, frozen
-from lab import sh
-from lease_row import wait_marked, wait_renewals
-from member_steps import published_priority, reload, write_script
-from service_network import BOTH, V4, V6, ip, lifetimes, present
-from sidecars import LIBEXEC, Raw, wait_for
-from stall_steps import TTL, assert_undisturbed, start_members
+from cluster.lab import sh
+from cluster.service_network import BOTH, V4, V6, ip, lifetimes, present
+from database.lease_row import wait_marked, wait_renewals
+from faults import write_stall
+from faults.freezer import freeze, frozen
+from members.member_steps import published_priority, reload, write_script
+from members.sidecars import LIBEXEC, Raw, wait_for
+from members.stall_steps import TTL, assert_undisturbed, start_members
 
 OPTION = Raw(f'("{V4}/24", "{V6}/64")')
 LIST_BYTES, RENEWAL_BYTES = 20, 60  # the sizes of two netlink requests

@@ -7,8 +7,8 @@ import subprocess
 
 import pytest
 
-from lab import sh
-from sidecars import HOOK_DIR, ROOT, wait_for
+from cluster.lab import sh
+from members.sidecars import HOOK_DIR, ROOT, wait_for
 
 HOOK = HOOK_DIR / "floating-ip"
 RUNNING, STOPPED = 0, 3
@@ -85,7 +85,7 @@ class Net:
             host.configure()
         self.arp_log = directory / "arp.log"
         self.watcher = subprocess.Popen(
-            self.neighbour.inside("/usr/bin/python3", str(ROOT / "tests/lib/arpwatch.py")),
+            self.neighbour.inside("/usr/bin/python3", str(ROOT / "tests/lib/programs/arpwatch.py")),
             stdout=open(self.arp_log, "wb"),
         )
         wait_for("the ARP watcher", lambda: self.arp_log.read_text().startswith("ready"), 5)

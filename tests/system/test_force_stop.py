@@ -6,14 +6,14 @@ import time
 
 import pytest
 
-import released
-import steady_writer
-from check_report import settled_report, use_sockets
-from drill_steps import QUICK, add, assert_refused, breakable, full, requests, route, run, start
-from member_steps import hook_script, reload, start_leader
-from mixed_versions import install
-from sidecars import wait_for
-from synced import add_member, start_synced, write
+from members import released
+from members.check_report import settled_report, use_sockets
+from members.drill_steps import QUICK, add, assert_refused, breakable, full, requests, route, run, start
+from members.member_steps import hook_script, reload, start_leader
+from members.mixed_versions import install
+from members.sidecars import wait_for
+from members.synced import add_member, start_synced, write
+from programs import steady_writer
 
 pytestmark = pytest.mark.any_server
 

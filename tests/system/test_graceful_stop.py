@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from member_steps import write_script
-from sidecars import wait_for
+from members.member_steps import write_script
+from members.sidecars import wait_for
 
 SIGNAL = "kill $(cat pid)"
 RUNS = "flock -n -s lock true && exit 3; exit 0"

@@ -9,10 +9,8 @@ import time
 
 import pytest
 
-from db_faults import applier_held
-from lease_forms import call_sql, claim, version_sql
-from sidecars import wait_for
-from sql_session import (
+from database.lease_forms import call_sql, claim, version_sql
+from database.sql_session import (
     RECORD_CHANGED,
     DEADLOCK,
     LOCK_WAIT,
@@ -22,6 +20,8 @@ from sql_session import (
     Session,
     assert_blocked,
 )
+from faults.db_faults import applier_held
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.any_server
 

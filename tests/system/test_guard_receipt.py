@@ -2,9 +2,9 @@
 
 import pytest
 
-from db_faults import applier_held
-from sidecars import wait_for
-from sql_session import DEADLOCK, NO_REFERENCED_ROW, SIGNAL, Session, assert_blocked
+from database.sql_session import DEADLOCK, NO_REFERENCED_ROW, SIGNAL, Session, assert_blocked
+from faults.db_faults import applier_held
+from members.sidecars import wait_for
 
 DUPLICATE_KEY = 1062
 FREEZE_TIMESTAMP = "SET timestamp = 1700000000.5"  # all statements now have the same stamp

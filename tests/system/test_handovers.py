@@ -8,10 +8,10 @@ import time
 
 import pytest
 
-from member_http import HTTP_PORT, read_dashboard
-from observer import spans, wait_watched
-from sidecars import wait_for, wait_value
-from synced import add_member, start_synced, switch_to, wait_ready, worker_pid, write
+from members.member_http import HTTP_PORT, read_dashboard
+from members.sidecars import wait_for, wait_value
+from members.synced import add_member, start_synced, switch_to, wait_ready, worker_pid, write
+from observers.observer import spans, wait_watched
 
 pytestmark = pytest.mark.any_server
 

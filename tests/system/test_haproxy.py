@@ -8,9 +8,9 @@ import time
 
 import pytest
 
-from lab import Node, sh
-from sidecars import ROOT, boottime_ns, wait_for
-from webclient import connect_from, read_reply
+from cluster.lab import Node, sh
+from members.sidecars import ROOT, boottime_ns, wait_for
+from members.webclient import connect_from, read_reply
 
 SAMPLE = ROOT / "packaging/haproxy/haproxy.cfg"
 FRONT_PORT, CHECK_PORT, UI_PORT = 8080, 8008, 9501
@@ -113,7 +113,7 @@ def test_clients_reach_only_the_leader(group, client_host, processes):
         processes.start(
             *m.node.inside(),
             sys.executable,
-            ROOT / "tests/lib/fake_ui.py",
+            ROOT / "tests/lib/programs/fake_ui.py",
             m.node.address,
             UI_PORT,
             m.name,

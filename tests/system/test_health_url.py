@@ -4,10 +4,10 @@ import time
 
 import pytest
 
-from certificates import Authority
-from member_http import HTTP_PORT, metrics
-from sidecars import wait_for
-from webhook_sink import WebhookSink
+from cluster.certificates import Authority
+from members.member_http import HTTP_PORT, metrics
+from members.sidecars import wait_for
+from observers.webhook_sink import WebhookSink
 
 
 @pytest.fixture

@@ -7,8 +7,9 @@ import time
 
 import pytest
 
-from event_log import event_time
-from expected_events import (
+from members.sidecars import wait_for, wait_value
+from observers.event_log import event_time
+from observers.expected_events import (
     FINDS_TWIN,
     LEADS,
     MISSES_DEADLINE,
@@ -17,8 +18,7 @@ from expected_events import (
     expect_events,
     stop_sequences,
 )
-from observer import wait_watched
-from sidecars import wait_for, wait_value
+from observers.observer import wait_watched
 
 pytestmark = [pytest.mark.any_server, pytest.mark.deep]
 

@@ -8,11 +8,11 @@ import time
 
 import pytest
 
-from db_faults import update_trigger
-from disks import change_boot_id, reset_host
-from expected_events import LEADS, THEN_RESUMES, expect_events
-from lease_row import send_request, wait_outcome
-from sidecars import Sidecar, wait_for
+from database.lease_row import send_request, wait_outcome
+from faults.db_faults import update_trigger
+from faults.disks import change_boot_id, reset_host
+from members.sidecars import Sidecar, wait_for
+from observers.expected_events import LEADS, THEN_RESUMES, expect_events
 
 pytestmark = pytest.mark.any_server
 

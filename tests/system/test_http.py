@@ -10,11 +10,11 @@ import time
 
 import pytest
 
-from freezer import freeze, frozen
-from member_http import HTTP_PORT, add_http_member, fetch, metrics, start_three_with_http, status_code
-from member_steps import hook_script, reload
-from sidecars import BUILD, boottime_ns, wait_for, wait_value
-from webclient import connect_from, http_request, read_reply
+from faults.freezer import freeze, frozen
+from members.member_http import HTTP_PORT, add_http_member, fetch, metrics, start_three_with_http, status_code
+from members.member_steps import hook_script, reload
+from members.sidecars import BUILD, boottime_ns, wait_for, wait_value
+from members.webclient import connect_from, http_request, read_reply
 
 TTL = 6.0
 PATHS = ("/leader", "/follower", "/health", "/redirect")

@@ -8,8 +8,8 @@ import time
 
 import pytest
 
-from db_faults import DDL_COUNT, LatencyProbe
-from sidecars import BINARY, wait_for
+from faults.db_faults import DDL_COUNT, LatencyProbe
+from members.sidecars import BINARY, wait_for
 
 pytestmark = pytest.mark.any_server
 

@@ -5,8 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 import pytest
 
-from sql_session import execute
-from sidecars import wait_for
+from database.sql_session import execute
+from members.sidecars import wait_for
 
 pytestmark = [pytest.mark.any_server, pytest.mark.deep]
 

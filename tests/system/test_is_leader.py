@@ -8,11 +8,11 @@ import subprocess
 
 import pytest
 
-import released
-from drill_steps import add, full, run, start
-from member_http import add_http_member, status_code
-from mixed_versions import install
-from sidecars import BINARY, ROOT, wait_for
+from members import released
+from members.drill_steps import add, full, run, start
+from members.member_http import add_http_member, status_code
+from members.mixed_versions import install
+from members.sidecars import BINARY, ROOT, wait_for
 
 # A host with the default directories. $1: the configuration, $2: its mode, $3: run_dir, $4: a line for cron.
 AS_NOBODY = f"""

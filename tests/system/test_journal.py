@@ -4,7 +4,7 @@ import os
 import socket
 import subprocess
 
-from sidecars import BINARY, wait_for
+from members.sidecars import BINARY, wait_for
 
 
 def start_with_journal(member, directory):

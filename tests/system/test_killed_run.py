@@ -8,14 +8,14 @@ import subprocess
 
 import pytest
 
-from sidecars import ROOT, wait_for
+from members.sidecars import ROOT, wait_for
 
 pytestmark = pytest.mark.deep
 
 # A real lab, a mount, and a daemon that has left its parent and its session.
 RUN = """
 import os, subprocess, sys, time
-from lab import Lab, sh
+from cluster.lab import Lab, sh
 lab = Lab()
 lab._make_network()
 sh("mount", "-t", "tmpfs", "killed-run", sys.argv[1])

@@ -4,10 +4,10 @@ import contextlib
 
 import pytest
 
-from db_faults import applier_held, create_lock_target, input_dropped
-from lab import DEFAULT_TIMEOUTS
-from sidecars import wait_for
-from sql_session import DEADLOCK, LOCK_WAIT, Session
+from cluster.lab import DEFAULT_TIMEOUTS
+from database.sql_session import DEADLOCK, LOCK_WAIT, Session
+from faults.db_faults import applier_held, create_lock_target, input_dropped
+from members.sidecars import wait_for
 
 TABLES = (
     "CREATE OR REPLACE DATABASE late",

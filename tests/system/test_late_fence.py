@@ -8,10 +8,10 @@ import time
 
 import pytest
 
-from member_http import add_http_member, metrics
-from member_steps import write_script
-from sidecars import wait_for
-from synced import alarms
+from members.member_http import add_http_member, metrics
+from members.member_steps import write_script
+from members.sidecars import wait_for
+from members.synced import alarms
 
 pytestmark = pytest.mark.deep
 TTL = 6

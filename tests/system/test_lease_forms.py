@@ -6,14 +6,14 @@ import time
 
 import pytest
 
-import released
-from check_report import CheckReport
-from db_faults import DDL_COUNT
-from extra_servers import add_member_on
-from failing_reads import LOST, Result
-from lease_forms import FORMS, call_sql, claim, form_of, update_sql
-from sidecars import BUILD, wait_for
-from sql_session import SIGNAL, Session
+from cluster.extra_servers import add_member_on
+from database.lease_forms import FORMS, call_sql, claim, form_of, update_sql
+from database.sql_session import SIGNAL, Session
+from faults.db_faults import DDL_COUNT
+from faults.failing_reads import LOST, Result
+from members import released
+from members.check_report import CheckReport
+from members.sidecars import BUILD, wait_for
 
 pytestmark = pytest.mark.deep
 

@@ -3,10 +3,10 @@
 import time
 
 import pytest
-from extra_servers import run_ok
-from long_history import insert_starts
-from member_http import HTTP_PORT, wait_dashboard
-from sidecars import wait_for
+from cluster.extra_servers import run_ok
+from database.long_history import insert_starts
+from members.member_http import HTTP_PORT, wait_dashboard
+from members.sidecars import wait_for
 
 EVENTS, REQUESTS = 100_000, 20_000
 MAX_ROWS_READ = 10_000  # rows; a scan of the whole history reads ten times as many

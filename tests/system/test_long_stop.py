@@ -4,9 +4,9 @@ import datetime
 import re
 
 import pytest
-from observer import spans, wait_watched
-from sidecars import BINARY, boottime_ns, wait_for
-from terminal import run_on_terminal
+from members.sidecars import BINARY, boottime_ns, wait_for
+from members.terminal import run_on_terminal
+from observers.observer import spans, wait_watched
 
 STOP_S = 10.0  # seconds that the controller needs to end: twice its demote_budget
 POLL = 4.0  # the poll interval of members that expect no release

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
-from observer import spans, wait_watched
-from sidecars import TICKER, boottime_ns, wait_for
+from members.sidecars import TICKER, boottime_ns, wait_for
+from observers.observer import spans, wait_watched
 
 # The ticker is the child that stays. The main process ends with status 7 on SIGUSR2.
 MAIN_SCRIPT = "trap 'exit 7' USR2; echo $$ >{dir}/main.pid; echo main output; {ticker} & wait"

@@ -5,8 +5,9 @@ import time
 
 import pytest
 
-from db_faults import kill_sessions
-from expected_events import (
+from faults.db_faults import kill_sessions
+from members.sidecars import boottime_ns, wait_for
+from observers.expected_events import (
     LEADS,
     MISSES_DEADLINE,
     SIDECAR_DIES,
@@ -16,8 +17,7 @@ from expected_events import (
     expect_events,
     expect_events_by_case,
 )
-from observer import spans, wait_stopped, wait_watched
-from sidecars import boottime_ns, wait_for
+from observers.observer import spans, wait_stopped, wait_watched
 
 TTL = 6.0
 

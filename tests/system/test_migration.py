@@ -7,14 +7,14 @@ import threading
 
 import pytest
 
-import released
-from check_report import CheckReport
-from db_faults import global_variable
-from lease_forms import form_of
-from member_steps import start_follower, start_leader
-from mixed_versions import TTL_S, install_tree, run_init, run_verb
-from sidecars import wait_for
-from sql_session import NO_REFERENCED_ROW, Session
+from database.lease_forms import form_of
+from database.sql_session import NO_REFERENCED_ROW, Session
+from faults.db_faults import global_variable
+from members import released
+from members.check_report import CheckReport
+from members.member_steps import start_follower, start_leader
+from members.mixed_versions import TTL_S, install_tree, run_init, run_verb
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 

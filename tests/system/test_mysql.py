@@ -6,13 +6,13 @@ import subprocess
 
 import pytest
 
-from certificates import Authority, fingerprint
-from db_faults import DDL_COUNT
-from lease_forms import claim
-from own_etc import enable
-from selftest_steps import selftest
-from sidecars import HOOK_DIR, wait_for
-from sql_session import Session, login, signal_text
+from cluster.certificates import Authority, fingerprint
+from database.lease_forms import claim
+from database.sql_session import Session, login, signal_text
+from faults.db_faults import DDL_COUNT
+from members.own_etc import enable
+from members.selftest_steps import selftest
+from members.sidecars import HOOK_DIR, wait_for
 
 pytestmark = pytest.mark.mysql_only
 

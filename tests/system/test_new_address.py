@@ -7,10 +7,10 @@ import time
 
 import pytest
 
-from member_steps import published_priority, reload
-from service_network import BOTH, V4, V6, ip, present
-from sidecars import BINARY, wait_for
-from stall_steps import start_members
+from cluster.service_network import BOTH, V4, V6, ip, present
+from members.member_steps import published_priority, reload
+from members.sidecars import BINARY, wait_for
+from members.stall_steps import start_members
 
 pytestmark = [pytest.mark.deep, pytest.mark.full]
 ENTRIES = {V4: f"{V4}/24", V6: f"{V6}/64"}

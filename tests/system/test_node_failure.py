@@ -6,9 +6,9 @@ import time
 
 import pytest
 
-from db_faults import create_lock_target
-from lab import DEFAULT_TIMEOUTS
-from sidecars import wait_for
+from cluster.lab import DEFAULT_TIMEOUTS
+from faults.db_faults import create_lock_target
+from members.sidecars import wait_for
 
 
 def epoch_and_counter(node, group):

@@ -6,8 +6,8 @@ import subprocess
 import time
 
 import pytest
-from member_steps import write_script
-from sidecars import wait_for
+from members.member_steps import write_script
+from members.sidecars import wait_for
 
 
 def receiver(member, name="notify"):

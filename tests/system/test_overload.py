@@ -6,10 +6,9 @@ import time
 
 import pytest
 
-import slow_proxy
-import write_stall
-from lease_row import wait_marked
-from sidecars import wait_for
+from database.lease_row import wait_marked
+from faults import slow_proxy, write_stall
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 MEMBERS, TTL_S = 21, 5

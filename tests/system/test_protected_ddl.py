@@ -4,13 +4,13 @@ import subprocess
 
 import pytest
 
-import dba_page
-import released
-from db_faults import applier_held
-from mixed_versions import run_init
-from sidecars import wait_for
-from sql_leases import APP_SCHEMA
-from sql_session import DEADLOCK, SIGNAL, Session
+from database import dba_page
+from database.sql_leases import APP_SCHEMA
+from database.sql_session import DEADLOCK, SIGNAL, Session
+from faults.db_faults import applier_held
+from members import released
+from members.mixed_versions import run_init
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 

@@ -5,10 +5,10 @@ import signal
 
 import pytest
 
-from db_faults import applier_held
-from sidecars import wait_for
-from sql_leases import APP_SCHEMA
-from sql_session import RECORD_CHANGED, DEADLOCK, NO_REFERENCED_ROW, SIGNAL, Session, assert_blocked
+from database.sql_leases import APP_SCHEMA
+from database.sql_session import RECORD_CHANGED, DEADLOCK, NO_REFERENCED_ROW, SIGNAL, Session, assert_blocked
+from faults.db_faults import applier_held
+from members.sidecars import wait_for
 
 
 @pytest.mark.parametrize("protect", [False, True])

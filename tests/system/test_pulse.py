@@ -5,8 +5,8 @@ import hashlib
 import pymysql
 import pytest
 
-import write_stall
-from sidecars import wait_for
+from faults import write_stall
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 

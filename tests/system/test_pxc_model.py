@@ -1,4 +1,4 @@
-"""R21 against a model of Percona XtraDB Cluster (tests/lib/pxc_model.py). No real PXC runs here."""
+"""R21 against a model of Percona XtraDB Cluster (tests/lib/cluster/pxc_model.py). No real PXC runs here."""
 
 import contextlib
 import re
@@ -7,14 +7,14 @@ import time
 
 import pytest
 
-from check_report import CheckReport
-from db_faults import DDL_COUNT
-from lease_forms import claim
-from own_etc import enable
-from pxc_model import CLUSTER, PxcNode
-from selftest_steps import scratch_rows, selftest
-from sidecars import UNUSED_PROGRAM, wait_for
-from sql_session import SIGNAL, Session
+from cluster.pxc_model import CLUSTER, PxcNode
+from database.lease_forms import claim
+from database.sql_session import SIGNAL, Session
+from faults.db_faults import DDL_COUNT
+from members.check_report import CheckReport
+from members.own_etc import enable
+from members.selftest_steps import scratch_rows, selftest
+from members.sidecars import UNUSED_PROGRAM, wait_for
 
 pytestmark = pytest.mark.mysql_only
 

@@ -8,10 +8,10 @@ import time
 
 import pytest
 
-from db_faults import global_variable, update_trigger
-from member_http import HTTP_PORT, add_http_member, metrics, read_dashboard
-from member_steps import hook_script, published_priority, start_follower, start_leader
-from sidecars import boottime_ns, wait_for
+from faults.db_faults import global_variable, update_trigger
+from members.member_http import HTTP_PORT, add_http_member, metrics, read_dashboard
+from members.member_steps import hook_script, published_priority, start_follower, start_leader
+from members.sidecars import boottime_ns, wait_for
 
 pytestmark = pytest.mark.deep
 

@@ -7,15 +7,15 @@ import time
 
 import pytest
 
-import takeover_faults as faults
-from check_report import OK, CheckReport
-from db_faults import global_variable
-from failover import bound_s, first_promote
-from lease_forms import claim, rehearsal_sql
-from member_steps import published_priority, reload, start_follower
-from sidecars import wait_for
-from sql_session import Session
-from takeover_faults import REHEARSAL_CODES, altered, findings, on_each_node, setting, statement
+from database.lease_forms import claim, rehearsal_sql
+from database.sql_session import Session
+from faults import takeover_faults as faults
+from faults.db_faults import global_variable
+from faults.takeover_faults import REHEARSAL_CODES, altered, findings, on_each_node, setting, statement
+from members.check_report import OK, CheckReport
+from members.member_steps import published_priority, reload, start_follower
+from members.sidecars import wait_for
+from observers.failover import bound_s, first_promote
 
 pytestmark = pytest.mark.deep
 full = pytest.mark.full

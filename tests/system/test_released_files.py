@@ -6,11 +6,11 @@ import subprocess
 
 import pytest
 
-import released
-from member_steps import start_follower, start_leader
-from mixed_versions import drop_schema, install, run_init, run_verb
-from sidecars import wait_for
-from synced import add_member, head, tree, wait_ready, wait_state, write, write_and_store
+from members import released
+from members.member_steps import start_follower, start_leader
+from members.mixed_versions import drop_schema, install, run_init, run_verb
+from members.sidecars import wait_for
+from members.synced import add_member, head, tree, wait_ready, wait_state, write, write_and_store
 
 pytestmark = pytest.mark.deep
 with_sync = released.each(released.WITH_SYNC, in_ci=[released.LATEST])

@@ -7,10 +7,10 @@ import subprocess
 
 import pytest
 
-import released
-from lease_forms import use_form_of
-from observer import spans, wait_stopped, wait_watched
-from sidecars import BINARY, BUILD, LIBEXEC, TICKER, wait_for
+from database.lease_forms import use_form_of
+from members import released
+from members.sidecars import BINARY, BUILD, LIBEXEC, TICKER, wait_for
+from observers.observer import spans, wait_stopped, wait_watched
 
 PREFIX = "usr/local/libexec/galera-lease"
 pytestmark = pytest.mark.deep

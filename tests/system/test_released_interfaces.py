@@ -7,12 +7,12 @@ import subprocess
 
 import pytest
 
-import released
-from member_http import HTTP_PORT, fetch, status_code
-from member_steps import start_follower, start_leader
-from mixed_versions import drop_schema, install, run_init, run_verb
-from sidecars import BINARY, wait_for
-from synced import add_member, mark_as_seed, wait_ready, wait_state, write
+from members import released
+from members.member_http import HTTP_PORT, fetch, status_code
+from members.member_steps import start_follower, start_leader
+from members.mixed_versions import drop_schema, install, run_init, run_verb
+from members.sidecars import BINARY, wait_for
+from members.synced import add_member, mark_as_seed, wait_ready, wait_state, write
 
 pytestmark = pytest.mark.deep
 

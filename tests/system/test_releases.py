@@ -8,14 +8,14 @@ import time
 
 import pytest
 
-import released as releases
-import write_stall
-from lease_forms import claim, form_of
-from member_steps import start_follower, start_leader
-from mixed_versions import TTL_S, install_tree, run_init, run_verb
-from sidecars import wait_for
-from sql_leases import APP_SCHEMA
-from sql_session import NO_REFERENCED_ROW, Session
+from database.lease_forms import claim, form_of
+from database.sql_leases import APP_SCHEMA
+from database.sql_session import NO_REFERENCED_ROW, Session
+from faults import write_stall
+from members import released as releases
+from members.member_steps import start_follower, start_leader
+from members.mixed_versions import TTL_S, install_tree, run_init, run_verb
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 

@@ -7,13 +7,13 @@ import signal
 
 import pytest
 
-import write_stall
-from lease_row import wait_marked, wait_renewals
-from member_http import HTTP_PORT, fetch, status_code
-from member_steps import reload, start_leader
-from sidecars import Raw, wait_for
-from stall_steps import TTL, assert_undisturbed, start_members
-from webhook_sink import WebhookSink, webhook, webhooks
+from database.lease_row import wait_marked, wait_renewals
+from faults import write_stall
+from members.member_http import HTTP_PORT, fetch, status_code
+from members.member_steps import reload, start_leader
+from members.sidecars import Raw, wait_for
+from members.stall_steps import TTL, assert_undisturbed, start_members
+from observers.webhook_sink import WebhookSink, webhook, webhooks
 
 pytestmark = pytest.mark.deep
 

@@ -6,9 +6,9 @@ import subprocess
 import pymysql
 import pytest
 
-from observer import spans
-from released import SECOND
-from sidecars import wait_for
+from members.released import SECOND
+from members.sidecars import wait_for
+from observers.observer import spans
 
 pytestmark = [pytest.mark.deep, pytest.mark.any_server]
 

@@ -5,8 +5,8 @@ import concurrent.futures
 
 import pytest
 
-from db_faults import applier_held
-from sidecars import wait_for
+from faults.db_faults import applier_held
+from members.sidecars import wait_for
 
 REPLAYS = "SHOW GLOBAL STATUS LIKE 'wsrep_local_replays'"
 COMMITS = "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'COMMIT%%'"

@@ -4,15 +4,14 @@ import subprocess
 
 import pytest
 
-import dba_page
-import released
-import synced
-from dba_page import leftovers, run_script
-from extra_servers import run_ok
-from mixed_versions import install, run_init
-from replicas import NO_FILTER
-from sidecars import BINARY
-from terminal import run_on_terminal, unwrapped
+from cluster.extra_servers import run_ok
+from cluster.replicas import NO_FILTER
+from database import dba_page
+from database.dba_page import leftovers, run_script
+from members import released, synced
+from members.mixed_versions import install, run_init
+from members.sidecars import BINARY
+from members.terminal import run_on_terminal, unwrapped
 
 pytestmark = pytest.mark.deep
 

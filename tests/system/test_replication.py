@@ -7,8 +7,8 @@ import signal
 
 import pytest
 
-import lab as labmodule
-from sidecars import wait_for
+from cluster import lab as labmodule
+from members.sidecars import wait_for
 
 TTL = 6
 

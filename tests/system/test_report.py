@@ -12,10 +12,10 @@ import typing
 
 import pytest
 
-from check_report import FAIL, OK, WARN, CheckReport, use_sockets
-from member_http import add_http_member, fetch, metrics, read_dashboard
-from member_steps import hook_script, reload, start_follower, start_leader, write_script
-from sidecars import ROOT, wait_for
+from members.check_report import FAIL, OK, WARN, CheckReport, use_sockets
+from members.member_http import add_http_member, fetch, metrics, read_dashboard
+from members.member_steps import hook_script, reload, start_follower, start_leader, write_script
+from members.sidecars import ROOT, wait_for
 
 BOUND_S = 8.05  # the promised time, with the ttl of 6 s
 NOTES = {"leader", "start-unproven", "changing", "unknown"}

@@ -5,12 +5,12 @@ import subprocess
 
 import pytest
 
-from lease_forms import use_triggers
-from member_steps import hook_script, start_follower, start_leader
-from mixed_versions import drop_schema, install_tree, run_init, run_verb
-from released import FOURTH
-from sidecars import wait_for
-from stall_steps import start_members
+from database.lease_forms import use_triggers
+from members.member_steps import hook_script, start_follower, start_leader
+from members.mixed_versions import drop_schema, install_tree, run_init, run_verb
+from members.released import FOURTH
+from members.sidecars import wait_for
+from members.stall_steps import start_members
 
 pytestmark = [pytest.mark.any_server, pytest.mark.deep]
 

@@ -9,10 +9,10 @@ import subprocess
 
 import pytest
 
-from db_faults import update_trigger
-from lease_row import send_request, wait_outcome
-from member_steps import hook_script
-from sidecars import BINARY, wait_for
+from database.lease_row import send_request, wait_outcome
+from faults.db_faults import update_trigger
+from members.member_steps import hook_script
+from members.sidecars import BINARY, wait_for
 
 pytestmark = pytest.mark.any_server
 

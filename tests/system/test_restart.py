@@ -6,8 +6,8 @@ import signal
 
 import pytest
 
-from member_steps import hook_script, start_follower, start_leader
-from sidecars import boottime_ns, wait_for
+from members.member_steps import hook_script, start_follower, start_leader
+from members.sidecars import boottime_ns, wait_for
 
 pytestmark = pytest.mark.any_server
 

@@ -7,7 +7,10 @@ import time
 
 import pytest
 
-from expected_events import (
+from faults.freezer import freeze
+from members.member_steps import hook_script
+from members.sidecars import boottime_ns, wait_for
+from observers.expected_events import (
     FINDS_TWIN,
     LEADS,
     SIDECAR_DIES,
@@ -17,10 +20,7 @@ from expected_events import (
     expect_events_by_case,
     stop_sequences,
 )
-from freezer import freeze
-from member_steps import hook_script
-from observer import spans, wait_watched
-from sidecars import boottime_ns, wait_for
+from observers.observer import spans, wait_watched
 
 TTL = 6.0
 

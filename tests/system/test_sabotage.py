@@ -13,9 +13,6 @@ import time
 
 import pytest
 
-import disks
-import sabotage
-import sidecars
 import test_cluster
 import test_disk
 import test_eligibility
@@ -26,14 +23,16 @@ import test_hold
 import test_manual_edits
 import test_roles
 import test_sidecar
-from expected_events import FAULT_MODULES
-from mutant import Mutants
-from sidecars import wait_for
+from faults import disks, sabotage
+from faults.mutant import Mutants
+from members import sidecars
+from members.sidecars import wait_for
+from observers.expected_events import FAULT_MODULES
 
 OVERLAP = "overlap of"
 NOT_STOPPED = "the controller's end"
 NO_LEADER = "a leader: not within"
-LEADER_CHANGED = "is <sidecars.Sidecar"
+LEADER_CHANGED = "is <members.sidecars.Sidecar"
 
 
 def row(test, how, expected, /, **parameters):

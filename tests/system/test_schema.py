@@ -8,10 +8,10 @@ import time
 
 import pytest
 
-from db_faults import DDL_COUNT, LatencyProbe
-from lease_forms import claim
-from sidecars import wait_for
-from sql_session import execute, login
+from database.lease_forms import claim
+from database.sql_session import execute, login
+from faults.db_faults import DDL_COUNT, LatencyProbe
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.any_server
 

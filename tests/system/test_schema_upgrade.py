@@ -10,13 +10,13 @@ import threading
 
 import pytest
 
-import released
-from db_faults import global_variable
-from member_steps import start_follower, start_leader
-from mixed_versions import drop_schema, install, run_init
-from sidecars import wait_for
-from sql_session import DEADLOCK, SIGNAL, Session
-from synced import add_member, mark_as_seed, wait_state, write, write_and_store
+from database.sql_session import DEADLOCK, SIGNAL, Session
+from faults.db_faults import global_variable
+from members import released
+from members.member_steps import start_follower, start_leader
+from members.mixed_versions import drop_schema, install, run_init
+from members.sidecars import wait_for
+from members.synced import add_member, mark_as_seed, wait_state, write, write_and_store
 
 pytestmark = [pytest.mark.deep, pytest.mark.full]
 

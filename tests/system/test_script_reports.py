@@ -6,9 +6,9 @@ import time
 
 import pytest
 
-from member_steps import start_follower, start_leader
-from scripted import START, add_scripted, is_alive, main_pid, start_by_hand
-from sidecars import wait_for
+from members.member_steps import start_follower, start_leader
+from members.scripted import START, add_scripted, is_alive, main_pid, start_by_hand
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 CRASH = '(until rm "$pid.go" 2>&-; do sleep 0.1; done; {}; echo FATAL; exit 1) & echo $! >"$pid"'

@@ -10,12 +10,12 @@ import time
 
 import pytest
 
-from check_report import CheckReport
-from member_steps import hook_script, published_priority, reload, start_follower, start_leader
-from observer import spans
-from scripted import START, STOP, USER, add_scripted, is_alive, main_pid, start_by_hand
-from sidecars import TICKER, boottime_ns, wait_for
-from synced import switch_to
+from members.check_report import CheckReport
+from members.member_steps import hook_script, published_priority, reload, start_follower, start_leader
+from members.scripted import START, STOP, USER, add_scripted, is_alive, main_pid, start_by_hand
+from members.sidecars import TICKER, boottime_ns, wait_for
+from members.synced import switch_to
+from observers.observer import spans
 
 IGNORES_SIGTERM = "--ends-after 600000"
 SLEEPS = '"$daemon" 600 & echo $! >"$pid"'  # the observer sees neither this daemon nor its copies

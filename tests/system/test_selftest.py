@@ -6,10 +6,10 @@ import subprocess
 
 import pytest
 
-from check_report import CheckReport
-from db_faults import LatencyProbe, applier_held, create_lock_target, global_variable
-from selftest_steps import cluster_state, run_selftest, scratch_rows, selftest, stored_results
-from sidecars import BINARY, wait_for
+from faults.db_faults import LatencyProbe, applier_held, create_lock_target, global_variable
+from members.check_report import CheckReport
+from members.selftest_steps import cluster_state, run_selftest, scratch_rows, selftest, stored_results
+from members.sidecars import BINARY, wait_for
 
 
 @pytest.fixture

@@ -1,18 +1,18 @@
 """Each case of selftest fails on a real MariaDB that is broken in that way, and then harms nothing (R21).
 
-The nodes of this file load tests/lib/faulty_provider.c, and claim a series that we have not tested."""
+The nodes of this file load tests/lib/preload/faulty_provider.c, and claim an untested series."""
 
 import contextlib
 
 import pytest
 
-from check_report import CheckReport
-from db_faults import applier_held, create_lock_target
-from extra_servers import add_member_on, run_ok
-from lab import sh
-from own_etc import enable
-from selftest_steps import cluster_state, selftest, stored_results
-from sidecars import BUILD
+from cluster.extra_servers import add_member_on, run_ok
+from cluster.lab import sh
+from faults.db_faults import applier_held, create_lock_target
+from members.check_report import CheckReport
+from members.own_etc import enable
+from members.selftest_steps import cluster_state, selftest, stored_results
+from members.sidecars import BUILD
 
 pytestmark = pytest.mark.deep
 

@@ -5,11 +5,11 @@ import time
 
 import pytest
 
-from db_faults import applier_held, create_lock_target, global_variable
-from member_steps import start_follower, start_leader
-from scheduler_hook import run_scheduler_hook
-from sidecars import wait_for
-from sql_session import Session
+from database.sql_session import Session
+from faults.db_faults import applier_held, create_lock_target, global_variable
+from members.member_steps import start_follower, start_leader
+from members.scheduler_hook import run_scheduler_hook
+from members.sidecars import wait_for
 
 FOLLOWS = "Another member holds the lease."
 READ_ONLY_REASON = "Its controller cannot start: read_only is on at its database node"

@@ -8,8 +8,8 @@ import tempfile
 
 import pytest
 
-from extra_servers import GALERA_OPTIONS, PASSWORD, SingleNodeCluster, add_member_on, run_ok
-from sidecars import wait_for
+from cluster.extra_servers import GALERA_OPTIONS, PASSWORD, SingleNodeCluster, add_member_on, run_ok
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 PASSWORD_PLUGINS = ("--plugin-load-add=simple_password_check", "--plugin-load-add=password_reuse_check")

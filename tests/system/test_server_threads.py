@@ -6,9 +6,9 @@ import time
 import pymysql
 import pytest
 
-import write_stall
-from sidecars import wait_for
-from thread_sampler import ThreadSampler
+from faults import write_stall
+from members.sidecars import wait_for
+from observers.thread_sampler import ThreadSampler
 
 pytestmark = pytest.mark.deep
 

@@ -6,8 +6,8 @@ import subprocess
 import pymysql
 import pytest
 
-from lease_forms import claim
-from sidecars import BINARY, BUILD, UNUSED_PROGRAM
+from database.lease_forms import claim
+from members.sidecars import BINARY, BUILD, UNUSED_PROGRAM
 
 pytestmark = pytest.mark.deep
 TRIGGERS = "SELECT COUNT(*) FROM information_schema.triggers WHERE trigger_schema = 'series'"

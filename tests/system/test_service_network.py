@@ -5,11 +5,11 @@ import time
 
 import pytest
 
-from lab import sh
-from member_steps import reload
-from service_network import V4, V6, ip, lifetimes, present
-from sidecars import wait_for
-from stall_steps import assert_undisturbed, start_members
+from cluster.lab import sh
+from cluster.service_network import V4, V6, ip, lifetimes, present
+from members.member_steps import reload
+from members.sidecars import wait_for
+from members.stall_steps import assert_undisturbed, start_members
 
 FAMILIES = {
     "v4": (f"{V4}/24", "10.9.7.250", "10.9.8.0/24"),

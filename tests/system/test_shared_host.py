@@ -4,8 +4,8 @@ import os
 
 import pytest
 
-from member_steps import hook_script
-from sidecars import Group, wait_for
+from members.member_steps import hook_script
+from members.sidecars import Group, wait_for
 
 pytestmark = pytest.mark.deep
 

@@ -6,11 +6,11 @@ import time
 
 import pytest
 
-from check_report import CheckReport
-from db_faults import applier_held, create_lock_target, global_variable
-from lab import BUILD
-from sidecars import wait_for, wait_value
-from topology import restarted
+from cluster.lab import BUILD
+from cluster.topology import restarted
+from faults.db_faults import applier_held, create_lock_target, global_variable
+from members.check_report import CheckReport
+from members.sidecars import wait_for, wait_value
 
 pytestmark = pytest.mark.deep
 

@@ -9,7 +9,9 @@ import time
 
 import pytest
 
-from expected_events import (
+from members.member_steps import hook_script
+from members.sidecars import LIBEXEC, TICKER, boottime_ns, wait_for, wait_value
+from observers.expected_events import (
     FORCED_STOP,
     LEADS,
     SIDECAR_DIES,
@@ -19,8 +21,6 @@ from expected_events import (
     expect_events,
     stop_sequences,
 )
-from member_steps import hook_script
-from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for, wait_value
 
 pytestmark = pytest.mark.any_server
 

@@ -7,9 +7,9 @@ import shlex
 
 import pytest
 
-from lease_forms import claim
-from sidecars import ROOT, wait_for
-from sql_session import execute, login, signal_text
+from database.lease_forms import claim
+from database.sql_session import execute, login, signal_text
+from members.sidecars import ROOT, wait_for
 
 pytestmark = pytest.mark.any_server
 

@@ -3,9 +3,9 @@
 import pymysql
 import pytest
 
-from lease_forms import call_sql
-from sql_leases import ROLES
-from sql_session import execute, login
+from database.lease_forms import call_sql
+from database.sql_leases import ROLES
+from database.sql_session import execute, login
 
 pytestmark = pytest.mark.any_server
 

@@ -6,14 +6,14 @@ import time
 import pymysql
 import pytest
 
-import write_stall
-from lease_row import is_marked, pulse, wait_marked, wait_renewals
-from member_steps import reload
-from observer import Observer, spans, wait_stopped
-from sidecars import Group, wait_for
-from stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
-from topology import arbitrator, proxy
-from webhook_sink import WebhookSink
+from cluster.topology import arbitrator, proxy
+from database.lease_row import is_marked, pulse, wait_marked, wait_renewals
+from faults import write_stall
+from members.member_steps import reload
+from members.sidecars import Group, wait_for
+from members.stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
+from observers.observer import Observer, spans, wait_stopped
+from observers.webhook_sink import WebhookSink
 
 STALL_S = 2.5 * TTL
 

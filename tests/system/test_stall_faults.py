@@ -7,12 +7,12 @@ import time
 
 import pytest
 
-import write_stall
-from lab import NO_UUID, sh
-from lease_row import wait_marked, wait_renewals
-from observer import spans, wait_stopped
-from sidecars import wait_for
-from stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
+from cluster.lab import NO_UUID, sh
+from database.lease_row import wait_marked, wait_renewals
+from faults import write_stall
+from members.sidecars import wait_for
+from members.stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
+from observers.observer import spans, wait_stopped
 
 pytestmark = pytest.mark.deep
 

@@ -8,9 +8,9 @@ import time
 import pymysql
 import pytest
 
-import webclient
-import write_stall
-from sidecars import wait_for
+from faults import write_stall
+from members import webclient
+from members.sidecars import wait_for
 
 SILENT_S = 3.4  # with a ttl of 6 s, a heartbeat of this age counts as missing
 OK, FAILED, UNKNOWN = 0, 1, 4

@@ -5,13 +5,13 @@ import signal
 
 import pytest
 
-import write_stall
-from lease_row import wait_marked
-from member_steps import write_script
-from observer import spans
-from sidecars import wait_for
-from stall_steps import TTL, assert_undisturbed, start_members
-from webhook_sink import WebhookSink
+from database.lease_row import wait_marked
+from faults import write_stall
+from members.member_steps import write_script
+from members.sidecars import wait_for
+from members.stall_steps import TTL, assert_undisturbed, start_members
+from observers.observer import spans
+from observers.webhook_sink import WebhookSink
 
 pytestmark = pytest.mark.deep
 BUDGET_S = 6

@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from sidecars import wait_for
+from members.sidecars import wait_for
 
 NOT_GALERA = (
     "this server is not a member of a Galera cluster (or wsrep_on is off); a single server needs "

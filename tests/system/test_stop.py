@@ -5,11 +5,11 @@ import time
 
 import pytest
 
-import released
-from member_steps import hook_script, start_follower, start_leader
-from mixed_versions import TTL_S, run_init, run_verb
-from observer import wait_stopped, wait_watched
-from sidecars import wait_for
+from members import released
+from members.member_steps import hook_script, start_follower, start_leader
+from members.mixed_versions import TTL_S, run_init, run_verb
+from members.sidecars import wait_for
+from observers.observer import wait_stopped, wait_watched
 
 pytestmark = [pytest.mark.deep, pytest.mark.any_server]
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from lease_forms import claim
-from sql_session import SIGNAL, execute, login, signal_text
+from database.lease_forms import claim
+from database.sql_session import SIGNAL, execute, login, signal_text
 
 pytestmark = [pytest.mark.deep, pytest.mark.any_server]
 

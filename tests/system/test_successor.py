@@ -4,9 +4,9 @@ import time
 
 import pytest
 
-from member_steps import hook_script, published_priority, start_follower, use_controller_command
-from sidecars import wait_for
-from stall_steps import start_members
+from members.member_steps import hook_script, published_priority, start_follower, use_controller_command
+from members.sidecars import wait_for
+from members.stall_steps import start_members
 
 pytestmark = pytest.mark.deep
 

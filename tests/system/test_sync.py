@@ -7,10 +7,10 @@ import signal
 
 import pytest
 
-from disks import reset_host
-from member_steps import hook_script, reload, start_follower, start_leader
-from sidecars import Raw, wait_for
-from synced import (
+from faults.disks import reset_host
+from members.member_steps import hook_script, reload, start_follower, start_leader
+from members.sidecars import Raw, wait_for
+from members.synced import (
     add_member,
     alarms,
     head,

@@ -4,8 +4,8 @@ import os
 
 import pytest
 
-from sidecars import wait_for
-from synced import add_member, alarms, start_synced, switch_to, tree, wait_ready, write
+from members.sidecars import wait_for
+from members.synced import add_member, alarms, start_synced, switch_to, tree, wait_ready, write
 
 pytestmark = pytest.mark.deep
 

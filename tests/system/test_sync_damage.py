@@ -8,10 +8,10 @@ import subprocess
 
 import pytest
 
-from disks import fill_disk, reset_host
-from member_steps import start_follower
-from sidecars import wait_for
-from synced import (
+from faults.disks import fill_disk, reset_host
+from members.member_steps import start_follower
+from members.sidecars import wait_for
+from members.synced import (
     KEY,
     add_member,
     alarms,

@@ -6,10 +6,10 @@ from contextlib import closing
 
 import pytest
 
-from check_report import CheckReport, use_sockets
-from member_steps import reload
-from sidecars import Raw, wait_for
-from synced import add_member, head, start_synced, switch_to, write
+from members.check_report import CheckReport, use_sockets
+from members.member_steps import reload
+from members.sidecars import Raw, wait_for
+from members.synced import add_member, head, start_synced, switch_to, write
 from test_sync_enable import plan
 
 

@@ -9,11 +9,11 @@ from contextlib import closing
 
 import pytest
 
-import released
-from member_steps import hook_script, start_follower
-from mixed_versions import install
-from sidecars import BINARY, Raw, wait_for
-from synced import add_member, alarms, head, start_synced, tree, write
+from members import released
+from members.member_steps import hook_script, start_follower
+from members.mixed_versions import install
+from members.sidecars import BINARY, Raw, wait_for
+from members.synced import add_member, alarms, head, start_synced, tree, write
 from test_sync_verbs import content, damage_large_chunks, files
 
 

@@ -11,11 +11,10 @@ import subprocess
 
 import pytest
 
-from disks import reset_host
-from failover import drill
-from member_steps import reload, start_follower
-from sidecars import wait_for
-from synced import (
+from faults.disks import reset_host
+from members.member_steps import reload, start_follower
+from members.sidecars import wait_for
+from members.synced import (
     add_member,
     alarms,
     head,
@@ -28,6 +27,7 @@ from synced import (
     write,
     write_and_store,
 )
+from observers.failover import drill
 from test_drills import Site
 
 pytestmark = pytest.mark.deep

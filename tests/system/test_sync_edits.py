@@ -8,9 +8,18 @@ import time
 
 import pytest
 
-from member_steps import start_follower
-from sidecars import Raw, wait_for
-from synced import add_member, alarms, head, start_synced, switch_to, wait_ready, write, write_and_store
+from members.member_steps import start_follower
+from members.sidecars import Raw, wait_for
+from members.synced import (
+    add_member,
+    alarms,
+    head,
+    start_synced,
+    switch_to,
+    wait_ready,
+    write,
+    write_and_store,
+)
 
 # It reads its setting once, and writes its state when it is stopped. A failed start damages a file.
 SERVICE = """#!/bin/sh

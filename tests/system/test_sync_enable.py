@@ -4,10 +4,10 @@ import subprocess
 
 import pytest
 
-from check_report import CheckReport, use_sockets
-from member_steps import start_follower
-from sidecars import BINARY, Raw, wait_for
-from synced import add_member, alarms, start_synced, write
+from members.check_report import CheckReport, use_sockets
+from members.member_steps import start_follower
+from members.sidecars import BINARY, Raw, wait_for
+from members.synced import add_member, alarms, start_synced, write
 
 # Only this command sees the files in its /etc.
 WITH_OWN_ETC = 'mount -t overlay -o "lowerdir=$1:/etc" etc /etc && shift && exec "$@"'

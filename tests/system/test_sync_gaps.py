@@ -4,11 +4,11 @@ import json
 
 import pytest
 
-from check_report import CheckReport
-from member_http import read_dashboard
-from member_steps import reload
-from sidecars import Raw, wait_for
-from synced import start_synced, switch_to, sync_option, wait_ready, write
+from members.check_report import CheckReport
+from members.member_http import read_dashboard
+from members.member_steps import reload
+from members.sidecars import Raw, wait_for
+from members.synced import start_synced, switch_to, sync_option, wait_ready, write
 from test_sync_databases import make_database
 from test_sync_reports import add_watched
 

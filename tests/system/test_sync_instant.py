@@ -12,15 +12,14 @@ import time
 
 import pytest
 
-import released
-import steady_writer
-from disks import reset_host
-from freezer import freeze
-from member_http import HTTP_PORT, metrics
-from member_steps import start_follower
-from mixed_versions import install
-from sidecars import wait_for
-from synced import (
+from faults.disks import reset_host
+from faults.freezer import freeze
+from members import released
+from members.member_http import HTTP_PORT, metrics
+from members.member_steps import start_follower
+from members.mixed_versions import install
+from members.sidecars import wait_for
+from members.synced import (
     add_member,
     alarms,
     head,
@@ -31,6 +30,7 @@ from synced import (
     write,
     write_and_store,
 )
+from programs import steady_writer
 
 deep, full = pytest.mark.deep, pytest.mark.full
 RATE = 2000  # commits a second: some reads of 1 MB fit between two, and others need a pause

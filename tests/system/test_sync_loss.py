@@ -8,10 +8,10 @@ import time
 
 import pytest
 
-from check_report import CheckReport, use_sockets
-from member_http import HTTP_PORT, fetch, metrics, read_dashboard
-from sidecars import wait_for, wait_value
-from synced import (
+from members.check_report import CheckReport, use_sockets
+from members.member_http import HTTP_PORT, fetch, metrics, read_dashboard
+from members.sidecars import wait_for, wait_value
+from members.synced import (
     add_member,
     alarms,
     head,

@@ -8,10 +8,10 @@ import subprocess
 
 import pytest
 
-from disks import reset_host
-from member_steps import start_leader
-from sidecars import wait_for
-from synced import add_member, start_synced, tree, worker_pid, write
+from faults.disks import reset_host
+from members.member_steps import start_leader
+from members.sidecars import wait_for
+from members.synced import add_member, start_synced, tree, worker_pid, write
 
 pytestmark = pytest.mark.deep
 

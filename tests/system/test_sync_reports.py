@@ -6,11 +6,11 @@ import signal
 
 import pytest
 
-from check_report import OK, CheckReport, settled_report, use_sockets
-from member_http import HTTP_PORT, metrics, read_dashboard
-from member_steps import start_follower, start_leader
-from sidecars import wait_for, wait_value
-from synced import (
+from members.check_report import OK, CheckReport, settled_report, use_sockets
+from members.member_http import HTTP_PORT, metrics, read_dashboard
+from members.member_steps import start_follower, start_leader
+from members.sidecars import wait_for, wait_value
+from members.synced import (
     add_member,
     alarms,
     head,

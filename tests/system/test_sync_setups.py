@@ -5,14 +5,14 @@ import time
 
 import pytest
 
-import released as releases
-import write_stall
-from lease_row import wait_marked
-from member_steps import hook_script, start_follower
-from mixed_versions import add_released, run_verb
-from sidecars import wait_for
-from stall_steps import TTL, assert_undisturbed
-from synced import (
+from database.lease_row import wait_marked
+from faults import write_stall
+from members import released as releases
+from members.member_steps import hook_script, start_follower
+from members.mixed_versions import add_released, run_verb
+from members.sidecars import wait_for
+from members.stall_steps import TTL, assert_undisturbed
+from members.synced import (
     add_member,
     alarms,
     head,
@@ -24,7 +24,7 @@ from synced import (
     wait_state,
     write,
 )
-from thread_sampler import ThreadSampler
+from observers.thread_sampler import ThreadSampler
 
 pytestmark = pytest.mark.deep
 

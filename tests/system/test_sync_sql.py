@@ -3,8 +3,8 @@
 import pytest
 from pymysql.constants.SERVER_STATUS import SERVER_STATUS_IN_TRANS
 
-from lease_forms import claim
-from sql_session import NO_REFERENCED_ROW, RECORD_CHANGED, SIGNAL, execute, login
+from database.lease_forms import claim
+from database.sql_session import NO_REFERENCED_ROW, RECORD_CHANGED, SIGNAL, execute, login
 
 pytestmark = pytest.mark.any_server
 

@@ -8,9 +8,9 @@ import subprocess
 
 import pytest
 
-from member_steps import hook_script, start_follower, start_leader
-from sidecars import BINARY, wait_for
-from synced import (
+from members.member_steps import hook_script, start_follower, start_leader
+from members.sidecars import BINARY, wait_for
+from members.synced import (
     KEY,
     add_member,
     alarms,

@@ -2,8 +2,8 @@
 
 import pytest
 
-from member_steps import hook_script, start_follower, start_leader
-from sidecars import wait_for
+from members.member_steps import hook_script, start_follower, start_leader
+from members.sidecars import wait_for
 
 pytestmark = [pytest.mark.deep, pytest.mark.full]
 

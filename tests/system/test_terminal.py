@@ -6,10 +6,10 @@ import subprocess
 
 import pytest
 
-from member_steps import start_follower, start_leader, use_controller_command
-from own_etc import SCRIPT
-from sidecars import BINARY, wait_for
-from terminal import run_on_terminal, too_wide, unwrapped
+from members.member_steps import start_follower, start_leader, use_controller_command
+from members.own_etc import SCRIPT
+from members.sidecars import BINARY, wait_for
+from members.terminal import run_on_terminal, too_wide, unwrapped
 
 REASON = "replace the mainboard, and then the second power supply, as galera-lease check advises"
 

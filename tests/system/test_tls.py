@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from certificates import Authority, fingerprint
-from sidecars import BUILD, wait_for
+from cluster.certificates import Authority, fingerprint
+from members.sidecars import BUILD, wait_for
 
 
 def add_remote_member(group, **options):

@@ -10,8 +10,8 @@ import time
 
 import pytest
 
-from mutant import copy_sources
-from sidecars import BINARY, BUILD, wait_for
+from faults.mutant import copy_sources
+from members.sidecars import BINARY, BUILD, wait_for
 
 
 def replay(binary, *args):

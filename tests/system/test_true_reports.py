@@ -7,10 +7,10 @@ import signal
 
 import pytest
 
-from check_report import OK, WARN, CheckReport, settled_report, use_sockets
-from member_http import read_dashboard, start_three_with_http
-from sidecars import Sidecar, wait_for, wait_value
-from topology import arbitrator, proxy, restarted
+from cluster.topology import arbitrator, proxy, restarted
+from members.check_report import OK, WARN, CheckReport, settled_report, use_sockets
+from members.member_http import read_dashboard, start_three_with_http
+from members.sidecars import Sidecar, wait_for, wait_value
 
 NO_LEADER = 3
 # The server logs this if a statement is interrupted while it opens that table, as a conflict may do.

@@ -5,9 +5,9 @@ import time
 
 import pytest
 
-from disks import fill_disk
-from member_steps import published_priority, use_controller_command
-from sidecars import wait_for
+from faults.disks import fill_disk
+from members.member_steps import published_priority, use_controller_command
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 

@@ -7,10 +7,10 @@ import unicodedata
 
 import pytest
 
-from member_http import add_http_member, fetch, status_code
-from member_steps import hook_script
-from scheduler_hook import run_scheduler_hook
-from sidecars import wait_for
+from members.member_http import add_http_member, fetch, status_code
+from members.member_steps import hook_script
+from members.scheduler_hook import run_scheduler_hook
+from members.sidecars import wait_for
 
 pytestmark = [pytest.mark.deep, pytest.mark.any_server]
 # Terminal commands in 7 and 8 bits, a change of direction, a forged line, and the syntax of each reader.
@@ -118,9 +118,7 @@ def test_event_name_cannot_inject_sql(event_schema, tmp_path):
     assert second.query(
         "SELECT EVENT_NAME, STATUS, CHARACTER_SET_CLIENT FROM information_schema.EVENTS "
         "WHERE EVENT_SCHEMA = 'ev'"
-    ) == (
-        (name, "ENABLED", "gbk"),
-    )
+    ) == ((name, "ENABLED", "gbk"),)
     assert second.query("SHOW TABLES FROM ev") == (("t",),)
 
 

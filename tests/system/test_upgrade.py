@@ -4,7 +4,7 @@ import os
 import shutil
 import signal
 
-from sidecars import LIBEXEC, wait_for
+from members.sidecars import LIBEXEC, wait_for
 
 
 def test_running_sidecar_keeps_its_old_helpers(group):

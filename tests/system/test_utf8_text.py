@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from sidecars import wait_for
+from members.sidecars import wait_for
 
 pytestmark = pytest.mark.any_server
 

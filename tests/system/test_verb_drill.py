@@ -9,13 +9,13 @@ import time
 
 import pytest
 
-import write_stall
-from drill_steps import add, assert_refused, breakable, full, requests, route, run, start
-from lease_row import wait_marked
-from member_steps import hook_script, published_priority, reload
-from sidecars import wait_for
-from stall_steps import start_members
-from synced import head, wait_state
+from database.lease_row import wait_marked
+from faults import write_stall
+from members.drill_steps import add, assert_refused, breakable, full, requests, route, run, start
+from members.member_steps import hook_script, published_priority, reload
+from members.sidecars import wait_for
+from members.stall_steps import start_members
+from members.synced import head, wait_state
 
 pytestmark = [pytest.mark.any_server, pytest.mark.deep]
 

@@ -9,10 +9,10 @@ import time
 
 import pytest
 
-from db_faults import applier_held, long_receive_queue
-from member_steps import hook_script
-from sidecars import BINARY, wait_for
-from sql_leases import APP_SCHEMA
+from database.sql_leases import APP_SCHEMA
+from faults.db_faults import applier_held, long_receive_queue
+from members.member_steps import hook_script
+from members.sidecars import BINARY, wait_for
 
 pytestmark = pytest.mark.any_server
 

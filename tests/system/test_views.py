@@ -7,10 +7,10 @@ import subprocess
 
 import pytest
 
-import released
-from backups import BACKUP_ACCOUNT, LOGINS
-from mixed_versions import drop_schema, install, run_init
-from sql_session import Session
+from database.backups import BACKUP_ACCOUNT, LOGINS
+from database.sql_session import Session
+from members import released
+from members.mixed_versions import drop_schema, install, run_init
 
 pytestmark = pytest.mark.any_server
 

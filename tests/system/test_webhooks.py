@@ -9,9 +9,9 @@ import time
 
 import pytest
 
-from certificates import Authority
-from sidecars import wait_for
-from webhook_sink import WebhookSink, webhook, webhooks
+from cluster.certificates import Authority
+from members.sidecars import wait_for
+from observers.webhook_sink import WebhookSink, webhook, webhooks
 
 
 @pytest.fixture

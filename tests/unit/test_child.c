@@ -1,6 +1,6 @@
 /*
  * A child must reach its exec even if another thread held a lock of libc during the fork. This program is
- * linked with lib/leader_probe.c, whose execve() runs in that child, too.
+ * linked with lib/preload/leader_probe.c, whose execve() runs in that child, too.
  */
 #include <malloc.h>
 #include <poll.h>

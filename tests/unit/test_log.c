@@ -18,7 +18,7 @@
 
 #include <cmocka.h>
 
-#include "lib/as_root.h"
+#include "lib/c/as_root.h"
 #include "util/journal.h"
 #include "util/log.h"
 

@@ -14,7 +14,7 @@ import subprocess
 import threading
 import time
 
-from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, TICKER, wait_for
+from members.sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, TICKER, wait_for
 
 BASE_MODULES = ("watchdog", "e1000", "loop", "crc16", "mbcache", "jbd2", "crc32c_generic", "ext4")
 Q35 = ("-M", "q35", "-global", "ICH9-LPC.noreboot=false")

@@ -3,7 +3,7 @@
 import json
 import time
 
-from sidecars import wait_for
+from members.sidecars import wait_for
 
 TTL_S = 12
 # Under emulation a hook needs many times as long as on a host.

@@ -5,7 +5,7 @@ import re
 
 import pytest
 from member import assert_reset_before_the_deadline, watchdog_attribute, lease_column
-from sidecars import wait_for
+from members.sidecars import wait_for
 
 CHECK_CONFIG = "run --check-config"
 

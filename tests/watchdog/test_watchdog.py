@@ -13,7 +13,7 @@ from member import (
     watchdog_attribute,
     lease_column,
 )
-from sidecars import wait_for
+from members.sidecars import wait_for
 
 DRIVER = "/sys/bus/pci/drivers/i6300*"
 

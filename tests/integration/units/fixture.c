@@ -6,7 +6,7 @@
 #include <sys/wait.h>
 
 #include "controller/proc/pidref.h"
-#include "lib/as_root.h"
+#include "lib/c/as_root.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 

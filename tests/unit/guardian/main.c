@@ -1,5 +1,5 @@
 #include "fixture.h"
-#include "lib/as_root.h"
+#include "lib/c/as_root.h"
 
 int main(int argc, char **argv)
 {

@@ -1,6 +1,6 @@
 #include "fixture.h"
 
-#include "lib/as_root.h"
+#include "lib/c/as_root.h"
 
 int main(int argc, char **argv)
 {

@@ -1,0 +1,1 @@
+"""Works on the database by SQL, as a sidecar, an application or a DBA would."""

@@ -1,0 +1,37 @@
+"""The commands of docs/dba.md, and the client that a DBA runs them with."""
+
+import pathlib
+import re
+import subprocess
+
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/dba.md"
+DEPRECATED = PAGE.with_name("deprecated.md")
+
+
+def section(heading, page=PAGE):
+    return page.read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+
+
+def sql(heading):
+    return re.search(r"(?s)```sql\n(.*?)```", section(heading))[1]
+
+
+def commands(heading, page=PAGE):
+    return re.findall(r"(?m)^    (.*)", section(heading, page))
+
+
+def run_script(server, script, user="root", check=True):
+    client = ["mariadb", "--no-defaults", "--skip-ssl", "-N", f"--socket={server.socket}", f"--user={user}"]
+    done = subprocess.run(client, input=script, capture_output=True, text=True, timeout=120)
+    assert done.returncode == 0 or not check, done.stderr
+    return done
+
+
+def leftovers(server):
+    """The names of our databases, accounts, roles and triggers."""
+    return run_script(
+        server,
+        """SHOW DATABASES LIKE 'galera_lease';
+        SELECT User FROM mysql.global_priv WHERE User LIKE 'galera_lease%';
+        SELECT trigger_name FROM information_schema.triggers WHERE trigger_name LIKE 'galera_lease%'""",
+    ).stdout.split()

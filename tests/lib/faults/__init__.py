@@ -1,0 +1,1 @@
+"""Breaks the database, a connection, a disk or a sidecar."""

@@ -1,0 +1,1 @@
+"""Watches a run from outside, and judges it."""

@@ -1,0 +1,1 @@
+"""Programs that stand in for a controller, or for a neighbour on the network."""
