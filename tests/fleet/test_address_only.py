@@ -30,7 +30,7 @@ def test_address_follows_the_tracked_unit(proxies):
     lease.assert_one_holder()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_address_stays_through_many_restarts(proxies):
     proxies.set_up()
     first, since, epoch = proxies.first, now(), proxies.status(proxies.first)["epoch"]
@@ -40,7 +40,7 @@ def test_address_stays_through_many_restarts(proxies):
     assert proxies.status(first)["epoch"] == epoch and proxies.holders() == [first]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_address_stays_without_a_ready_member(proxies):
     lease, (first, second) = proxies, proxies.machines
     lease.set_up()
@@ -59,7 +59,7 @@ def test_address_stays_without_a_ready_member(proxies):
     lease.wait_clean()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_crash_has_no_grace_and_a_restart_a_bounded_one(proxies):
     lease, (first, second) = proxies, proxies.machines
     lease.set_up()
@@ -76,7 +76,7 @@ def test_crash_has_no_grace_and_a_restart_a_bounded_one(proxies):
     assert lease.gap_s(since) < 3
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_hung_proxy_is_found_by_its_guide(proxies):
     lease, (first, second) = proxies, proxies.machines
     lease.set_up()
@@ -99,7 +99,7 @@ def test_hung_proxy_is_found_by_its_guide(proxies):
         lease.run(first, "alarm ack --reason test")  # the next test has the same lease
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_enable_and_disable_speak_of_no_controller(proxies):
     first, second = proxies.machines
     first.run(f"ip address add {ADDRESS}/24 dev svc0")
@@ -117,7 +117,7 @@ def test_enable_and_disable_speak_of_no_controller(proxies):
     assert "controller" not in said and "the floating IP is on no host" in said, said
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_mistakes_are_refused(proxies):
     address = f"--floating-ip {ADDRESS}/24"
     for flags, words in (
@@ -133,7 +133,7 @@ def test_mistakes_are_refused(proxies):
         assert not (proxies.first.root / proxies.config).exists()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_gateway_moves_nothing_but_a_dead_uplink_does(proxies):
     lease, (first, second) = proxies, proxies.machines
     lease.set_up()
@@ -150,7 +150,7 @@ def test_gateway_moves_nothing_but_a_dead_uplink_does(proxies):
     assert lease.holders() == [second]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("prefix", ["", "/24"])
 def test_move_from_keepalived_by_its_guide(proxies, prefix):
     lease, (master, backup) = proxies, proxies.machines

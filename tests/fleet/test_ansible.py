@@ -85,7 +85,7 @@ def starts(hosts):
     return [span.host for span in activity.spans(hosts.machines)]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_role_sets_up_three_hosts_and_then_changes_nothing(ansible, hosts):
     first, second, _ = hosts.machines
     assert ansible.play("--check") == ["h1", "h2", "h3"]
@@ -105,7 +105,7 @@ def test_role_sets_up_three_hosts_and_then_changes_nothing(ansible, hosts):
     assert f"{ADDRESS}100/24" in first.run("ip address").stdout
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_role_checks_refuses_and_applies_settings(ansible, hosts):
     first, second, third = hosts.machines
     hosts.on_all(lambda m: m.run("apt-get install -qy /root/build-deb/galera-lease_*.deb"))
@@ -132,7 +132,7 @@ def test_role_checks_refuses_and_applies_settings(ansible, hosts):
     assert ansible.play("--check", **plain) == []
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_role_becomes_root_or_explains_why_not(hosts, package, tmp_path):
     ansible = Ansible(hosts, package, tmp_path)
     hosts.on_all(lambda m: m.run("install -Dm644 -t ~worker/.ssh /root/.ssh/authorized_keys"))
@@ -145,7 +145,7 @@ def test_role_becomes_root_or_explains_why_not(hosts, package, tmp_path):
         hosts.on_all(lambda m: m.run("rm -r ~worker/.ssh; sed -i '1{/pam_permit/d}' /etc/pam.d/su"))
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_role_moves_only_an_address(hosts, package, tmp_path, proxies):
     ansible = Ansible(hosts, package, tmp_path)
     settings = {"floating_ip": "10.79.0.100/24", "track_unit": "haproxy", "neighbours": ["10.79.0.250"]}
@@ -157,7 +157,7 @@ def test_role_moves_only_an_address(hosts, package, tmp_path, proxies):
     proxies.wait_served(proxies.first)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_role_takes_over_a_daemon_with_scripts(hosts, package, tmp_path, scripts):
     ansible, app = Ansible(hosts, package, tmp_path), scripts("played")
     example = (ROOT / "docs/guides/ansible.md").read_text().split("## Start and stop scripts")[1]

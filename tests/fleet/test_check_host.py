@@ -5,7 +5,7 @@ import json
 import pytest
 from steps import wait_for
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 WRAPPER = {
     "relay.service": "[Unit]\nWants=relay@main.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\n"
     "ExecStart=/bin/true\n[Install]\nWantedBy=multi-user.target\n",

@@ -81,7 +81,7 @@ def link_down(site, machine):
         site.wait_database()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_documented_setup_fails_over(site):
     first, *others = site.machines
     assert site.wait_ready()[0] is first
@@ -125,7 +125,7 @@ def test_documented_setup_fails_over_in_time(drill_site, endpoints):
     drills.cut_leader_off(drill_site, endpoints)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_each_host_may_log_in_to_a_new_cluster(site):
     """The fleet's own cluster stands for the managed one."""
     primary = site.machines[0]
@@ -142,7 +142,7 @@ def test_three_hosts_need_eight_commands():
     assert len(re.split(r"\n|&&|;", typed.replace("\\\n", "").strip())) <= 8
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_haproxy_follows_the_leader(site):
     leader, successor, proxy = site.wait_ready()
     shutil.copy(site.fleet.base / HAPROXY, proxy.root / HAPROXY)
@@ -152,7 +152,7 @@ def test_haproxy_follows_the_leader(site):
     site.wait_web_interface(proxy, successor, at="127.0.0.1:8443")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_only_leaders_changes_move(site):
     leader, edited, _ = site.wait_ready()
     dropped, added = clusters(leader)[0], add_cluster(leader)
@@ -166,7 +166,7 @@ def test_only_leaders_changes_move(site):
     site.wait_web_interface(leader, edited)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_unhealthy_cmon_is_restarted(site):
     leader, *_ = site.wait_ready()
     wait_healthy(leader)

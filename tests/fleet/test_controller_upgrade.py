@@ -95,7 +95,7 @@ def app(fleet, install, request):
     Hosts(fleet).on_all(lambda machine: machine.run("dpkg --purge app other && rm -rf /etc/app"))
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_controller_stays_stopped_until_its_package_starts_it(app):
     begin_upgrade(app.first)
     app.wait_warning(app.second, "upgrading")
@@ -110,7 +110,7 @@ def test_controller_stays_stopped_until_its_package_starts_it(app):
     assert_no_crash(app)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_end_of_the_package_manager_starts_it(app):
     begin_upgrade(app.first, start="")
     app.first.run("rm /run/wait-migration; sleep 15")
@@ -121,7 +121,7 @@ def test_end_of_the_package_manager_starts_it(app):
     assert_no_crash(app)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_long_wait_is_an_outage_with_a_remedy(app):
     app.first.run(f"echo 'start_timeout = \"8s\";' >>/{app.config}; systemctl reload {app.sidecar}")
     begin_upgrade(app.first)
@@ -135,7 +135,7 @@ def test_long_wait_is_an_outage_with_a_remedy(app):
     wait_for("h1 as a standby", lambda: "not-elected" not in app.warnings(app.second), 10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_upgrade_of_a_required_service_hands_over(app):
     app.write_files({"app.service.d/ssh.conf": "[Unit]\nRequires=ssh.service\nAfter=ssh.service\n"})
     try:
@@ -145,7 +145,7 @@ def test_upgrade_of_a_required_service_hands_over(app):
         app.first.run("systemctl start ssh")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_verb_restart_ends_the_wait(app):
     begin_upgrade(app.first)
     app.wait_warning(app.second, "upgrading")
@@ -153,7 +153,7 @@ def test_verb_restart_ends_the_wait(app):
     wait_new_program(app, app.first)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_lost_host_is_replaced_during_the_wait(app):
     begin_upgrade(app.first)
     app.wait_warning(app.second, "upgrading")
@@ -167,7 +167,7 @@ def test_lost_host_is_replaced_during_the_wait(app):
     wait_new_program(app, leader)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_replaced_program_is_reported(app):
     begin_upgrade(app.first, preinst="", start="")
     end_upgrade(app.first)
@@ -178,7 +178,7 @@ def test_replaced_program_is_reported(app):
     wait_for("no warning", lambda: "old-program" not in app.warnings(app.second), 5)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_rolling_upgrade_changes_a_synced_file(app):
     for machine in (app.second, app.third, app.first):
         build_app(machine, 2)
@@ -193,7 +193,7 @@ def test_rolling_upgrade_changes_a_synced_file(app):
     assert_no_crash(app)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("packages", UNITS)
 def test_debian_package_is_reinstalled(install, packages):
     name = UNITS[packages]
@@ -221,7 +221,7 @@ def test_debian_package_is_reinstalled(install, packages):
             apt(machine, f"purge needrestart {packages}")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_purge_reaches_no_standby(app):
     build_app(
         app.first,
@@ -237,7 +237,7 @@ def test_purge_reaches_no_standby(app):
     assert "files-old" not in app.run(leader, "history").stdout
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_stop_is_held_in_the_sandbox_of_redis(install):
     """Redis writes its data only when it stops."""
     settings = {"/etc/redis/redis.conf": "dir /var/lib/redis\nbind 127.0.0.1\nsave 3600 1\n"}
@@ -258,7 +258,7 @@ def test_stop_is_held_in_the_sandbox_of_redis(install):
     assert "files-old" not in lease.run(leader, "history").stdout
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_old_drop_in_gives_the_last_snapshot_and_an_alarm(app):
     app.first.run(
         "sed -i '/package.s stop/,$d' /etc/systemd/system/app.service.d/zz-*; systemctl daemon-reload"
@@ -274,7 +274,7 @@ def test_old_drop_in_gives_the_last_snapshot_and_an_alarm(app):
     wait_for("the alarm", lambda: "files-old" in app.run(app.second, "history").stdout, 10, 0.3)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_root_command_leaves_a_unit_that_has_become_unsafe(app):
     app.write_files({"app.service.d/env.conf": "[Service]\nEnvironmentFile=-/home/worker/env\n"})
     assert "runs a command as root" in app.findings(app.first, "FAIL")
@@ -283,7 +283,7 @@ def test_root_command_leaves_a_unit_that_has_become_unsafe(app):
     assert app.findings(app.first, "FAIL") == ""
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_hung_worker_neither_hangs_nor_fails_the_stop(app):
     worker = app.first.run(f"cat /run/galera-lease/{app.name}/sync.worker").stdout.split()[1]
     begin_other_package(app.first)
@@ -296,7 +296,7 @@ def test_hung_worker_neither_hangs_nor_fails_the_stop(app):
     assert read(app.second, "conf") == "damaged\n"
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_next_sidecar_waits_and_withholds_too(app):
     app.write_files(LAST_WRITE)
     begin_upgrade(app.first)
@@ -314,7 +314,7 @@ def test_next_sidecar_waits_and_withholds_too(app):
     )
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_start_soon_after_a_stop_is_not_cancelled(install):
     unit = f"{AT_BOOT}[Service]\nExecStart=/bin/sleep infinity\n"
     lease = install(Shape("racing", ["racing.service"], {"racing.service": unit}, parts=()))
@@ -334,7 +334,7 @@ def test_start_soon_after_a_stop_is_not_cancelled(install):
         end_upgrade(lease.first)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_disabled_unit_starts_once_its_package_is_configured(app):
     app.first.run("systemctl disable app")
     for migration in ("", "sleep 4; ! systemctl is-active app || touch /run/too-early"):
@@ -347,7 +347,7 @@ def test_disabled_unit_starts_once_its_package_is_configured(app):
     assert_no_crash(app)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_script_that_needs_its_service_has_a_remedy(app):
     """The steps of the guide."""
     for machine in (app.second, app.first):

@@ -69,7 +69,7 @@ def test_enable_needs_only_the_sidecars_account(unconfigured_hosts, endpoints):
         drills.cut_leader_off(hosts, endpoints)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_enable_checks_privileges_and_replicas_before_its_first_change(unconfigured_hosts):
     first, *others = unconfigured_hosts.machines
     enable, step = ENABLE + " --user installer", dba_page.sql("Replicas").splitlines()[1]

@@ -56,7 +56,7 @@ def test_retired_lease_blocks_returning_members(drill_hosts, endpoints):
     drills.cut_leader_off(hosts, endpoints)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_i_stopped_it_revives_without_last_member(hosts):
     last, others = hosts.leader(), hosts.followers()
     running_controller(last)
@@ -69,7 +69,7 @@ def test_i_stopped_it_revives_without_last_member(hosts):
     enable_all(hosts, others[0])
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_last_member_waits_for_a_forgotten_holder(hosts):
     """The database has lost a leader, whose controller runs until its deadline. The last member must not
     start a second one."""
@@ -91,7 +91,7 @@ def test_last_member_waits_for_a_forgotten_holder(hosts):
     enable_all(hosts, last)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_only_electable_member_is_successor(hosts):
     leader, (spare, without_program) = hosts.leader(), hosts.followers()
     config = spare.root / "etc/galera-lease/cmon.conf"
@@ -109,7 +109,7 @@ def test_only_electable_member_is_successor(hosts):
     wait_for("a successor", lambda: not is_last_member(leader), 60)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_last_member_check_ignores_wall_clocks(hosts):
     """The followers' heartbeats are dated yesterday, as by a node whose clock is wrong."""
     leader = hosts.leader()
@@ -124,7 +124,7 @@ def test_last_member_check_ignores_wall_clocks(hosts):
         leader.run("mariadb galera_lease -e 'DROP TRIGGER late'")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_concurrent_disables_leave_one_controller(hosts):
     hosts.may_run_without_lease = True
     hosts.on_all(lambda m: m.run("galera-lease disable"))
@@ -134,7 +134,7 @@ def test_concurrent_disables_leave_one_controller(hosts):
     enable_all(hosts, last)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_nothing_starts_while_lease_is_stopped(hosts):
     first = hosts.machines[0]
     first.run("galera-lease stop --reason 'a new version'")
@@ -149,7 +149,7 @@ def test_nothing_starts_while_lease_is_stopped(hosts):
     enable_all(hosts, first)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_wanted_unit_stays_blocked_after_boot(hosts):
     machine = hosts.followers()[0]
     write(
@@ -167,7 +167,7 @@ def test_wanted_unit_stays_blocked_after_boot(hosts):
     machine.run("systemctl disable --now ui; rm /etc/systemd/system/ui.service; galera-lease enable")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_disable_keeps_linked_unit_file(hosts):
     """systemctl disable would remove the link, and with it the unit."""
     link = "etc/systemd/system/cmon.service"

@@ -26,7 +26,7 @@ def follow_advice(machine, output, other=None, typed=""):
     return [on_terminal(machine, command, typed) for command in commands][-1]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_next_steps_of_a_second_lease_run_as_printed(hosts, install):
     lease = install(shapes.daemon("printed", "KillMode=mixed"))
     first, second = lease.machines
@@ -45,7 +45,7 @@ def test_next_steps_of_a_second_lease_run_as_printed(hosts, install):
     assert "Acting as leader" in follow_advice(second, left)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_next_steps_of_the_first_lease_run_as_printed(unconfigured_hosts):
     first, *others = unconfigured_hosts.machines
     first.run("systemctl start cmon")
@@ -158,7 +158,7 @@ def test_duplicate_member_name_is_refused(hosts):
     machine.run("galera-lease enable")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_enable_warns_if_standby_comes_first(unconfigured_hosts):
     """A playbook runs the same command everywhere. Both hosts warn, and the printed remedy resolves it."""
     active, standby, third = unconfigured_hosts.machines

@@ -29,7 +29,7 @@ def sweep(lease, machine, command, words, statements=True):
     return [f"{command} on {machine.name} {fault}" for fault in faults]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_failed_read_changes_no_plan(install):
     lease = install(shapes.with_floating_ips("unread", 117))
     lease.adopt()

@@ -6,7 +6,7 @@ import pytest
 from script_lease import CTL
 from steps import wait_for
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 
 FLAGS = {
     "promote": "/opt/app/ctl start",

@@ -7,7 +7,7 @@ import pytest
 from shapes import AT_BOOT, WORK, Shape
 from steps import wait_for
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 DATA = "/srv/app-data"
 MOUNT = r"'srv-app\x2ddata.mount'"
 RELOAD = "systemctl daemon-reload"

@@ -37,7 +37,7 @@ def interrupt_each_step():
         (machine.root / "usr/local/sbin/systemctl").unlink(missing_ok=True)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_killed_enable_can_be_undone_or_repeated(hosts, interrupt_each_step):
     """After an interrupted enable, disable undoes the changes, and a second enable completes them."""
     machine = hosts.followers()[0]
@@ -49,7 +49,7 @@ def test_killed_enable_can_be_undone_or_repeated(hosts, interrupt_each_step):
     hosts.wait_settled()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_killed_disable_on_leader_is_recoverable(hosts, interrupt_each_step):
     """After an interrupted disable, a second disable completes the changes, and enable undoes them."""
     for number, step in enumerate(interrupt_each_step(hosts.leader(), "galera-lease disable")):
@@ -67,7 +67,7 @@ def test_killed_disable_on_leader_is_recoverable(hosts, interrupt_each_step):
     hosts.wait_settled()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_killed_disable_keeps_last_controller_running(hosts, interrupt_each_step):
     """Whether disable or enable follows, the controller runs on with the same process."""
     last, others = hosts.leader(), hosts.followers()

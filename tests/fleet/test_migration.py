@@ -9,7 +9,7 @@ BUDGET_S = 10
 MIGRATION_S = 20
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_unit_migrates_beyond_promote_budget(install, fleet):
     first, second, third = fleet.machines
     migration = write_stall.migration("mariadb", f"ssh {third.address} mariadb", MIGRATION_S)

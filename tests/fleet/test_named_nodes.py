@@ -5,7 +5,7 @@ from cluster.certificates import Authority
 from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG
 from steps import switch_over, write
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 
 ENABLE = "galera-lease enable --unit cmon.service"
 NODES = [f"db{i}.example.test:3306" for i in (1, 2, 3)]

@@ -8,7 +8,7 @@ from leases import now
 from script_lease import CTL, ENABLE
 from steps import write
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 
 SECRET = "it's 4711"
 PROFILE = f'export APP_TOKEN="{SECRET}"; cd /opt/app; umask 027; ulimit -Sn 2000'

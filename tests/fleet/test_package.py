@@ -85,7 +85,7 @@ def test_last_host_keeps_controller_after_removal(hosts, endpoints):
         drills.cut_leader_off(hosts, endpoints)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_removal_blocks_unit_without_database(hosts):
     """Only this host has lost the database, so another host leads."""
     leader = hosts.leader()
@@ -145,7 +145,7 @@ def test_reinstalled_host_rejoins(drill_hosts, endpoints):
     drills.cut_leader_off(hosts, endpoints)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_build_with_another_prefix_works(hosts, built_for_opt):
     """systemd does not search that prefix for units."""
     program = "/opt/lease/bin/galera-lease"
@@ -170,7 +170,7 @@ def test_build_with_another_prefix_works(hosts, built_for_opt):
     hosts.wait_settled()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_purge_keeps_operator_files(hosts):
     machine = hosts.followers()[0]
     own = {

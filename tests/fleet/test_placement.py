@@ -81,7 +81,7 @@ def test_enable_refuses_an_address_that_cannot_work(hosts):
     assert f"the leader, {leader.name}, shows it: galera-lease status --lease cmon\n" in warned
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_last_member_keeps_the_addresses(install):
     lease = install(shapes.with_floating_ips("last", 102))
     first, addresses = lease.first, lease.shape.floating_ips
@@ -101,7 +101,7 @@ def test_last_member_keeps_the_addresses(install):
     lease.wait_work(lease.second)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_client_follows_a_power_cut_and_a_frozen_systemd(hosts, install):
     lease = install(shapes.with_floating_ips("power", 103))
     lease.adopt()
@@ -115,7 +115,7 @@ def test_client_follows_a_power_cut_and_a_frozen_systemd(hosts, install):
         hosts.wait_database()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_sidecars_in_an_old_sandbox_get_the_address_after_a_switchover(restored_config, hosts):
     for machine in hosts.machines:
         machine.run(f"sed -i /CAP_NET_ADMIN/d {SANDBOX} && systemctl daemon-reload")

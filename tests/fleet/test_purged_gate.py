@@ -8,7 +8,9 @@ from steps import wait_for
 PURGE = f"rm -r $(dirname {DROP_IN}); systemctl daemon-reload"
 
 
-@pytest.mark.parametrize("boots", [False, pytest.param(True, marks=pytest.mark.full)], ids=["reload", "boot"])
+@pytest.mark.parametrize(
+    "boots", [False, pytest.param(True, marks=pytest.mark.slice)], ids=["reload", "boot"]
+)
 def test_gate_outlives_a_purge(hosts, boots):
     machine = hosts.followers()[0]
     machine.run(f"systemctl enable cmon; {PURGE}")
@@ -28,7 +30,7 @@ def test_gate_outlives_a_purge(hosts, boots):
     hosts.wait_settled()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_host_with_read_only_usr_is_warned(hosts):
     machine = hosts.followers()[0]
     machine.run(f"rm {SPARE}; systemctl daemon-reload")
@@ -38,7 +40,7 @@ def test_host_with_read_only_usr_is_warned(hosts):
     assert f"write {SPARE}" in machine.run("galera-lease enable").stdout
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_unit_that_ran_before_its_sidecar_is_a_rogue(install):
     lease = install(shapes.daemon("early", "KillMode=mixed"))
     lease.adopt()

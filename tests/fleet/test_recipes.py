@@ -14,7 +14,6 @@ from cmon_hosts import Hosts
 from cmon_site import code_blocks, page_section
 from machines import ADDRESS, PACKAGES, command
 from observers.failover import drill
-from observers.failover import drill
 from product import ROOT
 from shapes import Shape, daemon
 from steps import apt, wait_for
@@ -230,7 +229,7 @@ def test_each_recipe_has_a_client():
     assert [title for title, client in CLIENTS.items() if client.setting not in RECIPES[title].script] == []
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_redis_keeps_a_write(installed):
     [redis] = installed(["Redis"])
     redis.follow_recipe("all")
@@ -258,7 +257,7 @@ def test_each_recipe_keeps_a_write(installed, endpoints):
     assert lost_in_power_cut(services) == []
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_write_is_lost_without_the_setting(installed):
     titles = [title for title, client in CLIENTS.items() if client.setting]
     services = installed(titles)
@@ -268,7 +267,7 @@ def test_write_is_lost_without_the_setting(installed):
     assert lost_in_power_cut(services) == titles
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_second_lease_follows_the_first(install):
     front, back = (install(daemon(name, "KillMode=mixed")) for name in ("front", "back"))
     one, two = front.machines
@@ -292,7 +291,7 @@ def test_second_lease_follows_the_first(install):
         back.wait_work(one)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_log_rotation_works_on_each_host(install):
     lease = install(daemon("rotated", "KillMode=mixed\nExecReload=/usr/bin/touch /run/rotated.reloaded"))
     lease.adopt()

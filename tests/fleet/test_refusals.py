@@ -158,7 +158,7 @@ def test_accept_risk_is_not_offered_for_a_mistake(install, shape, words):
     lease.enable("--accept-risk --dry-run")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_accepted_unit_moves_its_interface(install):
     lease = install(like_wg_quick("vpn"))
     lease.start_by_hand()
@@ -177,7 +177,7 @@ def test_impossible_shape_is_always_refused(install, shape, words):
     assert_refused(lease, words, "--accept-risk")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_user_setting_works_instead_of_su(install):
     lease = install(through_su("user"))
     assert_refused(lease, ["User="])
@@ -186,7 +186,7 @@ def test_user_setting_works_instead_of_su(install):
     assert_hands_over(lease)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_timer_works_instead_of_its_job(install):
     lease = install(job_without_timer("nightly"))
     lease.start_by_hand()
@@ -196,7 +196,7 @@ def test_timer_works_instead_of_its_job(install):
     assert_hands_over(lease)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_replaced_lxc_drop_in_is_accepted(install):
     lease = install(service("guest", f"ExecStart={WORK} guest.main", LXC))
     replacement = "/etc/systemd/system/guest.service.d/zzz-lxc-service.conf"
@@ -218,7 +218,7 @@ def test_excluded_service_outlives_handover(install):
     assert not lease.drop_in(lease.first, "suite-b.service").exists()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_accepted_su_warns_and_is_fenced(install):
     lease = install(dataclasses.replace(through_su("risk"), options="--unit risk.service --accept-risk"))
     lease.adopt()
@@ -227,7 +227,7 @@ def test_accepted_su_warns_and_is_fenced(install):
     lease.fence(lease.second)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_accepted_detached_unit_is_stopped_by_exec_stop(install):
     lease = install(
         service(
@@ -242,7 +242,7 @@ def test_accepted_detached_unit_is_stopped_by_exec_stop(install):
     assert_hands_over(lease)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_finds_later_edits(install):
     lease = install(shapes.target("edited", grace=0))
     lease.adopt()

@@ -114,7 +114,7 @@ def test_rolling_upgrade_causes_one_handover(old_hosts, endpoints):
     drills.cut_leader_off(old_hosts, endpoints)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("endpoints", ["all"])
 def test_simultaneous_upgrade_causes_one_handover(old_hosts):
     old_hosts.on_all(lambda m: apt(m, "install ./build-deb/galera-lease_*.deb"))

@@ -113,7 +113,7 @@ def assert_same_state(twins, machine, change):
     assert "has not reloaded" not in str(first) and "does not move" not in str(first)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_both_ways_end_in_the_same_state(install):
     twins = [make_twin(install, digit) for digit in (1, 2)]
     leader, follower = twins[0].machines
@@ -151,7 +151,7 @@ def test_reload_takes_the_steps_of_enable(install):
     lease.wait_clean()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_reload_refuses_what_enable_refuses(install):
     lease = make_twin(install, 4)
     leader, follower = lease.machines
@@ -181,7 +181,7 @@ def test_reload_refuses_what_enable_refuses(install):
     assert "--check-config" in lease.wait_warning(follower, "pending")["action"]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_bare_signal_reports_the_missing_step(install):
     lease = make_twin(install, 5)
     leader, follower = lease.machines
@@ -195,7 +195,7 @@ def test_bare_signal_reports_the_missing_step(install):
     assert "switchover" in lease.warnings(follower)["pending-sandbox"]["action"]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_restart_withholds_a_refused_address(install):
     lease = make_twin(install, 6)
     leader, other = lease.machines
@@ -229,7 +229,7 @@ AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW
 """
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_reload_with_another_user_has_only_that_users_rights(install):
     hook = "/usr/local/sbin/twin7-hook"
     files = {hook: "#!/bin/sh\n", "/srv/twin7/a/file": "a\n"}

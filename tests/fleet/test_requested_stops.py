@@ -6,8 +6,6 @@ from leases import now
 from shapes import WORK, Shape
 from steps import wait_for, write
 
-full = pytest.mark.full
-
 
 def service(name, settings="", start=None, files=None):
     """It is not enabled, so systemd unloads it as soon as it has stopped."""
@@ -62,12 +60,12 @@ def assert_restarts_here(lease, command):
     "shape",
     [
         service("plain"),
-        pytest.param(script("jvm", "trap 'exit 143' TERM; wait"), marks=full),
-        pytest.param(script("deaf", "trap '' TERM; sleep 3600", "TimeoutStopSec=1"), marks=full),
-        pytest.param(script("notifying", ANNOUNCES_END, NOTIFY), marks=full),
-        pytest.param(script("forked", "/bin/sleep 3600 &", "Type=forking"), marks=full),
-        pytest.param(script("remaining", "", "Type=oneshot\nRemainAfterExit=yes"), marks=full),
-        pytest.param(service("cleaning", "ExecStopPost=/bin/sleep 1"), marks=full),
+        pytest.param(script("jvm", "trap 'exit 143' TERM; wait"), marks=pytest.mark.slice),
+        pytest.param(script("deaf", "trap '' TERM; sleep 3600", "TimeoutStopSec=1"), marks=pytest.mark.slice),
+        pytest.param(script("notifying", ANNOUNCES_END, NOTIFY), marks=pytest.mark.slice),
+        pytest.param(script("forked", "/bin/sleep 3600 &", "Type=forking"), marks=pytest.mark.slice),
+        pytest.param(script("remaining", "", "Type=oneshot\nRemainAfterExit=yes"), marks=pytest.mark.slice),
+        pytest.param(service("cleaning", "ExecStopPost=/bin/sleep 1"), marks=pytest.mark.slice),
     ],
     ids=lambda shape: shape.name,
 )
@@ -81,7 +79,7 @@ def test_restart_and_stop_keep_the_host(install, shape):
         wait_for("the forced stop", lambda: words in lease.run(lease.second, "history").stdout, 10)
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "shape", [shapes.target("team", 0), shapes.timer("clock", job=0)], ids=lambda shape: shape.name
 )
@@ -89,7 +87,7 @@ def test_stopped_set_keeps_the_host(install, shape):
     assert_restarts_here(lead(install, shape), f"systemctl stop {shape.units[0]}")
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize("relation", ["Requires", "PartOf"])
 def test_restart_of_another_service_keeps_the_host(install, relation):
     shape = with_store(relation.lower(), relation)
@@ -98,7 +96,7 @@ def test_restart_of_another_service_keeps_the_host(install, relation):
     lease.first.run(f"systemctl stop {shape.name}-store")
 
 
-@full
+@pytest.mark.slice
 def test_stop_of_required_service_hands_over(install):
     shape = with_store("needy", "Requires")
     shape.files["needy-store.service"] += "Restart=always\n[Install]\nWantedBy=multi-user.target\n"
@@ -116,7 +114,7 @@ def during_next_start(name, command):
     return f"galera-lease restart --no-wait --lease {name}; {activating}; {command}"
 
 
-@full
+@pytest.mark.slice
 def test_stop_during_the_start_keeps_the_host(install):
     """The second stop is over before the promote hook can ask systemd again."""
     lease = lead(install, script("slow", "sleep 2; systemd-notify --ready; wait", NOTIFY))
@@ -125,7 +123,7 @@ def test_stop_during_the_start_keeps_the_host(install):
     assert_restarts_here(lease, during_next_start("slow", unseen))
 
 
-@full
+@pytest.mark.slice
 def test_crash_of_bound_service_during_the_start_hands_over(install):
     """systemd then replaces the start by a stop, as it does for an administrator."""
     shape = with_store("tied", "BindsTo")
@@ -136,7 +134,7 @@ def test_crash_of_bound_service_during_the_start_hands_over(install):
     assert len(wait_for("the crash", lambda: crashes(lease), 10)) == 1
 
 
-@full
+@pytest.mark.slice
 def test_health_url_does_not_count_during_a_stop(install):
     """The daemon closes its port at once, and exits after several failed checks."""
     serve = "python3 -m http.server --bind 127.0.0.1 --directory /var/log/work 8098 &"
@@ -158,8 +156,12 @@ def test_health_url_does_not_count_during_a_stop(install):
     "shape, command",
     [
         (script("quitting", ANNOUNCES_END, NOTIFY), "systemctl start quitting; sleep 0.5; kill -USR1 $MAIN"),
-        pytest.param(service("killed"), "kill -TERM $MAIN", marks=full),
-        pytest.param(with_store("bound", "BindsTo"), "systemctl kill --signal KILL bound-store", marks=full),
+        pytest.param(service("killed"), "kill -TERM $MAIN", marks=pytest.mark.slice),
+        pytest.param(
+            with_store("bound", "BindsTo"),
+            "systemctl kill --signal KILL bound-store",
+            marks=pytest.mark.slice,
+        ),
     ],
     ids=lambda value: getattr(value, "name", ""),
 )

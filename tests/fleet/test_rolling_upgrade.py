@@ -67,7 +67,7 @@ def test_upgrade_restarts_nothing_until_one_handover(released, endpoints):
     drills.cut_leader_off(hosts, endpoints)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @each_release
 @pytest.mark.parametrize("endpoints", ["all"])
 def test_new_build_uses_the_released_drop_in_and_records(released, endpoints):
@@ -95,7 +95,7 @@ def test_new_build_uses_the_released_drop_in_and_records(released, endpoints):
     assert activity.problems(hosts.machines, may_run_without_lease=True) == []
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @releases.each([release for release in releases.WITH_PACKAGE if release in releases.WITHOUT_PLAIN])
 def test_released_enable_harms_nothing_on_the_plain_table(hosts, release):
     """A host with the old package joins a lease, and then tries to set up another one."""

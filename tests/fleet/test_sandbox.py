@@ -28,7 +28,7 @@ def test_watchdog_device_stays_accessible(hosts):
     assert sorted(output.split()) == ["DevicePolicy=auto", "PrivateDevices=no"]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_failover_works_with_custom_dirs_and_port_80(hosts):
     leader = hosts.leader()
     successor, third = hosts.followers()
@@ -51,7 +51,7 @@ def test_failover_works_with_custom_dirs_and_port_80(hosts):
         restart_with(successor, good)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("edit", ['state_dir = "/usr/local/lease";', 'notify = "/bin/true";'])
 def test_edit_outside_sandbox_needs_another_enable(hosts, edit):
     follower = hosts.followers()[0]

@@ -11,7 +11,7 @@ from script_lease import CTL, ENABLE, JOIN
 from shapes import Shape
 from steps import apt, wait_for
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 
 DOWNLOADS = {"logrotate", "memcached"}
 GUIDE = (ROOT / "docs/hooks.md").read_text()

@@ -16,7 +16,7 @@ from shapes import AT_BOOT, Shape
 from steps import apt, wait_for
 from synced_lease import SyncedLease
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 
 DOWNLOADS = {"nginx"}
 UNITS = "nginx redis-server named"

@@ -49,7 +49,7 @@ def test_readme_example_takes_over_running_daemons(hosts, scripts, endpoints):
             app.wait_work(second)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_files_and_address_move_with_scripts(scripts):
     app, address = scripts("moving"), f"{ADDRESS}141"
     first, second = app.machines
@@ -64,7 +64,7 @@ def test_files_and_address_move_with_scripts(scripts):
     assert [address in machine.run("ip address").stdout for machine in app.machines] == [False, True]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("is_adopted", [True, False], ids=["flag", "comment"])
 def test_only_a_flag_allows_an_adoption(scripts, is_adopted):
     fence = "'pkill -KILL -x appd' --adopt" if is_adopted else "'true # never SIGKILL'"
@@ -81,7 +81,7 @@ def test_only_a_flag_allows_an_adoption(scripts, is_adopted):
     app.fence(app.first)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_cron_start_at_boot_is_named(hosts, scripts):
     app = scripts("cronned")
     app.first.run(app.renamed(ENABLE))
@@ -110,7 +110,7 @@ def test_cron_start_at_boot_is_named(hosts, scripts):
     app.checked_until = now()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_command_behind_a_wrapper_is_found(scripts):
     app = scripts("wrapped")
     app.start_copy(app.first)

@@ -95,7 +95,7 @@ class Model:
         self.hosts.wait_settled()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("seed, length", [(10, 8), (1, 25), (9, 25), (12, 25)])
 def test_random_sequence_matches_model(hosts, seed, length):
     hosts.may_run_without_lease = True

@@ -26,7 +26,7 @@ def test_readme_install_gives_working_config(hosts, fleet):
         assert " 0 failed" in machine.run("galera-lease check", check=False).stdout
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_haproxy_example_follows_leader(hosts):
     """HAProxy runs the package's example. The sidecar's page stands in for the controller's user
     interface."""
@@ -65,7 +65,7 @@ def test_haproxy_example_follows_leader(hosts):
         client.run("systemctl stop haproxy")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_killed_first_enable_can_be_repeated(unconfigured_hosts):
     """enable is killed with -9 at any point. A second run continues the work."""
     first, *others = unconfigured_hosts.machines
@@ -94,7 +94,7 @@ def test_killed_first_enable_can_be_repeated(unconfigured_hosts):
     assert unconfigured_hosts.wait_leader(10, other_than=first)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_only_one_of_two_first_enables_succeeds(unconfigured_hosts):
     """One host creates the account. The other keeps no unusable password and prints advice, even if it finds
     an old password file."""

@@ -6,7 +6,7 @@ import time
 import pytest
 from steps import wait_for
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 CONFIG = "/etc/galera-lease/cmon.conf"
 
 

@@ -112,7 +112,7 @@ HARMLESS = {
     ),
     "copy_of_hook": (f"echo nonsense >{HOOK}.bak", f"rm {HOOK}.bak"),
 }
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 
 
 @pytest.fixture(scope="module")

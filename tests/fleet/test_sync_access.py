@@ -15,7 +15,7 @@ ExecStart=/bin/sh -ec 'uname -n >>/var/lib/{0}/starts; exec sleep infinity'
     "name, directory, synced",
     [
         ("dynamic", "dynamic", "dynamic"),
-        pytest.param("nested", "nested/state", "nested/state/starts", marks=pytest.mark.full),
+        pytest.param("nested", "nested/state", "nested/state/starts", marks=pytest.mark.slice),
     ],
 )
 def test_dynamic_user_gets_its_files(install, name, directory, synced):
@@ -40,7 +40,7 @@ def test_dynamic_user_gets_its_files(install, name, directory, synced):
         lease.third.run("mv /etc/nsswitch.conf.old /etc/nsswitch.conf")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_host_joins_with_large_files_and_an_open_directory(install):
     path, unit = "/etc/closed/data", "closed.service"
     files = {unit: f"{AT_BOOT}[Service]\nExecStart=/bin/sleep infinity\n"}

@@ -294,13 +294,13 @@ LOST = (
 IN_CI = ("switchover", "killed_controller", "reinstalled_follower", "killed_worker", "partition")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_each_start_finds_allowed_files(install):
     print("seed 1")
     Trial(install(writer_shape("writer", 1)).set_up(), 1).follow(IN_CI)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("turn", range(4))
 def test_each_start_finds_allowed_files_in_25_faults(install, turn):
     """The seed decides the faults and the writer's choices, but not their timing."""
@@ -313,7 +313,7 @@ def test_each_start_finds_allowed_files_in_25_faults(install, turn):
     assert trial.counts["backups"] > 0, "no leader was lost with unstored files"
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_files_of_a_command_move(install):
     lease = install(writer_shape("scribe", 2, as_command=True)).set_up()
     Trial(lease, 2).follow(("switchover", "killed_controller", "step_down"))

@@ -34,7 +34,7 @@ def hang_in_a_pause(machine, pids, then):
         {then}""")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_unit_set_is_paused(install):
     lease = install(SHAPE).set_up()
     first = lease.first
@@ -86,7 +86,7 @@ MANY_FILES = Shape(
 )
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_one_busy_file_among_many_is_stored(install):
     """The hosts have an overlay, so each read compares the bytes of all files."""
     lease = install(MANY_FILES).set_up()

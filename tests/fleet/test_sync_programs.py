@@ -43,7 +43,7 @@ ICINGA_API = (
 )
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_slurm_keeps_every_accepted_job(install):
     state = "/var/lib/slurm/slurmctld"
     lease = install(
@@ -83,7 +83,7 @@ def test_slurm_keeps_every_accepted_job(install):
     assert [line[5:] for line in scripts.splitlines() if line.startswith("echo ")] == list(names.values())
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_icinga_keeps_new_object_after_power_cut(install):
     lease = install(
         Shape(

@@ -72,7 +72,7 @@ def test_switchover_carries_files_with_their_owners_in_the_sandbox(install):
             machine.run("userdel owned; rm -rf /etc/owned-later")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_power_cut_after_writes_leaves_a_leader_and_a_backup(install):
     """The last file is written after the network has gone, so it cannot be stored."""
     lease = install(app("powered")).set_up()
@@ -94,7 +94,7 @@ def test_power_cut_after_writes_leaves_a_leader_and_a_backup(install):
     wait_for("the alarm", lambda: "files-kept" in lease.history(successor), 10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_running_lease_gets_sync_without_a_restart(install):
     lease = install(app("running")).set_up(options="")
     first, second, third = lease.machines
@@ -108,7 +108,7 @@ def test_running_lease_gets_sync_without_a_restart(install):
     assert_files_move(lease, first, "two")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("case", ["part", "whole"])
 def test_restore_works_in_the_old_sandbox(install, case):
     """The leader's sidecar may not write /etc. For a part, no other host has the option yet."""
@@ -128,7 +128,7 @@ def test_restore_works_in_the_old_sandbox(install, case):
     assert "ALARM" not in lease.history(leader)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_files_survive_disable_on_all_hosts(install):
     """The last host keeps the controller. What it writes without the lease spreads later."""
     lease = install(app("leaving")).set_up()
@@ -171,7 +171,7 @@ def test_sync_is_refused_while_a_member_is_of_an_earlier_version(install, releas
     assert_files_move(lease, third, "one")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_enable_adds_and_removes_a_path(install):
     lease = install(app("paths", ("/etc/paths.cnf",))).set_up("--sync /etc/paths.d")
     first, second, third = lease.machines

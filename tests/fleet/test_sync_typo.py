@@ -64,7 +64,7 @@ class Kea:
         return config and leases and (config["Dhcp4"]["valid-lifetime"], len(leases["leases"]))
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "service, delay_s",
     [

@@ -27,7 +27,7 @@ def service(name, settings):
     return Shape(name, [f"{name}.service"], {f"{name}.service": text})
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_ungated_start_pre_is_a_risk(install):
     lease = install(service("ungated", ""))
     ungated = probe_runs(lease.first, f"LoadCredential=gate:/run/closed\n{START_PRE}")
@@ -36,7 +36,7 @@ def test_ungated_start_pre_is_a_risk(install):
     lease.enable("--dry-run --accept-risk")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("first, second", [("Pre", "Pre"), ("Pre", ""), ("", ""), ("", "Post")])
 def test_command_that_runs_after_the_gate_has_closed_is_a_risk(install, first, second):
     """The first command closes the gate, as a fence would. Before 252, ExecStartPre= is a risk by itself."""
@@ -56,7 +56,7 @@ def test_command_that_runs_after_the_gate_has_closed_is_a_risk(install, first, s
     lease.enable("--dry-run --accept-risk")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("sandbox", ["PrivateTmp=yes", "ProtectSystem=full", "ReadOnlyPaths=/usr"])
 def test_unit_that_the_gate_would_break_is_refused(install, sandbox):
     lease = install(service("sandboxed", sandbox))

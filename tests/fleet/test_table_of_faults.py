@@ -188,7 +188,7 @@ def table(fleet, request):
 
 
 @pytest.mark.parametrize(
-    "shape", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.full) for name in SHAPES]
+    "shape", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.slice) for name in SHAPES]
 )
 @pytest.mark.parametrize("column", COLUMNS)
 def test_shape_survives_fault(table, column, shape):

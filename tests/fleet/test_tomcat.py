@@ -11,7 +11,7 @@ from product import ROOT
 from shapes import Shape
 from steps import apt, wait_for, write
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 
 DOWNLOADS = {"tomcat10-user"}
 BLOCKS = code_blocks((ROOT / "docs/hooks.md").read_text())

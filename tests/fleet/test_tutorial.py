@@ -38,7 +38,7 @@ def empty_hosts(hosts):
     hosts.reinstall()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @drill(
     "tutorial.md: 4. Enable the three hosts",
     "tutorial.md: 6. Move the controller back",

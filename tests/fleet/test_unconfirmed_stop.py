@@ -7,7 +7,7 @@ from leases import kill
 from script_lease import ENABLE, JOIN
 from steps import wait_for
 
-pytestmark = pytest.mark.full
+pytestmark = pytest.mark.slice
 
 
 @pytest.fixture

@@ -58,7 +58,7 @@ def test_step_down_hands_over(hosts):
     assert hosts.wait_leader(10, other_than=leader)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_switchover_works_when_dbus_hangs(hosts):
     """D-Bus hangs on all hosts. One must stop the unit, and another must start it."""
     leader, successor = hosts.leader(), hosts.followers()[0]
@@ -122,7 +122,7 @@ def test_reboot_releases_lease(hosts):
     assert successor.run("galera-lease history").stdout.count(" crashed ") == crashes
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_lease_fails_over_after_power_cut(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)

@@ -21,7 +21,7 @@ def assert_job_finishes(lease):
     assert job.end - int(job.run) >= JOB_S * SECOND
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_at_job_gets_stop_timeout(install):
     lease = install(Shape("atd", ["atd.service"], {}))
     lease.adopt(stop_timeout=30, works=False)
@@ -29,7 +29,7 @@ def test_at_job_gets_stop_timeout(install):
     assert_job_finishes(lease)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_timer_job_gets_stop_timeout(install):
     lease = install(shapes.timer("backup", "OnCalendar=2099-01-01", job=f"0 {JOB_S}"))
     lease.adopt(stop_timeout=30, works=False)
@@ -37,7 +37,7 @@ def test_timer_job_gets_stop_timeout(install):
     assert_job_finishes(lease)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_worker_gets_stop_timeout(install):
     lease = install(shapes.target("slow", grace=JOB_S))
     lease.adopt(stop_timeout=30)
@@ -47,7 +47,7 @@ def test_worker_gets_stop_timeout(install):
     assert min(span.end for span in lease.spans(lease.first)) - begin >= JOB_S * SECOND
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("persistent", ["true", "false"])
 def test_timer_fires_at_most_once_per_period(install, persistent):
     """The lease moves from A to B to A. Each new leader has missed a run that the other host has done."""
@@ -69,7 +69,7 @@ def test_timer_fires_at_most_once_per_period(install, persistent):
     assert len(times) == len(set(times)), sorted(times)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_follower_client_does_not_break_socket(install):
     """A socket that listens without its service would end in trigger-limit-hit."""
     lease = install(shapes.beanstalkd("queue"))
@@ -81,7 +81,7 @@ def test_follower_client_does_not_break_socket(install):
     lease.wait_work(lease.second)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_worker_may_exit_and_restart_itself(install):
     shape = shapes.with_workers("recycle")
     shape.files["recycle-part.service"] = (
@@ -104,7 +104,7 @@ def test_killed_worker_restarts_the_set(install):
     lease.assert_crash_is_detected(lease.first, lease.main_pid(lease.first, "shop-part.service"))
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_cron_restart_by_hand_gets_new_epoch(install):
     """The cron package does this at an upgrade. A running job must not be taken for the daemon."""
     lease = install(shapes.cron("recron"))
@@ -115,7 +115,7 @@ def test_cron_restart_by_hand_gets_new_epoch(install):
     assert lease.status(lease.first)["epoch"] > epoch
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("relation", ["Requires", "Wants"])
 def test_restart_does_not_cancel_database_stop(fleet, install, relation):
     """A web application delays that stop. The controller ends meanwhile. Its start would need MariaDB."""
@@ -138,7 +138,7 @@ def test_restart_does_not_cancel_database_stop(fleet, install, relation):
         Hosts(fleet).wait_database()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("relation", ["Requires", "Wants"])
 def test_start_leaves_stopped_service_stopped(install, relation):
     """The controller depends on it through another service. Its stop is over before the next start."""
@@ -159,7 +159,7 @@ def test_start_leaves_stopped_service_stopped(install, relation):
         lease.first.run(f"systemctl disable {name}-store")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_crash_loop_is_reported_with_exit_status(install):
     lease = install(
         Shape(
@@ -185,7 +185,7 @@ def test_crash_loop_is_reported_with_exit_status(install):
     [
         shapes.with_workers("frozen"),
         *(
-            pytest.param(make(f"frozen-{make.__name__}"), marks=pytest.mark.full)
+            pytest.param(make(f"frozen-{make.__name__}"), marks=pytest.mark.slice)
             for make in (shapes.timer, shapes.cron, shapes.beanstalkd, shapes.container)
         ),
     ],
@@ -204,7 +204,7 @@ def test_fence_works_with_init_frozen(install, shape):
     [
         shapes.target("freed"),
         *(
-            pytest.param(make(f"freed-{make.__name__}"), marks=pytest.mark.full)
+            pytest.param(make(f"freed-{make.__name__}"), marks=pytest.mark.slice)
             for make in (
                 shapes.timer,
                 shapes.monit,

@@ -73,7 +73,7 @@ def wait_healthy(machine):
 
 
 @pytest.mark.parametrize(
-    "cause", [pytest.param(c, marks=() if c == "masked" else pytest.mark.full) for c in CAUSES]
+    "cause", [pytest.param(c, marks=() if c == "masked" else pytest.mark.slice) for c in CAUSES]
 )
 def test_remedy_makes_member_electable(hosts, cause):
     damage, message, remedy, commands = CAUSES[cause]
@@ -99,7 +99,7 @@ def test_remedy_makes_member_electable(hosts, cause):
     assert hosts.leader() is leader
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_full_run_dir_makes_member_unelectable(hosts):
     leader, standby = hosts.leader(), hosts.followers()[0]
     size = standby.run("findmnt -bno SIZE /run").stdout.strip()
@@ -134,7 +134,7 @@ DEPENDENCIES = {
 }
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("name", PROVIDED_AT_START)
 def test_program_provided_at_start_is_accepted(install, name):
     settings, files = PROVIDED_AT_START[name]
@@ -155,7 +155,7 @@ def test_program_provided_at_start_is_accepted(install, name):
             machine.run(f"systemctl stop {lease.sidecar}; systemctl stop 'srv-{name}.*'", check=False)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_controller_without_program_is_adopted(install):
     """As in the middle of an upgrade. The path contains a space."""
     unit = '[Service]\nExecStart="/opt/a vendor" gone.main\n[Install]\nWantedBy=multi-user.target\n'

@@ -168,7 +168,7 @@ def make_plain(hosts):
         assert sql(machine, TRIGGERS) == []
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @released.each((released.FIFTH, released.LATEST))
 def test_files_address_and_guard_survive_the_upgrade(old_hosts, release):
     hosts, (first, _, third) = old_hosts, old_hosts.machines

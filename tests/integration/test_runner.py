@@ -193,9 +193,9 @@ def test_full_runs_each_suite(tree, slices):
 
 def test_ci_leaves_out_only_what_the_slices_have(tree):
     assert {call.split(" ", 2)[2] for call in tree.calls() + tree.calls("ci") if "pytest" in call} == {
-        "tests/system -n 4 -m not deep and not full",
-        "tests/system -n 2 -m deep and not full",
-        "tests/fleet -m not full",
+        "tests/system -n 4 -m not ci and not slice",
+        "tests/system -n 2 -m ci and not slice",
+        "tests/fleet -m not slice",
     }
 
 

@@ -42,9 +42,9 @@ def copy(tmp_path):
 @pytest.mark.parametrize(
     "part, suite, in_ci",
     [
-        ("system", ["system"], "not full"),
+        ("system", ["system"], "not slice"),
         ("mysql", ["system", "--mysql"], None),
-        ("fleet", ["fleet"], "not full"),
+        ("fleet", ["fleet"], "not slice"),
         ("watchdog", ["watchdog"], None),
         ("bench", ["bench"], None),
     ],

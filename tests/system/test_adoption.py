@@ -12,7 +12,7 @@ from members.synced import add_member, mark_as_seed, wait_state, write
 pytestmark = pytest.mark.any_server
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_adopted_controller_runs_until_its_sidecar_dies(group, adoptable_controller):
     member = group.add(1)
     controller = adoptable_controller(member)
@@ -25,7 +25,7 @@ def test_adopted_controller_runs_until_its_sidecar_dies(group, adoptable_control
     controller.wait(5)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_adoption_is_refused_when_another_member_leads(group, adoptable_controller):
     leader = group.add(1)
     group.init().start().wait_leader(10)
@@ -38,7 +38,7 @@ def test_adoption_is_refused_when_another_member_leads(group, adoptable_controll
     assert "event=not-adopted" in member.log_text() and group.leader() is leader
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_adoption_request_is_used_only_once(group, adoptable_controller):
     member = group.add(1, precheck="/bin/false")  # keeps the first sidecar from claiming
     controller = adoptable_controller(member)
@@ -51,7 +51,7 @@ def test_adoption_request_is_used_only_once(group, adoptable_controller):
     assert "adoption" not in member.status() and controller.poll() is not None
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize("defect", [{"age_s": 181}, {"boot": BOOT_ID[::-1]}], ids=["old", "other-boot"])
 def test_stale_adoption_request_is_ignored(group, adoptable_controller, defect):
     member = group.add(1)
@@ -60,7 +60,7 @@ def test_stale_adoption_request_is_ignored(group, adoptable_controller, defect):
     assert "adoption" not in member.status() and controller.poll() is not None
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_refused_controller_gets_stop_timeout(group, adoptable_controller):
     member = group.add(1, priority=0, stop_timeout="20s")
     controller = adoptable_controller(member, flags=GRACEFUL)
@@ -69,7 +69,7 @@ def test_refused_controller_gets_stop_timeout(group, adoptable_controller):
     assert controller.wait(5) != -signal.SIGKILL and "forced_stop" not in member.status()
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_controller_is_restarted_under_the_lease(group, adoptable_controller, network):
     member = add_member(group, 1, restarts=0, stop_timeout="20s", floating_ip=f"{V4}/24")
     write(member, "etc/state", "1\n")

@@ -10,7 +10,7 @@ import pytest
 from cluster.certificates import Authority
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 FAILURES_FOR_LONG_PAUSE = 8  # failures; the pause is then 32 s
 
 
@@ -45,7 +45,7 @@ def has_heartbeat(member):
     return member.node.query("SELECT 1 FROM galera_lease.member WHERE lease = %s", (member.group.lease,))
 
 
-@pytest.mark.parametrize("remedy", ["reload", pytest.param("new-ca", marks=pytest.mark.full)])
+@pytest.mark.parametrize("remedy", ["reload", pytest.param("new-ca", marks=pytest.mark.slice)])
 def test_handshakes_back_off_with_stale_ca(group, member, server, remedy):
     authority = Authority(group.dir / "new")
     server.issue_certificate(authority=authority)
@@ -75,7 +75,7 @@ def test_handshakes_back_off_with_stale_ca(group, member, server, remedy):
     group.wait_leader(10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_logins_back_off_with_wrong_password(group, member, server):
     file = group.dir / "password"
     correct = file.read_text()
@@ -90,7 +90,7 @@ def test_logins_back_off_with_wrong_password(group, member, server):
     group.wait_leader(10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_refused_connection_does_not_back_off(group, member, server):
     server.stop()
     member.start()
@@ -123,7 +123,7 @@ def resolving_server(group, server, monkeypatch):
     restart()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_reports_blocked_host(group, member, server, resolving_server):
     password = group.dir / "password"
     correct = password.read_text()

@@ -30,7 +30,7 @@ from members.mixed_versions import drop_schema, install, run_init
 from members.sidecars import wait_for
 from members.synced import add_member, mark_as_seed, wait_ready, wait_state, write
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 # One database sorts before ours, and one after it. A load that stops early leaves a view that says 1.
 USER_DATABASES = "billing", "shop"
@@ -159,7 +159,7 @@ def bring_lease_back(server, leader, follower):
     "release", [pytest.param(None, id="new"), *released.cases((released.FIFTH, released.LATEST), in_ci=())]
 )
 @pytest.mark.parametrize(
-    "tool", [pytest.param(tool, marks=() if tool == "dump" else pytest.mark.full) for tool in JOBS]
+    "tool", [pytest.param(tool, marks=() if tool == "dump" else pytest.mark.slice) for tool in JOBS]
 )
 def test_backups_work_as_without_us(group, lab, node, tool, release):
     jobs, results = JOBS[tool], {}
@@ -200,7 +200,7 @@ def test_check_warns_until_init_has_repaired_the_dumps(group, lab, node, release
         assert NIGHTLY.load(group.dir / "after", server) == 0 and user_data(server) == WHOLE
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("options", [(), ("--routines",)], ids=["plain", "routines"])
 @released.each(released.WITH_SYNC)
 def test_dump_of_a_release_loads_by_the_guide(group, lab, node, release, options):
@@ -300,7 +300,7 @@ def grants(server):
     return [set(server.query(f"SHOW GRANTS FOR {name}")) for name in names]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_dump_of_accounts_loads_by_the_page(group, lab, node, installed):
     run_script(node, dba_page.sql("A second administrator"), user="installer")
     dump, filtered_load = dba_page.commands("Dumps of accounts")[:2]
@@ -320,7 +320,7 @@ def test_dump_of_accounts_loads_by_the_page(group, lab, node, installed):
                 run_ok(installed, "init", "--socket", str(server.socket), "--restored", "--accept-cluster")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_roles_get_a_new_administrator(group, lab, node, installed):
     def dump_loads():
         assert shell(node, group.dir, dba_page.commands("Dumps of accounts")[0]) == 0
@@ -338,7 +338,7 @@ def test_roles_get_a_new_administrator(group, lab, node, installed):
     assert dump_loads()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_restored_member_row_does_not_hide_its_sidecar(group, node):
     """The row names a sidecar that has ended since the backup. A watch of it would take 40 s."""
     member = group.add(3, ttl="60s", priority=0)

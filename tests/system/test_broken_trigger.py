@@ -14,7 +14,7 @@ from database.sql_session import Session
 from members.member_steps import start_leader
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def wait_three_renewals(member):
@@ -56,7 +56,7 @@ def test_init_replaces_a_trigger(group, member):
     assert done.returncode == 0 and "replaced TRIGGER lease_bars_claims" in done.stdout, done
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("form", FORMS)
 def test_form_changes_on_all_nodes(group, lab, member, form):
     """DDL that failed only on another node would leave that node with another form."""

@@ -72,7 +72,7 @@ def parent_of(pid):
     return int(re.search(r"^PPid:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text(), re.M)[1])
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_processes_that_stop_the_controller_have_priority(group):
     """Without it, a stop on a busy host takes 0.4 to 0.9 s. That is too close to the usual time for a bound.
     tests/unit/hook/contract.c tests the priority of the hooks."""
@@ -96,8 +96,7 @@ def test_processes_that_stop_the_controller_have_priority(group):
     assert os.getpriority(os.PRIO_PROCESS, controller) == 0
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.alone
 def test_stop_stays_fast_on_busy_host(tmpfs_dir, group, request):
     """A scan of all processes takes minutes here, and no member can lead meanwhile."""

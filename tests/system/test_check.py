@@ -30,8 +30,7 @@ def test_check_passes_on_healthy_lease(healthy_group):
     assert all(line.startswith(("OK    ", "SKIP  ", "NOTE  members", "      do: ")) for line in lines[1:])
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_reports_wrong_check_hook_result(healthy_group):
     leader = healthy_group.leader()
     follower = next(m for m in healthy_group.members if m is not leader)
@@ -72,8 +71,7 @@ def test_check_reports_hook_config_errors(group):
     )
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_shows_output_of_exited_controller(group):
     """The controller exits at once on every host. check shows its output, even if LOG names another file."""
     member = group.add(1, restarts=0)
@@ -92,8 +90,7 @@ def test_check_shows_output_of_exited_controller(group):
         member.command += f'"\nLOG="{member.dir}/cmon.log'
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_reports_hung_or_missing_sidecar(healthy_group):
     member = next(m for m in healthy_group.members if m is not healthy_group.leader())
     member.signal(19)  # SIGSTOP
@@ -108,8 +105,7 @@ def test_check_reports_hung_or_missing_sidecar(healthy_group):
     assert report.code == WARN and report.has_finding("WARN", "sidecar", "no sidecar of lease")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_reports_duplicate_member_name(healthy_group):
     first, other = healthy_group.members[:2]
     first.options["member"] = other.name
@@ -118,7 +114,7 @@ def test_check_reports_duplicate_member_name(healthy_group):
     assert report.has_finding("FAIL", "members", "uses this member's name", where=other.name)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_check_reports_unit_that_starts_at_boot(group):
     """The test only writes unit files. It does not reload systemd, and the unit would do nothing."""
     name = f"galera-lease-test-{os.getpid()}.service"
@@ -151,8 +147,7 @@ def test_check_reports_config_errors(group):
         assert member.cli("check", *args).returncode == UNKNOWN
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_reports_blocked_http_port(group):
     """Two members serve HTTP to other hosts. The packets of one member are dropped, as by a firewall."""
     for index in (1, 2):

@@ -7,7 +7,7 @@ from members.check_report import CheckReport
 from members.member_http import fetch
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 class MemberOnOwnHost:
@@ -55,7 +55,7 @@ def test_check_warns_of_expiring_server_certificate(tls_lab, group):
     wait_healthy(member)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_warns_of_expiring_ca_certificate(tls_lab, group):
     old, new = Authority(group.dir / "old", "old", days=13), tls_lab.authority
     bundle = group.dir / "ca.pem"
@@ -76,7 +76,7 @@ def test_check_warns_of_expiring_ca_certificate(tls_lab, group):
     assert len(group.observer.spans()) == 1
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("kind, option", [("client", "tls"), ("HTTP", "http_tls")])
 def test_check_warns_of_expiring_own_certificate(tls_lab, group, kind, option):
     cert, key = group.dir / "own.pem", group.dir / "own.key"
@@ -96,7 +96,7 @@ def test_check_warns_of_expiring_own_certificate(tls_lab, group, kind, option):
         assert fetch(member, "/metrics", tls=issuer.certificate).status == 200
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_advises_on_unreachable_host(tls_lab, group):
     member, unreachable = start_with_tls(group), tls_lab.nodes[2]
     wait_healthy(member)

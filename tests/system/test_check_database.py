@@ -11,7 +11,7 @@ from members.sidecars import wait_for
 
 PROVIDER = "/usr/lib/galera/libgalera_smm.so"
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 # Each row has a setting for the running first node, how to undo it, and the expected finding. A group is
@@ -140,7 +140,7 @@ def test_check_fails_quickly_without_database(group):
     assert report.has_finding("SKIP", "schema", "no endpoint is usable")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_silent_endpoint_does_not_delay_check(healthy_group):
     """One server is frozen. check still examines the others within its time limit."""
     member = healthy_group.members[0]
@@ -203,7 +203,7 @@ def test_check_fails_without_quorum(healthy_group):
     assert report.has_finding("OK", "times", "ttl 6s")  # checks that need no quorum still run
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_reports_two_primary_components(group, lab):
     """One cluster has two Primary components. Each allows a leader, and each looks healthy alone."""
     member = group.add(1)
@@ -263,7 +263,7 @@ def foreign_cluster(lab, tmp_path):
     server.stop(9)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_reports_endpoint_of_another_cluster(group, foreign_cluster):
     member = group.add(1)
     group.init()
@@ -291,7 +291,7 @@ def query(connection, sql):
         return tuple(cursor.fetchall())
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_reports_dropped_schema_objects(group, lab):
     """check names each dropped object, and init creates it again."""
     member = group.add(1)

@@ -42,7 +42,7 @@ def node_problems(report):
     return [f for f in report.problems() if f["topic"] in topics]
 
 
-def damage(name, sql, text, marks=pytest.mark.full):
+def damage(name, sql, text, marks=pytest.mark.slice):
     return pytest.param(sql, text, id=name, marks=marks)
 
 
@@ -89,7 +89,7 @@ def test_damage_on_one_node(member, lab, sql, text):
     assert node_problems(CheckReport(member)) == [] and lab.is_complete()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_advice_names_the_host_of_a_remote_node(member, lab):
     node = lab.nodes[1]
     member.endpoints = None
@@ -101,7 +101,7 @@ def test_advice_names_the_host_of_a_remote_node(member, lab):
     assert CheckReport(member, inside=True).has_finding("FAIL", "schema", "move_epoch", node.address, advice)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_unseen_nodes_are_named(member, lab):
     create_lock_target(member.node)
     member.node.query("DROP PROCEDURE galera_lease.touch_guard")
@@ -118,7 +118,7 @@ def test_unseen_nodes_are_named(member, lab):
     assert CheckReport(member).has_finding("SKIP", "schema", "only 1 of the cluster's 3 nodes")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("change", ["DROP COLUMN aggregate", "MODIFY comment BLOB"])
 def test_routine_table_of_an_older_server(initialized_cluster, change):
     server, member = initialized_cluster
@@ -135,7 +135,7 @@ def test_routine_table_of_an_older_server(initialized_cluster, change):
     assert node_problems(CheckReport(member)) == []
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("fault", ["full", "read_only"])
 def test_unusable_tmpdir(start_cluster, group, fault):
     with contextlib.ExitStack() as stack:
@@ -170,7 +170,7 @@ def test_each_variable_of_the_guard_is_tried():
     assert set(re.findall(r"@@(?:\w+\.)?(\w+)", FENCING.read_text())) <= {*BREAKS_GUARD, *NOT_TRIED}
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_names_each_setting_that_breaks_the_guard(initialized_cluster):
     server, member = initialized_cluster
     server.query("CREATE USER app@localhost")
@@ -194,7 +194,7 @@ def test_check_names_each_setting_that_breaks_the_guard(initialized_cluster):
         assert admin(f"SET GLOBAL {variable} = {good}") == ()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_shortest_accepted_wait_timeout_closes_no_lease_connection(group, lab):
     members = [group.add(index) for index in (1, 2)]
     for member in members:
@@ -211,7 +211,7 @@ def test_shortest_accepted_wait_timeout_closes_no_lease_connection(group, lab):
             assert CheckReport(members[0]).has_finding("WARN", "setting", "wait_timeout is 12 s")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "change, fix",
     [
@@ -238,7 +238,7 @@ sys.stdin.read()
 """
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("name_server", ["refuses", "silent"])
 def test_failed_lookup_is_not_blamed_on_the_database(member, name_server):
     member.endpoints = ["db.test"]

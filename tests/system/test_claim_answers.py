@@ -15,7 +15,7 @@ from database.sql_session import DEADLOCK, Session
 from faults.db_faults import applier_held, create_lock_target, global_variable, input_dropped
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 WON = ((1,),)
 UNKNOWN = DEADLOCK, 1180, 1317, 1927, 2006, 2013  # sidecars take these errors for "maybe applied"
@@ -127,11 +127,13 @@ def gated(group, lab):
     lab.nodes[0].query_retry("DROP DATABASE galera_lease")
 
 
-SLOW = (pytest.param(f, marks=pytest.mark.full) for f in (kill, hang_up, lose_quorum, lose_quorum_in_commit))
+IN_SLICE = (
+    pytest.param(f, marks=pytest.mark.slice) for f in (kill, hang_up, lose_quorum, lose_quorum_in_commit)
+)
 
 
 @pytest.mark.usefixtures("gated")
-@pytest.mark.parametrize("fault", [abort, replay, *SLOW])
+@pytest.mark.parametrize("fault", [abort, replay, *IN_SLICE])
 def test_answer_is_true_at_each_statement(lab, fault):
     node, claims = lab.nodes[0], {}
     if fault is replay:
@@ -165,7 +167,7 @@ def test_answer_is_true_at_each_statement(lab, fault):
     assert all(answer == WON for answer, _ in results.values()) == (fault is replay)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_claims_from_all_nodes_are_whole(group, lab):
     """They abort each other inside their statements. Each epoch has one winner, and no reader sees a part."""
     group.add(1)

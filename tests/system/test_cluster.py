@@ -21,8 +21,7 @@ def test_leader_stays_when_its_node_is_killed(running_group, lab):
     assert len(running_group.observer.spans()) == 1  # the controller was not restarted
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(LEADS + "; L demoting shutdown 1")
 def test_leader_stays_when_another_node_is_killed(running_group, lab):
     leader = running_group.leader()
@@ -68,7 +67,7 @@ def test_lease_fails_over_when_leader_is_cut_off(running_group, lab):
     )
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(MISSES_DEADLINE + "; * acquired * 2; * leading * *")
 def test_lease_recovers_after_cluster_restart(running_group, lab):
     wait_for("the watch on its controller", lambda: running_group.observer.watched, 5)

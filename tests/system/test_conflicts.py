@@ -9,7 +9,7 @@ import pytest
 from faults.db_faults import applier_held, create_lock_target
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 RENEW = "UPDATE galera_lease.lease SET counter = counter + 1 WHERE name = '{0}'"
 WRITER = "UPDATE galera_lease.writer SET epoch = epoch + 1 WHERE lease = '{0}'"

@@ -47,8 +47,7 @@ def wait_controller(group, epoch):
     return wait_for(f"the controller of epoch {epoch}", find, 20)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_crash_loop_across_hosts_is_reported_and_clears(group):
     members = [
         add_http_member(group, 1, restarts=1),
@@ -89,7 +88,7 @@ def test_crash_loop_across_hosts_is_reported_and_clears(group):
         assert crash_loop_warnings(member, "list") == crash_loop_warnings(member, "check") == ""
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_failed_starts_count_as_crash_loop(group):
     for index in (1, 2, 3):
         member = add_http_member(group, index)
@@ -108,8 +107,7 @@ def test_failed_starts_count_as_crash_loop(group):
     wait_for("the metric", lambda: metrics(member)[CRASH_LOOP_METRIC] == 1, 10)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_third_host_is_tried_after_two_slow_failures(group):
     """R11.10: the second start fails only after the first host's back-off has ended."""
     first, second, third = (group.add(index, start_timeout="15s") for index in (1, 2, 3))
@@ -125,7 +123,7 @@ def test_third_host_is_tried_after_two_slow_failures(group):
     assert [len(member.starts()) for member in group.members] == [1, 1, 1]
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_immediate_exit_is_recorded_with_status(group):
     for index in (1, 2, 3):
         member = group.add(index)
@@ -135,7 +133,7 @@ def test_immediate_exit_is_recorded_with_status(group):
     assert {reason.partition(": ")[2] for _, reason in crashes(group)} == {"exit status 7"}
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_step_down_and_follower_stop_are_not_crashes(group):
     broken = group.dir / "broken"
     first, follower = group.add(1), group.add(2, priority=0)

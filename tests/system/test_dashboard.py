@@ -43,7 +43,7 @@ def test_dashboard_allows_only_its_own_script(group):
     assert fetch(m, "/", headers={"Cookie": "a" * 5000}).status == 200
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_all_members_show_the_same_state(group):
     """Covers a switchover, a hold and an alarm. An operator's text arrives unchanged."""
     start_three_with_http(group)
@@ -109,7 +109,7 @@ def test_all_members_show_the_same_state(group):
     assert [m["page"] for m in data["members"] if m["name"] == "m9"] == [""]
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_first_view_has_open_alarms(group):
     """Also the first view after a pause, when the sidecar still has the history of the last viewer."""
     m = add_http_member(group, 1)
@@ -126,7 +126,7 @@ def test_first_view_has_open_alarms(group):
         assert first["history_read_s"] is not None and len(first["alarms"]) == count
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_last_known_state_is_shown_without_database(group):
     """The dashboard shows since when the state is unknown, the last known state, and this member's own later
     events."""
@@ -164,8 +164,7 @@ def test_last_known_state_is_shown_without_database(group):
     )
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_history_is_read_only_while_viewed(group):
     m = start_three_with_http(group).members[0]
     node = m.node
@@ -192,7 +191,7 @@ def test_history_is_read_only_while_viewed(group):
     assert unviewed == 0 and 1 <= viewed <= 4
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_slow_read_delays_no_heartbeat(group):
     """The page's read hangs. Afterwards the page works, and its connection ends when the viewer has left."""
     m = add_http_member(group, 1)

@@ -12,7 +12,7 @@ from members import released
 from members.mixed_versions import install, run_verb
 from members.sidecars import BINARY
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 INSTALLER = "CREATE OR REPLACE USER installer@localhost;" + dba_page.sql("Privileges")
 REMOVAL = dba_page.sql("Remove us")
@@ -70,7 +70,7 @@ def test_printed_sql_needs_no_configuration_and_says_what_it_does(server, member
     assert run_ok(member, "init").startswith("lease ")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("way", [run_init, hand_over])
 @pytest.mark.parametrize(
     "release", [pytest.param(None, id="new"), *released.cases((released.FIFTH, released.LATEST))]
@@ -85,7 +85,7 @@ def test_listed_privileges_are_enough(server, member, way, release):
     assert_complete(member)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("installed", [False, True], ids=["first", "second"])
 def test_init_without_one_privilege_succeeds_or_changes_nothing(server, member, installed):
     """The dry run of enable makes the same check. The second lease has an account of its own."""
@@ -110,7 +110,7 @@ def test_init_without_one_privilege_succeeds_or_changes_nothing(server, member, 
     assert set(outcomes.values()) == {"done", "refused"}, "\n".join(map(str, outcomes.items()))
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_advice_for_error_1698_fits_a_missing_account(server, member):
     """The server answers for a missing account as for one of its other accounts."""
     run_script(server, "CREATE USER galera_lease@localhost IDENTIFIED VIA unix_socket")
@@ -120,7 +120,7 @@ def test_advice_for_error_1698_fits_a_missing_account(server, member):
     assert f"galera-lease init --print-sql --config {member.config}\n" in denied.stderr
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("more, error", [("", 1305), ("DROP USER galera_lease_owner@localhost", 1449)])
 def test_removal_repairs_a_protected_table(server, member, more, error):
     """The user's own trigger stays."""

@@ -22,7 +22,7 @@ from members.mixed_versions import drop_schema, run_verb
 from members.selftest_steps import run_selftest
 from members.sidecars import ROOT, wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 # The writes that the workload does not commit, by the beginning of their names. Each stands for one write.
 NOT_COMMITTED = (
@@ -161,7 +161,7 @@ def run_sidecar(member):
     assert member.terminate() == 0
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_each_write_set_changes_all_tables_that_it_locks(group, member, logging_node):
     group.init()
     logging_node.query("DROP PROCEDURE galera_lease.log_less")
@@ -205,7 +205,7 @@ def test_no_statement_runs_what_an_abort_can_break(group, member):
         assert rest.count(")") == rest.count("("), f"a subquery groups its rows: {sql}"
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_current_epoch_passes_beside_a_copy_of_its_table(lease, lab):
     controller, answers = Session(lab.nodes[0]), set()
     copy = "ALTER TABLE galera_lease.epoch FORCE, ALGORITHM = COPY"
@@ -230,7 +230,7 @@ def claim_on_new_connection(node, name, version):
         return False
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_racing_claims_stall_no_node(group, lab, member):
     """Without preload, about 1 race in 50 does."""
     group.init()

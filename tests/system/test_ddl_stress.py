@@ -24,7 +24,7 @@ from members.mixed_versions import drop_schema, install, run_init, run_verb
 from members.sidecars import wait_for
 from members.synced import add_member, head, mark_as_seed, sync_option, wait_state, write
 
-pytestmark = [pytest.mark.deep, pytest.mark.full]
+pytestmark = pytest.mark.slice
 
 COUNT = int(os.environ.get("DDL_COUNT", 400))
 RELEASE = {None: None, **{r.name: r for r in released.WITH_SYNC}}[os.environ.get("DDL_RELEASE")]

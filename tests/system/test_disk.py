@@ -52,8 +52,7 @@ def repair_disk(directory):
     (directory / "fill").unlink(missing_ok=True)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("damage", [fill_disk, make_read_only])
 @expect_events(*stop_sequences("step-down"))
 def test_release_waits_for_writable_state_dir(group, small_disk_member, damage):
@@ -81,8 +80,7 @@ def test_release_waits_for_writable_state_dir(group, small_disk_member, damage):
     assert group.wait_leader(10) is group.members[1]
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(LEADS + "; L hold hold 1; L demoting step-down 1; L stopped step-down 1")
 def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk_member):
     """The shorter lease must be saved first, and that save fails."""
@@ -104,7 +102,7 @@ def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk_member):
 
 
 # Two sequences, because sidecar and guardian wait for the same disk.
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(
     LEADS + "; L lost twin 1; L fenced twin *; L stopped twin *; * acquired expired 2; * promoting expired 2",
     "L lost twin 1; L fence ordered 1; L stopped twin *",
@@ -164,7 +162,7 @@ def test_promotion_waits_for_space_in_state_dir(group, small_disk_member):
     assert group.wait_leader(15) is small_disk_member
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(UNDISTURBED)
 def test_promotion_waits_until_epoch_is_saved(group):
     """R8, with a fault that the start check does not see."""
@@ -186,7 +184,7 @@ def truncate(file):
     file.write_bytes(file.read_bytes()[:-3])
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "damage, message",
     [(truncate, "damaged"), (change_boot_id, "found=other-boot")],

@@ -38,8 +38,7 @@ def view_comment(m, subject):
     )[0][0]
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_drifted_member_is_reported_and_ranked_last(group):
     first, second, third = (add_member(group, i) for i in (1, 2, 3))
     second.options["priority"] = 900
@@ -91,8 +90,7 @@ def test_drifted_member_is_reported_and_ranked_last(group):
     assert max(m.status()["loop_stall_own_max_us"] for m in group.members) < 300_000
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_drifted_member_does_not_lead_with_require_match(group):
     first, second = (add_member(group, i) for i in (1, 2))
     second.file.write_text(CONFIG_TEXT.format("m2") + "more = 1\n")
@@ -120,7 +118,7 @@ def test_drifted_member_does_not_lead_with_require_match(group):
     assert group.wait_leader(15) is second
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_init_replaces_function_that_the_server_cannot_parse(group):
     """As after an upgrade to MariaDB 12.3 with an earlier schema. Here, the keyword NAMES stands for PATH."""
     member = group.add(1)
@@ -139,7 +137,7 @@ def test_init_replaces_function_that_the_server_cannot_parse(group):
     assert group.start().wait_leader(10) is member
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_directory_with_a_synced_file_is_still_compared(group):
     first, second = (synced.add_member(group, i, paths=("etc/state",)) for i in (1, 2))
     for m in first, second:

@@ -25,7 +25,7 @@ from observers import failover
 from observers.failover import drill
 from observers.observer import spans, wait_stopped
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 TTL_S = 6
 
@@ -457,7 +457,7 @@ def regressions(group):
     "monitor.md: Acknowledge an alarm",
     in_ci="all",
 )
-@pytest.mark.parametrize("options", [(), pytest.param(("--restored",), marks=pytest.mark.full)], ids=str)
+@pytest.mark.parametrize("options", [(), pytest.param(("--restored",), marks=pytest.mark.slice)], ids=str)
 def test_restore(site, options):
     """The member that knows least starts first. With --restored, the same dump is restored twice."""
     dump, first, second, third = lose_an_epoch(site, "--routines", "--databases", "galera_lease")
@@ -594,7 +594,7 @@ def test_free_a_stuck_sidecar(site, stuck):
     site.cut_leader_off()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_init_leaves_a_live_lease_alone(running_group):
     """The leader's node dates its renewals yesterday, so the lease looks restored."""
     leader = running_group.leader()
@@ -679,7 +679,7 @@ def test_change_the_ttl(site):
     site.cut_leader_off()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @drill("failover.md: Prove the fence")
 def test_prove_the_fence(site):
     leader, second, _ = site.start()

@@ -12,7 +12,7 @@ from faults import write_stall
 from members.sidecars import wait_for
 from members.stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def waits_for_lock(node, user):
@@ -85,7 +85,7 @@ WRITES = {
 }
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("name", WRITES)
 def test_applier_survives_a_dump(protected_lease, lab, name):
     """In a deadlock the applier is the victim, and its node leaves the cluster."""
@@ -111,7 +111,7 @@ def test_guarded_transaction_commits_beside_a_dump(lease, lab):
         assert controller("COMMIT") == ()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_kill_ends_the_deadlock_of_a_dump(lease, lab):
     """The control: two plain tables are enough. The server does not see this deadlock."""
     node = lab.nodes[2]
@@ -129,7 +129,7 @@ def test_kill_ends_the_deadlock_of_a_dump(lease, lab):
     assert lease.committed_work() == [(1, "local")]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("hold", [False, True])
 def test_only_a_hold_outlasts_a_paused_dump(group, lab, hold):
     """Its locks stall the cluster, and cover the pulse table."""

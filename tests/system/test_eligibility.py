@@ -12,7 +12,7 @@ from observers.expected_events import LEADS, UNDISTURBED, expect_events, stop_se
 
 TTL = 6.0
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def status_mtime(member):
@@ -38,7 +38,7 @@ def heartbeat(node, member):
     return rows[0] if rows else (None, 0)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(UNDISTURBED)
 def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
     """The member's row changes while the node catches up. These are its own old heartbeats, not another
@@ -131,7 +131,7 @@ def test_election_waits_for_controller_endpoint(group):
     group.wait_leader(5)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(UNDISTURBED)
 def test_switchover_to_dead_member_is_refused(running_group):
     """Otherwise the leader would stop its controller for a target that cannot start one."""

@@ -41,8 +41,7 @@ def logged_error(member, endpoint):
     return f"endpoint={endpoint} error=" in member.log_text()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
 @expect_events(UNDISTURBED)
 def test_leader_switches_away_from_faulty_endpoint(proxied_member, group, mode):
@@ -60,8 +59,7 @@ def test_leader_switches_away_from_faulty_endpoint(proxied_member, group, mode):
     assert_exits_within(proxied_member, 4)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
 @expect_events(SIDECAR_DIES + THEN_EXPIRES)
 def test_follower_takes_over_despite_faulty_endpoint(proxied_member, group, mode):
@@ -114,8 +112,7 @@ def test_follower_does_not_wait_for_silent_endpoint(proxied_member, group):
     proxied_member.terminate()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(LEADS)
 def test_leader_fails_back_to_first_endpoint(proxied_member, group):
     """The failback comes after about three ttl, and needs no new epoch."""
@@ -211,8 +208,7 @@ def test_member_skips_endpoint_at_max_connections(group, lab):
                 connection.close()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(UNDISTURBED)
 def test_leader_stays_at_max_connections(group):
     """The leader's connections to its node are killed. The node accepts no new ones, even when the leader
@@ -238,8 +234,7 @@ def test_leader_stays_at_max_connections(group):
                 connection.close()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(UNDISTURBED)
 def test_leader_stays_through_password_rotation(running_group, lab, change_password):
     leader = running_group.leader()
@@ -253,7 +248,7 @@ def test_leader_stays_through_password_rotation(running_group, lab, change_passw
     assert [span[2] for span in running_group.observer.spans()] == [1]
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(MISSES_DEADLINE + "; L acquired free 2; L promoting free 2")
 def test_leader_stops_until_password_is_fixed(group, lab, change_password):
     member = group.add(1)
@@ -286,8 +281,7 @@ def reads_in_trace(member):
     return re.findall(r" answer=row instance=(\d+) .* counter=(\d+) ", member.trace.read_text())
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(UNDISTURBED)
 def test_follower_fails_back_only_with_a_renewal(proxied_member, group):
     """Another server restarts the watch on a marked row. Between renewals, that would delay a failover."""

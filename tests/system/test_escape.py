@@ -109,7 +109,7 @@ def run_failover(group, ticker, escape, cgroup, fault, options):
     # The fixture checks that the controllers did not overlap, and that no process is left.
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize("fault", FAULTS)
 def test_fully_detached_controller_is_stopped(session_cgroup, group, ticker, fault):
     """It runs in the background, in another session and cgroup, as another user, with a cleared environment,
@@ -117,8 +117,7 @@ def test_fully_detached_controller_is_stopped(session_cgroup, group, ticker, fau
     run_failover(group, ticker, "all", session_cgroup, fault, {})
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("escape", ["su", "daemon", "login"])
 def test_detached_controller_is_stopped_without_cgroups(session_cgroup, group, ticker, escape, fault):
@@ -126,7 +125,7 @@ def test_detached_controller_is_stopped_without_cgroups(session_cgroup, group, t
     run_failover(group, ticker, escape, session_cgroup, fault, {"cgroup": "off"})
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_controller_ends_when_supervisor_is_killed(session_cgroup, group, ticker):
     """Killing the supervisor or the standby ends the controller, and nothing else."""
     m = group.add(1, restarts=2)
@@ -198,8 +197,7 @@ esac
     wait_for("the next controller", lambda: len(spans(group)) == 2, 10)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_controller_is_stopped_at_process_limit(group, lab):
     """The controller has used up the process limit, and the host is cut off. No hook can start, but the
     controller is still stopped in time."""

@@ -82,7 +82,7 @@ def test_promote_enables_events_and_keeps_definitions(event_schema, tmp_path):
         first.query("DROP USER ev_switch@localhost, `o'd@d``user`@localhost")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("kind, budget_s, min_s", [("demote", 10, 6.9), ("fence", 60, 0)])
 def test_stop_ends_running_events(event_schema, tmp_path, kind, budget_s, min_s):
     """Only demote waits, for 70 % of its budget."""
@@ -107,8 +107,7 @@ def test_stop_ends_running_events(event_schema, tmp_path, kind, budget_s, min_s)
     assert node.query("SELECT COUNT(*) FROM ev.t") == ((0,),)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("kind", ["demote", "fence"])
 def test_events_are_killed_on_a_slow_host(event_schema, tmp_path, monkeypatch, kind):
     """One poll takes longer than the share of the budget that is meant for the kill."""
@@ -140,8 +139,7 @@ def test_demote_lets_short_events_finish(event_schema, tmp_path):
     assert node.query("SELECT COUNT(*) FROM ev.t") == ((1,),)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_only_dead_server_counts_as_stopped(event_schema, tmp_path):
     node = event_schema.nodes[1]
     create_event(node)
@@ -195,8 +193,7 @@ def test_events_are_stopped_despite_broken_config(event_schema, tmp_path):
     assert node.query("SELECT @@GLOBAL.event_scheduler") == (("OFF",),)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_events_run_on_leaders_node_only(event_schema, running_group):
     lab = event_schema
     running_group.end()

@@ -61,7 +61,7 @@ def test_lease_stays_until_the_scripts_succeed(pair, group):
     assert group.wait_leader(10, other_than=first) is second
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_failed_script_starts_nothing_and_is_undone(pair, group):
     first, second = pair
     (second.dir / "b.promote").touch()
@@ -73,7 +73,7 @@ def test_failed_script_starts_nothing_and_is_undone(pair, group):
     wait_for("the start check", lambda: "extra/a" in published_priority(second)[1], 5)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_scripts_wait_for_a_failed_demote(group):
     member = group.add(1)
     member.options["extra_hooks"] = write_scripts(member)
@@ -83,7 +83,7 @@ def test_scripts_wait_for_a_failed_demote(group):
     assert calls(group)[-3:] == ["m1 b promote 0", "m1 b fence 0", "m1 a fence 0"]
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_reload_adds_and_removes_the_scripts(group):
     first, second = group.add(1), group.add(2)
     start_members(group)
@@ -102,7 +102,7 @@ def test_reload_adds_and_removes_the_scripts(group):
     assert calls(group)[-2:] == ["m2 a promote 0", "m2 b promote 0"]
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_emptied_directory_blocks_no_handover(pair, group):
     first, second = pair
     for script in group.dir.glob("m?/extra/*"):
@@ -115,7 +115,7 @@ def test_emptied_directory_blocks_no_handover(pair, group):
     )
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_scripts_do_not_run_while_the_check_says_running(group):
     member = group.add(1)
     member.options["extra_hooks"] = write_scripts(member)

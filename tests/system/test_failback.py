@@ -11,7 +11,7 @@ from members.member_steps import hook_script, published_priority, reload, start_
 from members.sidecars import Raw, wait_for
 from members.stall_steps import TTL, assert_undisturbed, start_members
 
-pytestmark = [pytest.mark.any_server, pytest.mark.deep]
+pytestmark = [pytest.mark.any_server, pytest.mark.ci]
 
 AFTER_S = 1
 AMPLE_S = AFTER_S + 3  # a failback would have been asked for by then
@@ -66,8 +66,8 @@ def test_controller_moves_once_to_the_best_member(members):
     assert "event=database" not in best.log_text()
 
 
-@pytest.mark.full
-@pytest.mark.parametrize("verb", ["switchover --to m2", pytest.param("step-down", marks=pytest.mark.full)])
+@pytest.mark.slice
+@pytest.mark.parametrize("verb", ["switchover --to m2", pytest.param("step-down", marks=pytest.mark.slice)])
 def test_operators_choice_lasts_until_the_next_failover(members, verb):
     first, second, best = members
     run(first, "step-down")
@@ -93,7 +93,7 @@ def test_operators_choice_lasts_until_the_next_failover(members, verb):
     wait_leads(best)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_claim_with_a_lost_answer_ends_a_choice(members):
     first, second, best = members
     best.terminate()
@@ -111,7 +111,7 @@ def test_claim_with_a_lost_answer_ends_a_choice(members):
     wait_leads(best)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_no_failback_in_a_hold(members):
     first, _, best = members
     run(first, "hold", "--for", "1m", "--reason", "new disks")
@@ -126,7 +126,7 @@ def test_no_failback_in_a_hold(members):
     wait_leads(best)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.mariadb_only("several nodes")
 def test_stall_begins_the_wait_again(members, lab):
     first, _, best = members
@@ -141,7 +141,7 @@ def test_stall_begins_the_wait_again(members, lab):
     wait_leads(best)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_stop_is_no_choice_of_a_leader(members):
     first, second, best = members
     turn_on(best)
@@ -155,7 +155,7 @@ def test_stop_is_no_choice_of_a_leader(members):
     wait_leads(best)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_pause_grows_after_each_failed_start(group):
     """The sidecar forgets nothing in a restart, which also ends its back-off."""
     first, best = group.add(1), group.add(2, priority=200, failback_after=f"{AFTER_S}s")

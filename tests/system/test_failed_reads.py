@@ -303,68 +303,69 @@ def second_host(s):
 
 
 FIRST_ENABLE = f"enable --command {UNUSED_PROGRAM} --socket {{m.node.socket}}"
-# `full` runs all rows. A SLOW one gets one error for each statement, and a LONG one only at its first turn.
-ALWAYS, IN_CI, IN_SLICE, FULL, SLOW, LONG = range(6)
+# The first three name the tier of a row's test_lasting_failure. test_every_failure runs all rows: a SLOW one
+# gets one error for each statement, and a LONG one only at its first turn.
+IN_DEFAULT, IN_CI, IN_SLICE, ORDINARY, SLOW, LONG = range(6)
 
 # The state, the command, and its exit code and output without a fault.
 CASES = [
-    (other_cluster, "init", 1, "--accept-cluster", ALWAYS),
+    (other_cluster, "init", 1, "--accept-cluster", IN_DEFAULT),
     (other_password, "init", 1, "does not log in with", IN_SLICE),
-    (foreign_account, "init --change-password", 1, "not the sidecar's", ALWAYS),
+    (foreign_account, "init --change-password", 1, "not the sidecar's", IN_DEFAULT),
     (narrow_account, "init --change-password", 0, "probed@10.%", SLOW),
     (anonymous_account, "init", 1, "DROP USER ''@localhost", SLOW),
-    (idle, "init", 0, "is ready", FULL),
+    (idle, "init", 0, "is ready", ORDINARY),
     (no_schema, "init", 0, "is ready", LONG),
     (healthy, "check", 0, "LEASE OK", IN_CI),
     (alarm_in_hold, "check --hooks", 1, "alarm", LONG),
-    (healthy, "list", 0, "Acting as leader", FULL),
+    (healthy, "list", 0, "Acting as leader", ORDINARY),
     (alarm_in_hold, "list", 0, "rogue", IN_SLICE),
-    (outage, "list", 3, "FAIL", FULL),
+    (outage, "list", 3, "FAIL", ORDINARY),
     (alarm_in_hold, "status", 0, "leader", IN_SLICE),
-    (outage, "status", 3, "no sidecar", FULL),
-    (alone, "history", 0, "leading", FULL),
-    (alone, "history --handovers", 0, "the lease was free", FULL),
+    (outage, "status", 3, "no sidecar", ORDINARY),
+    (alone, "history", 0, "leading", ORDINARY),
+    (alone, "history --handovers", 0, "the lease was free", ORDINARY),
     (all_nodes, "selftest --timeout 150s", 0, "passed", LONG),
-    (with_files, "files", 0, "All files of this host are stored", FULL),
-    (with_files, "files show 1", 0, "a.cnf", FULL),
-    (with_files, "files export 1 {m.dir}/export", 0, "1 file(s)", FULL),
-    (changed_file, "files diff 1", 0, "+a=2", FULL),
-    (changed_file, "files diff 1 2", 0, "+a=2", FULL),
-    (with_files, "files push", 0, "are stored", FULL),
+    (with_files, "files", 0, "All files of this host are stored", ORDINARY),
+    (with_files, "files show 1", 0, "a.cnf", ORDINARY),
+    (with_files, "files export 1 {m.dir}/export", 0, "1 file(s)", ORDINARY),
+    (changed_file, "files diff 1", 0, "+a=2", ORDINARY),
+    (changed_file, "files diff 1 2", 0, "+a=2", ORDINARY),
+    (with_files, "files push", 0, "are stored", ORDINARY),
     (with_files, "files seed", 0, "are stored", SLOW),
-    (follower, "files seed", 1, "m1 holds the lease", FULL),
+    (follower, "files seed", 1, "m1 holds the lease", ORDINARY),
     (with_files, "files restore 1", 0, "has restored", SLOW),
     (with_files, "files restore 1 --path {root}/etc/a.cnf", 0, "has restored a part", SLOW),
-    (with_files, "files off --reason test", 0, "off", FULL),
+    (with_files, "files off --reason test", 0, "off", ORDINARY),
     (alone, "step-down --reason test", 0, "no other member can lead", SLOW),
     (pair, "switchover --to m2 --reason test", 0, "m2 leads", SLOW),
     (alarm_in_hold, "drill --yes", 1, "in a hold", IN_SLICE),
-    (with_files, "drill", 2, "Snapshot to return to", FULL),
+    (with_files, "drill", 2, "Snapshot to return to", ORDINARY),
     (pair, "drill --yes", 0, "Drill passed", LONG),
     (alone, "restart --reason test", 0, "m1 leads again", SLOW),
     (started, "stop --reason test", 0, "the controller is stopped", SLOW),
-    (unstored_files, "stop --reason test", 1, "files are not stored", FULL),
+    (unstored_files, "stop --reason test", 1, "files are not stored", ORDINARY),
     (retired, "stop --no-wait --reason test", 1, "Stop it there", IN_SLICE),
     (stopped, "start", 0, "m1 leads", SLOW),
     (stopped, "start --hold 1m --reason test", 0, "done", SLOW),
-    (retired, "start --no-wait", 3, "no member leads", FULL),
+    (retired, "start --no-wait", 3, "no member leads", ORDINARY),
     (alone, "hold --for 1m --reason test", 0, "done", SLOW),
     (new_hold, "unhold", 0, "done", SLOW),
-    (new_alarm, "alarm ack --reason test", 0, "done", FULL),
-    (pair, "release --i-stopped-it --reason test", 1, "is alive", FULL),
+    (new_alarm, "alarm ack --reason test", 0, "done", ORDINARY),
+    (pair, "release --i-stopped-it --reason test", 1, "is alive", ORDINARY),
     (dead_holder, "release --i-stopped-it --reason test", 0, "done", SLOW),
     (damaged_row, "release --i-stopped-it --reason test", 0, "done", SLOW),
     (pair, "forget --member m2", 1, "nothing was changed", SLOW),
-    (idle, FIRST_ENABLE, 0, "systemctl enable", FULL),
+    (idle, FIRST_ENABLE, 0, "systemctl enable", ORDINARY),
     (other_cluster, FIRST_ENABLE, 1, "--accept-cluster", IN_CI),
     (second_host, FIRST_ENABLE, 1, "another host of this cluster", IN_SLICE),
     (new_host, "enable --change-password", 0, "systemctl enable", SLOW),
     (wrong_key, "enable", 1, "another key", IN_SLICE),
     (same_name, "enable", 6, "has this member's name", IN_SLICE),
-    (path_of_other_lease, "enable --sync {root}/etc", 2, "other.conf syncs", ALWAYS),
-    (same_name, "disable", 0, "Nothing to change", FULL),
-    (idle, "run --check-config", 0, "", FULL),
-    (ended, "replay {m.trace}", 0, "", FULL),
+    (path_of_other_lease, "enable --sync {root}/etc", 2, "other.conf syncs", IN_DEFAULT),
+    (same_name, "disable", 0, "Nothing to change", ORDINARY),
+    (idle, "run --check-config", 0, "", ORDINARY),
+    (ended, "replay {m.trace}", 0, "", ORDINARY),
 ]
 
 
@@ -400,7 +401,7 @@ def test_each_verb_has_a_case():
     assert {v for v in verbs if not any(c.startswith(f"{v} ") for c in commands)} == {"version"}
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_init_waits_for_a_locked_table(group):
     """The lock outlasts the first query for the accepted cluster."""
     waiting = "SELECT query_id FROM information_schema.processlist WHERE state LIKE 'Waiting for table%'"
@@ -416,14 +417,14 @@ def test_init_waits_for_a_locked_table(group):
 
 
 @pytest.mark.parametrize(
-    "row", rows(ALWAYS) + rows(IN_CI, marks=pytest.mark.deep) + rows(IN_SLICE, marks=pytest.mark.full)
+    "row", rows(IN_DEFAULT) + rows(IN_CI, marks=pytest.mark.ci) + rows(IN_SLICE, marks=pytest.mark.slice)
 )
 def test_lasting_failure(group, row):
     """A verb that reads twice may get over one failure by chance."""
     sweep(group, row, errors=[KILLED], turns=1, lasting=True)
 
 
-@pytest.mark.full
-@pytest.mark.parametrize("row", rows(ALWAYS, IN_CI, IN_SLICE, FULL, SLOW, LONG))
+@pytest.mark.slice
+@pytest.mark.parametrize("row", rows(IN_DEFAULT, IN_CI, IN_SLICE, ORDINARY, SLOW, LONG))
 def test_every_failure(group, row):
     sweep(group, row, rotate=row[-1] >= SLOW, turns=1 if row[-1] == LONG else TURNS_MAX)

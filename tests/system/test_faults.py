@@ -34,7 +34,7 @@ def test_controller_stops_without_quorum(running_group, lab):
     wait_for("the next controller", lambda: len(spans(running_group)) == 2, 10)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(UNDISTURBED)
 def test_leader_stays_when_commit_outcome_is_unknown(running_group, lab):
     """The leader's node can send group traffic but not receive it, so its writes have unknown outcomes. The
@@ -124,8 +124,7 @@ def long_ddl(node, seconds):
     )
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(LEADS + "; L demoting deadline 1; * acquired * 2; * promoting * 2")
 def test_long_ddl_stops_leader_without_pulses(running_group, lab):
     """The controller stops in time, no controllers overlap, and a member leads again without help."""
@@ -140,7 +139,7 @@ def test_long_ddl_stops_leader_without_pulses(running_group, lab):
     wait_for("the next controller", lambda: len(spans(running_group)) == 2, 10)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(UNDISTURBED)
 def test_sidecar_waits_for_quorum_at_start(group, lab):
     """Without a quorum the sidecar waits, reports that, and exits at once on request. It leads when the
@@ -200,8 +199,7 @@ def wrap_guardian(environment, member):
     member.options["libexec_dir"] = str(libexec)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 # Two sequences, because the clocks of the logs disagree.
 @expect_events(SIDECAR_DIES, "O acquired expired 2; O promoting expired 2")
 def test_wall_clock_jump_does_not_affect_lease(group):

@@ -90,7 +90,7 @@ def test_fence_removes_them(pair):
     wait_for("their removal", lambda: not present(first), 5)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_they_expire_before_the_next_start(pair, group):
     """The whole host is frozen, but for its kernel."""
     first, second = pair
@@ -112,7 +112,7 @@ def test_they_expire_before_the_next_start(pair, group):
     assert first.log_text().count("present=yes") == 2
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_hold_ends_only_after_their_lifetime_is_shortened(pair, group):
     first, _ = pair
     row_ttl = "SELECT ttl_ms DIV 1000 FROM galera_lease.lease WHERE name = %s"
@@ -126,7 +126,7 @@ def test_hold_ends_only_after_their_lifetime_is_shortened(pair, group):
     assert max(lifetimes(first).values()) < TTL
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_release_and_start_wait_for_the_kernel(pair, group):
     first, second = pair
     with frozen_keeper(second):
@@ -141,7 +141,7 @@ def test_release_and_start_wait_for_the_kernel(pair, group):
     assert group.wait_leader(5, other_than=first) is second and counts(group)[-1] == "promote 0 2"
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_renewal_that_reaches_the_kernel_after_the_fence_is_undone(pair, group):
     first, _ = pair
     first.ignore_stalls = True
@@ -154,8 +154,7 @@ def test_renewal_that_reaches_the_kernel_after_the_fence_is_undone(pair, group):
         wait_for("its removal", lambda: not present(first), 1)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_they_last_through_a_write_stall(group, network):
     leader = start_members(group, floating_ip=OPTION)
     wait_marked(group)
@@ -164,7 +163,7 @@ def test_they_last_through_a_write_stall(group, network):
     assert_undisturbed(group)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_leader_restores_them_or_hands_over(pair, group, network):
     first, second = pair
     network.mislead_client()
@@ -183,8 +182,7 @@ def test_leader_restores_them_or_hands_over(pair, group, network):
     assert "had lost a floating IP" in second.cli("history").stdout
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_loss_in_a_hold_is_handed_over_when_that_ends(pair, group):
     first, second = pair
     hold(first)
@@ -196,7 +194,7 @@ def test_loss_in_a_hold_is_handed_over_when_that_ends(pair, group):
     assert group.wait_leader(5, other_than=first) is second and "reason=deadline" not in first.log_text()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_flapping_link_moves_nothing(pair, group, network):
     first, _ = pair
     for _ in range(3):
@@ -207,8 +205,7 @@ def test_flapping_link_moves_nothing(pair, group, network):
     assert_undisturbed(group)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_member_that_cannot_have_them_says_why(pair, group):
     first, second = pair
     reload(first, floating_ip=f"{V4}/16")
@@ -232,8 +229,7 @@ def test_member_that_cannot_have_them_says_why(pair, group):
         assert second.terminate() == 0
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_reload_adds_only_free_addresses(group, network):
     leader = group.add(1, address="fd00:9:7::/64")
     start_members(group)
@@ -254,7 +250,7 @@ def test_reload_adds_only_free_addresses(group, network):
     assert_undisturbed(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("then", ["resume", "option removed", "orphan"])
 def test_sidecar_and_guardian_are_killed(pair, group, then):
     first, _ = pair
@@ -291,7 +287,7 @@ def test_configuration_is_refused(group, options, words):
     assert done.returncode == 2 and words in done.stderr
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_shortest_ttl_has_no_gap(group, network):
     member = group.add(1, floating_ip=OPTION, ttl="4s", http_listen="127.0.0.1:8008")
     member.derived_times = True

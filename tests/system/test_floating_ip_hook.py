@@ -13,7 +13,7 @@ from members.sidecars import HOOK_DIR, ROOT, wait_for
 HOOK = HOOK_DIR / "floating-ip"
 RUNNING, STOPPED = 0, 3
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 class Host:
@@ -237,7 +237,7 @@ def test_check_config_names_a_missing_interface_or_tool(net, tmp_path):
     assert done.returncode == 1 and '"eth7" does not exist on this host' in done.stdout
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_address_moves_with_leader(running_group, tmp_path):
     """On the real cluster, with hook directories: the address moves with the controller."""
     address = f"10.77.{running_group.lab.net}.200"

@@ -8,7 +8,7 @@ import pytest
 
 from members import released
 from members.check_report import settled_report, use_sockets
-from members.drill_steps import QUICK, add, assert_refused, breakable, full, requests, route, run, start
+from members.drill_steps import QUICK, add, assert_refused, breakable, requests, route, run, start
 from members.member_steps import hook_script, reload, start_leader
 from members.mixed_versions import install
 from members.sidecars import wait_for
@@ -37,7 +37,7 @@ def with_pid_file(member, promote=":", check="exit 3"):
     return pid
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_one_host_passes_and_check_remembers_it(group, begin_drill):
     (only,) = add(group, 1)
     with_pid_file(only)
@@ -60,7 +60,7 @@ def test_one_host_passes_and_check_remembers_it(group, begin_drill):
     assert notes(only) == ["fence and check on m1"]
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.mariadb_only("several nodes")
 def test_each_host_passes_and_check_stays_ok(group, begin_drill):
     first, second = add(group, 2)
@@ -74,7 +74,7 @@ def test_each_host_passes_and_check_stays_ok(group, begin_drill):
     assert "forced stop" not in run(first, "check")
 
 
-@full
+@pytest.mark.slice
 def test_command_passes_and_an_operators_choice_stays(group, begin_drill):
     """R20."""
     first, best = add(group, 2)
@@ -89,7 +89,7 @@ def test_command_passes_and_an_operators_choice_stays(group, begin_drill):
     assert requests(group, "failback") == [] and best.status()["failback"]["state"] == "overruled"
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "fault, verdict, words",
     [
@@ -108,7 +108,7 @@ def test_our_own_kill_hides_no_broken_fence(group, begin_drill, fault, verdict, 
     assert "two controllers" in host["forced_stop"]["advice"] and route(group) == "m1 m1"
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "fence, verdict", [("false", "passed"), ("sleep 9", "fence-slow")], ids=["false", "slow"]
 )
@@ -123,7 +123,7 @@ def test_fence_command_is_judged_like_a_hook(group, begin_drill, fence, verdict)
     assert notes(only) == ([] if verdict == "passed" else ["fence on m1"])
 
 
-@full
+@pytest.mark.slice
 def test_failure_takes_a_pass_back(group, begin_drill):
     (only,) = add(group, 1)
     breakable(only, "fence")
@@ -136,7 +136,7 @@ def test_failure_takes_a_pass_back(group, begin_drill):
     assert notes(only) == ["fence on m1"]
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize("code, words", [(1, "does not confirm the stop"), (0, "still runs")], ids=["1", "0"])
 def test_unconfirmed_stop_keeps_the_lease(group, begin_drill, code, words):
     first, second = add(group, 2)
@@ -150,7 +150,7 @@ def test_unconfirmed_stop_keeps_the_lease(group, begin_drill, code, words):
     wait_for("the start", lambda: route(group) == "m1 m1", 10)
 
 
-@full
+@pytest.mark.slice
 def test_start_fails_on_a_stale_lock(group, begin_drill):
     first, second, third = add(group, 3)
     with_pid_file(first)
@@ -181,7 +181,7 @@ def owner(group):
     return member
 
 
-@full
+@pytest.mark.slice
 def test_snapshot_is_named_and_outlasts_a_prune(owner, begin_drill):
     write(owner, "etc/a", "before the crash")
     number = begin_drill(FORCE).report("passed")["snapshot"]
@@ -198,7 +198,7 @@ def test_snapshot_is_named_and_outlasts_a_prune(owner, begin_drill):
     assert (owner.root / "etc/a").read_text() == "before the crash"
 
 
-@full
+@pytest.mark.slice
 def test_nothing_is_killed_on_a_torn_snapshot(owner):
     """A read may be whole by luck, so the test repeats its request."""
     lease = owner.group.lease
@@ -218,7 +218,7 @@ def test_nothing_is_killed_on_a_torn_snapshot(owner):
             writer.kill()
 
 
-@full
+@pytest.mark.slice
 def test_nothing_is_killed_if_the_push_fails(owner):
     with open(owner.root / "etc/huge", "wb") as huge:
         huge.truncate(65 << 20)
@@ -229,7 +229,7 @@ def test_nothing_is_killed_if_the_push_fails(owner):
 # ---- older versions
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.mariadb_only("a released build")
 def test_released_sidecar_is_refused(group):
     first, old = add(group, 2)

@@ -38,17 +38,21 @@ def run(member, *words):
     return done.stdout + done.stderr
 
 
-def deep(name, *values):
-    return pytest.param(*values, id=name, marks=pytest.mark.deep)
-
-
 @pytest.mark.parametrize(
     "hooks",
     [
         pytest.param({}, id="signals"),
-        deep("fails", {"demote": SIGNAL + "; exit 1"}),
-        deep("unhealthy", {"check": "flock -n -s lock true && exit 3; test $GALERA_LEASE_ROLE = leader"}),
-        deep("workers", {"demote": SIGNAL + "; rm pid", "check": "test -e pid || exit 3"}),
+        pytest.param({"demote": SIGNAL + "; exit 1"}, id="fails", marks=pytest.mark.ci),
+        pytest.param(
+            {"check": "flock -n -s lock true && exit 3; test $GALERA_LEASE_ROLE = leader"},
+            id="unhealthy",
+            marks=pytest.mark.ci,
+        ),
+        pytest.param(
+            {"demote": SIGNAL + "; rm pid", "check": "test -e pid || exit 3"},
+            id="workers",
+            marks=pytest.mark.ci,
+        ),
     ],
 )
 def test_daemon_gets_its_time(group, hooks):
@@ -58,7 +62,7 @@ def test_daemon_gets_its_time(group, hooks):
     assert (member.dir / "clean").exists() and "event=fence " not in member.log_text()
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "hooks, cause",
     [
@@ -68,7 +72,7 @@ def test_daemon_gets_its_time(group, hooks):
             {"helper": "sleep 600", "stop_timeout": "10m"},
             "processes were left",
             id="leftover",
-            marks=pytest.mark.full,
+            marks=pytest.mark.slice,
         ),
     ],
 )
@@ -78,8 +82,7 @@ def test_stop_names_the_force(group, hooks, cause):
     assert cause in run(member, "stop", "--reason", "test").partition("stopped by force: ")[2]
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.any_server
 def test_verbs_and_history_name_a_killed_command(group):
     first, second = group.add(1, stop_timeout="1s"), group.add(2, stop_timeout="1s")

@@ -72,7 +72,7 @@ def test_large_statements_replicate_few_guards(protected_lease, lab):
     "level",
     [
         ISOLATION_LEVELS[0],
-        *(pytest.param(level, marks=[pytest.mark.deep, pytest.mark.full]) for level in ISOLATION_LEVELS[1:]),
+        *(pytest.param(level, marks=pytest.mark.slice) for level in ISOLATION_LEVELS[1:]),
     ],
 )
 def test_receipt_ends_with_its_guard(protected_lease, lab, level):
@@ -87,7 +87,7 @@ def test_receipt_ends_with_its_guard(protected_lease, lab, level):
         protected_lease.wait_applied()
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_receipt_ends_with_replayed_commit(protected_lease, lab):
     """An applier needs a row that the committing transaction has only locked. Galera then replays it."""
     assert protected_lease.root[0](protected_lease.work_sql(1, "locked")) == ()
@@ -104,7 +104,7 @@ def test_receipt_ends_with_replayed_commit(protected_lease, lab):
     assert_fenced(protected_lease, stale)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_stale_write_is_fenced_after_commit_with_own_gtid(protected_lease, lab):
     assert (
         protected_lease.root[1](f"CALL galera_lease.allow_writer('root', '{protected_lease.name}', 'm2')")
@@ -116,7 +116,7 @@ def test_stale_write_is_fenced_after_commit_with_own_gtid(protected_lease, lab):
     assert_fenced(protected_lease, stale)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_retried_statement_is_guarded_again(protected_lease, lab):
     """The takeover aborts the statement. The server runs it again, with the same time and variables."""
     stale = open_writer(lab, "SET wsrep_retry_autocommit = 4")
@@ -124,7 +124,7 @@ def test_retried_statement_is_guarded_again(protected_lease, lab):
     assert stale(HAS_RECEIPT) == ((1,),)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_receipt_covers_only_one_lease(protected_lease, lab):
     root, other = protected_lease.root[1], f"other.{lab.tag}"
     assert (
@@ -149,14 +149,14 @@ def test_receipt_covers_only_one_lease(protected_lease, lab):
     assert result == SIGNAL
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_reused_connection_keeps_its_epoch(protected_lease, lab):
     session = open_writer(lab, FREEZE_TIMESTAMP, bulk_insert())
     protected_lease.claim(2, "m2")  # a committed receipt does not block it
     assert session(bulk_insert(1000)) == SIGNAL
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize("snapshot", [0, 1])
 def test_receipts_do_not_conflict(protected_lease, lab, snapshot):
     """Three transactions are open at once on two nodes, while old receipts are pruned. None of them waits.
@@ -189,7 +189,7 @@ def test_receipts_do_not_conflict(protected_lease, lab, snapshot):
     assert len(protected_lease.rows("app.job")) == len(ISOLATION_LEVELS) * 2 * 3 * 200
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_leader_prunes_old_receipts(group, lab):
     group.add(1)
     group.init()

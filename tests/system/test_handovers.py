@@ -66,8 +66,7 @@ def test_switchover_and_failover_are_explained(group, monkeypatch):
     assert has(stopped, cause="stop", reason="migration", login=planned["login"], files="complete"), stopped
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_sidecar_that_dies_in_its_last_push_leaves_no_complete_files(group):
     """It raises no alarm. Its next sidecar releases the lease."""
     first, second = add_member(group, 1), add_member(group, 2)

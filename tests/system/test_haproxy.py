@@ -103,8 +103,7 @@ def adapt_sample(sample, client_host, members):
     return text
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_clients_reach_only_the_leader(group, client_host, processes):
     subprocess.run(["haproxy", "-c", "-f", str(SAMPLE)], check=True, stdout=subprocess.DEVNULL)
     for index in (1, 2, 3):

@@ -43,7 +43,7 @@ def epochs(m):
     return sorted(epoch for _, epoch, _, _ in m.starts())
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "answer, reason",
     [
@@ -100,7 +100,7 @@ def test_failures_below_limit_are_tolerated(health_url_group):
     )
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_pin_accepts_only_its_key_under_any_name(group):
     """The server's certificate has expired, names another host, and comes from an unknown CA."""
     m, authority, pin = group.add(1, check_failures=100), Authority(group.dir / "ca"), group.dir / "pin"
@@ -128,8 +128,7 @@ def test_pin_accepts_only_its_key_under_any_name(group):
         sink.end()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_slow_start_gets_grace_period(group):
     """The controller runs, but its port is not open yet. It gets time, and list, status and history report
     that."""

@@ -20,7 +20,7 @@ from observers.expected_events import (
 )
 from observers.observer import wait_watched
 
-pytestmark = [pytest.mark.any_server, pytest.mark.deep]
+pytestmark = [pytest.mark.any_server, pytest.mark.ci]
 
 TTL = 6.0
 

@@ -27,8 +27,7 @@ def read_lease_row(group, node=None):
     )[0]
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(LEADS + "; L hold hold 1; L unhold hold 1")
 def test_hold_survives_cluster_outage(running_group):
     """The database is down for more than two ttl. The controller is not even restarted."""
@@ -71,8 +70,7 @@ def test_hold_survives_sidecar_restart(running_group):
     assert read_lease_row(running_group)[4].endswith(": new sidecar")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(LEADS + "; L hold hold 1; L demoting shutdown 1; L stopped shutdown 1" + THEN_RESUMES)
 def test_hold_resumes_after_shutdown_without_database(two_member_group):
     """As in a reboot of the leader's host: the sidecar exits after one ttl. Its next start resumes the lease
@@ -91,7 +89,7 @@ def test_hold_resumes_after_shutdown_without_database(two_member_group):
     assert {span[0] for span in two_member_group.observer.spans()} == {leader.name}
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(LEADS + "; L hold hold 1; * released start *; * acquired free 2; * promoting free 2")
 def test_lease_is_released_after_host_reset_in_hold(two_member_group):
     """Other hosts cannot know that the controller is dead, and would wait ten minutes. The reset host knows,
@@ -105,7 +103,7 @@ def test_lease_is_released_after_host_reset_in_hold(two_member_group):
     assert read_lease_row(two_member_group)[2:4] == (TTL * 1000, 0)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(LEADS + "; L hold hold 1")
 @pytest.mark.mariadb_only("several nodes")
 def test_cloned_disk_does_not_release_held_lease(two_member_group):

@@ -54,7 +54,7 @@ def test_status_codes_match_each_role(group):
     assert_codes("fenced", no_leader)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_leader_path_fails_before_demote_hook(group):
     """Requests /leader just before each hook starts. It may answer 200 only before a check hook."""
     m = add_http_member(group, 1, http_listen=f"127.0.0.1:{HTTP_PORT}", restarts=1)
@@ -125,7 +125,7 @@ def http_process(member):
     return int(subprocess.check_output(["pgrep", "-P", str(member.process.pid), "-xf", "galera-lease-http"]))
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_leader_path_fails_after_thaw_past_deadline(group):
     """Requests arrive while everything is frozen. The HTTP process thaws first, and has only the leader's old
     view."""
@@ -146,7 +146,7 @@ def test_leader_path_fails_after_thaw_past_deadline(group):
     wait_for("a follower", lambda: status_code(leader, "/follower") == 200, 10)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_lease_survives_http_process_failure(group):
     m = add_http_member(group, 1)
     group.init().start()
@@ -197,8 +197,7 @@ def test_stalled_clients_do_not_block_others(group):
         connection.close()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_tls_certificate_is_served_and_reloaded(group):
     m = group.add(1)
     cert, key = m.dir / "http.pem", m.dir / "http.key"

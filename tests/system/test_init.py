@@ -65,8 +65,7 @@ def run_inits(hosts, lab):
     return took, blocked_s
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_concurrent_inits_all_succeed(hosts, group, lab):
     for kind in ("without the schema", "with it", "with an older one"):
         results = []
@@ -98,8 +97,7 @@ def test_init_runs_no_ddl_on_complete_schema(hosts, lab):
     assert [node.query(DDL_COUNT) for node in lab.nodes] == before
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_init_waits_for_schema_lock(hosts, lab):
     """Two simultaneous runs can block the cluster, but not every time. So the test takes the lock itself."""
     run_inits(hosts[:1], lab)
@@ -122,8 +120,7 @@ def test_init_waits_for_schema_lock(hosts, lab):
     assert [node.query(DDL_COUNT) for node in lab.nodes] != before
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_init_completes_work_of_killed_init(hosts, lab):
     """The next init sees that the lock is not renewed, takes it, and creates the rest."""
     drop_schema(lab)

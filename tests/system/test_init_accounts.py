@@ -8,7 +8,7 @@ import pytest
 from database.sql_session import execute
 from members.sidecars import wait_for
 
-pytestmark = [pytest.mark.any_server, pytest.mark.deep]
+pytestmark = [pytest.mark.any_server, pytest.mark.ci]
 
 
 @pytest.mark.mariadb_only("several nodes")

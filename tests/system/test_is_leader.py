@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from members import released
-from members.drill_steps import add, full, run, start
+from members.drill_steps import add, run, start
 from members.member_http import add_http_member, status_code
 from members.mixed_versions import install
 from members.sidecars import BINARY, ROOT, wait_for
@@ -66,7 +66,7 @@ def leader(group):
     return member
 
 
-@full
+@pytest.mark.slice
 def test_frozen_sidecar_says_no_in_time(leader):
     leader.signal(signal.SIGSTOP)
     assert leads(leader)
@@ -74,7 +74,7 @@ def test_frozen_sidecar_says_no_in_time(leader):
     assert not leads(leader)
 
 
-@full
+@pytest.mark.slice
 def test_fence_beside_a_frozen_sidecar_says_no(leader):
     run(leader, "hold --for 1m --reason test")
     leader.signal(signal.SIGSTOP)
@@ -83,7 +83,7 @@ def test_fence_beside_a_frozen_sidecar_says_no(leader):
     assert not leads(leader)
 
 
-@full
+@pytest.mark.slice
 def test_file_outlasts_no_sidecar_and_no_boot(leader):
     """A copy of run_dir is what a boot leaves on a disk, if the pid and the clock fit again."""
     run(leader, "hold --for 1m --reason test")
@@ -97,7 +97,7 @@ def test_file_outlasts_no_sidecar_and_no_boot(leader):
     assert not leads(leader)
 
 
-@full
+@pytest.mark.slice
 def test_released_leader_is_no_silent_no(group):
     (old,) = add(group, 1)
     install(old, released.FIFTH)

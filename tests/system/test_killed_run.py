@@ -10,8 +10,6 @@ import pytest
 
 from members.sidecars import ROOT, wait_for
 
-pytestmark = pytest.mark.deep
-
 # A real lab, a mount, and a daemon that has left its parent and its session.
 RUN = """
 import os, subprocess, sys, time
@@ -46,10 +44,8 @@ def users(namespaces, mount_point):
 
 
 @pytest.mark.alone  # another test's namespace could get the number of a removed one
-@pytest.mark.parametrize(
-    "kill", [pytest.param(name, marks=() if name == "group" else pytest.mark.full) for name in KILLS]
-)
-@pytest.mark.full
+@pytest.mark.parametrize("kill", KILLS)
+@pytest.mark.slice
 def test_killed_run_leaves_nothing(tmp_path, kill):
     with subprocess.Popen(
         [ROOT / "tests/runner/supervise", "/usr/bin/python3", "-Bc", RUN, tmp_path],

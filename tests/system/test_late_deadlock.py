@@ -24,7 +24,7 @@ def queued_write_sets(node):
     return int(node.query("SHOW STATUS LIKE 'wsrep_local_recv_queue'")[0][1])
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_write_is_applied_despite_deadlock_error(lab):
     """The applier aborts a write that has left its node. The node would replay it, but loses the cluster
     first. The node's status does not show that while its applier lags."""

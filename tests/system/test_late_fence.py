@@ -13,7 +13,7 @@ from members.member_steps import write_script
 from members.sidecars import wait_for
 from members.synced import alarms
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 TTL = 6
 
 
@@ -62,7 +62,7 @@ def assert_reported(member, other, overlap_s):
     wait_for("the counter", lambda: metrics(member)['galera_lease_alarms_total{alarm="late-fence"}'], 5)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_alarm_follows_a_cut(group, stuck):
     other = await_takeover(group, stuck, stuck.node.cut)
     began = time.monotonic()
@@ -82,7 +82,7 @@ def test_next_sidecar_reports_its_guardian(group, stuck):
     assert_reported(stuck.start(), other, 0.1)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_timely_fence_beside_a_frozen_sidecar_is_no_alarm(group, stuck):
     let_stop(stuck)
     await_takeover(group, stuck, lambda: stuck.signal(signal.SIGSTOP))
@@ -91,7 +91,7 @@ def test_timely_fence_beside_a_frozen_sidecar_is_no_alarm(group, stuck):
     assert stuck.terminate() == 0 and "event=late-fence" not in stuck.log_text()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_unconfirmed_stop_under_a_renewed_lease_is_told_once(stuck):
     assert stuck.cli("step-down", "--no-wait").returncode == 0
     wait_for("the fence", lambda: "event=fence-unconfirmed" in stuck.log_text(), 10)
@@ -124,7 +124,7 @@ def test_unconfirmed_stop_keeps_the_lease_through_a_crash(group, stuck):
     assert "event=late-fence" not in stuck.log_text() + other.log_text()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_corrected_check_counts_once_the_old_guardian_is_killed(group, stuck):
     other, guardian = group.add(2).start(), stuck.guardian()
     other.wait_joined()
@@ -136,7 +136,7 @@ def test_corrected_check_counts_once_the_old_guardian_is_killed(group, stuck):
     wait_for("the release", lambda: "event=released" in stuck.log_text(), 10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_successor_raises_the_alarm_for_a_sidecar_that_is_gone(group, stuck):
     def end_as_systemd_does():
         stuck.signal(signal.SIGTERM)
@@ -149,7 +149,7 @@ def test_successor_raises_the_alarm_for_a_sidecar_that_is_gone(group, stuck):
     assert "until it is killed" in stuck.log_text()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_sidecar_that_returns_too_late_is_seen_and_raises_the_alarm(group, stuck):
     other = await_takeover(group, stuck, stuck.kill)
     stuck.start()

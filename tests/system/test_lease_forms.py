@@ -15,7 +15,7 @@ from members import released
 from members.check_report import CheckReport
 from members.sidecars import BUILD, wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 CHECK_FAILED = 3819, 4025  # MySQL, MariaDB
 FREE = "UPDATE galera_lease.lease SET nonce = '', state = 'free'"
@@ -103,7 +103,7 @@ def test_plain_table_refuses_claims_by_update(site):
 
 
 @pytest.mark.any_server
-@pytest.mark.full
+@pytest.mark.slice
 def test_edits_are_reported_and_open_no_epoch(site):
     site.init()
     assert claim(site.root, site.name, 5, "m1") == site.root(FREE) == ()
@@ -125,7 +125,7 @@ def test_edits_are_reported_and_open_no_epoch(site):
 
 
 @pytest.mark.any_server
-@pytest.mark.full
+@pytest.mark.slice
 def test_missing_privilege_for_claims_is_named(site, group):
     """The sidecar's heartbeats succeed, and must not hide why its claims fail."""
     revoke = "REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar"
@@ -149,7 +149,7 @@ def test_missing_privilege_for_claims_is_named(site, group):
 
 
 @pytest.mark.any_server
-@pytest.mark.full
+@pytest.mark.slice
 def test_refused_claim_names_the_missing_routine(site, group):
     site.set_form("plain")
     site.node.query("DROP PROCEDURE galera_lease.move_epoch")
@@ -184,7 +184,7 @@ def test_form_changes_only_when_that_is_safe(site):
     assert "schema:" not in site.set_form("plain") and site.tables() == new_tables
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_change_of_the_form_is_no_restore(site):
     site.set_form("triggers")
     assert site.can_claim()
@@ -192,7 +192,7 @@ def test_change_of_the_form_is_no_restore(site):
     assert "a restore" not in site.set_form("plain") and site.epochs() == [((1,),)] * 2
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_holder_that_comes_meanwhile_keeps_the_triggers(site):
     """init renews its lock before each statement. An old sidecar claims once the table has the CHECK."""
     site.set_form("triggers")
@@ -210,7 +210,7 @@ def test_holder_that_comes_meanwhile_keeps_the_triggers(site):
 
 @pytest.mark.any_server
 @pytest.mark.parametrize("form", FORMS)
-@pytest.mark.full
+@pytest.mark.slice
 def test_claims_are_fenced_wherever_init_ends(site, form, tmp_path):
     """Each run ends one statement later than the one before."""
     (other,) = set(FORMS) - {form}
@@ -237,7 +237,7 @@ def test_claims_are_fenced_wherever_init_ends(site, form, tmp_path):
 
 @released.each(released.WITH_TRIGGERS)
 @pytest.mark.parametrize("printed", [False, True])
-@pytest.mark.full
+@pytest.mark.slice
 def test_upgrade_keeps_the_triggers(site, release, printed):
     """It sends no DDL for the table epoch, whose copy could refuse a rightful controller."""
     assert site.released_init(release).returncode == 0
@@ -258,7 +258,7 @@ def test_upgrade_keeps_the_triggers(site, release, printed):
 
 
 @pytest.mark.parametrize("printed", [False, True])
-@pytest.mark.full
+@pytest.mark.slice
 def test_upgrade_keeps_the_plain_table(site, printed):
     assert site.released_init(released.LATEST).returncode == 0
     before = site.tables()
@@ -270,7 +270,7 @@ def test_upgrade_keeps_the_plain_table(site, printed):
     assert form_of(site.node) == "plain" and site.can_claim() and not site.can_claim(old=True)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_repairs_keep_the_form(site):
     for form in FORMS:
         site.set_form(form)
@@ -326,7 +326,7 @@ def load_and_claim(site, dump):
 
 @released.each(released.WITH_TRIGGERS)
 @pytest.mark.parametrize("routines", ["--skip-routines", "--routines"])
-@pytest.mark.full
+@pytest.mark.slice
 def test_dump_loads_over_the_other_form(site, release, routines):
     def dump():
         flags = "--single-transaction", "--hex-blob", routines, "--databases", "galera_lease"
@@ -350,7 +350,7 @@ def test_dump_loads_over_the_other_form(site, release, routines):
     restore(plain, "plain")
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_claim_ends_if_its_transaction_was_aborted(group):
     """R3.8. The nested procedure stands for an abort that the server swallows, and a renewal after it."""
     node = group.add(1).node

@@ -38,8 +38,7 @@ def rows_read(server):
     return sum(int(value) for _, value in server.query("SHOW GLOBAL STATUS LIKE 'Handler_read%'"))
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     server, member = initialized_cluster
     fill_history(server, group.lease)
@@ -87,7 +86,7 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     assert run_ok(member, "list").count("gone-") == 300
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_handovers_read_few_rows_of_long_history(initialized_cluster, group):
     server, member = initialized_cluster
     changes = 600
@@ -105,7 +104,7 @@ def test_handovers_read_few_rows_of_long_history(initialized_cluster, group):
     assert rows_read(server) - before < 200 * changes
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_handovers_pass_restarts_without_a_join(initialized_cluster, group):
     """Each restart costs its own row, and one lookup in memory."""
     server, member = initialized_cluster
@@ -116,8 +115,7 @@ def test_handovers_pass_restarts_without_a_join(initialized_cluster, group):
     assert rows_read(server) - before < 3 * restarts
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_old_history_is_pruned_in_batches(initialized_cluster, group):
     """Old history is deleted in several small batches."""
     server, member = initialized_cluster

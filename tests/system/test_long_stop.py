@@ -17,8 +17,7 @@ def last_log_time(text, event):
     return datetime.datetime.fromisoformat(re.findall(rf"ts=(\S+)Z .*event={event} ", text)[-1]).timestamp()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_planned_stop_waits_for_slow_controller(group):
     """The stop is not cut short, no other controller starts meanwhile, and the operator sees the reason for
     the wait."""

@@ -48,7 +48,7 @@ def test_death_is_seen_despite_children(group, start, number, text):
     assert (member.run / "controller.exit").read_text() == f"1 {text}\n"
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_several_daemons_have_no_main_process(group):
     member = start_member(
         group, "sleep 600 & echo $! >{dir}/pids; {ticker} & sleep 600 & echo $! >>{dir}/pids"
@@ -62,7 +62,7 @@ def test_several_daemons_have_no_main_process(group):
     assert not (member.run / "controller.exit").exists()
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize("status", [0, 5])
 def test_immediate_exit_is_recorded(group, status):
     exit_file = start_member(group, f"exit {status}").run / "controller.exit"

@@ -22,8 +22,7 @@ from observers.observer import spans, wait_stopped, wait_watched
 TTL = 6.0
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(MISSES_DEADLINE + "; * acquired free 2; * promoting free 2")
 def test_controller_stops_when_schema_is_dropped(running_group, lab):
     leader = running_group.leader()
@@ -59,8 +58,7 @@ def test_sidecar_exits_on_unknown_schema_version(group, set_schema_version):
     group.wait_leader(10)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(LEADS + "; L demoting deadline 1; * acquired * 2; * promoting * 2")
 def test_controller_stops_on_unknown_schema_version(group, lab, set_schema_version):
     """Open connections keep working. Running sidecars refuse to use new connections, but do not exit."""
@@ -128,8 +126,7 @@ EDITS = {
 }
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("what", EDITS)
 @expect_events_by_case(
     {

@@ -16,7 +16,7 @@ from members.member_steps import start_follower, start_leader
 from members.mixed_versions import TTL_S, install_tree, run_init, run_verb
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 ROUNDS = int(os.environ.get("MIGRATIONS", 1))  # for each release
 

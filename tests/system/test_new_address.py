@@ -12,7 +12,7 @@ from members.member_steps import published_priority, reload
 from members.sidecars import BINARY, wait_for
 from members.stall_steps import start_members
 
-pytestmark = [pytest.mark.deep, pytest.mark.full]
+pytestmark = pytest.mark.slice
 ENTRIES = {V4: f"{V4}/24", V6: f"{V6}/64"}
 
 

@@ -22,8 +22,7 @@ def measure_write_stall(node):
     return time.monotonic() - started
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "ttl, timeouts, min_stall_s",
     [("10s", DEFAULT_TIMEOUTS, 4.5), ("4s", None, 0.8)],

@@ -74,8 +74,7 @@ def test_notify_gets_roles_and_alarms_in_order(group):
     group.wait_leader(15, other_than=leader)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_hung_notify_hook_does_not_affect_lease(group):
     for i in (1, 2):
         m = group.add(i)
@@ -111,7 +110,7 @@ def test_failed_notify_hook_is_counted(group):
     assert "event=notice-lost" in m.log_text() and group.leader() is m
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_failed_precheck_prevents_election(group):
     """The precheck fails on the member with the highest priority. The member reports why, and leads once the
     precheck passes."""

@@ -10,7 +10,7 @@ from database.lease_row import wait_marked
 from faults import slow_proxy, write_stall
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 MEMBERS, TTL_S = 21, 5
 AT_REST = 132  # their statements in a second, on an idle machine
 LOGINS_MAX = 0.25  # of one member in a second
@@ -66,7 +66,7 @@ def start_members(group, nodes, count, ttl_s=TTL_S):
     return nodes.limit()[0]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_failover_comes_on_overloaded_nodes(group, slow_nodes):
     """The nodes answer half of what the members send at rest."""
     at_rest = start_members(group, slow_nodes, MEMBERS)
@@ -81,7 +81,7 @@ def test_failover_comes_on_overloaded_nodes(group, slow_nodes):
     assert statements <= at_rest and logins <= LOGINS_MAX * MEMBERS
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_logins_stay_rare_while_statements_time_out(group, slow_nodes):
     """The nodes answer an eighth. No member can lead through that, but one does soon after it."""
     at_rest = start_members(group, slow_nodes, MEMBERS)
@@ -93,7 +93,7 @@ def test_logins_stay_rare_while_statements_time_out(group, slow_nodes):
     group.wait_leader(4 * TTL_S)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_statements_stay_bounded_in_stall(group, lab, slow_nodes):
     """Reads are quick, so nothing slows down the queries of a member that waits for its lane."""
     at_rest = start_members(group, slow_nodes, 6, ttl_s=10)

@@ -7,7 +7,7 @@ import subprocess
 import pymysql
 import pytest
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 class Installation:
@@ -118,7 +118,7 @@ def test_password_change_reaches_all_accounts(installation):
     )
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("verb", ["check", "init"])
 def test_account_with_old_password_is_reported(installation, verb):
     """An earlier version changed only the account for all hosts. The leader does not notice yet."""
@@ -141,7 +141,7 @@ def test_account_with_old_password_is_reported(installation, verb):
     installation.assert_healthy_after_restart()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("printed", [False, True])
 def test_password_change_skips_unrelated_accounts(installation, printed):
     run = installation.run_printed_sql if printed else installation.init
@@ -164,7 +164,7 @@ def test_password_change_skips_unrelated_accounts(installation, printed):
         assert "'10.0.0.5' logs in with several plugins" in done.stderr
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("printed", [False, True])
 def test_clear_text_is_sent_only_if_hashes_are_refused(installation, lab, printed):
     """A refused hash would throw the node out of the cluster."""

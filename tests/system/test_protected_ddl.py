@@ -12,7 +12,7 @@ from members import released
 from members.mixed_versions import run_init
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 DEPRECATED = 1287
 EXEMPT_EPOCH = "galera_lease.epoch WHERE name = ''"

@@ -8,7 +8,7 @@ import pytest
 from faults import write_stall
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def pulse_table(group):
@@ -61,7 +61,7 @@ def test_pulses_stay_local_and_never_decrease(running_group):
         assert pulses(running_group) == before, sql
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("setting", ["read_only = 1", "check_constraint_checks = 0"])
 def test_node_that_refuses_pulses_unmarks_the_row(running_group, setting):
     wait_for("the mark", lambda: is_marked(running_group), 10)
@@ -75,7 +75,7 @@ def test_node_that_refuses_pulses_unmarks_the_row(running_group, setting):
     assert len(running_group.observer.spans()) == 1
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("damage", ["DROP TABLE {}", "REVOKE INSERT ON {} FROM galera_lease_sidecar"])
 def test_init_repairs_the_pulse_table(running_group, damage):
     wait_for("the mark", lambda: is_marked(running_group), 10)
@@ -105,7 +105,7 @@ def test_member_that_cannot_read_the_pulse_unmarks_the_row(each_form, running_gr
     assert running_group.wait_leader(20, other_than=leader) is successor
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_locked_out_leader_stops_pulsing(group):
     """A stall closes the leader's lease connections. Only the probe connections are still logged in."""
     password = group.dir / "own-password"

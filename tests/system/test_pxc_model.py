@@ -202,7 +202,7 @@ def test_filter_that_comes_later_prevents_the_claim(member, group, pxc):
     [
         ("--skip-log-bin", "has no binary log"),
         ("--binlog-ignore-db=other", "has binlog_do_db or binlog_ignore_db"),
-        pytest.param("--binlog-do-db=galera_lease", "has binlog_do_db", marks=pytest.mark.full),
+        pytest.param("--binlog-do-db=galera_lease", "has binlog_do_db", marks=pytest.mark.slice),
         ("--replicate-wild-ignore-table=other.%", "has a replication filter"),
     ],
     ids=["no-log", "ignore", "do", "replicate"],
@@ -247,7 +247,7 @@ def test_procedures_check_and_keep_the_session(member, group, pxc):
     ) == ((6,),)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_model_does_not_pass_the_selftest(member):
     """Its nodes never lag, so they prove nothing. But each statement of the test works on MySQL."""
     report = selftest(member)

@@ -13,7 +13,7 @@ from members.member_http import HTTP_PORT, add_http_member, metrics, read_dashbo
 from members.member_steps import hook_script, published_priority, start_follower, start_leader
 from members.sidecars import boottime_ns, wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 TAKEOVER, LIMIT = "galera_lease_takeover_seconds", "galera_lease_failover_limit_seconds"
 
@@ -44,7 +44,7 @@ def start_with_failed_promote(member):
     wait_for("its back-off", lambda: (published_takeover_s(member) or 0) > 30, 10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_backoff_is_reported_and_switchover_ends_it(long_ttl_group):
     failed, leader = long_ttl_group.members
     for member in (failed, leader):
@@ -66,7 +66,7 @@ def test_backoff_is_reported_and_switchover_ends_it(long_ttl_group):
     assert failed.status()["takeover_ms"] is None
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_switchover_ends_backoff_without_leader(long_ttl_group):
     member = long_ttl_group.members[0]
     start_with_failed_promote(member)
@@ -76,7 +76,7 @@ def test_switchover_ends_backoff_without_leader(long_ttl_group):
     assert time.monotonic() - asked < 15  # the back-off had more than 30 s left
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_switchover_to_a_dead_member_without_leader_fails(long_ttl_group):
     member = long_ttl_group.members[0]
     start_with_failed_promote(member)
@@ -86,7 +86,7 @@ def test_switchover_to_a_dead_member_without_leader_fails(long_ttl_group):
     assert "no new leader is seen" in done.stderr and "old controller" not in done.stderr
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_follower_that_may_not_lead_is_named(group):
     leader, follower = add_http_member(group, 1), group.add(2, priority=0)
     group.init()
@@ -119,7 +119,7 @@ def test_crash_during_backup_hands_over_at_once(group):
     assert group.observer.longest_gap_s() < 3  # a restart in place would wait for a ttl of 6 s
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_crash_on_a_read_only_node_hands_over_at_once(group):
     leader, follower = group.add(1, restarts=3), group.add(2, priority=101)
     group.init()
@@ -132,7 +132,7 @@ def test_crash_on_a_read_only_node_hands_over_at_once(group):
     assert len(leader.starts()) == 1
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_first_candidate_replaces_lost_leader(group):
     """With a long poll, the reads of the two followers are far apart. Chance would pass once in 30 runs."""
     for index in (1, 2, 3):

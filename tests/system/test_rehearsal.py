@@ -17,8 +17,7 @@ from members.member_steps import published_priority, reload, start_follower
 from members.sidecars import wait_for
 from observers.failover import bound_s, first_promote
 
-pytestmark = pytest.mark.deep
-full = pytest.mark.full
+pytestmark = pytest.mark.ci
 
 # The fault, and words of the cause that the leader's host must print.
 NAMED = {
@@ -90,7 +89,7 @@ def drop_connections(member):
         faults.unreplicated(node, f"KILL USER {member.options['user']}")
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize("name", NAMED)
 def test_broken_takeover_is_named_on_the_leader(group, standby, name):
     leader, (fault, cause) = group.members[0], NAMED[name]
@@ -106,7 +105,7 @@ def test_broken_takeover_is_named_on_the_leader(group, standby, name):
     assert_failover(group, standby)
 
 
-@full
+@pytest.mark.slice
 def test_claim_needs_no_temporary_file(group, standby):
     with on_each_node(faults.without_tmpdir)(standby):
         assert isinstance(Session(standby.node)("SELECT * FROM information_schema.columns LIMIT 1"), int)
@@ -115,7 +114,7 @@ def test_claim_needs_no_temporary_file(group, standby):
         assert_failover(group, standby)
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize("name_server", ["refuses", "is-silent"])
 def test_last_addresses_outlast_the_name_service(group, standby, name_server):
     """Also through a restart of the sidecar. The certificates have only names."""
@@ -132,7 +131,7 @@ def test_last_addresses_outlast_the_name_service(group, standby, name_server):
         assert CheckReport(standby, inside=True, timeout=40).has_finding("FAIL", "endpoint", "resolved")
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "fault, limit_s", [(faults.lost_routine, 20), (faults.old_password, 60)], ids=["claim", "login"]
 )
@@ -145,7 +144,7 @@ def test_failure_is_reported_in_time(group, standby, fault, limit_s):
         wait_for("the warning", lambda: findings(group.members[0], {"cannot-claim"}), limit_s, strict=True)
 
 
-@full
+@pytest.mark.slice
 def test_refused_password_is_not_tried_again(group, standby):
     node = standby.node
     with global_variable(node, "max_password_errors", 2):
@@ -158,7 +157,7 @@ def test_refused_password_is_not_tried_again(group, standby):
         wait_for("the end of the warning", lambda: not findings(group.members[0], REHEARSAL_CODES), 15)
 
 
-@full
+@pytest.mark.slice
 def test_wrong_verdict_costs_no_failover(group, standby):
     """The password works again, but the rehearsal waits for an hour."""
     with faults.old_password(standby):
@@ -168,7 +167,7 @@ def test_wrong_verdict_costs_no_failover(group, standby):
     assert_failover(group, standby)
 
 
-@full
+@pytest.mark.slice
 def test_unready_member_ranks_last(group, standby):
     third = group.add(3, priority=1)
     start_follower(third)
@@ -202,7 +201,7 @@ def test_no_planned_move_without_a_successor(two_member_group):
         assert done.returncode == 0, done
 
 
-@full
+@pytest.mark.slice
 def test_override_moves_anyway(group, standby):
     with faults.locked_account(standby):
         rehearse_until_unready(standby)
@@ -210,7 +209,7 @@ def test_override_moves_anyway(group, standby):
         assert done.returncode == 0 and "m2 leads now" in done.stdout, done
 
 
-@full
+@pytest.mark.slice
 def test_no_failback_to_an_unready_member(group, standby):
     with faults.locked_account(standby):
         rehearse_until_unready(standby)
@@ -221,14 +220,14 @@ def test_no_failback_to_an_unready_member(group, standby):
     assert group.wait_leader(other_than=group.members[0]) is standby
 
 
-@full
+@pytest.mark.slice
 def test_switchover_that_lands_elsewhere_says_why(group, standby):
     with faults.lost_routine(standby):
         done = group.members[0].cli("switchover", "--to", "m2", "--ignore-rehearsal")
         assert "m1 leads, not m2" in done.stderr and "touch_guard" in done.stderr, done
 
 
-@full
+@pytest.mark.slice
 def test_rehearsal_passes_on_the_trigger_form(trigger_form, group, standby):
     calls, rollbacks = counter(standby.node, "Com_call_procedure"), counter(standby.node, "Com_rollback")
     reload(standby)

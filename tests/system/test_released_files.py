@@ -12,7 +12,7 @@ from members.mixed_versions import drop_schema, install, run_init, run_verb
 from members.sidecars import wait_for
 from members.synced import add_member, head, tree, wait_ready, wait_state, write, write_and_store
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 with_sync = released.each(released.WITH_SYNC, in_ci=[released.LATEST])
 without_acls = released.each([released.FOURTH])
 

@@ -13,7 +13,7 @@ from members.sidecars import BINARY, BUILD, LIBEXEC, TICKER, wait_for
 from observers.observer import spans, wait_stopped, wait_watched
 
 PREFIX = "usr/local/libexec/galera-lease"
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 each_release = released.each(released.ALL)
 
 
@@ -100,7 +100,7 @@ def test_new_sidecar_resumes_controller_of_old_version(group, release):
     stop_restart_and_fence(group, member)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_orphan_mode_kills_old_versions_controller_by_session(group):
     """No record names its cgroup, so the stop is not proved."""
     member = add_released(group, released.SECOND, cgroup="off")

@@ -14,7 +14,7 @@ from members.mixed_versions import drop_schema, install, run_init, run_verb
 from members.sidecars import BINARY, wait_for
 from members.synced import add_member, mark_as_seed, wait_ready, wait_state, write
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 JSON_VERBS = "list", "status", "check", "history", "run --print-config"
 SCHEMA_QUERIES = (

@@ -17,7 +17,7 @@ from members.member_steps import start_follower, start_leader
 from members.mixed_versions import TTL_S, install_tree, run_init, run_verb
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 CONSTRAINT_ERROR = "error=4025"
 without_pulses = releases.each(releases.WITHOUT_PULSES)
@@ -97,7 +97,7 @@ def members_with_marked_row(group, mixed_members):
     return mixed_members
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @without_restart
 def test_released_leader_refuses_restart(group, mixed_members):
     """Its controller runs on, and later requests still work. A released leader reads 16 requests at most."""
@@ -161,7 +161,7 @@ def test_lease_survives_rolling_upgrade(group, release, mixed_members, released_
     assert "event=schema " not in old.log_text()[logged:]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @without_pulses
 def test_init_enables_pulses_under_running_sidecars(group, lab, mixed_members, current_tree):
     old, new = mixed_members
@@ -199,7 +199,7 @@ def test_old_version_works_on_new_schema(group, lab, release, mixed_members):
     assert group.wait_leader(3 * TTL_S) is old
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @without_pulses
 def test_row_stays_unmarked_until_new_init(group, mixed_members):
     """It has no pulse table until the new init runs."""
@@ -216,7 +216,7 @@ def test_row_stays_unmarked_until_new_init(group, mixed_members):
     assert len(group.observer.spans()) == 1
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @without_pulses
 def test_old_version_takes_marked_row_only_after_release(group, members_with_marked_row):
     old, new = members_with_marked_row
@@ -228,7 +228,7 @@ def test_old_version_takes_marked_row_only_after_release(group, members_with_mar
     assert group.wait_leader(3 * TTL_S) is old and not is_marked(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @without_pulses
 def test_leader_stays_when_old_member_joins_in_stall(group, lab, release, members_with_marked_row):
     """The first release claims. The later one does not compete, because its causal reads hang."""
@@ -241,7 +241,7 @@ def test_leader_stays_when_old_member_joins_in_stall(group, lab, release, member
     assert new.terminate() == 0 and group.wait_leader(3 * TTL_S) is old
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @without_pulses
 def test_downgraded_follower_unmarks_row(group, members_with_marked_row, released_tree, current_tree):
     """Its row in the member table still has the pulses_at of the new build."""
@@ -256,7 +256,7 @@ def test_downgraded_follower_unmarks_row(group, members_with_marked_row, release
     hand_over_and_back(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @without_pulses
 def test_stall_timeout_zero_allows_downgrade(group, members_with_marked_row, released_tree):
     """The leader dies without a release. Then the released build starts on its state files."""

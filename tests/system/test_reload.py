@@ -15,7 +15,7 @@ from members.sidecars import Raw, wait_for
 from members.stall_steps import TTL, assert_undisturbed, start_members
 from observers.webhook_sink import WebhookSink, webhook, webhooks
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 @pytest.fixture
@@ -98,7 +98,7 @@ def test_reload_keeps_one_endpoint(leader):
     assert_undisturbed(leader.group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_endpoints_change_in_a_stall(group, lab):
     leader = start_members(group)
     wait_marked(group)
@@ -142,7 +142,7 @@ def test_webhooks_change(leader):
     assert_undisturbed(leader.group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_new_health_url_counts_once_it_has_passed(leader):
     answer = leader.dir / "health"
     answer.write_text("404 a typo")
@@ -160,7 +160,7 @@ def test_new_health_url_counts_once_it_has_passed(leader):
     assert "health_url" not in leader.status()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_http_changes(leader, lab):
     def answers_through_tls():
         try:

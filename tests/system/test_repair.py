@@ -10,7 +10,7 @@ from members.released import SECOND
 from members.sidecars import wait_for
 from observers.observer import spans
 
-pytestmark = [pytest.mark.deep, pytest.mark.any_server]
+pytestmark = [pytest.mark.ci, pytest.mark.any_server]
 
 LIMIT, UINT64_MAX, DAY_MS = 2**62 - 1, 2**64 - 1, 86400000
 SET_HELD = "state = 'held', nonce = REPEAT('x', 16), mark = NULL"
@@ -116,7 +116,7 @@ def editable_lease(group):
 
 
 def full_only_except(table, *names):
-    marks = {name: [] if name in names else [pytest.mark.full] for name in table}
+    marks = {name: [] if name in names else [pytest.mark.slice] for name in table}
     for name in {"ttl_zero", "mark"} & set(table):
         marks[name].append(pytest.mark.mariadb_only("a session that breaks a CHECK"))
     return [pytest.param(name, marks=marks[name]) for name in table]
@@ -156,7 +156,7 @@ def test_members_lead_despite_harmless_edit(editable_lease, name):
     assert epochs == sorted(set(epochs))
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_used_epoch_never_decreases(editable_lease):
     """The member table and the state file have an epoch above the limit. Then the row loses it twice."""
     editable_lease.edit(f"epoch = {LIMIT}")
@@ -169,7 +169,7 @@ def test_used_epoch_never_decreases(editable_lease):
         used = editable_lease.lead_once()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_counter_is_fixed_only_without_live_leader(editable_lease):
     """The leader still renews, so release must refuse."""
     editable_lease.edit(f"counter = {LIMIT - 20}")
@@ -221,7 +221,7 @@ def test_release_keeps_stop_and_retirement(editable_lease):
     editable_lease.lead()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_init_restores_renamed_lease(editable_lease):
     first = editable_lease.lead_once()
     editable_lease.node.query(
@@ -233,7 +233,7 @@ def test_init_restores_renamed_lease(editable_lease):
     assert editable_lease.lead() > first
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.mariadb_only("a released version")
 def test_damage_on_old_schema_needs_init(editable_lease):
     member = editable_lease.member

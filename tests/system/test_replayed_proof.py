@@ -12,7 +12,7 @@ REPLAYS = "SHOW GLOBAL STATUS LIKE 'wsrep_local_replays'"
 COMMITS = "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'COMMIT%%'"
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_replayed_proof_is_not_taken_for_binlog_filter(lease, group, lab):
     first, second = lab.nodes[:2]
     member = group.members[0]

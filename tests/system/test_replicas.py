@@ -13,7 +13,7 @@ from members.mixed_versions import install, run_init
 from members.sidecars import BINARY
 from members.terminal import run_on_terminal, unwrapped
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 STEP = unwrapped(dba_page.sql("Replicas"))
 QUESTION = "Are the replicas ready? [y/N]"
@@ -86,7 +86,7 @@ def remove_us(group, replicas):
     assert replicas.stopped() == {}
 
 
-@pytest.mark.parametrize("way", [run_init, pytest.param(run_printed_sql, marks=pytest.mark.full)])
+@pytest.mark.parametrize("way", [run_init, pytest.param(run_printed_sql, marks=pytest.mark.slice)])
 def test_step_keeps_replicas_going(group, members, replicas, way):
     replicas.start()
     replicas.take_step()
@@ -97,7 +97,7 @@ def test_step_keeps_replicas_going(group, members, replicas, way):
     remove_us(group, replicas)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("way", [run_init, run_printed_sql])
 def test_step_repairs_the_replicas_that_need_it(members, replicas, way):
     """This installation runs on the replicas' own source."""
@@ -115,7 +115,7 @@ def test_step_repairs_the_replicas_that_need_it(members, replicas, way):
     assert replicas.stopped() == {}
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("way", [run_init, run_printed_sql])
 def test_replicas_that_a_release_has_stopped_follow_the_upgrade(group, members, replicas, way):
     replicas.start()
@@ -133,7 +133,7 @@ def test_replicas_that_a_release_has_stopped_follow_the_upgrade(group, members, 
     remove_us(group, replicas)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_init_names_the_step_and_asks_only_a_person(members, replicas):
     elsewhere, on_source, _ = members
 

@@ -69,8 +69,7 @@ def members_match(lab):
     )
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("engine", ["MyISAM", "Aria", "MEMORY"])
 def test_no_member_leads_on_unreplicated_engine(running_group, lab, engine):
     """The engine changes while a member leads, as by ALTER TABLE or a restore with another default engine."""
@@ -90,8 +89,7 @@ def test_no_member_leads_on_unreplicated_engine(running_group, lab, engine):
     running_group.wait_leader(4 * TTL)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_no_member_leads_behind_binlog_filter(group, lab, restart_with):
     """Both kinds of filter, as in the my.cnf of an asynchronous replica."""
     for index in (1, 2, 3):
@@ -115,8 +113,7 @@ def test_no_member_leads_behind_binlog_filter(group, lab, restart_with):
     assert lab.is_complete()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_lease_recovers_after_full_stop(running_group, lab):
     """The cluster keeps its identity, so init need not run again."""
     for node in lab.nodes:
@@ -144,8 +141,7 @@ def split_off_member(running_group, lab):
     lab.wait_complete()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_new_cluster_must_be_confirmed(running_group, split_off_member):
     leader, reason = running_group.leader(), "the lease belongs to cluster"
     by_sockets = [

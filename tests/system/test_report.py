@@ -284,7 +284,7 @@ def assert_alerts(state, members, file):
 
 
 def marks(name):
-    return [] if name in IN_DEFAULT else [pytest.mark.deep] + [pytest.mark.full] * (name not in IN_CI)
+    return [] if name in IN_DEFAULT else [pytest.mark.ci if name in IN_CI else pytest.mark.slice]
 
 
 @pytest.mark.parametrize("name", [pytest.param(name, marks=marks(name)) for name in STATES])
@@ -300,8 +300,7 @@ def test_all_outputs_agree(pair, name, tmp_path):
 
 
 @pytest.mark.any_server
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_outage_begins_at_the_bound_and_lasts_through_further_starts(pair):
     first, second = pair
     for member in pair:
@@ -320,7 +319,7 @@ def test_outage_begins_at_the_bound_and_lasts_through_further_starts(pair):
         assert column(member, "kind", "outages") == ("start",)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_member_that_differs_is_elected_last(pair):
     first, second = pair
     third = first.group.add(3, priority=200)

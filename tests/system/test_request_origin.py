@@ -12,7 +12,7 @@ from members.released import FOURTH
 from members.sidecars import wait_for
 from members.stall_steps import start_members
 
-pytestmark = [pytest.mark.any_server, pytest.mark.deep]
+pytestmark = [pytest.mark.any_server, pytest.mark.ci]
 
 
 def is_mysql(member):
@@ -47,7 +47,7 @@ def fail_back(leader, preferred):
     wait_leads(preferred)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("upgrade, released_asks", [(run_init, False), (run_printed_sql, True)])
 def test_failback_and_stop_before_and_after_the_upgrade(group, lab, upgrade, released_asks):
     first, best = group.add(1), group.add(2, priority=200, failback_after="1s")
@@ -77,7 +77,7 @@ def test_failback_and_stop_before_and_after_the_upgrade(group, lab, upgrade, rel
     assert sum("a preferred member asked" in line for line in stops) == 2
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_drill_with_released_sidecars(group):
     for index in (1, 2, 3):
         use_release(group.add(index))

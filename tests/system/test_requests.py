@@ -110,8 +110,7 @@ def test_outcome_is_unknown_after_failed_write(slow_demote_group):
     assert wait_outcome(slow_demote_group, request) == UNKNOWN_OUTCOME
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_outcome_write_is_retried(slow_demote_group):
     """The first writes of the outcome are refused, then one times out. The sidecar retries until the outcome
     is stored, exactly once."""
@@ -245,8 +244,7 @@ def test_hold_waits_until_promotion_ends(slow_promote_group):
     assert slow_promote_group.leader() is leader
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_switchover_reports_hung_successor(slow_demote_group):
     """The successor's promote hook hangs. The old leader has released, and the verb reports what blocks the
     start."""

@@ -66,8 +66,7 @@ def test_unfit_leader_refuses_restart(group):
     assert leader.status()["epoch"] == 1 and events(group, "demoting") == []
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_restart_waits_for_slow_controller(group):
     """The controller needs longer than demote_budget, and than the 3 s of a failed one."""
     leader = group.add(1, stop_timeout="30s")
@@ -84,7 +83,7 @@ def test_restart_waits_for_slow_controller(group):
     assert group.observer.spans()[0][4] - asked_ns >= 5e9
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_restart_fails_if_another_member_takes_over(group):
     leader, other = group.add(1), group.add(2)
     leader.hook["promote"] = hook_script(

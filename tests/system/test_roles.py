@@ -69,8 +69,7 @@ def enter_role(group, role, slow_claims):
 ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fenced")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("role", ROLES)
 @expect_events_by_case(
     {
@@ -96,10 +95,10 @@ def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
     wait_for("the other to lead", lambda: group.leader() is group.members[1], 15)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "after_ttl",
-    (False, pytest.param(True, marks=[pytest.mark.deep, pytest.mark.full])),
+    (False, pytest.param(True, marks=pytest.mark.slice)),
     ids=("at_once", "after_ttl"),
 )
 @pytest.mark.parametrize("role", ROLES)
@@ -138,7 +137,7 @@ def test_lease_recovers_from_kill_in_every_role(group, role, after_ttl, slow_cla
     assert len(group.observer.watched) == 1, "\n".join(m.log_text() for m in group.members)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize("first", ("sidecar", "guardian"))
 def test_first_thawed_process_stops_controller(group, first):
     """No process can fence in time, so an overlap is allowed. But the first process that thaws stops the
@@ -179,7 +178,7 @@ def test_first_thawed_process_stops_controller(group, first):
     assert epochs == sorted(set(epochs))
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(UNDISTURBED)
 def test_leader_survives_short_freeze(running_group):
     """The freeze is shorter than the silence that a lease survives, so nothing happens."""

@@ -315,8 +315,7 @@ def make_sabotage(how, mutants):
     return sabotage_member
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("test, how, expected, parameters", ROWS)
 def test_fails_under_sabotage(request, group, mutants, monkeypatch, test, how, expected, parameters):
     monkeypatch.setattr(sidecars, "timeout_factor", 1)
@@ -361,7 +360,7 @@ def test_every_fault_has_a_sabotage():
     assert faults - sabotaged == WITHOUT_SABOTAGE
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_freeze_without_sabotage_has_no_overlap(group):
     """The control: without a sabotage, a freeze causes no overlap."""
     for index in (1, 2):

@@ -71,7 +71,7 @@ def test_init_repairs_damaged_objects(each_form, initialized_member, group, lab)
     assert execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_leader_stays_while_routines_are_replaced(group, lab):
     """As at an upgrade. No other write of the cluster is blocked for long."""
     leader = group.add(1)
@@ -144,7 +144,7 @@ def test_init_restores_rights_on_protected_tables(initialized_member, group, lab
         execute(root, "DROP DATABASE `it's ``app`")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_init_completes_dump_without_routines(group, lab):
     """By default, mariadb-dump omits routines."""
     member = group.add(1)
@@ -294,7 +294,7 @@ def test_init_reaches_all_nodes_under_rsu(group, lab):
 # ---- forget
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_forget_removes_only_dead_member(running_group, lab):
     """forget refuses a live member and the leader. It removes a member whose host is gone from all lists."""
     leader = running_group.leader()
@@ -342,7 +342,7 @@ def test_forget_refuses_member_with_higher_epoch(initialized_member, group, lab)
     execute(root, "DROP USER alice@localhost")
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_forget_refuses_member_after_write_stall(initialized_member, group, lab):
     """When a database node dies, all writes stall for 6.5 s, including heartbeats."""
     root = lab.nodes[0].connect()

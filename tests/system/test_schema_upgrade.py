@@ -18,7 +18,7 @@ from members.mixed_versions import drop_schema, install, run_init
 from members.sidecars import wait_for
 from members.synced import add_member, mark_as_seed, wait_state, write, write_and_store
 
-pytestmark = [pytest.mark.deep, pytest.mark.full]
+pytestmark = pytest.mark.slice
 
 ROUNDS = int(os.environ.get("UPGRADE_ROUNDS", 5))
 VIEWS = "leader controllers outages write_stalls handovers history requests files damaged_leases".split()

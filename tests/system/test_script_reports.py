@@ -10,12 +10,12 @@ from members.member_steps import start_follower, start_leader
 from members.scripted import START, add_scripted, is_alive, main_pid, start_by_hand
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 CRASH = '(until rm "$pid.go" 2>&-; do sleep 0.1; done; {}; echo FATAL; exit 1) & echo $! >"$pid"'
 WORKER = """(trap '' TERM; until [ -e "$pid.noise" ]; do sleep 0.05; done; exec yes) &"""
 
 
-@pytest.mark.parametrize("lines", [pytest.param(250, marks=pytest.mark.full), 500_000])
+@pytest.mark.parametrize("lines", [pytest.param(250, marks=pytest.mark.slice), 500_000])
 def test_last_lines_of_a_crash_are_logged(group, lines):
     member = add_scripted(group, 1, start=CRASH.format(f"seq {lines}"))
     group.init().start()
@@ -29,7 +29,7 @@ def test_last_lines_of_a_crash_are_logged(group, lines):
     assert len(logged) < 240 and str(lines) in logged[-2]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_worker_does_not_displace_the_last_lines(group):
     member = add_scripted(group, 1, start=WORKER + CRASH.format("seq 250"))
     group.init().start()
@@ -41,7 +41,7 @@ def test_worker_does_not_displace_the_last_lines(group):
     member.kill()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_stop_script_that_cannot_run_is_named_at_once(group):
     member = add_scripted(group, 1, stop="no-such-program")
     group.init()
@@ -51,7 +51,7 @@ def test_stop_script_that_cannot_run_is_named_at_once(group):
     assert "demote_command exited with 127" in forced and "event=fence" not in member.log_text()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_slow_start_is_listed_as_a_start(group):
     member = add_scripted(group, 1, start=f"sleep 40; {START}")
     group.init().start()
@@ -59,7 +59,7 @@ def test_slow_start_is_listed_as_a_start(group):
     assert "leader is seen" not in member.cli("list").stdout
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_copy_that_keeps_the_lease_is_named_after_a_restart(group):
     first, second = (add_scripted(group, index) for index in (1, 2))
     group.init()

@@ -24,10 +24,6 @@ START_CAUSE = (
 )
 
 
-def slow(test):
-    return pytest.mark.deep(pytest.mark.full(test))
-
-
 def start_pair(group, **options):
     first, second = (add_scripted(group, index, **options) for index in (1, 2))
     (second.home / "appd").unlink()
@@ -88,7 +84,7 @@ def test_scripts_restart_hand_over_and_fence(group):
     wait_for("the fence", lambda: not is_alive(main_pid(second)), 5)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_reused_pid_gets_no_signal_and_blocks_nothing(group, bystander):
     first, second = start_pair(group, start=f'[ ! -e "$pid" ] || exit 1; {START}')
     wait_identity(second)
@@ -101,7 +97,7 @@ def test_reused_pid_gets_no_signal_and_blocks_nothing(group, bystander):
     assert bystander.poll() is None and rogue_alarms(first) == []
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_rogue_is_killed_with_its_worker_on_a_host_that_never_led(group):
     start = '(sleep 600 & echo $! >"$pid.worker"; exec "$daemon" "$ticks" $options) & echo $! >"$pid"'
     first, second = start_pair(group, start=start, stop=f'{STOP}; rm "$pid"')
@@ -117,8 +113,8 @@ def rogue_levels(member):
     return [found["level"] for found in CheckReport(member).findings if found["code"] == "rogue"]
 
 
-@pytest.mark.deep
-@pytest.mark.parametrize("found_by", ["pid_file", pytest.param("check_command", marks=pytest.mark.full)])
+@pytest.mark.ci
+@pytest.mark.parametrize("found_by", ["pid_file", pytest.param("check_command", marks=pytest.mark.slice)])
 def test_copy_without_the_pid_file_fails_check_and_blocks_nothing(group, found_by):
     first, second = (add_scripted(group, index, start=SLEEPS) for index in (1, 2))
     for member in (first, second) if found_by == "check_command" else ():
@@ -149,7 +145,7 @@ def test_copy_without_the_pid_file_fails_check_and_blocks_nothing(group, found_b
     assert rows and "differ" not in str(rows), "each member has its own path"
 
 
-@slow
+@pytest.mark.slice
 def test_copy_of_root_with_equal_arguments_gets_sigterm(group):
     member = add_scripted(group, 1, start=SLEEPS, restarts=1)
     shutil.copy(shutil.which("sleep"), member.home / "appd")
@@ -161,7 +157,7 @@ def test_copy_of_root_with_equal_arguments_gets_sigterm(group):
     assert copy.wait(10) == -signal.SIGTERM
 
 
-@slow
+@pytest.mark.slice
 def test_copy_of_another_user_is_reported_and_not_killed(group):
     _, second = start_pair(group)
     wait_identity(second)
@@ -173,7 +169,7 @@ def test_copy_of_another_user_is_reported_and_not_killed(group):
     second.wait_joined()
 
 
-@slow
+@pytest.mark.slice
 def test_unproved_copy_blocks_the_start_after_its_pid_file_is_gone(group):
     member = add_scripted(group, 1, stop=f'{STOP}; rm "$pid"')
     pid = start_by_hand(member, IGNORES_SIGTERM)
@@ -184,7 +180,7 @@ def test_unproved_copy_blocks_the_start_after_its_pid_file_is_gone(group):
     wait_for("its controller", member.starts, 15)
 
 
-@slow
+@pytest.mark.slice
 @pytest.mark.parametrize("found_by", ["pid_file", "check_command"])
 def test_copy_from_the_boot_raises_rogue(group, found_by):
     member = add_scripted(group, 1)
@@ -198,7 +194,7 @@ def test_copy_from_the_boot_raises_rogue(group, found_by):
     assert (f"process {pid} " in alarm) == (found_by == "pid_file")
 
 
-@slow
+@pytest.mark.slice
 def test_second_copy_on_the_leader_is_stopped(group):
     member = add_scripted(group, 1, restarts=1)
     group.init()
@@ -210,7 +206,7 @@ def test_second_copy_on_the_leader_is_stopped(group):
     assert f"process {pid} " in wait_for("the alarm", lambda: rogue_alarms(member), 5)[0]
 
 
-@slow
+@pytest.mark.slice
 def test_restart_by_hand_does_not_race_with_ours(group):
     member = add_scripted(group, 1, restarts=1)
     group.init()
@@ -222,7 +218,7 @@ def test_restart_by_hand_does_not_race_with_ours(group):
     assert f"process {pid} " in wait_for("the alarm", lambda: rogue_alarms(member), 5)[0]
 
 
-@slow
+@pytest.mark.slice
 def test_lsb_status_with_a_stale_pid_file_blocks_nothing(group):
     member = add_scripted(group, 1, restarts=1)
     member.options["check_command"] = f"{member.ctl} status"
@@ -232,7 +228,7 @@ def test_lsb_status_with_a_stale_pid_file_blocks_nothing(group):
     wait_for("the next start", lambda: len(member.starts()) == 2, 10)
 
 
-@slow
+@pytest.mark.slice
 def test_lost_pid_file_neither_restarts_nor_kills(group):
     first, second = start_pair(group, daemon_options="--ends-after 700")
     first.pid_file.unlink()
@@ -244,7 +240,7 @@ def test_lost_pid_file_neither_restarts_nor_kills(group):
     assert start[3] - asked > 0.6e9 and "event=fence" not in first.log_text()
 
 
-@slow
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "start, options, cause",
     [
@@ -262,7 +258,7 @@ def test_failed_start_names_its_cause(group, start, options, cause):
     assert "to=leader" not in member.log_text()
 
 
-@slow
+@pytest.mark.slice
 def test_first_report_of_a_hung_start_names_its_cause(group):
     """`enable` prints that report. Here no later one follows: the check does not confirm the stop."""
     member = add_scripted(group, 1, start='touch "$pid"; "$daemon" "$ticks"', promote_budget="4s")
@@ -274,7 +270,7 @@ def test_first_report_of_a_hung_start_names_its_cause(group):
     assert "stays in the foreground, use --command" in cause and "raise promote_budget" in cause
 
 
-@slow
+@pytest.mark.slice
 def test_workers_end_with_a_copy_that_the_stop_script_has_proved(group):
     start = '(sleep 600 & echo $! >"$pid.worker"; exec "$daemon" "$ticks" $options) & echo $! >"$pid"'
     member = add_scripted(group, 1, start=start)
@@ -285,7 +281,7 @@ def test_workers_end_with_a_copy_that_the_stop_script_has_proved(group):
     assert not is_alive(worker)
 
 
-@slow
+@pytest.mark.slice
 def test_new_script_is_said_to_need_a_restart(group):
     member = add_scripted(group, 1)
     group.init()
@@ -296,7 +292,7 @@ def test_new_script_is_said_to_need_a_restart(group):
     wait_for("the step", lambda: "promote_command" in member.cli("list --json").stdout, 10)
 
 
-@slow
+@pytest.mark.slice
 def test_root_does_not_run_a_script_that_has_become_writable(group):
     member = add_scripted(group, 1, run_as="", stop=f'touch "$pid.stop"; {STOP}', restarts=1)
     for path in member.home, member.ctl:
@@ -310,7 +306,7 @@ def test_root_does_not_run_a_script_that_has_become_writable(group):
     assert not (member.home / "pid.stop").exists() and len(member.starts()) == 1
 
 
-@slow
+@pytest.mark.slice
 def test_command_runs_as_its_user(group):
     member = add_scripted(group, 1, promote_command="", demote_command="", pid_file="")
     member.command = member.options["controller_command"] = f"{member.home}/appd {member.ticks}"
@@ -325,7 +321,7 @@ def use_one_hook(member, text):
     )
 
 
-@slow
+@pytest.mark.slice
 def test_promote_without_a_process_warns_until_it_is_declared(group):
     member = group.add(1)
     flag = member.dir / "runs"
@@ -341,7 +337,7 @@ def test_promote_without_a_process_warns_until_it_is_declared(group):
     assert member.role() == "leader"
 
 
-@slow
+@pytest.mark.slice
 def test_killed_daemon_is_not_reported_by_its_last_child(group):
     member = group.add(1, check_interval="60s", ttl="20s")
     child = "while kill -0 $PPID; do sleep 0.1; done 2>&-; sleep 0.2"

@@ -37,8 +37,8 @@ def write_load(lab):
     assert longest_s < 3 and min(writer.rows for writer in writers) > 100
 
 
-@pytest.mark.full
-@pytest.mark.parametrize("runs", [1, pytest.param(20, marks=pytest.mark.deep)])
+@pytest.mark.slice
+@pytest.mark.parametrize("runs", [1, pytest.param(20, marks=pytest.mark.ci)])
 def test_selftest_passes_under_load(member, group, lab, runs):
     for index in (2, 3):
         group.add(index)
@@ -57,8 +57,7 @@ def test_selftest_passes_under_load(member, group, lab, runs):
     assert CheckReport(member, inside=True).has_finding("OK", "selftest", "passed at ")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_two_runs_at_once_pass_and_name_no_host(member, lab):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         runs = list(pool.map(lambda _: run_selftest(member), range(2)))
@@ -69,8 +68,7 @@ def test_two_runs_at_once_pass_and_name_no_host(member, lab):
         assert not [word for word in ("10.77.", str(lab.dir), member.group.lease, "@") if word in done.stdout]
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_unlisted_node_is_inconclusive_and_keeps_the_pass(member, lab):
     assert selftest(member)["result"] == "passed"
     member.endpoints = [f"unix:{lab.nodes[0].socket}", lab.nodes[0].address, lab.nodes[1].address]
@@ -87,8 +85,7 @@ def test_time_limit_ends_the_run_and_its_rows(member, lab):
     assert scratch_rows(lab.nodes[0]) == 0
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_slow_node_is_no_failure(member, lab):
     create_lock_target(lab.nodes[0])
     with applier_held(lab, 2):
@@ -96,7 +93,7 @@ def test_slow_node_is_no_failure(member, lab):
     assert report["result"] == "inconclusive" and "node 2 is too far behind" in report["detail"]
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_flow_control_stops_the_run(member, lab):
     create_lock_target(lab.nodes[0])
     active = "SHOW STATUS LIKE 'wsrep_flow_control_active'"
@@ -108,8 +105,7 @@ def test_flow_control_stops_the_run(member, lab):
     assert scratch_rows(lab.nodes[0]) == 0
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_rows_of_a_killed_run_go_a_day_later(member, lab):
     node = lab.nodes[0]
     with subprocess.Popen([*node.inside(), BINARY, "selftest", "--config", member.config]) as killed:

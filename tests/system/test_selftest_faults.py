@@ -14,7 +14,7 @@ from members.own_etc import enable
 from members.selftest_steps import cluster_state, selftest, stored_results
 from members.sidecars import BUILD
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def restart_with(lab, *options):
@@ -72,7 +72,7 @@ FAULTS = {
 }
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("case", FAULTS, ids=lambda case: case.replace(" ", "-"))
 def test_case_fails_on_faulty_node(member, group, lab, case):
     group.start().wait_leader(10)
@@ -86,7 +86,7 @@ def test_case_fails_on_faulty_node(member, group, lab, case):
     assert CheckReport(member, inside=True).has_finding("FAIL", "selftest", FAULTS[case][1])
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_slow_node_hides_no_failure(member, lab):
     """The run cannot tell whether node 1 or node 2 is faulty, so it stores its result through neither."""
     create_lock_target(lab.nodes[0])
@@ -96,7 +96,7 @@ def test_slow_node_hides_no_failure(member, lab):
     assert len({tuple(stored_results(node)) for node in lab.nodes}) == 1
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_member_leads_without_a_pass(member, group):
     group.start().wait_leader(10)
     assert CheckReport(member, inside=True).has_finding("OK", "selftest", "has not tested the series of 11.4")
@@ -105,7 +105,7 @@ def test_member_leads_without_a_pass(member, group):
     group.start().wait_leader(10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_enable_tests_an_untested_series(member, lab):
     with fault("row-keys", lab.nodes):
         code, output = enable(member)
@@ -120,7 +120,7 @@ def test_enable_tests_an_untested_series(member, lab):
     assert "selftest" not in enable(member, "--dry-run")[1]
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_arrival_fails_behind_a_binlog_filter(member, lab):
     options, node = lab.server_options, lab.nodes[0]
 
@@ -146,7 +146,7 @@ def test_arrival_fails_behind_a_binlog_filter(member, lab):
 EMPTY = "CREATE OR REPLACE PROCEDURE galera_lease.{} DO 0"
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "damage, words",
     [
@@ -168,7 +168,7 @@ def test_triggers_fail_on_damaged_schema(initialized_cluster, damage, words):
     assert server.query(checksums) == before
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_age_fails_on_fast_timers(start_cluster, group, monkeypatch):
     with monkeypatch.context() as environment:
         environment.setenv("LD_PRELOAD", str(BUILD / "tests/lib/libfast_clock.so"))

@@ -14,7 +14,7 @@ from members.sidecars import wait_for
 FOLLOWS = "Another member holds the lease."
 READ_ONLY_REASON = "Its controller cannot start: read_only is on at its database node"
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def waiting_causal_reads(node):

@@ -11,7 +11,7 @@ import pytest
 from cluster.extra_servers import GALERA_OPTIONS, PASSWORD, SingleNodeCluster, add_member_on, run_ok
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 PASSWORD_PLUGINS = ("--plugin-load-add=simple_password_check", "--plugin-load-add=password_reuse_check")
 
 SUPPORTED_OPTIONS = {
@@ -58,7 +58,7 @@ SUPPORTED_OPTIONS = {
 
 
 @pytest.mark.parametrize("name", SUPPORTED_OPTIONS)
-@pytest.mark.full
+@pytest.mark.slice
 def test_lease_works_with_server_options(start_cluster, group, name):
     """Creates a lease on an empty server, takes it, holds it, and runs the verbs."""
     server = start_cluster(*SUPPORTED_OPTIONS[name])
@@ -158,7 +158,7 @@ def assert_same_cause(member, reason, action):
     assert " 0 failed" not in checked.stdout
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_all_verbs_report_the_same_cause(initialized_cluster, group):
     server, member = initialized_cluster
     for name, (damage, undo, reason, action) in CAUSES.items():
@@ -184,7 +184,7 @@ def test_all_verbs_report_the_same_cause(initialized_cluster, group):
     group.wait_leader(10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_all_verbs_report_failing_check_hook(initialized_cluster, group):
     """The only member never confirms that its controller is stopped. The database does not know this
     member."""
@@ -201,7 +201,7 @@ def test_all_verbs_report_failing_check_hook(initialized_cluster, group):
     group.wait_leader(10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_init_reports_refused_password(start_cluster, group):
     server = start_cluster(*PASSWORD_PLUGINS)
     refused = add_member_on(group, server, "0a1b2c3d4e5f").cli("init", "--socket", str(server.socket))
@@ -212,7 +212,7 @@ def test_init_reports_refused_password(start_cluster, group):
 
 
 @pytest.mark.parametrize("option", ["--binlog-do-db=app", "--binlog-ignore-db=galera_lease"])
-@pytest.mark.full
+@pytest.mark.slice
 def test_init_refuses_binlog_filter(start_cluster, group, option):
     """Each node would have its own lock, so several runs of init could create the schema at once."""
     server = start_cluster(option)
@@ -234,7 +234,7 @@ def test_init_refuses_binlog_filter(start_cluster, group, option):
 
 
 @pytest.mark.parametrize("privilege", ["BINLOG ADMIN", ""])
-@pytest.mark.full
+@pytest.mark.slice
 def test_printed_sql_sets_up_empty_server(start_cluster, group, privilege):
     """Runs the printed SQL with the client on an empty server. Only the last part needs a special
     privilege."""
@@ -265,7 +265,7 @@ def test_printed_sql_sets_up_empty_server(start_cluster, group, privilege):
     group.wait_leader(10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_init_lists_missing_privileges(start_cluster, group):
     """Without the right to create functions, init changes nothing. With only the rights that it names, it
     creates everything."""
@@ -314,7 +314,7 @@ def test_init_lists_missing_privileges(start_cluster, group):
     assert "added FUNCTION schema_objects" in run_ok(member, *as_dba)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_all_verbs_report_server_out_of_space(lab, group):
     """With a binary log, commits wait for free space, while reads are answered."""
     directory = pathlib.Path(tempfile.mkdtemp(prefix="gl-disk-"))

@@ -10,7 +10,7 @@ from faults import write_stall
 from members.sidecars import wait_for
 from observers.thread_sampler import ThreadSampler
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 @pytest.fixture(autouse=True)
@@ -93,19 +93,15 @@ def run_monitoring_verbs(member, seconds):
             member.cli(verb, "--timeout", "1s", inside=True)
 
 
-def full_only(*values):
-    return pytest.param(*values, marks=pytest.mark.full)
-
-
 @pytest.mark.parametrize(
     "kind, layout, ttl",
     [
         ("ddl", "only-twice", "2s"),
-        full_only("ddl", "twice", "10s"),
-        full_only("ddl", "socket", "1s"),
-        full_only("flow-control", "twice", "2s"),
-        full_only("lagging-ddl", "each", "2s"),
-        full_only("donor", "twice", "2s"),
+        pytest.param("ddl", "twice", "10s", marks=pytest.mark.slice),
+        pytest.param("ddl", "socket", "1s", marks=pytest.mark.slice),
+        pytest.param("flow-control", "twice", "2s", marks=pytest.mark.slice),
+        pytest.param("lagging-ddl", "each", "2s", marks=pytest.mark.slice),
+        pytest.param("donor", "twice", "2s", marks=pytest.mark.slice),
     ],
 )
 def test_threads_are_bounded_in_stall(group, lab, kind, layout, ttl):
@@ -123,7 +119,7 @@ def test_threads_are_bounded_in_stall(group, lab, kind, layout, ttl):
     wait_renewal(member, 3 * period_s)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_verbs_leave_one_thread_in_stall(group, lab):
     member = group.add(1)
     member.endpoints = endpoints_of(lab, "only-twice")
@@ -133,8 +129,8 @@ def test_verbs_leave_one_thread_in_stall(group, lab):
         assert len(connection_ids(lab, "info NOT LIKE 'SHOW%'")) == 1
 
 
-@pytest.mark.full
-@pytest.mark.parametrize("layout", ["socket", full_only("twice")])
+@pytest.mark.slice
+@pytest.mark.parametrize("layout", ["socket", "twice"])
 def test_connections_stay_open_in_stall(group, lab, layout):
     member = start_leader_with_hold(group, endpoints_of(lab, layout))
     with write_stall.Ddl(lab, 14) as stall:
@@ -151,7 +147,7 @@ def test_connections_stay_open_in_stall(group, lab, layout):
     wait_renewal(member, 1.5)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_leader_renews_on_only_writable_node(group, lab):
     """Two nodes lag. Without flow control, the third one commits."""
     member = start_leader_with_hold(group)
@@ -177,7 +173,7 @@ def test_leader_renews_on_only_writable_node(group, lab):
             node.query("SET GLOBAL wsrep_desync = OFF")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_leader_renews_at_max_connections(group, lab):
     """The applications have taken all connections, and keep them after the stall."""
     member = start_leader_with_hold(group)
@@ -202,7 +198,7 @@ def test_leader_renews_at_max_connections(group, lab):
         assert member.role() == "leader"
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_history_survives_stall(group, lab):
     """Entries from the stall are stored after it. The unit test background_queue covers long stalls."""
     member = group.add(1, ttl="2s")

@@ -9,7 +9,7 @@ import pytest
 from database.lease_forms import claim
 from members.sidecars import BINARY, BUILD, UNUSED_PROGRAM
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 TRIGGERS = "SELECT COUNT(*) FROM information_schema.triggers WHERE trigger_schema = 'series'"
 GRANTS = "SELECT COUNT(*) FROM mysql.tables_priv WHERE Db = 'series'"
 

@@ -15,7 +15,7 @@ FAMILIES = {
     "v4": (f"{V4}/24", "10.9.7.250", "10.9.8.0/24"),
     "v6": (f"{V6}/64", "fd00:9:7::250", "fd00:9:8::/64"),
 }
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def start(group, count, family="v4", **options):
@@ -37,7 +37,7 @@ def wait_finding(member, code):
     return wait_for(code, lambda: findings(member).get(code), 10)
 
 
-@pytest.mark.parametrize("family", ["v4", pytest.param("v6", marks=pytest.mark.full)])
+@pytest.mark.parametrize("family", ["v4", pytest.param("v6", marks=pytest.mark.slice)])
 def test_dead_uplink_moves_the_address_to_an_answered_member(group, network, family):
     first, second, third = start(group, 3, family)
     for member in (first, second):
@@ -48,7 +48,7 @@ def test_dead_uplink_moves_the_address_to_an_answered_member(group, network, fam
     wait_for("no standby", lambda: "is cut off" in findings(third).get("no-failover", ""), 10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_member_that_is_cut_off_is_elected_last(group, network):
     first, second, third = start(group, 3)
     network.set_uplink(second.node, False)
@@ -59,7 +59,7 @@ def test_member_that_is_cut_off_is_elected_last(group, network):
     assert "present=yes" not in second.log_text()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_silent_gateway_moves_nothing_and_prevents_no_election(group, network):
     first, second = start(group, 2, neighbours="10.9.7.250")
     for seconds in (1, 2, 3, 4, 8):
@@ -74,7 +74,7 @@ def test_silent_gateway_moves_nothing_and_prevents_no_election(group, network):
     wait_for("the address on the second host", lambda: present(second), 5)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_hold_keeps_the_address_behind_a_dead_uplink(group, network):
     first, second = start(group, 2)
     assert first.cli("hold", "--for", "10m", "--reason", "test").returncode == 0
@@ -86,7 +86,7 @@ def test_hold_keeps_the_address_behind_a_dead_uplink(group, network):
     wait_for("the address on the second host", lambda: present(second), 10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_booting_gateway_keeps_its_address(group, network):
     """Its kernel would take a question without a sender for a rival (RFC 4862)."""
     start(group, 1, "v6")
@@ -97,7 +97,7 @@ def test_booting_gateway_keeps_its_address(group, network):
     wait_for("our own address", lambda: "fd00:9:7::1 " in network.client_ip("neighbour"), 5)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("family", FAMILIES)
 def test_other_machine_with_the_address_is_reported(group, network, family):
     first, second = start(group, 2, family)
@@ -113,7 +113,7 @@ def test_other_machine_with_the_address_is_reported(group, network, family):
     assert_undisturbed(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_router_with_proxy_arp_is_no_conflict(group, network):
     settings = ("net.ipv4.ip_forward=1", "net.ipv4.conf.br0.proxy_arp_pvlan=1")
     sh("nsenter", f"--net={network.namespace}", "sysctl", *settings)

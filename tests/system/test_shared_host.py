@@ -7,7 +7,7 @@ import pytest
 from members.member_steps import hook_script
 from members.sidecars import Group, wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 @pytest.fixture

@@ -12,12 +12,12 @@ from faults.db_faults import applier_held, create_lock_target, global_variable
 from members.check_report import CheckReport
 from members.sidecars import wait_for, wait_value
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 HOUR_S = 3600
 
 
-@pytest.fixture(params=[HOUR_S, pytest.param(-HOUR_S, marks=pytest.mark.full)])
+@pytest.fixture(params=[HOUR_S, pytest.param(-HOUR_S, marks=pytest.mark.slice)])
 def skewed_node(request, group):
     """The third node's clock is an hour ahead, or behind."""
     node = group.lab.nodes[2]
@@ -58,7 +58,7 @@ def wait_leader_and_followers(group):
     wait_standings(group, {m.name: "leader" if m is leader else "follower" for m in group.members})
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_views_agree_on_all_nodes(group, skewed_node):
     first = group.add(1)
     group.init().start().wait_leader(10)
@@ -72,7 +72,7 @@ def test_views_agree_on_all_nodes(group, skewed_node):
     wait_standings(group, dict.fromkeys(["m1", "m2", "m3"], "not seen"))
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_view_shows_a_stall_on_the_skewed_node(group, skewed_node):
     create_lock_target(skewed_node)
     group.add(1).ignore_stalls = True
@@ -82,7 +82,7 @@ def test_view_shows_a_stall_on_the_skewed_node(group, skewed_node):
         assert wait_for("the stall", lambda: stalls(skewed_node, group), 10)[0][0] < 15
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_move_to_another_node_does_not_shift_the_time(group, skewed_node):
     members = [group.add(index) for index in (1, 3)]
     group.init().start()
@@ -95,7 +95,7 @@ def test_move_to_another_node_does_not_shift_the_time(group, skewed_node):
     assert 5 < (skewed_node.query(sql)[0][0] - before).total_seconds() < 60
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_step_down_finds_a_new_member(group, skewed_node):
     leader = group.add(3)
     group.init().start().wait_leader(10)
@@ -107,7 +107,7 @@ def test_step_down_finds_a_new_member(group, skewed_node):
     assert group.wait_leader(10, other_than=leader) is successor
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_does_not_fail_at_once_without_a_leader(group, skewed_node):
     leader = group.add(1)
     group.init().start().wait_leader(10)
@@ -119,7 +119,7 @@ def test_check_does_not_fail_at_once_without_a_leader(group, skewed_node):
     assert report.has_finding("WARN", "members", "no member holds"), report.text
 
 
-@pytest.mark.parametrize("seconds", [-24 * HOUR_S, pytest.param(24 * HOUR_S, marks=pytest.mark.full)])
+@pytest.mark.parametrize("seconds", [-24 * HOUR_S, pytest.param(24 * HOUR_S, marks=pytest.mark.slice)])
 def test_crash_loop_is_found_with_a_wrong_host_clock(group, seconds):
     offset = group.dir / "offset"
     offset.write_text(str(seconds))
@@ -133,7 +133,7 @@ def test_crash_loop_is_found_with_a_wrong_host_clock(group, seconds):
     wait_for("the crash loop", lambda: json.loads(member.cli("list", "--json").stdout).get("crash_loop"), 40)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_forget_member_revives_no_dead_member(running_group):
     """Its DELETE is the newest write to the member table, but no heartbeat."""
     group = running_group
@@ -148,7 +148,7 @@ def test_forget_member_revives_no_dead_member(running_group):
     assert standings(group)[leader.node.index - 1] == expected
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_row_from_the_future_hides_no_member(running_group):
     """A node once had a wrong clock. The member `old` has a sidecar that does not measure its offset."""
     node = running_group.lab.nodes[0]

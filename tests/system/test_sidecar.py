@@ -236,7 +236,7 @@ def test_controller_ignoring_sigterm_is_killed(group):
     assert key[0] == leader.name
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(SIDECAR_DIES + THEN_EXPIRES)
 def test_controller_is_killed_without_cgroups(group):
     for index in (1, 2):
@@ -250,7 +250,7 @@ def test_controller_is_killed_without_cgroups(group):
     assert key[0] == leader.name
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @expect_events(SIDECAR_DIES + THEN_EXPIRES)
 def test_hung_fence_script_does_not_block_others(group):
     """The hanging script comes first. Without a budget per script, the script that stops the controller would
@@ -451,8 +451,7 @@ def test_second_sigterm_changes_nothing(group):
     assert "event=released" in leader.log_text()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @expect_events(
     *stop_sequences("step-down", then="; * stopped step-down 20; * acquired free 21; * promoting free 21")
 )

@@ -14,7 +14,7 @@ from members.sidecars import ROOT, wait_for
 pytestmark = pytest.mark.any_server
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_history_shows_newest_500_events(held_lease):
     """There are more events than fit in one answer. The newest are shown, in order."""
     rows = ", ".join(
@@ -309,7 +309,7 @@ MEMBER_STATES = [
 ]
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "holder",
     [MEMBER_STATES[0], ("m1", "leader", True, "leader", "l", r"Acting as leader\.")],
@@ -387,8 +387,7 @@ def test_file_drift_describes_differences(held_lease):
         )
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_list_describes_drift_as_the_function_does(held_lease):
     member = held_lease.members[0]
     heartbeat = (

@@ -142,7 +142,7 @@ MATRIX = [
 PRUNE = {"mariadb": "prune_receipts()", "mysql": "prune_history('{lease}', 90)"}
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_roles_have_exactly_their_privileges(held_lease, lab):
     wrong = []
     prune = (f"CALL galera_lease.{PRUNE[lab.dialect]}", "sidecar", PROCEDURE_DENIED)
@@ -171,7 +171,7 @@ def test_roles_have_exactly_their_privileges(held_lease, lab):
     ) == ((7,),)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_verbs_work_with_operator_role(held_lease):
     """The history names the operator's account."""
     member = held_lease.members[0]

@@ -18,10 +18,6 @@ from observers.webhook_sink import WebhookSink
 STALL_S = 2.5 * TTL
 
 
-def deep_and_full(test):
-    return pytest.mark.deep(pytest.mark.full(test))
-
-
 def assert_stops_in_a_stall(group):
     with write_stall.Ddl(group.lab, TTL + 2):
         wait_stopped(group, TTL)
@@ -37,14 +33,14 @@ def test_controller_survives_short_stall(running_group, lab):
     assert pulse(running_group) > pulse_before
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "kind, index",
     [
         ("lagging-ddl", 2),
-        pytest.param("alter", 2, marks=[pytest.mark.full, pytest.mark.alone]),
+        pytest.param("alter", 2, marks=[pytest.mark.slice, pytest.mark.alone]),
         *(
-            pytest.param(*case, marks=pytest.mark.full)
+            pytest.param(*case, marks=pytest.mark.slice)
             for case in (
                 ("ddl", 1),
                 ("lagging-ddl", 1),
@@ -65,7 +61,7 @@ def test_controller_survives_long_stall(group, lab, kind, index):
     assert_undisturbed(group)
 
 
-@deep_and_full
+@pytest.mark.slice
 def test_controller_survives_repeated_stalls(group, lab):
     start_members(group)
     wait_marked(group)
@@ -74,7 +70,7 @@ def test_controller_survives_repeated_stalls(group, lab):
     assert_undisturbed(group)
 
 
-@deep_and_full
+@pytest.mark.slice
 def test_pulses_skip_node_that_left(group, lab):
     start_members(group)
     lab.nodes[2].stop()
@@ -84,7 +80,7 @@ def test_pulses_skip_node_that_left(group, lab):
     assert_undisturbed(group)
 
 
-@deep_and_full
+@pytest.mark.slice
 def test_health_failures_count_only_after_stall(group, lab, request):
     server, answer = WebhookSink(group.dir, lab.nodes[0]), group.dir / "health"
     request.addfinalizer(server.end)
@@ -102,7 +98,7 @@ def test_health_failures_count_only_after_stall(group, lab, request):
     assert "reason=unhealthy" in leader.log_text()
 
 
-@deep_and_full
+@pytest.mark.slice
 def test_controller_stops_at_stall_timeout(group, lab):
     start_members(group, stall_timeout="10s")
     wait_marked(group)
@@ -113,7 +109,7 @@ def test_controller_stops_at_stall_timeout(group, lab):
     assert_recovers(group)
 
 
-@deep_and_full
+@pytest.mark.slice
 def test_stall_timeout_zero_disables_pulses(group):
     start_members(group, stall_timeout="0s")
     pulse_before = pulse(group)
@@ -123,7 +119,7 @@ def test_stall_timeout_zero_disables_pulses(group):
     assert pulse(group) == pulse_before
 
 
-@deep_and_full
+@pytest.mark.slice
 def test_stall_timeout_is_reloaded(group, lab):
     leader = start_members(group)
     wait_marked(group)
@@ -153,7 +149,7 @@ def no_free_connection(node):
         yield
 
 
-@deep_and_full
+@pytest.mark.slice
 def test_pulses_work_at_max_connections(group, lab):
     """Applications whose commits hang open more and more connections."""
     start_members(group)
@@ -175,7 +171,7 @@ def second_group(group, lab):
     assert second.observer.violations() == []
 
 
-@deep_and_full
+@pytest.mark.slice
 def test_pulses_do_not_delay_another_lease(group, second_group, lab):
     """Row locks stall only the first lease. The second one fails over meanwhile."""
     start_members(group)
@@ -204,7 +200,7 @@ def assert_stays_unmarked(group):
         wait_renewals(group, 1)
 
 
-@deep_and_full
+@pytest.mark.slice
 def test_arbitrator_leaves_the_row_unmarked(group, lab):
     """No endpoint answers for garbd, so it could be a data node with a challenger."""
     start_members(group)
@@ -218,7 +214,7 @@ def test_arbitrator_leaves_the_row_unmarked(group, lab):
     wait_marked(group)
 
 
-@deep_and_full
+@pytest.mark.slice
 def test_proxy_leaves_the_row_unmarked(group, lab):
     """There are as many endpoints as nodes, but two of them lead to one node."""
     first, second, _ = lab.nodes

@@ -14,7 +14,7 @@ from members.sidecars import wait_for
 from members.stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
 from observers.observer import spans, wait_stopped
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 @pytest.fixture
@@ -61,7 +61,7 @@ def test_lease_fails_over_when_blocked_node_is_cut_off(group, leader):
         assert group.leader() is not leader
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "index, kind",
     [(1, "ddl"), (1, "lagging-ddl"), (2, "ddl")],
@@ -74,7 +74,7 @@ def test_controller_stops_when_host_is_cut_off(group, leader, lab, kind, index):
     assert_recovers(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_lease_recovers_when_lagging_node_is_cut_off(group, leader, lab):
     """The third node commits until flow control stops it. So the leader may renew there, or stop."""
     with pulsing(group, write_stall.LaggingDdl):
@@ -83,7 +83,7 @@ def test_lease_recovers_when_lagging_node_is_cut_off(group, leader, lab):
     wait_for("a controller", lambda: group.leader() and group.observer.watched, 3 * TTL)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_controller_stops_when_pulses_miss_a_node(group, leader, lab):
     """The view stays. The member on that node sees no pulse, and its claim waits for the stall's end."""
     with contextlib.ExitStack() as stack, pulsing(group):
@@ -92,7 +92,7 @@ def test_controller_stops_when_pulses_miss_a_node(group, leader, lab):
     assert_recovers(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("fault", ["kill", "kill-and-restart", "freeze", "terminate"])
 def test_controller_stops_when_sidecar_fails(group, leader, fault):
     with pulsing(group):
@@ -104,7 +104,7 @@ def test_controller_stops_when_sidecar_fails(group, leader, fault):
     assert_recovers(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_leader_stays_when_follower_restarts(group, leader):
     with pulsing(group, more_s=2 * TTL):
         group.members[1].kill()
@@ -112,7 +112,7 @@ def test_leader_stays_when_follower_restarts(group, leader):
     assert_undisturbed(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_leadership_ends_when_controller_crashes(group, leader):
     with pulsing(group):
         os.kill(spans(group)[0][1], signal.SIGKILL)
@@ -120,7 +120,7 @@ def test_leadership_ends_when_controller_crashes(group, leader):
     assert_recovers(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("index", [1, 2], ids=["leader", "follower"])
 def test_controller_stops_when_node_restarts(group, leader, lab, index):
     node = lab.nodes[index - 1]
@@ -132,7 +132,7 @@ def test_controller_stops_when_node_restarts(group, leader, lab, index):
     assert_recovers(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_lease_recovers_when_node_joins(group, leader, lab):
     """The joiner gets no pulses. The leader may stop or go on, depending on when it sees the new view."""
     joiner = lab.nodes[2]
@@ -145,7 +145,7 @@ def test_lease_recovers_when_node_joins(group, leader, lab):
     wait_for("a controller", lambda: group.leader() and group.observer.watched, 3 * TTL)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_controller_stops_when_quorum_is_lost(group, leader, lab):
     with pulsing(group):
         for node in lab.nodes[1:]:
@@ -157,7 +157,7 @@ def test_controller_stops_when_quorum_is_lost(group, leader, lab):
     assert_recovers(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_controller_stops_when_replication_is_cut(group, leader, lab):
     """Only replication is cut. A blocked node reports that when its block ends."""
     with contextlib.ExitStack() as stack:
@@ -180,7 +180,7 @@ def crash_all_nodes(group):
     assert all(NO_UUID in (node.dir / "data/grastate.dat").read_text() for node in group.lab.nodes)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_lease_recovers_when_crashed_cluster_keeps_uuid(group, leader, lab):
     crash_all_nodes(group)
     lab.start_cluster()
@@ -188,7 +188,7 @@ def test_lease_recovers_when_crashed_cluster_keeps_uuid(group, leader, lab):
     assert_recovers(group)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_no_member_leads_on_cluster_without_uuid(group, leader, lab):
     """No member leads on nodes whose data may differ. The printed remedy helps."""
     cause, remedy = "this cluster has no uuid", "Remove their grastate.dat"

@@ -69,8 +69,7 @@ def donor(node):
         yield
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("local_only", [False, True])
 def test_donor_does_not_hide_leader(group, local_only):
     m1, m2, _ = start_http_members(group, local_only)
@@ -94,7 +93,7 @@ def test_donor_does_not_hide_leader(group, local_only):
     assert group.leader() is m1
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_heartbeats_avoid_donor(group):
     """With this ttl, the donor refuses a heartbeat before the sidecar gives up on it."""
     m1, m2, m3 = start_http_members(group, ttl="20s")
@@ -108,8 +107,7 @@ def test_heartbeats_avoid_donor(group):
             assert list_states(m1) == "lff"
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_members_are_not_reported_dead_in_stall(group):
     """With one endpoint there are no pulses."""
     m1, m2, _ = start_http_members(group, local_only=True)
@@ -125,8 +123,7 @@ def test_members_are_not_reported_dead_in_stall(group):
         assert view_states(m2) == ["unclear"] * 3
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("local_only", [False, True])
 def test_check_fails_in_a_hung_cluster(group, local_only):
     """DDL that hangs keeps the lease table locked on its node."""
@@ -149,8 +146,7 @@ def start_with_stall_protection(group):
     return members
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("kind", ["ddl", "flow-control"])
 def test_every_report_names_leader_in_stall(group, kind):
     m1, m2, _ = start_with_stall_protection(group)
@@ -180,8 +176,7 @@ def test_every_report_names_leader_in_stall(group, kind):
     wait_for("no stall", lambda: all(m.status()["write_stall"] is None for m in group.members), 5)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_dead_leader_is_not_reported_as_pulsing(group):
     m1, m2, _ = start_with_stall_protection(group)
 
@@ -201,7 +196,7 @@ def test_dead_leader_is_not_reported_as_pulsing(group):
         assert m2.cli("list").returncode == UNKNOWN
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_release_refuses_pulsing_leader(group):
     """Row locks stop the leader's writes, while causal reads answer."""
     m1, m2, _ = start_with_stall_protection(group)
@@ -218,8 +213,7 @@ def test_release_refuses_pulsing_leader(group):
     assert group.leader() is m1
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_reports_what_prevents_pulses(group):
     m1, m2, m3 = start_with_stall_protection(group)
     assert "OK    stall: m1 would keep leading" in run_check(m2)

@@ -13,7 +13,7 @@ from members.stall_steps import TTL, assert_undisturbed, start_members
 from observers.observer import spans
 from observers.webhook_sink import WebhookSink
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 BUDGET_S = 6
 MIGRATION_S = 9
 
@@ -67,7 +67,7 @@ def assert_migrates(group, member, starts):
     assert group.leader() is member and member.status()["epoch"] == epoch
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_migration_completes_at_first_start(group, migrating_member):
     migrating_member.upgrade.touch()
     standbys = [group.add(index, priority=0) for index in (1, 3)]
@@ -81,7 +81,7 @@ def test_migration_completes_at_first_start(group, migrating_member):
     assert_migrates(group, migrating_member, starts=1)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_migration_completes_at_restart(group, migrating_member):
     group.add(1)
     group.add(3)
@@ -93,7 +93,7 @@ def test_migration_completes_at_restart(group, migrating_member):
     assert_migrates(group, migrating_member, starts=2)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_migration_completes_in_the_hold_of_a_start(group, migrating_member):
     member, first_ttl = migrating_member, migrating_member.dir / "ttl"
     member.options["stall_timeout"] = "0s"  # no pulses
@@ -116,7 +116,7 @@ def test_migration_completes_in_the_hold_of_a_start(group, migrating_member):
     assert member.cli("unhold").returncode == 0
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_start_does_not_need_the_request_table(group):
     member = group.add(1)
     group.init()
@@ -141,7 +141,7 @@ HANDOVERS = {
 }
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("cause", HANDOVERS)
 def test_migration_completes_on_new_leader(group, migrating_member, cause):
     migrating_member.upgrade.touch()
@@ -154,7 +154,7 @@ def test_migration_completes_on_new_leader(group, migrating_member, cause):
     assert_migrates(group, migrating_member, starts=2)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_promote_budget_resumes_after_stall(group, migrating_member):
     migrating_member.upgrade.touch()
     write_script(

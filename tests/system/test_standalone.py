@@ -46,8 +46,7 @@ def test_single_server_is_refused_by_default(group, plain_server):
     assert member.terminate(5) == 0
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_member_leads_on_standalone_server(group, plain_server):
     member = add_member(group, plain_server, standalone=True)
     checked = member.cli("run", "--check-config")

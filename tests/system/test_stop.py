@@ -11,7 +11,7 @@ from members.mixed_versions import TTL_S, run_init, run_verb
 from members.sidecars import wait_for
 from observers.observer import wait_stopped, wait_watched
 
-pytestmark = [pytest.mark.deep, pytest.mark.any_server]
+pytestmark = [pytest.mark.ci, pytest.mark.any_server]
 
 REASON_ARGS = ("--reason", "vendor's upgrade")
 
@@ -90,7 +90,7 @@ def test_restarted_sidecar_completes_stop(group):
     assert not group.observer.watched
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_dead_holder_does_not_confirm_stop(group):
     dead, other = group.add(1), group.add(2)
     group.init()
@@ -107,7 +107,7 @@ def test_dead_holder_does_not_confirm_stop(group):
     assert other.cli("start").stdout.endswith("m2 leads with epoch 2\n")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_next_sidecar_of_dead_holder_confirms_stop(group):
     member = group.add(1)
     group.init()
@@ -120,7 +120,7 @@ def test_next_sidecar_of_dead_holder_confirms_stop(group):
     assert "reason=resume" not in member.log_text() and len(group.observer.spans()) == 1
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_stop_survives_full_restart(running_group, lab):
     stop(running_group.members[0])
     running_group.end()
@@ -151,7 +151,7 @@ def test_retired_lease_waits_for_last_member(group, adoptable_controller):
     assert json.loads(other.cli("list", "--json").stdout)["retired"] is None
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @released.each((released.FIRST, released.SECOND))
 @pytest.mark.mariadb_only("released sidecars")
 def test_old_sidecars_obey_stop(group, mixed_members):

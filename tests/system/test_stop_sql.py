@@ -5,7 +5,7 @@ import pytest
 from database.lease_forms import claim
 from database.sql_session import SIGNAL, execute, login, signal_text
 
-pytestmark = [pytest.mark.deep, pytest.mark.any_server]
+pytestmark = [pytest.mark.ci, pytest.mark.any_server]
 
 WRITES = "renew", "resume", "bump", "release", "claim m1", "claim m2"
 TABLES = {"epoch": "name", "lease": "name", "request": "lease"}

@@ -8,7 +8,7 @@ from members.member_steps import hook_script, published_priority, start_follower
 from members.sidecars import wait_for
 from members.stall_steps import start_members
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def start_leader(member):
@@ -17,7 +17,7 @@ def start_leader(member):
     wait_for("the controller", member.starts, 5)
 
 
-@pytest.mark.parametrize("other", ["none", pytest.param("priority 0", marks=pytest.mark.full)])
+@pytest.mark.parametrize("other", ["none", pytest.param("priority 0", marks=pytest.mark.slice)])
 def test_step_down_without_successor_warns_and_restarts(long_ttl_group, other):
     leader, standby = long_ttl_group.members
     start_leader(leader)
@@ -37,7 +37,7 @@ def test_step_down_without_successor_warns_and_restarts(long_ttl_group, other):
     assert long_ttl_group.observer.longest_gap_s() < 4  # half a ttl is 10 s
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_step_down_warns_if_controller_stays_stopped(group):
     member = group.add(1)
     program = use_controller_command(member)
@@ -49,7 +49,7 @@ def test_step_down_warns_if_controller_stays_stopped(group):
     assert done.returncode == 0 and "not even m1: the controller stays stopped" in done.stderr, done
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_step_down_finds_new_standby(long_ttl_group):
     leader, standby = long_ttl_group.members
     leader.options["priority"] = 200
@@ -62,7 +62,7 @@ def test_step_down_finds_new_standby(long_ttl_group):
     assert "m2 leads now" in done.stdout and done.stderr == "", done
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_immediate_switchover_back_succeeds(group):
     """The first leader has not read the row for over a ttl. It sees the second one at its next poll."""
     first, second = group.add(1, poll="600ms"), group.add(2)
@@ -93,7 +93,7 @@ def wait_watches(leader, member):
     wait_for("its watch", lambda: leader.node.query(sql, (leader.group.lease, member.name)), 20)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_switchover_waits_for_a_booted_target(group):
     """The others would take the lease a quarter of a ttl after its release."""
     leader, target = start_members(group, ttl="30s", poll="200ms", renew="1s"), group.members[2]
@@ -107,7 +107,7 @@ def test_switchover_waits_for_a_booted_target(group):
     assert group.observer.longest_gap_s() < 5
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_switchover_is_refused_if_its_target_watches_for_a_whole_hold(group):
     leader, target = group.add(1), group.add(2)
     target.endpoints = [f"unix:{target.node.socket}"]
@@ -123,7 +123,7 @@ def test_switchover_is_refused_if_its_target_watches_for_a_whole_hold(group):
     assert "m2 leads now with epoch 2" in leader.cli("switchover", "--to", "m2").stdout
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_switchover_names_another_member_that_leads(group):
     leader, broken = group.add(1), group.add(2)
     broken.hook["promote"] = hook_script(broken, "promote", "exit 1\n")

@@ -92,7 +92,7 @@ def test_lost_leader_is_replaced_and_its_changes_are_kept(synced_pair):
     assert tree(first) == stored and len(alarms(first, "files-kept")) == 1
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_restart_on_the_same_host_keeps_its_own_files(group):
     only = add_member(group, 1)
     write(only, "etc/a.cnf", "old\n")
@@ -126,7 +126,7 @@ def test_switchover_is_refused_while_files_are_unstored(synced_pair):
     wait_state(first, "ready")  # its next start moves that file aside
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_failed_flush_restarts_the_controller_in_place(group):
     first, second = add_member(group, 1), add_member(group, 2)
     stop = first.hook["demote"]
@@ -144,7 +144,7 @@ def test_failed_flush_restarts_the_controller_in_place(group):
     assert second.starts() == []
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_only_the_seed_is_elected_first(group):
     seed, empty = add_member(group, 1), add_member(group, 2, priority=900)
     write(seed, "etc/a.cnf", "real\n")
@@ -160,7 +160,7 @@ def test_only_the_seed_is_elected_first(group):
     assert (empty.root / "etc/a.cnf").read_text() == "real\n"
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "fault, words",
     [("key", "another key"), ("no key", "key file"), ("path", "lacks it"), ("option", "lacks the option")],
@@ -185,7 +185,7 @@ def test_member_that_would_lead_without_the_files_is_not_elected(group, fault, w
     assert group.wait_leader() is second and tree(second) == tree(first)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_damaged_chunk_starts_nothing_and_changes_nothing(synced_pair):
     first, second = synced_pair
     write_and_store(first, "etc/key", random.randbytes(20_000))
@@ -201,7 +201,7 @@ def test_damaged_chunk_starts_nothing_and_changes_nothing(synced_pair):
     assert second.starts() == [] and tree(second) == before
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_host_with_the_highest_record_keeps_its_files_after_a_restore(synced_pair):
     first, second = synced_pair
     key = (first.group.lease,)
@@ -223,7 +223,7 @@ def test_host_with_the_highest_record_keeps_its_files_after_a_restore(synced_pai
     assert tree(second) == tree(first)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_start_that_is_never_healthy_stores_nothing(group):
     first, second = add_member(group, 1), add_member(group, 2, restarts=0, start_timeout="2s")
     check = second.hook["check"]
@@ -238,7 +238,7 @@ def test_start_that_is_never_healthy_stores_nothing(group):
     assert (first.root / "etc/a.cnf").read_text() == "good\n" and head(first)["snapshot"] == 1
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_reload_begins_and_extends_sync_without_a_restart(group):
     first, second = add_member(group, 1, paths=()), add_member(group, 2, paths=("etc", "more"))
     write(first, "etc/a.cnf", "a\n")
@@ -257,7 +257,7 @@ def test_reload_begins_and_extends_sync_without_a_restart(group):
     assert tree(second) == tree(first)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_own_lines_and_excluded_files_stay_on_their_host(group):
     options = {"ignore_lines": Raw('("^hostname=")'), "sync_exclude": Raw('("*.log")')}
     first, second = add_member(group, 1, **options), add_member(group, 2, **options)
@@ -275,7 +275,7 @@ def test_own_lines_and_excluded_files_stay_on_their_host(group):
     }
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_vanished_directory_is_no_deletion(synced_pair):
     first, second = synced_pair
     (first.root / "etc").rename(first.root / "away")
@@ -286,7 +286,7 @@ def test_vanished_directory_is_no_deletion(synced_pair):
     wait_for("the end of the problem", lambda: not head(second)["problem"], 10)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_killed_worker_is_replaced_and_the_controller_runs_on(synced_pair):
     first, _ = synced_pair
     os.kill(worker_pid(first), signal.SIGKILL)

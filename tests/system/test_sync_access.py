@@ -7,7 +7,7 @@ import pytest
 from members.sidecars import wait_for
 from members.synced import add_member, alarms, start_synced, switch_to, tree, wait_ready, write
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def test_leader_that_outgrew_the_limit_leads_again(group):
@@ -26,7 +26,7 @@ def test_leader_that_outgrew_the_limit_leads_again(group):
     assert alarms(first, "files-torn") == []
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_names_what_is_not_kept(group):
     first, second = (add_member(group, i, paths=("app/etc",)) for i in (1, 2))
     write(first, "app/etc/tool", "").chmod(0o4755)

@@ -27,7 +27,7 @@ from members.synced import (
     write_and_store,
 )
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def sealed_head(member):
@@ -117,7 +117,7 @@ def test_forged_head_is_not_applied(synced_pair):
     assert second.group.wait_leader() is second and tree(second) == tree(first)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_replayed_head_takes_no_host_behind_its_record(synced_pair):
     """The old head names the lost leader as the owner. The survivor has applied a later one before."""
     first, second = synced_pair
@@ -206,7 +206,7 @@ def test_too_much_data_leaves_the_last_snapshot(synced_pair):
     assert tree(second) == tree(first)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_pruning_bounds_the_tables_and_keeps_the_proven_snapshot(group, tmp_path):
     """No later snapshot gets its healthy time, because the worker is restarted with a longer one."""
     only = add_member(group, 1, restart_window="1s")
@@ -237,7 +237,7 @@ def test_pruning_bounds_the_tables_and_keeps_the_proven_snapshot(group, tmp_path
     assert (tmp_path / "out1" / group.root.relative_to("/") / "etc/a.cnf").read_text() == "proven\n"
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_crash_loop_of_the_worker_is_reported(synced_pair):
     first, second = synced_pair
 
@@ -254,7 +254,7 @@ def test_crash_loop_of_the_worker_is_reported(synced_pair):
     assert wait_state(first, "stored", 20)["may_lead"] and len(first.starts()) == 1
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_restore_over_a_damaged_head_needs_all_paths_of_the_snapshot(group):
     first, second = add_member(group, 1, paths=("etc", "var")), add_member(group, 2)
     write(first, "etc/a.cnf", "a=1\n")

@@ -38,7 +38,7 @@ def assert_accepted(member, given):
     assert code == 0 and "To see the remedy" not in output, output
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_enable_keeps_sqlite_with_its_journals(group):
     m = add_member(group, 1, paths=())
     use_sockets(m)
@@ -81,8 +81,7 @@ def test_enable_refuses_the_directory_of_a_server(group):
         assert advised(m, flags(m, [path, "lib/redis"]), "data directory of") == flags(m, ["lib/redis"])
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_configured_databases_go_on_syncing_and_fail_the_check(group):
     paths = ("lib", "one.db")
     first, second = (add_member(group, i, paths, sync_exclude=Raw('("*-wal")')) for i in (1, 2))
@@ -113,8 +112,7 @@ def test_configured_databases_go_on_syncing_and_fail_the_check(group):
         first.options = {name: value for name, value in first.options.items() if "sync" not in name}
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_restore_leaves_no_newer_wal_beside_an_older_database(group):
     m = add_member(group, 1, sync_exclude=Raw('("*-wal")'))
     make_database(m, "etc/a.db", "WAL")

@@ -40,7 +40,7 @@ def in_shell(member, script):
     return subprocess.run(command, capture_output=True, text=True, timeout=30)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.any_server
 def test_diff_compares_snapshots_and_the_disk(synced_pair, tmp_path):
     first, second = synced_pair
@@ -142,7 +142,7 @@ def commit_and_crash(path, statements):
     subprocess.run([sys.executable, "-c", f"{script}; os._exit(0)", statements], check=True)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_partial_restore_keeps_a_database_with_its_wal(group):
     m = add_member(group, 1, sync_exclude=Raw('("parted.db-wal")'))
     write(m, "etc/a.cnf", "a=1\n")
@@ -162,8 +162,7 @@ def test_partial_restore_keeps_a_database_with_its_wal(group):
             assert db.execute("SELECT * FROM t, pragma_integrity_check").fetchall() == [("old", "ok")]
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_partial_restore_ends_an_outage_and_its_backoff(group):
     """The back-off outlasts the time limit of the verb."""
     first, second = (add_member(group, i, restarts=0, ttl="30s") for i in (1, 2))
@@ -184,8 +183,7 @@ def test_partial_restore_ends_an_outage_and_its_backoff(group):
     assert texts(group.wait_leader()) == {"a.cnf": "good\n", "state": "newest\n"}
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_partial_restore_waits_for_a_start_on_another_host(synced_pair):
     first, second = synced_pair
     write(first, "etc/a.cnf", "a=2\n")
@@ -198,8 +196,7 @@ def test_partial_restore_waits_for_a_start_on_another_host(synced_pair):
     assert texts(second) == {"a.cnf": "a=1\n", "state": "newest\n"}
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_restore_outlasts_an_old_sandbox(group):
     """The first sidecar sees its files read-only. tests/fleet has the same under systemd."""
     first, second = add_member(group, 1), add_member(group, 2)
@@ -214,7 +211,7 @@ def test_restore_outlasts_an_old_sandbox(group):
     assert first.process.wait(10) == 1 and not alarms(second, "files-failed")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_partial_restore_ends_if_the_rest_cannot_be_stored(synced_pair):
     first, _ = synced_pair
     write(first, "etc/a.cnf", "a=2\n")
@@ -226,7 +223,7 @@ def test_partial_restore_ends_if_the_rest_cannot_be_stored(synced_pair):
     assert content(first) == "a=2\n" and (first.root / "etc/huge").exists()
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @released.each([released.FOURTH])
 def test_released_sidecar_does_not_take_a_part_for_the_whole(group, release):
     """The request is made while that member is not listed."""

@@ -30,7 +30,7 @@ from members.synced import (
 from observers.failover import drill
 from test_drills import Site
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 class SyncedSite(Site):
@@ -98,7 +98,7 @@ def test_export_and_restore(site, tmp_path):
 
 
 @drill("recover.md: Take back one file")
-@pytest.mark.full
+@pytest.mark.slice
 def test_restore_of_one_file(site):
     leader, second, _ = site.start_synced()
     write_and_store(leader, "etc/a.cnf", "a=2\n")
@@ -172,7 +172,7 @@ def follow_the_guide(site, leader, heading, places):
 
 
 @drill("recover.md: Take back a kept database")
-@pytest.mark.full
+@pytest.mark.slice
 def test_take_back_a_kept_database(site, tmp_path):
     lost = site.members[0]
     database = write(lost, "etc/app.db", "")

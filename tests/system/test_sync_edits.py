@@ -84,7 +84,7 @@ def correct(member):
     wait_for("the cure", lambda: len(member.starts()) > before, CURE_S, strict=True)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_correction_wins_with_the_newest_state(group):
     first, second = members = start_service(group)
     write_and_store(first, "etc/app.conf", "typo")
@@ -103,7 +103,7 @@ def test_correction_wins_with_the_newest_state(group):
     assert read(second, "etc/app.conf") == "better"
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_correction_on_another_host_outlasts_its_sidecar(group):
     first, second = members = start_service(group)
     write_and_store(first, "etc/app.conf", "typo")
@@ -116,8 +116,7 @@ def test_correction_on_another_host_outlasts_its_sidecar(group):
     assert (read(second, "etc/app.conf"), read(second, "var/state")) == ("better", "stopped\n")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_what_a_failed_start_wrote_is_no_edit(group):
     first, second = members = start_service(group)
     for m in members:
@@ -132,8 +131,7 @@ def test_what_a_failed_start_wrote_is_no_edit(group):
     assert read(second, "var/cache") == "sound"
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_advised_commands_cure_a_late_crash(group):
     """Each start passes its first check. Sixty later snapshots do not push out that of the good start."""
     first, second = members = start_service(group)
@@ -152,8 +150,7 @@ def test_advised_commands_cure_a_late_crash(group):
     assert (read(leader, "etc/app.conf"), read(leader, "var/state")) == ("good", "59\nstopped\n")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_first_of_two_corrections_wins(group):
     first, second = members = start_service(group, check_interval="3s")
     write_and_store(first, "etc/app.conf", "typo")
@@ -167,8 +164,7 @@ def test_first_of_two_corrections_wins(group):
     assert read(first, "etc/app.conf") == "better"
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_partial_restore_drops_what_a_failed_start_wrote(group):
     first, second = start_service(group)
     write_and_store(first, "etc/app.conf", "typo")
@@ -180,8 +176,7 @@ def test_partial_restore_drops_what_a_failed_start_wrote(group):
     assert (read(second, "etc/app.conf"), read(second, "var/cache")) == ("good", "sound")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_partial_restore_brings_a_deleted_directory_back(group):
     first, _ = start_service(group)
     shutil.rmtree(first.root / "etc")
@@ -190,8 +185,7 @@ def test_partial_restore_brings_a_deleted_directory_back(group):
     assert (read(first, "etc/app.conf"), read(first, "var/state")) == ("good", "stopped\n")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_follower_above_the_limits_says_that_it_cannot_name_an_edit(synced_pair):
     first, second = synced_pair
     os.truncate(write(second, "etc/dump", ""), 65 << 20)
@@ -200,7 +194,7 @@ def test_follower_above_the_limits_says_that_it_cannot_name_an_edit(synced_pair)
     wait_for("its end", lambda: not warnings(first, "files-edited"), 15)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_edit_on_a_follower_is_named(group):
     first, second = (add_member(group, index, ignore_lines=Raw('("^host=")')) for index in (1, 2))
     write(first, "etc/deep/main.conf", "host=1\nversion=1\n")
@@ -238,8 +232,7 @@ def test_edit_on_a_follower_is_named(group):
     wait_named()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_correction_wins_after_a_crash_that_followed_a_good_check(group):
     """The first host has seen the other start as a good one, before that crashed."""
     first, _ = members = start_service(group)
@@ -251,8 +244,7 @@ def test_correction_wins_after_a_crash_that_followed_a_good_check(group):
     assert (read(first, "etc/app.conf"), read(first, "var/state")) == ("better", "stopped\n")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_edit_after_a_clean_handover_is_no_correction(group):
     first, second = start_service(group)
     write(second, "broken", "")

@@ -103,7 +103,7 @@ def test_plain_enable_says_that_nothing_is_stored(group):
     assert code == 0 and ": galera-lease files seed --lease" in output and SEED not in output, output
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_damaged_seed_is_reported(group):
     m = add_member(group, 1)
     use_sockets(m)

@@ -12,7 +12,7 @@ from members.synced import start_synced, switch_to, sync_option, wait_ready, wri
 from test_sync_databases import make_database
 from test_sync_reports import add_watched
 
-pytestmark = [pytest.mark.deep, pytest.mark.full]
+pytestmark = pytest.mark.slice
 
 
 def wait_warnings(reader, *codes):

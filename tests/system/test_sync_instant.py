@@ -32,7 +32,6 @@ from members.synced import (
 )
 from programs import steady_writer
 
-deep, full = pytest.mark.deep, pytest.mark.full
 RATE = 2000  # commits a second: some reads of 1 MB fit between two, and others need a pause
 
 
@@ -97,8 +96,8 @@ def judge_snapshots(member, count):
 @pytest.mark.parametrize(
     "kind, count",
     [("journal", 5)]
-    + [pytest.param(kind, 4, marks=deep) for kind in ("wal", "mmap")]
-    + [pytest.param(kind, 334, marks=full) for kind in steady_writer.KINDS],
+    + [pytest.param(kind, 4, marks=pytest.mark.ci) for kind in ("wal", "mmap")]
+    + [pytest.param(kind, 334, marks=pytest.mark.slice) for kind in steady_writer.KINDS],
 )
 def test_snapshots_of_a_steady_writer_are_sound(group, kind, count):
     m = start_writer(add_writer(group, 1, kind))
@@ -111,7 +110,7 @@ def test_snapshots_of_a_steady_writer_are_sound(group, kind, count):
     assert paused["total_us"] - 2 * paused["max_us"] <= 0.05 * took_s * 1e6
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize("kind", ["journal", "pair"])
 def test_the_same_writers_damage_snapshots_of_0_3_0(group, kind):
     m = add_writer(group, 1, kind)
@@ -124,8 +123,8 @@ def test_the_same_writers_damage_snapshots_of_0_3_0(group, kind):
 
 @pytest.mark.parametrize(
     "kind, count",
-    [pytest.param("wal", 1, marks=deep)]
-    + [pytest.param(kind, 10, marks=full) for kind in ("wal", "journal", "pair")],
+    [pytest.param("wal", 1, marks=pytest.mark.ci)]
+    + [pytest.param(kind, 10, marks=pytest.mark.slice) for kind in ("wal", "journal", "pair")],
 )
 def test_takeover_after_a_power_cut_finds_sound_files(group, kind, count):
     leader, other = add_writer(group, 1, kind), add_writer(group, 2, kind)
@@ -164,8 +163,7 @@ def outside_writer(member):
             writer.kill()
 
 
-@pytest.mark.full
-@deep
+@pytest.mark.slice
 def test_start_on_a_torn_snapshot_names_the_last_whole_one(group):
     first, second = (add_member(group, index, paths=("data",)) for index in (1, 2))
     steady_writer.create("pair", first.root / "data", 16)
@@ -189,7 +187,7 @@ def test_start_on_a_torn_snapshot_names_the_last_whole_one(group):
     assert f"files restore {whole}" in second.log_text()
 
 
-@full
+@pytest.mark.slice
 def test_restore_of_a_torn_snapshot_raises_the_alarm(group):
     m = add_member(group, 1, paths=("data",), sync_pause=False)
     steady_writer.create("pair", m.root / "data", 16)
@@ -209,7 +207,11 @@ def test_restore_of_a_torn_snapshot_raises_the_alarm(group):
 
 
 @pytest.mark.parametrize(
-    "options", [pytest.param({"sync_pause": False}, marks=deep), pytest.param({"cgroup": "off"}, marks=full)]
+    "options",
+    [
+        pytest.param({"sync_pause": False}, marks=pytest.mark.ci),
+        pytest.param({"cgroup": "off"}, marks=pytest.mark.slice),
+    ],
 )
 def test_without_pauses_a_busy_snapshot_is_torn(group, options):
     m = start_writer(add_writer(group, 1, "pair", 30, **options))
@@ -288,7 +290,7 @@ def test_guardian_ends_the_pause_of_a_hung_sidecar(busy):
     check_pause_ends_although_hung(busy, "sidecar")
 
 
-@deep
+@pytest.mark.ci
 def test_sidecar_ends_the_pause_of_a_hung_worker(busy):
     check_pause_ends_although_hung(busy, "worker", "guardian")
     wait_for("the metrics", lambda: metrics(busy)["galera_lease_sync_pause_timeouts_total"] >= 1, 5)
@@ -298,7 +300,7 @@ def test_sidecar_ends_the_pause_of_a_hung_worker(busy):
     assert found["galera_lease_sync_pause_max_seconds"] >= 0.2
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize("name, number", [("worker", signal.SIGKILL), ("sidecar", signal.SIGTERM)])
 def test_pause_ends_early(busy, name, number):
     before = hang_in_a_pause(busy, "worker")
@@ -307,14 +309,14 @@ def test_pause_ends_early(busy, name, number):
     assert next_pauses(busy, before)["timeouts"] == before["timeouts"]
 
 
-@full
+@pytest.mark.slice
 def test_pause_ends_although_the_guardian_dies(busy):
     hang_in_a_pause(busy, "worker")
     os.kill(busy.pids["guardian"], signal.SIGKILL)
     wait_thaw(busy)
 
 
-@deep
+@pytest.mark.ci
 def test_fence_in_a_pause_kills_the_controller(busy):
     hang_in_a_pause(busy, "sidecar")
     busy.kill()
@@ -323,7 +325,7 @@ def test_fence_in_a_pause_kills_the_controller(busy):
     assert not os.path.exists(f"/proc/{busy.starts()[-1][0]}")
 
 
-@deep
+@pytest.mark.ci
 def test_next_sidecar_ends_the_pause_after_a_double_fault(busy):
     hang_in_a_pause(busy, "sidecar", "guardian")
     os.kill(busy.pids["guardian"], signal.SIGKILL)
@@ -336,7 +338,7 @@ def test_next_sidecar_ends_the_pause_after_a_double_fault(busy):
     busy.group.wait_leader()
 
 
-@full
+@pytest.mark.slice
 def test_freeze_of_another_program_stays(group):
     m = add_member(group, 1, paths=("data",))
     steady_writer.create("pair", m.root / "data", 16)

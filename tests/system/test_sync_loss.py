@@ -104,7 +104,7 @@ def test_every_host_shows_the_loss_and_the_next_start_raises_an_alarm(pair):
     assert re.search(r"^ALARM .* m2: files-old", second.cli("list").stdout, re.M)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_failover_above_a_limit_raises_the_alarm(pair):
     first, second = pair
     began = exceed_the_limit(first)
@@ -113,8 +113,7 @@ def test_failover_above_a_limit_raises_the_alarm(pair):
     assert 1 < old_files_alarm(second)[1] < time.monotonic() - began + 1
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_forced_handover_right_after_a_change_raises_the_alarm(pair):
     first, second = pair
     exceed_the_limit(first)
@@ -122,8 +121,7 @@ def test_forced_handover_right_after_a_change_raises_the_alarm(pair):
     assert "64 MB" in old_files_alarm(second)[0]
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_sidecar_reports_for_a_worker_that_hangs(pair):
     first, second = pair
     os.kill(worker_pid(first), signal.SIGSTOP)
@@ -134,8 +132,7 @@ def test_sidecar_reports_for_a_worker_that_hangs(pair):
     assert "does not answer" in text and age_s >= 10
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_sidecar_reports_pushes_that_the_database_refuses(pair, lab):
     first, second = pair
     lab.nodes[0].query(
@@ -151,8 +148,7 @@ def test_sidecar_reports_pushes_that_the_database_refuses(pair, lab):
     assert old_files_alarm(second)[1] >= 4
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("planned", [False, True])
 def test_rate_limit_warns_first_and_only_a_failover_loses_files(pair, planned):
     first, second = pair
@@ -175,13 +171,12 @@ def test_rate_limit_warns_first_and_only_a_failover_loses_files(pair, planned):
         assert "128 KB/s" in old_files_alarm(second)[0]
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "report",
     [
-        pytest.param(None, marks=pytest.mark.full, id="quiet"),
-        pytest.param("2, 3500, '', ''", marks=pytest.mark.full, id="brief"),
+        pytest.param(None, marks=pytest.mark.slice, id="quiet"),
+        pytest.param("2, 3500, '', ''", marks=pytest.mark.slice, id="brief"),
         pytest.param("1, 9e9, 'too fast', 'wait'", id="obsolete"),
     ],
 )
@@ -199,8 +194,7 @@ def test_ordinary_failover_raises_no_alarm(pair, report):
     assert_no_alarm(second)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.any_server
 def test_cost_is_shown_and_only_the_key_names_the_busiest_file(pair):
     first, second = pair
@@ -241,8 +235,7 @@ LIMITS = {
 }
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_each_limit_warns_at_80_percent(pair):
     first, second = pair
     write_and_store(first, "etc/sub/file", "x")
@@ -270,8 +263,7 @@ def test_each_limit_warns_at_80_percent(pair):
     assert len(texts) == 5 and all(report.has_finding("WARN", "sync", t) and t in files for t in texts)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_older_schema_has_the_alarm_without_the_numbers(pair):
     first, second = pair
     first.node.query("ALTER TABLE galera_lease.event DROP COLUMN files_age_ms")
@@ -291,8 +283,7 @@ def test_older_schema_has_the_alarm_without_the_numbers(pair):
         first.group.init()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_loss_on_the_leader_grows_between_two_status_files(group):
     first, second = (add_member(group, n, ttl="20s", poll="2s", renew="2s") for n in (1, 2))
     write(first, "etc/state", "old\n")

@@ -13,7 +13,7 @@ from members.member_steps import start_leader
 from members.sidecars import wait_for
 from members.synced import add_member, start_synced, tree, worker_pid, write
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 class Disk:

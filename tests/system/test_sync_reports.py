@@ -60,7 +60,7 @@ def assert_finding(member, *finding, **more):
     return report
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_every_host_shows_the_snapshot_and_why_a_push_fails(pair):
     first, second = pair
     report = settled_report(second, inside=True)
@@ -93,7 +93,7 @@ def test_every_host_shows_the_snapshot_and_why_a_push_fails(pair):
         wait_for("the end of the warning", lambda read=read: read(second)["warnings"] == [], 10)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_nothing_is_shown_without_sync(group):
     only = add_watched(group, 1, paths=())
     group.init()
@@ -104,8 +104,7 @@ def test_nothing_is_shown_without_sync(group):
     assert "iles" not in only.cli("list").stdout + only.cli("status").stdout
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_names_each_fault_of_this_host(group):
     first, second = add_watched(group, 1, paths=("etc", "more")), add_watched(group, 2, paths=("etc", "own"))
     write(first, "etc/a.cnf", "a\n")
@@ -135,7 +134,7 @@ def test_check_names_each_fault_of_this_host(group):
     assert_finding(second, "FAIL", "sync", f"The key file {second.key}", fix="scp")
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_member_without_the_option_is_named(group):
     first, second = add_watched(group, 1), add_watched(group, 2, paths=())
     write(first, "etc/a.cnf", "a\n")
@@ -148,7 +147,7 @@ def test_member_without_the_option_is_named(group):
     assert metrics(second)["galera_lease_sync_may_lead"] == 0
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_unseeded_and_turned_off_are_warnings(group):
     only = add_watched(group, 1)
     group.init()
@@ -162,7 +161,7 @@ def test_unseeded_and_turned_off_are_warnings(group):
         only.node.query("CALL galera_lease.files_off(%s, 'test')", (group.lease,))
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_check_knows_what_sync_needs_of_the_database(group):
     only = add_watched(group, 1)
     group.init()
@@ -183,8 +182,7 @@ def test_check_knows_what_sync_needs_of_the_database(group):
         group.init()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_worker_that_hangs_is_reported_and_counted(pair):
     first, _ = pair
     os.kill(worker_pid(first), signal.SIGSTOP)
@@ -197,7 +195,7 @@ def test_worker_that_hangs_is_reported_and_counted(pair):
     wait_for("its end", lambda: not warning(listed(first), "files-unstored"), 10)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_start_that_fails_for_its_files_is_no_crash(pair):
     first, second = pair
     write_and_store(first, "etc/key", os.urandom(20_000))

@@ -26,7 +26,7 @@ from members.synced import (
 )
 from observers.thread_sampler import ThreadSampler
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def use_custom_hooks(member):
@@ -55,7 +55,7 @@ def test_custom_hooks_find_and_leave_the_files(group):
     assert (second.root / "etc/journal").read_text() == "start m1\nstop m1\nstart m2\n"
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_files_move_on_a_standalone_server(group, plain_server):
     first, second = (add_member(group, 1, name=name, standalone=True) for name in ("m1", "m2"))
     for m in (first, second):
@@ -73,7 +73,7 @@ def test_files_move_on_a_standalone_server(group, plain_server):
     assert group.wait_leader() is second and tree(second) == tree(first)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("kind", ["ddl", "flow-control"])
 def test_changes_in_a_write_stall_wait_and_do_no_harm(group, lab, kind):
     only = add_member(group, 1, restarts=0)
@@ -91,10 +91,10 @@ def test_changes_in_a_write_stall_wait_and_do_no_harm(group, lab, kind):
     assert head(only)["files"] == 2 and alarms(only, "files-unstored") == []
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "kind, seconds",
-    [("ddl", 2 * TTL), pytest.param("flow-control", 40, marks=pytest.mark.full)],  # a push has 20 s
+    [("ddl", 2 * TTL), pytest.param("flow-control", 40, marks=pytest.mark.slice)],  # a push has 20 s
 )
 def test_switchover_into_a_long_write_stall_loses_nothing(group, lab, kind, seconds):
     first, second = add_member(group, 1, stop_timeout="20s"), add_member(group, 2)

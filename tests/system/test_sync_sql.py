@@ -121,7 +121,7 @@ def test_only_a_seed_opens_a_closed_head(store, how):
     assert store.select("sync, snapshot", "files") == (("on", 3),)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_quota_limits_transactions_bytes_and_snapshots(store):
     assert store.write(add=range(3, 8), size=60_000) == SIGNAL
     for number in range(3, 129):

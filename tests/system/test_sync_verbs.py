@@ -24,7 +24,7 @@ from members.synced import (
     write_and_store,
 )
 
-pytestmark = [pytest.mark.any_server, pytest.mark.deep]
+pytestmark = [pytest.mark.any_server, pytest.mark.ci]
 
 NOBODY = 65534
 
@@ -172,7 +172,7 @@ def test_off_lets_a_member_without_sync_lead(group):
     assert group.wait_leader() is first and head(first)["sync"] == "on"
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_seed_on_another_host_says_how_to_undo_it(synced_pair):
     first, second = synced_pair
     assert first.cli("stop", "--reason", "test").returncode == 0
@@ -184,7 +184,7 @@ def test_seed_on_another_host_says_how_to_undo_it(synced_pair):
     assert files(second, "restore", 1)["done"] and content(second) == "a=1\n"
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_another_user_is_told_to_be_root(synced_pair):
     first, _ = synced_pair
     password = shutil.copy(first.group.dir / "password", first.dir)
@@ -200,7 +200,7 @@ def test_another_user_is_told_to_be_root(synced_pair):
         assert code == 0 or done.stderr.endswith("do: run this as root\n")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_each_action_names_a_missing_option_or_schema(group, tmp_path):
     plain, synced = add_member(group, 1, paths=()), add_member(group, 2)
     group.init()

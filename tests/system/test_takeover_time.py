@@ -5,7 +5,7 @@ import pytest
 from members.member_steps import hook_script, start_follower, start_leader
 from members.sidecars import wait_for
 
-pytestmark = [pytest.mark.deep, pytest.mark.full]
+pytestmark = pytest.mark.slice
 
 
 def uses_own_node(member):

@@ -13,7 +13,7 @@ from members.terminal import run_on_terminal, too_wide, unwrapped
 
 REASON = "replace the mainboard, and then the second power supply, as galera-lease check advises"
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 
 def test_output_fits_and_its_advice_runs_as_printed(group):

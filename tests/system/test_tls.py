@@ -71,8 +71,7 @@ def disable_tls(group, node):
     node.wait_synced()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "damage, expected",
     [
@@ -104,8 +103,7 @@ def test_bad_tls_endpoint_is_refused_and_skipped(tls_lab, group, damage, expecte
     ), alone.stderr
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_plain_text_fallback_is_refused(tls_lab, group):
     """The connector falls back to plain text despite its options. The cipher check is then the only
     protection."""
@@ -120,8 +118,7 @@ def test_plain_text_fallback_is_refused(tls_lab, group):
     assert errors and all("does not use TLS" in text for _, text in errors), errors
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_client_certificate_is_sent_when_required(tls_lab, group):
     node = tls_lab.nodes[1]
     cert, key = group.dir / "own.pem", group.dir / "own.key"
@@ -155,7 +152,7 @@ def test_plain_tcp_must_be_explicit(group):
     assert accepted.returncode == 0 and "warning" in accepted.stderr
 
 
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize(
     "damage",
     [None, use_wrong_host, use_unknown_authority, disable_tls],

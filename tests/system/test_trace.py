@@ -37,7 +37,7 @@ def assert_aborted(group, leader):
     return dump
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_failed_assertion_fences_and_dumps_trace(group):
     """getrandom() starts to fail, which triggers an assertion."""
     leader = group.add(1)
@@ -74,8 +74,7 @@ def test_loop_stall_is_measured(group):
     flag_file.unlink()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_invariant_failure_can_be_replayed(group):
     """A core whose invariant fails three seconds after it began to lead."""
     tree = pathlib.Path(f"{BUILD}-wrong-src")

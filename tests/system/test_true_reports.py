@@ -43,8 +43,7 @@ def shifted_stamps(node, seconds):
             node.query(f"DROP TRIGGER galera_lease.shift_{table}")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("seconds", [-3600, 3600])
 def test_verdicts_do_not_depend_on_wall_clocks(group, seconds):
     start_three_with_http(group)
@@ -77,7 +76,7 @@ def test_verdicts_do_not_depend_on_wall_clocks(group, seconds):
         wait_value("the dashboard", lambda: dashboard_states(follower), lambda s: s == expected, 5)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_node_without_quorum_does_not_say_who_leads(running_group):
     leader = running_group.leader()
     member = next(m for m in running_group.members if m is not leader)
@@ -126,8 +125,7 @@ def test_verbs_and_sidecars_leave_no_warning_in_the_server(group, request):
         assert logged_warnings(node, first) == []
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_passes_with_only_the_local_socket(group):
     for index in (1, 2):
         member = group.add(index)
@@ -148,8 +146,7 @@ def assert_check_passes(group):
     return report
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_passes_with_two_nodes_and_an_arbitrator(group, lab):
     *data_nodes, third = lab.nodes
     for node in data_nodes:
@@ -161,7 +158,7 @@ def test_check_passes_with_two_nodes_and_an_arbitrator(group, lab):
         group.end()
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_check_passes_behind_a_proxy(group, lab):
     with contextlib.ExitStack() as proxies:
         for node in lab.nodes[:2]:
@@ -171,8 +168,7 @@ def test_check_passes_behind_a_proxy(group, lab):
         group.end()
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_passes_with_two_sites(group, lab):
     with restarted(lab.nodes[2], segment=1):
         for index in (1, 3):
@@ -181,7 +177,7 @@ def test_check_passes_with_two_sites(group, lab):
         group.end()
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_check_warns_of_a_node_that_carries_the_quorum(healthy_group):
     member = healthy_group.members[0]
     heavy = healthy_group.lab.nodes[1]
@@ -198,8 +194,7 @@ def test_check_warns_of_a_node_that_carries_the_quorum(healthy_group):
         heavy.set_provider("pc.weight=1")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_check_warns_until_a_changed_option_is_in_effect(healthy_group):
     member = next(m for m in healthy_group.members if m is not healthy_group.leader())
 

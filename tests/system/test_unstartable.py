@@ -9,7 +9,7 @@ from faults.disks import fill_disk
 from members.member_steps import published_priority, use_controller_command
 from members.sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = pytest.mark.ci
 
 CANNOT_START_REASON = "Its controller cannot start: "
 HELD_REASON = "Another member holds the lease."
@@ -19,7 +19,7 @@ def promotions(member):
     return member.log_text().count("to=promoting")
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_standby_without_disk_space_is_skipped(group, small_disk_member):
     small_disk_member.options["priority"] = 200
     leader, other = group.add(2), group.add(3)
@@ -59,7 +59,7 @@ def test_missing_program_blocks_only_new_starts(group):
     assert member.role() == "leader" and promotions(member) == 1 and "from=leader" not in member.log_text()
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_command_starts_in_full_run_dir(group):
     """Its hook overwrites a record in place. So the member must stay electable."""
     leader, standby = group.add(1), group.add(2)

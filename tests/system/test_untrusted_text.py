@@ -12,7 +12,7 @@ from members.member_steps import hook_script
 from members.scheduler_hook import run_scheduler_hook
 from members.sidecars import wait_for
 
-pytestmark = [pytest.mark.deep, pytest.mark.any_server]
+pytestmark = [pytest.mark.ci, pytest.mark.any_server]
 # Terminal commands in 7 and 8 bits, a change of direction, a forged line, and the syntax of each reader.
 HOSTILE_ASCII = 'Z\x1b[2J\r\nforged=1 "q" \\ <b> $(id) %n'
 HOSTILE = "\x9b\u202e" + HOSTILE_ASCII
@@ -65,7 +65,7 @@ def insert_hostile_rows(group, node):
     )
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_every_output_escapes_database_text(group):
     m = add_http_member(group, 1)
     m.options["notify"] = hook_script(m, "notify", f'echo "$GALERA_LEASE_REASON" >>{m.dir}/notified\n')

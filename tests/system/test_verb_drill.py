@@ -11,13 +11,13 @@ import pytest
 
 from database.lease_row import wait_marked
 from faults import write_stall
-from members.drill_steps import add, assert_refused, breakable, full, requests, route, run, start
+from members.drill_steps import add, assert_refused, breakable, requests, route, run, start
 from members.member_steps import hook_script, published_priority, reload
 from members.sidecars import wait_for
 from members.stall_steps import start_members
 from members.synced import head, wait_state
 
-pytestmark = [pytest.mark.any_server, pytest.mark.deep]
+pytestmark = [pytest.mark.any_server, pytest.mark.ci]
 
 
 def test_controller_visits_the_standby_and_returns(group, begin_drill):
@@ -60,7 +60,7 @@ def test_refusals_move_nothing(group, begin_drill):
     assert route(group) == "m1" and len(requests(group, "drill")) == 1
 
 
-@full
+@pytest.mark.slice
 def test_question_on_a_terminal(group, begin_drill):
     first, _ = add(group, 2)
     start(group)
@@ -79,7 +79,7 @@ def test_question_on_a_terminal(group, begin_drill):
 # ---- hosts that fail
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_failed_start_keeps_an_operators_choice(group, begin_drill):
     """R20. m3 is the best member. It takes over from m2, without a request."""
     first, second, best = add(group, 3)
@@ -96,7 +96,7 @@ def test_failed_start_keeps_an_operators_choice(group, begin_drill):
     assert requests(group, "failback") == [] and best.status()["failback"]["state"] == "overruled"
 
 
-@full
+@pytest.mark.slice
 def test_failback_waits_for_the_drill_and_then_comes(group, begin_drill):
     """R20."""
     _, best, _ = add(group, 3)
@@ -109,7 +109,7 @@ def test_failback_waits_for_the_drill_and_then_comes(group, begin_drill):
     assert requests(group, "failback") == ["m2"]
 
 
-@full
+@pytest.mark.slice
 def test_controller_dies_after_two_seconds(group, begin_drill):
     _, second = add(group, 2, restarts=100)
     second.command = hook_script(second, "dies", f"timeout 2 {second.command}\nexit 9\n")
@@ -118,7 +118,7 @@ def test_controller_dies_after_two_seconds(group, begin_drill):
     assert len(second.starts()) <= 3
 
 
-@full
+@pytest.mark.slice
 def test_failure_stands_if_the_drill_ends_the_restart(group):
     first, second = add(group, 2, restarts=100)
     second.command = hook_script(second, "dies", f"timeout 8 {second.command}\nexit 9\n")
@@ -132,7 +132,7 @@ def test_failure_stands_if_the_drill_ends_the_restart(group):
     wait_for("the failure", lambda: first.node.query(sql, (group.lease,)) == (("failed", 2),), 5)
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.parametrize("limit, words", [("--timeout 3s", "not healthy within 3s"), ("", "check")])
 def test_controller_is_never_healthy(group, begin_drill, limit, words):
     _, second = add(group, 2, start_timeout="8s")
@@ -142,7 +142,7 @@ def test_controller_is_never_healthy(group, begin_drill, limit, words):
     assert words in host["reason"] and host["downtime_ms"] > 3000
 
 
-@full
+@pytest.mark.slice
 def test_standby_is_lost_while_it_is_watched(group, begin_drill):
     _, second = add(group, 2)
     start(group)
@@ -151,7 +151,7 @@ def test_standby_is_lost_while_it_is_watched(group, begin_drill):
     drill.report("passed failed")
 
 
-@full
+@pytest.mark.slice
 def test_return_fails(group, begin_drill):
     first, second = add(group, 2)
     broken = breakable(first)
@@ -162,7 +162,7 @@ def test_return_fails(group, begin_drill):
     assert group.leader() is second
 
 
-@full
+@pytest.mark.slice
 def test_no_move_to_a_host_that_is_unfit_or_differs(group, begin_drill):
     first, unfit, other = add(group, 3)
     unfit.options["precheck"] = hook_script(unfit, "precheck", "exit 1\n")
@@ -174,7 +174,7 @@ def test_no_move_to_a_host_that_is_unfit_or_differs(group, begin_drill):
     assert route(group) == "m1"
 
 
-@full
+@pytest.mark.slice
 def test_unstored_files_are_never_forced(synced_pair, begin_drill):
     first, second = synced_pair
     wait_state(first, "stored")
@@ -192,7 +192,7 @@ def test_unstored_files_are_never_forced(synced_pair, begin_drill):
 
 @pytest.mark.parametrize(
     "how",
-    ["SIGINT", *(pytest.param(how, marks=pytest.mark.full) for how in ("SIGTERM", "SIGHUP", "restart"))],
+    ["SIGINT", *(pytest.param(how, marks=pytest.mark.slice) for how in ("SIGTERM", "SIGHUP", "restart"))],
 )
 def test_interrupted_drill_returns(group, begin_drill, how):
     add(group, 3)
@@ -207,7 +207,7 @@ def test_interrupted_drill_returns(group, begin_drill, how):
     assert group.leader().name == "m1" and "m3" not in route(group)
 
 
-@full
+@pytest.mark.slice
 def test_closed_pipe_returns(group, begin_drill):
     add(group, 3)
     start(group)
@@ -216,7 +216,7 @@ def test_closed_pipe_returns(group, begin_drill):
     assert "pipe was closed" in drill.report("passed untested untested")["reason"]
 
 
-@full
+@pytest.mark.slice
 def test_second_ctrl_c_ends_at_once(group, begin_drill):
     add(group, 2)
     start(group)
@@ -226,7 +226,7 @@ def test_second_ctrl_c_ends_at_once(group, begin_drill):
     assert "Ctrl-C" in drill.report("untested untested", leader=None)["reason"]
 
 
-@full
+@pytest.mark.slice
 def test_drill_yields_to_an_operator(group, begin_drill):
     first, _, third = add(group, 3, check_failures=10)
     start(group)
@@ -239,7 +239,7 @@ def test_drill_yields_to_an_operator(group, begin_drill):
     assert group.leader() is third and requests(group, "drill") == ["m2"]
 
 
-@full
+@pytest.mark.slice
 @pytest.mark.mariadb_only("several nodes")
 def test_stall_and_lost_connection_blame_no_host(group, lab, begin_drill):
     first, _ = add(group, 2)

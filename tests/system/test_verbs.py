@@ -161,8 +161,7 @@ def test_every_verb_fails_quickly_without_database(group):
         assert_fails_quickly(member, verb, 5, UNREACHABLE, "cannot reach the database")
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 def test_every_verb_times_out_on_silent_database(group):
     """The server accepts connections, but never answers."""
     member = group.add(1)
@@ -177,7 +176,7 @@ def test_every_verb_times_out_on_silent_database(group):
         member.node.signal(signal.SIGCONT)
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 def test_timed_out_request_is_reported_as_unknown(running_group):
     """The server freezes while it waits for a lock. The request may still be written, so it is not
     "refused"."""
@@ -204,8 +203,7 @@ def test_timed_out_request_is_reported_as_unknown(running_group):
     assert client.returncode == TIMEOUT and "it is unknown whether the request was written" in stderr, stderr
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("endpoints", [1, 2])
 @pytest.mark.mariadb_only("several nodes")
 def test_request_survives_death_of_its_node(group, endpoints):
@@ -242,8 +240,7 @@ def test_request_survives_death_of_its_node(group, endpoints):
         assert client.returncode == TIMEOUT and "the request is written and stays" in stderr, (out, stderr)
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.mariadb_only("several nodes")
 def test_outcome_is_read_when_first_node_hangs(group, lab):
     """The node neither resets the connection nor answers. Waiting only for this node would use up the time
@@ -282,8 +279,7 @@ def test_outcome_is_read_when_first_node_hangs(group, lab):
 # ---- release on a lagging node
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.parametrize("catches_up", [True, False])
 @pytest.mark.mariadb_only("several nodes")
 def test_release_refuses_on_lagging_node(group, lab, catches_up):
@@ -441,8 +437,7 @@ def test_old_member_rows_do_not_hide_live_members(group):
 # ---- list --watch
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.mariadb_only("several nodes")
 def test_watch_continues_after_endpoint_loss(running_group):
     """The output is not a terminal, so it is printed in blocks. The first endpoint fails and returns. Ctrl-C

@@ -119,8 +119,7 @@ def test_no_view_groups_by_a_column(root):
     assert [view for view, text in views if "group by `" in text] == []
 
 
-@pytest.mark.deep
-@pytest.mark.full
+@pytest.mark.slice
 @pytest.mark.mariadb_only("time limits below a millisecond")
 def test_aborted_reads_crash_no_server(root, group):
     """DDL, KILL and time limits end a statement at any point."""
@@ -196,7 +195,7 @@ def random_history(rng):
     return events[rng.randrange(5) :]
 
 
-@pytest.mark.deep
+@pytest.mark.ci
 @released.each((released.FIFTH, *released.LATEST_FORMS), in_ci=[released.LATEST])
 def test_upgrade_keeps_rows_and_privileges(group, lab, release):
     member = group.add(1)

@@ -110,7 +110,7 @@ def test_alarms_reach_the_webhook(group, sinks):
     rogue.wait(10)
 
 
-@pytest.mark.full
+@pytest.mark.slice
 def test_only_temporary_failures_are_retried(group, sinks):
     """Several receivers fail in different ways. Temporary failures are retried, permanent failures are not,
     and the lease is unaffected."""

@@ -53,7 +53,7 @@ def trigger_form(group):
     use_triggers(group)
 
 
-@pytest.fixture(params=["plain", pytest.param("triggers", marks=[pytest.mark.deep, pytest.mark.full])])
+@pytest.fixture(params=["plain", pytest.param("triggers", marks=pytest.mark.slice)])
 def each_form(request, group):
     if request.param == "triggers":
         use_triggers(group)

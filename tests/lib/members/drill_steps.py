@@ -13,10 +13,6 @@ from observers.observer import spans
 QUICK = {"check_failures": 1}  # shortens the time for which each host is watched
 
 
-def full(test):
-    return pytest.mark.deep(pytest.mark.full(test))
-
-
 class Drill:
     """The running verb."""
 

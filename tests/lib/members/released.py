@@ -100,7 +100,7 @@ LATEST_WITH_TRIGGERS = Release(LATEST.commit, "triggers", f"{LATEST.commit}_trig
 ALL = FIRST, SECOND, THIRD, FOURTH, FIFTH, LATEST
 EACH_FORM = *ALL, LATEST_WITH_TRIGGERS
 LATEST_FORMS = LATEST, LATEST_WITH_TRIGGERS
-IN_CI = FIRST, *LATEST_FORMS  # a test that needs another release is marked `full`
+IN_CI = FIRST, *LATEST_FORMS  # a test that needs another release is marked `slice`
 
 WITH_PACKAGE = ALL[1:]
 WITHOUT_PULSES = FIRST, SECOND  # they neither mark the row nor take a marked one (R15)
@@ -112,7 +112,7 @@ WITH_TRIGGERS = tuple(release for release in EACH_FORM if release.form == "trigg
 
 def cases(releases=EACH_FORM, in_ci=IN_CI):
     assert set(in_ci) <= set(IN_CI), "CI builds only the oldest and the newest release"
-    return [pytest.param(r, id=r.name, marks=() if r in in_ci else pytest.mark.full) for r in releases]
+    return [pytest.param(r, id=r.name, marks=() if r in in_ci else pytest.mark.slice) for r in releases]
 
 
 def each(releases=EACH_FORM, in_ci=IN_CI):
