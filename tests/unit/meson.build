@@ -64,7 +64,7 @@ unit_tests = {
   'schema': {'deps': [schema_dep]},
   'service': {'deps': [util_dep]},
   'session': {'deps': [cli_dep], 'link_args': ['-Wl,--wrap=blocking_read_lease']},
-  'copies': {'deps': [controller_dep]},
+  'copies': {'deps': [controller_dep], 'timeout': 120},
   'scripts': {'deps': [hook_dep, units_dep]},
   'start_context': {'deps': [cli_dep]},
   'setup': {'deps': [cli_dep]},

@@ -1,5 +1,7 @@
 /* The search for copies of a daemon (R13.5), and the authors of a pid file (R32.11). It needs root. */
 #include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -26,10 +28,20 @@ static char dir[64];
 static pid_t started[16];
 static size_t started_count;
 static struct copy_search search;
+static int ready_fd; /* also open for writing: the late close of an earlier writer must not look like EOF */
 
 static void shell(const char *line)
 {
     assert_int_equal(system(line), 0);
+}
+
+static void wait_ready(const char *what)
+{
+    char byte;
+
+    if (poll(&(struct pollfd){.fd = ready_fd, .events = POLLIN}, 1, 20000) != 1 ||
+        read(ready_fd, &byte, 1) != 1)
+        fail_msg("no sign of life from %s", what);
 }
 
 static pid_t start(const char *line)
@@ -38,12 +50,13 @@ static pid_t start(const char *line)
 
     if (pid == 0 && setsid() > 0)
         _exit(execl("/bin/bash", "bash", "-c", line, (char *)NULL));
-    shell("read _ <ready");
+    wait_ready(line);
     return pid;
 }
 
 static void stop(pid_t pid)
 {
+    kill(pid, SIGKILL); /* it may not have called setsid() yet */
     kill(-pid, SIGKILL);
     waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOWAIT);
 }
@@ -54,6 +67,7 @@ static int set_up(void **state)
     assert_true(mkdtemp(strcpy(dir, "/tmp/galera-lease-copies-XXXXXX")) && chdir(dir) == 0);
     shell("chmod 755 .; mkfifo -m 666 ready go never; cp /bin/sh .; "
           "echo 'eval \"$FIRST\"; echo >ready; read _ <never' >appd");
+    ready_fd = open("ready", O_RDWR | O_CLOEXEC);
     pid_t pid = start("exec " AS_USER DAEMON);
 
     identity_learn(dir, pidref_from_pid(pid), IDENTITY_MIN_AGE_MS, IDENTITY_WRITER_USER);
@@ -68,6 +82,7 @@ static int tear_down(void **state)
     while (started_count > 0)
         stop(started[--started_count]);
     copies_deinit(&search);
+    close(ready_fd);
     return chdir("/") || system(FORMAT(128, "rm -r %s", dir));
 }
 
@@ -136,7 +151,8 @@ static void test_old_process_that_becomes_a_copy_is_found(void **state)
     (void)state;
     start("echo >ready; read _ <go; exec " DAEMON);
     finish_full_passes();
-    shell("echo >go; read _ <ready");
+    shell("echo >go");
+    wait_ready("the new copy");
     for (int passes = 0; count_copies() == 0; passes++)
         assert_true(passes < 1000);
 }
