@@ -15,8 +15,8 @@
 #include "util/fsio.h"
 #include "util/unreadable.h"
 
-#define CHECK_CONFIG_MARK   "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
-#define MARK_SEARCH_SIZE    8192                               /* bytes searched for MARK */
+#define CHECK_CONFIG_LINE   "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
+#define HEAD_SIZE           8192                               /* bytes searched for that line */
 #define BUDGET_NS           (5 * LEASE_NS_PER_S)
 #define MISSING_FILE_SUFFIX ": No such file or directory" /* it may be written later */
 
@@ -28,11 +28,11 @@ struct hook_check {
 
 static bool supports_check(const char *path)
 {
-    char head[MARK_SEARCH_SIZE + 1];
+    char head[HEAD_SIZE + 1];
     struct stat st;
 
     return stat(path, &st) == 0 && S_ISREG(st.st_mode) && fsio_read_beginning(path, head, sizeof head) &&
-           strstr(head, CHECK_CONFIG_MARK) != NULL;
+           strstr(head, CHECK_CONFIG_LINE) != NULL;
 }
 
 static void keep_last_line(void *userdata, const char *line)

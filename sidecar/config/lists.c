@@ -200,21 +200,21 @@ static bool are_two_entries(const struct option_row *o, const char *first, const
     return true;
 }
 
-/* Copies @marked without its join marks to e->text, and reports the commas that are missing there. */
-static void join_strings(struct config_reader *r, struct entry *e, const char *marked)
+/* Copies @joined without its join bytes to e->text, and reports the commas that are missing there. */
+static void join_strings(struct config_reader *r, struct entry *e, const char *joined)
 {
     size_t length = 0;
 
-    for (const char *at = marked; *at && length + 1 < sizeof e->text; at++)
-        if (*at != CONFIG_JOIN_MARK)
+    for (const char *at = joined; *at && length + 1 < sizeof e->text; at++)
+        if (*at != CONFIG_JOIN_BYTE)
             e->text[length++] = *at;
     e->text[length] = '\0';
-    for (const char *from = marked, *mark; (mark = strchr(from, CONFIG_JOIN_MARK)); from = mark + 1) {
-        const char *end = strchrnul(mark + 1, CONFIG_JOIN_MARK);
+    for (const char *from = joined, *join; (join = strchr(from, CONFIG_JOIN_BYTE)); from = join + 1) {
+        const char *end = strchrnul(join + 1, CONFIG_JOIN_BYTE);
         char first[CONFIG_TEXT_MAX], second[CONFIG_TEXT_MAX];
 
-        snprintf(first, sizeof first, "%.*s", (int)(mark - from), from);
-        snprintf(second, sizeof second, "%.*s", (int)(end - mark - 1), mark + 1);
+        snprintf(first, sizeof first, "%.*s", (int)(join - from), from);
+        snprintf(second, sizeof second, "%.*s", (int)(end - join - 1), join + 1);
         if (!are_two_entries(e->option, first, second, e->text))
             continue;
         r->errors->comma_missing = e->option->name;
@@ -228,13 +228,13 @@ static void add_entries(struct config_reader *r, const struct option_row *o, con
 {
     for (int i = 0; i < config_setting_length(list); i++) {
         struct entry e = {.option = o, .setting = config_setting_get_elem(list, (unsigned)i)};
-        const char *marked = config_setting_get_string(e.setting);
+        const char *joined = config_setting_get_string(e.setting);
 
-        if (!marked) {
+        if (!joined) {
             reject(r, &e, "entry %d is not a string in quotes", i + 1);
             continue;
         }
-        join_strings(r, &e, marked);
+        join_strings(r, &e, joined);
         add(r, &e);
     }
 }

@@ -13,7 +13,7 @@
 #include "util/macro.h"
 
 #define BOM            "\xef\xbb\xbf"
-#define BEGIN_MARK     "-----BEGIN "
+#define BEGIN_PREFIX   "-----BEGIN "
 #define SCAN_MAX_BYTES (4L << 20) /* bytes; a bundle of all public authorities has 0.2 MB */
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL defines the signature */
@@ -96,7 +96,7 @@ static bool block_is_complete(BIO *file, long at)
 static bool begins_block(const char *line, bool may_have_bom)
 {
     const char *begin = line + (may_have_bom && starts_with(line, BOM) ? strlen(BOM) : 0);
-    const char *end = starts_with(begin, BEGIN_MARK) ? strstr(begin + strlen(BEGIN_MARK), "-----") : NULL;
+    const char *end = starts_with(begin, BEGIN_PREFIX) ? strstr(begin + strlen(BEGIN_PREFIX), "-----") : NULL;
 
     return end && end[strspn(end, "- \t\r\n")] == '\0';
 }
@@ -111,7 +111,7 @@ static const char *find_damage(BIO *file, unsigned *ret_line)
     BIO_reset(file);
     *ret_line = 1;
     for (long at = 0; at < SCAN_MAX_BYTES && BIO_gets(file, line, sizeof line) > 0; at = BIO_tell(file)) {
-        if (line[0] != '#' && strstr(line, BEGIN_MARK))
+        if (line[0] != '#' && strstr(line, BEGIN_PREFIX))
             problem = !COMPAT_PEM_SKIPS_BOM && strstr(line, BOM)
                           ? "this OpenSSL cannot read a byte-order mark: save the file without one"
                       : !begins_block(line, may_have_bom)

@@ -226,7 +226,7 @@ static bool append_number(struct config_text *t, const char *text, size_t length
 static bool append_token(struct config_text *t, struct source *s, const struct token *token,
                          const struct token *next)
 {
-    static const char mark[] = {'"', CONFIG_JOIN_MARK};
+    static const char join[] = {'"', CONFIG_JOIN_BYTE};
     bool joined = token->kind == TOKEN_STRING && s->after_string && in_list(s),
          trailing = is_trailing_comma(s, token, next);
 
@@ -237,7 +237,7 @@ static bool append_token(struct config_text *t, struct source *s, const struct t
         return true;
     if (is_number(token))
         return append_number(t, token->at, token->length);
-    return append(t, joined ? mark : token->at, joined ? 2 : 1) &&
+    return append(t, joined ? join : token->at, joined ? 2 : 1) &&
            append(t, token->at + 1, token->length - 1);
 }
 

@@ -10,8 +10,8 @@
 #define CONFIG_FILE_SIZE_MAX     (1u << 20)
 #define CONFIG_INCLUDE_DEPTH_MAX 10 /* maximum nesting of includes */
 
-/* Marks two strings of a list with no comma between them. libconfig joins them silently. */
-#define CONFIG_JOIN_MARK '\x1f'
+/* Stands between two strings of a list that lack a comma. libconfig joins them silently. */
+#define CONFIG_JOIN_BYTE '\x1f'
 
 struct config_reader;
 

@@ -215,7 +215,7 @@ void unit_gate_close(const char *run_dir)
     unlink(FSIO_PATH(run_dir, UNIT_GATE));
 }
 
-void unit_mark_start_cancelled(const char *run_dir, uint64_t epoch)
+void unit_record_start_cancelled(const char *run_dir, uint64_t epoch)
 {
     /* If this fails, the start counts as failed. */
     fsio_replace_printf(FSIO_PATH(run_dir, CANCELLED_FILE), 0644, "%" PRIu64, epoch);
@@ -230,7 +230,7 @@ bool unit_start_was_cancelled(const char *run_dir, uint64_t epoch)
            strcmp(found, wanted) == 0;
 }
 
-int unit_gate_mark_started(const char *run_dir, const char *unit)
+int unit_gate_record_started(const char *run_dir, const char *unit)
 {
     const char *started = FSIO_PATH(run_dir, UNIT_STARTED_DIR);
 

@@ -63,10 +63,10 @@ bool unit_gate_is_open(const char *run_dir);
 void unit_gate_close(const char *run_dir);
 
 /* Refuses further starts of @unit in this epoch. 0 or a negative errno. */
-int unit_gate_mark_started(const char *run_dir, const char *unit);
+int unit_gate_record_started(const char *run_dir, const char *unit);
 
 /* The promote hook tells the sidecar that a stop job has replaced its start. That is no failure (R9). */
-void unit_mark_start_cancelled(const char *run_dir, uint64_t epoch);
+void unit_record_start_cancelled(const char *run_dir, uint64_t epoch);
 bool unit_start_was_cancelled(const char *run_dir, uint64_t epoch);
 
 /*

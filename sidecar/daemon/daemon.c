@@ -194,7 +194,7 @@ static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
 
     if (r != 0)
         return r;
-    sc->machine = machine_read_mark(MACHINE_SYS, c->state_dir);
+    sc->machine = machine_read_fingerprint(MACHINE_SYS, c->state_dir);
     load_state(c, saved, &sc->state_read_at);
     saved->fencing = predecessor != 0;
     swap_incarnation(sc, saved);

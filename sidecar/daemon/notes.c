@@ -115,10 +115,11 @@ static void format_reason(const struct sidecar *sc, const struct lease_command *
     enum lease_reason reason = c->note.reason;
 
     if (is_requested(sc, reason))
-        snprintf(
-            buf, size, "%s, asked by %s%s%s%s", lease_reason_name(reason),
-            requests_current(&sc->requests)->who, reason_origin_mark(requests_current(&sc->requests)->origin),
-            requests_current(&sc->requests)->reason[0] ? ": " : "", requests_current(&sc->requests)->reason);
+        snprintf(buf, size, "%s, asked by %s%s%s%s", lease_reason_name(reason),
+                 requests_current(&sc->requests)->who,
+                 reason_origin_label(requests_current(&sc->requests)->origin),
+                 requests_current(&sc->requests)->reason[0] ? ": " : "",
+                 requests_current(&sc->requests)->reason);
     else if (c->note.note == LEASE_NOTE_DUPLICATE) {
         char own_host[sizeof sc->config->address];
         const char *other_host;
@@ -242,7 +243,7 @@ void notes_apply(struct sidecar *sc, const struct lease_command *c)
         status_write(sc); /* before the request is answered: its sender reads the status next */
     requests_apply_note(sc, c);
     if (c->note.note == LEASE_NOTE_STOPPED)
-        guardian_mark_stop_confirmed(sc);
+        guardian_set_stop_confirmed(sc);
 }
 
 void notes_raise_rogue_if_due(struct sidecar *sc)

@@ -40,7 +40,7 @@ static void step_core(struct sidecar *sc, struct lease_event *event)
     if (getrandom(event->entropy, sizeof event->entropy, 0) != (ssize_t)sizeof event->entropy)
         lease_assert_failed("getrandom", __FILE__, __LINE__);
     clocks_mix_into_random(sc->clocks.boot_ns, event->entropy);
-    machine_mark_nonce(&sc->machine, event->entropy);
+    machine_sign_nonce(&sc->machine, event->entropy);
     if (event->type == LEASE_EVENT_START)
         subtract_elapsed(sc, &event->start); /* after the clock sample that the deadline counts from */
     tracing_begin_step(&sc->tracing, event);
@@ -154,7 +154,7 @@ static void on_saved(void *userdata)
 
     while (saver_take_result(sc->saver, &id, &error)) {
         if (error < 0) {
-            fitness_mark_save_failed(sc);
+            fitness_note_save_failed(sc);
             errors_set_last(sc, "state file: %s", strerror(-error));
             if (!errors_throttle(sc, errors_last(&sc->errors))) /* the write is retried */
                 log_error(

@@ -78,7 +78,7 @@ struct sidecar {
     struct clocks clocks;
     struct clocks_instant state_read_at; /* just before the state file was read */
     struct lease_nonce incarnation;
-    struct machine_mark machine; /* identifies this machine in our nonces */
+    struct machine_fingerprint machine; /* identifies this machine in our nonces */
 
     bool heartbeat_due, status_due; /* any part may set these; they are acted on after the queued events */
     bool exiting;

@@ -37,7 +37,7 @@ static void test_new_child_is_found_by_recorded_pid(void **state)
 }
 
 /* In a real cgroup of its own, if this machine allows that. */
-static void test_unmarked_process_is_found_in_cgroup(void **state)
+static void test_untagged_process_is_found_in_cgroup(void **state)
 {
     char base[CGROUP_PATH_MAX], slot[CGROUP_PATH_MAX];
 
@@ -54,7 +54,7 @@ static void test_unmarked_process_is_found_in_cgroup(void **state)
 
     assert_true(cgroup_populated(slot));
     assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_OK);
-    kill(pid, SIGKILL); /* what is left now has no mark and another session */
+    kill(pid, SIGKILL); /* what is left now has no tag and another session */
     next_hook.role = "demoting";
     assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_OK);
     assert_int_equal(run_hook(HOOK_FENCE, 5 * S), HOOK_OK);
@@ -81,7 +81,7 @@ static void test_controller_is_found_outside_empty_cgroup(void **state)
 }
 
 /* A program that wiped its environment is found by its session. */
-static void test_unmarked_process_is_found_by_session(void **state)
+static void test_untagged_process_is_found_by_session(void **state)
 {
     (void)state;
     set_command("env -i sh -c 'sleep 600 & wait'");
@@ -144,7 +144,7 @@ static void test_reused_pid_is_not_killed(void **state)
     kill(other_pid, SIGKILL);
 }
 
-/* The exit code of a check without a prior search for marks, as when a person or an older sidecar runs it. */
+/* The exit code of a check without a prior search for tags, as when a person or an older sidecar runs it. */
 static int run_check_directly(void)
 {
     char text[1024];
@@ -193,9 +193,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_new_child_is_found_by_recorded_pid),
-        TEST(test_unmarked_process_is_found_in_cgroup),
+        TEST(test_untagged_process_is_found_in_cgroup),
         TEST(test_controller_is_found_outside_empty_cgroup),
-        TEST(test_unmarked_process_is_found_by_session),
+        TEST(test_untagged_process_is_found_by_session),
         TEST(test_similar_lease_name_does_not_match),
         TEST(test_reused_pid_is_not_killed),
         TEST(test_rogue_controller_is_found),

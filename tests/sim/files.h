@@ -126,7 +126,7 @@ struct file_facts {
 };
 
 struct file_host {
-    bool package_stopped; /* the mark in run_dir (R25) */
+    bool package_stopped; /* the flag file in run_dir (R25) */
     unsigned configured;  /* one bit for each path */
     struct file_disk disk, image;
     struct file_worker worker;

@@ -143,7 +143,7 @@ static void act_fence(struct world *w, struct host *h, unsigned slot, enum hook_
     if (w->options.profile->edge) /* its whole share, less its start time */
         took = t->kill_budget_ns - t->check_budget_ns - 70 * MS;
 
-    hook_kill_promote(w, h); /* also one that an earlier sidecar left: it is found by its marks */
+    hook_kill_promote(w, h); /* also one that an earlier sidecar left: it is found by its tags */
     if (!h->controller.escaped)
         controller_stop(w, h, took);
     report_result(w, h, slot, took + MS, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);

@@ -1,4 +1,4 @@
-/* Which processes count as marked: real ones, each with an environment of its own. */
+/* Which processes count as tagged: real ones, each with an environment of its own. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -25,8 +25,8 @@
 
 static char name[64], similar_name[64],
     large_variables[3][60000]; /* the name is only ours: other tests run beside this one */
-static const char *const marks[] = {CONTROLLER, name, NULL};
-static const struct scan scan = {.env_tags = marks, .optional_env_tag = STATE_DIR};
+static const char *const tags[] = {CONTROLLER, name, NULL};
+static const struct scan scan = {.env_tags = tags, .optional_env_tag = STATE_DIR};
 
 static bool has_environment(pid_t pid)
 {
@@ -67,20 +67,20 @@ static void kill_process(pid_t pid)
     waitpid(pid, NULL, 0);
 }
 
-static void test_process_matches_only_with_all_marks(void **state)
+static void test_process_matches_only_with_all_tags(void **state)
 {
     const struct {
         const char *what;
         bool found;
         const char *environment[8];
     } cases[] = {
-        {"all marks", true, {"PATH=/bin", CONTROLLER, name, STATE_DIR}},
+        {"all tags", true, {"PATH=/bin", CONTROLLER, name, STATE_DIR}},
         {"no directory", true, {name, CONTROLLER}},
         {"another directory", false, {CONTROLLER, name, STATE_DIR "2"}},
         {"a directory with a similar name", true, {CONTROLLER, name, "GALERA_LEASE_STATEDIR2=/x"}},
         {"not a controller", false, {name, STATE_DIR}},
         {"another lease", false, {CONTROLLER, similar_name, STATE_DIR}},
-        {"one mark twice", false, {CONTROLLER, CONTROLLER, STATE_DIR}},
+        {"one tag twice", false, {CONTROLLER, CONTROLLER, STATE_DIR}},
         {"after much else",
          true,
          {large_variables[0], large_variables[1], large_variables[2], CONTROLLER, name, STATE_DIR}},
@@ -153,7 +153,7 @@ static int set_up(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_process_matches_only_with_all_marks),
+        cmocka_unit_test(test_process_matches_only_with_all_tags),
         cmocka_unit_test(test_list_has_all_matches_or_fails),
         cmocka_unit_test(test_incomplete_scan_is_an_error),
     };

@@ -105,7 +105,7 @@ static int read_cost(struct blocking *db, const struct config *c, const struct l
 }
 
 /* A schema before 0.4.0 lacks the table. */
-static int mark_started(struct blocking *db, const char *lease, json_t *snapshots)
+static int flag_started(struct blocking *db, const char *lease, json_t *snapshots)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, SYNC_SHOW_STARTED_SQL, lease);
     uint64_t started = 0;
@@ -136,7 +136,7 @@ static int read_views(const struct files *f, json_t *report, struct lease_row *r
     if (r == CLI_OK)
         r = read_rows(db, snapshot_columns, FORMAT(512, SYNC_SHOW_SNAPSHOTS_SQL, lease), snapshots);
     if (r == CLI_OK)
-        r = mark_started(db, lease, snapshots);
+        r = flag_started(db, lease, snapshots);
     if (r == CLI_OK)
         r = read_rows(db, member_columns, FORMAT(1024, SYNC_SHOW_MEMBERS_SQL, lease, lease), members);
     if (r == CLI_OK)
@@ -230,7 +230,7 @@ static const char *format_seconds(uint64_t seconds, char ret[FORMAT_AGE_SIZE])
 
 static bool add_line(struct libscols_table *t, const json_t *s)
 {
-    static const char *const marks[] = {"head", "proven", "torn", "started"};
+    static const char *const labels[] = {"head", "proven", "torn", "started"};
     char age[FORMAT_AGE_SIZE], size[FORMAT_BYTES_SIZE], comment[32] = "";
     const char *cells[] = {FORMAT(24, "%" PRIu64, number_of(s, "snapshot")),
                            FORMAT(24, "%.19s", status_file_text(s, "stored_at")),
@@ -242,9 +242,9 @@ static bool add_line(struct libscols_table *t, const json_t *s)
     struct libscols_line *line = scols_table_new_line(t, NULL);
     bool ok = line != NULL;
 
-    for (size_t i = 0; i < ARRAY_SIZE(marks); i++)
-        if (is_set(s, marks[i]))
-            strbuf_append_or_cut(comment, sizeof comment, "%s%s", comment[0] ? ", " : "", marks[i]);
+    for (size_t i = 0; i < ARRAY_SIZE(labels); i++)
+        if (is_set(s, labels[i]))
+            strbuf_append_or_cut(comment, sizeof comment, "%s%s", comment[0] ? ", " : "", labels[i]);
     for (size_t i = 0; ok && i < ARRAY_SIZE(cells); i++)
         ok = scols_line_set_data(line, i, cells[i]) == 0;
     return ok;

@@ -11,22 +11,22 @@
 #define POLL_MS          50
 #define PROBLEM_LASTS_NS (4 * LEASE_NS_PER_S) /* the worker tries again after 2 s */
 #define WORKER_START_NS  (10 * LEASE_NS_PER_S)
-#define MARK_SIZE        64
+#define WORKER_ID_SIZE   64
 
-/* Each new worker writes another mark. */
-static const char *read_mark(const struct config *c, char ret[MARK_SIZE])
+/* Each new worker writes another id. */
+static const char *read_worker_id(const struct config *c, char ret[WORKER_ID_SIZE])
 {
-    if (fsio_read(FSIO_PATH(c->run_dir, SYNC_WORKER_FILE), ret, MARK_SIZE, NULL) < 0)
+    if (fsio_read(FSIO_PATH(c->run_dir, SYNC_WORKER_FILE), ret, WORKER_ID_SIZE, NULL) < 0)
         ret[0] = '\0';
     return ret;
 }
 
 bool files_worker_is_current(const struct config *c)
 {
-    char mark[MARK_SIZE];
+    char id[WORKER_ID_SIZE];
 
     return local_status_running(c).sync.runs &&
-           strtoull(read_mark(c, mark), NULL, 16) == config_sync_digest(c);
+           strtoull(read_worker_id(c, id), NULL, 16) == config_sync_digest(c);
 }
 
 int files_await_worker(const struct files *f)
@@ -127,13 +127,13 @@ int files_await_seed(struct files *f)
 int files_push(const struct config *c, uint64_t timeout_ns, bool fixed)
 {
     struct wait wait = {.limit_ns = timeout_ns, .fixed = fixed};
-    char told[MARK_SIZE] = "", mark[MARK_SIZE];
+    char told[WORKER_ID_SIZE] = "", id[WORKER_ID_SIZE];
     uint64_t asked_ns = clocks_boot_ns();
     struct local_sync v;
 
     while ((v = local_status_running(c).sync).runs && v.push_ns < asked_ns) {
-        if (strcmp(read_mark(c, mark), told) != 0 && local_tell_worker(c->run_dir, SYNC_FIFO_PUSH))
-            strcpy(told, mark);
+        if (strcmp(read_worker_id(c, id), told) != 0 && local_tell_worker(c->run_dir, SYNC_FIFO_PUSH))
+            strcpy(told, id);
         if (!told[0] && session_require_readable_files("the sidecar got no order") != CLI_OK)
             return CLI_FAILED;
         if (!keep_waiting(&wait, &v))

@@ -22,15 +22,15 @@
 #define RELOAD_TIMEOUT_NS (10 * LEASE_NS_PER_S)
 #define POLL_MS           20
 
-static int write_mark(void *context)
+static int write_restart_file(void *context)
 {
     const struct enable_reload *r = context;
 
     return service_write_file(FSIO_PATH(r->config->run_dir, CONFIG_RESTART_FILE), "", 0600);
 }
 
-/* The mark lasts until the next start. So a second run also knows that a restart is due. */
-void enable_reload_plan_mark(struct plan *plan, struct enable_reload *r)
+/* The restart file lasts until the next start. So a second run also knows that a restart is due. */
+void enable_reload_plan_restart_file(struct plan *plan, struct enable_reload *r)
 {
     const struct config *c = r->config;
 
@@ -45,8 +45,8 @@ void enable_reload_plan_mark(struct plan *plan, struct enable_reload *r)
         printf("a change of the sidecar's sandbox takes effect at its next restart\n");
         return;
     }
-    r->restarts = r->new_mark = true;
-    plan_call_quietly(plan, write_mark, r);
+    r->restarts = r->new_restart = true;
+    plan_call_quietly(plan, write_restart_file, r);
 }
 
 static bool follows(const struct config *c)
@@ -140,10 +140,10 @@ void enable_reload_plan(struct plan *plan, struct enable_reload *r)
         plan_set_progress(plan, "restarting the sidecar");
         return;
     }
-    if (r->new_mark)
+    if (r->new_restart)
         printf("%s %s. The sidecar restarts in its new sandbox once another member leads\n", setup_subject(c),
                config_driver(c)->words->stays);
-    if (r->new_mark || needs_reload(c) || (c->sync.count > 0 && !files_worker_is_current(c))) {
+    if (r->new_restart || needs_reload(c) || (c->sync.count > 0 && !files_worker_is_current(c))) {
         plan_call(plan, reload_sidecar, r, "systemctl reload %s", r->service->name);
         plan_set_progress(plan, "reloading the sidecar");
     }

@@ -11,13 +11,13 @@ struct enable_reload {
     const struct service *service;
     pid_t sidecar; /* if this process is the reload of its service; else 0 */
 
-    bool restarts; /* for its sandbox: now if it follows, else later by itself */
-    bool new_mark; /* this run has found that */
+    bool restarts;    /* for its sandbox: now if it follows, else later by itself */
+    bool new_restart; /* this run has found that */
     bool signalled;
 };
 
 /* Comes before the sandbox is written. */
-void enable_reload_plan_mark(struct plan *plan, struct enable_reload *reload);
+void enable_reload_plan_restart_file(struct plan *plan, struct enable_reload *reload);
 
 /* Comes after all files. */
 void enable_reload_plan(struct plan *plan, struct enable_reload *reload);

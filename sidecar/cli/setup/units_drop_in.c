@@ -72,7 +72,7 @@ int units_open_gate_for_adoption(void *context)
                            strerror(-r));
     UNIT_SET_FOREACH (u, &units->set)
         if (unit_info_active(u) && unit_set_role(&units->set, u) == UNIT_DAEMON)
-            unit_gate_mark_started(c->run_dir, u->id);
+            unit_gate_record_started(c->run_dir, u->id);
     return CLI_OK;
 }
 

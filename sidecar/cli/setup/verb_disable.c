@@ -263,7 +263,7 @@ static void plan_disable_sidecar(struct plan *plan, const struct disable *d)
     }
 }
 
-/* The mark of detach_units() stays until the last step. So a second run knows that the first one did not
+/* The file of detach_units() stays until the last step. So a second run knows that the first one did not
  * finish. */
 static void plan_leave_as_last(struct plan *plan, struct disable *d)
 {

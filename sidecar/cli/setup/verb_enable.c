@@ -290,7 +290,7 @@ static void plan_files(struct plan *plan, struct enable *e)
                 "with User=, add the file systems of new paths to the unit's RequiresMountsFor yourself\n");
         return;
     }
-    enable_reload_plan_mark(plan, &e->reload);
+    enable_reload_plan_restart_file(plan, &e->reload);
     bool reload = service_plan_files(plan, c, e->options.dry_run);
 
     reload = reload || e->service.need_daemon_reload;

@@ -14,11 +14,11 @@
 
 #include "util/fsio.h"
 
-#define MARK_FILE     "watchdog"          /* in run_dir: the path of the device that was started */
-#define SETTINGS_FILE "watchdog.settings" /* in run_dir: its "TIMEOUT PRETIMEOUT" before the start */
-#define MISC_MAJOR    10                  /* /dev/watchdog is another name of /dev/watchdog0 */
-#define MISC_MINOR    130
-#define MAX_TIMEOUT_S 60 /* some devices count longer times in minutes */
+#define OWNERSHIP_FILE "watchdog"          /* in run_dir: the path of the device that was started */
+#define SETTINGS_FILE  "watchdog.settings" /* in run_dir: its "TIMEOUT PRETIMEOUT" before the start */
+#define MISC_MAJOR     10                  /* /dev/watchdog is another name of /dev/watchdog0 */
+#define MISC_MINOR     130
+#define MAX_TIMEOUT_S  60 /* some devices count longer times in minutes */
 
 /*
  * Intel's TCO timer resets the host at its second expiry, and iTCO_wdt allows for that only on the oldest
@@ -45,11 +45,11 @@ uint32_t device_driver_expiries(enum device_driver driver)
     return drivers[(unsigned)driver < DEVICE_DRIVERS ? driver : DEVICE_DRIVER_OTHER].expiries;
 }
 
-static bool is_marked(const char *run_dir, const char *device)
+static bool is_ours(const char *run_dir, const char *device)
 {
     char text[PATH_MAX];
 
-    return fsio_read(FSIO_PATH(run_dir, MARK_FILE), text, sizeof text, NULL) >= 0 &&
+    return fsio_read(FSIO_PATH(run_dir, OWNERSHIP_FILE), text, sizeof text, NULL) >= 0 &&
            strcmp(text, device) == 0;
 }
 
@@ -188,7 +188,7 @@ enum device_state device_probe(const char *device, const char *run_dir, const st
     if (strcmp(text, "0") != 0)
         return DEVICE_NOWAYOUT;
     read_attribute(number, "state", text, sizeof text);
-    return strcmp(text, "active") == 0 && !is_marked(run_dir, device) ? DEVICE_BUSY : DEVICE_USABLE;
+    return strcmp(text, "active") == 0 && !is_ours(run_dir, device) ? DEVICE_BUSY : DEVICE_USABLE;
 }
 
 static const struct {
@@ -210,7 +210,7 @@ static const struct {
     [DEVICE_TOO_SLOW] = {"too-slow", "its shortest time-out is too long for margin and ttl"},
     [DEVICE_FAILED] = {"failed", "it does not take its time-out"},
     [DEVICE_DENIED] = {"denied", "this user may not open it"},
-    [DEVICE_MARK_FAILED] = {"run-dir", "its mark cannot be written in run_dir"},
+    [DEVICE_OWNERSHIP_FAILED] = {"run-dir", "its ownership file cannot be written in run_dir"},
     [DEVICE_UNDESCRIBED] = {"undescribed",
                             "/sys/class/watchdog does not describe it, so the time of its reset is unknown"},
 };
@@ -252,11 +252,11 @@ static enum device_state find_min_timeout(int fd, uint32_t limit_s, struct feed_
 int device_start(const char *device, const char *run_dir, uint32_t limit_s, struct device_facts *facts,
                  enum device_state *ret_state)
 {
-    const char *mark = FSIO_PATH(run_dir, MARK_FILE);
-    bool inherited = is_marked(run_dir, device); /* already running: only the mark lets us feed it */
+    const char *ownership = FSIO_PATH(run_dir, OWNERSHIP_FILE);
+    bool inherited = is_ours(run_dir, device); /* already running: only that file lets us feed it */
 
-    if (!inherited && fsio_replace(mark, device, strlen(device), 0600, false) < 0) {
-        *ret_state = DEVICE_MARK_FAILED;
+    if (!inherited && fsio_replace(ownership, device, strlen(device), 0600, false) < 0) {
+        *ret_state = DEVICE_OWNERSHIP_FAILED;
         return -1;
     }
     int fd = open(device, O_WRONLY | O_CLOEXEC);
@@ -264,7 +264,7 @@ int device_start(const char *device, const char *run_dir, uint32_t limit_s, stru
     if (fd < 0) {
         *ret_state = errno == EBUSY ? DEVICE_BUSY : DEVICE_MISSING;
         if (!inherited)
-            unlink(mark);
+            unlink(ownership);
         return -1;
     }
     if (!inherited)
@@ -282,14 +282,14 @@ void device_stop(int fd, const char *run_dir)
     if (write(fd, "V", 1) != 1)
         errno = 0; /* the device is gone */
     close(fd);
-    unlink(FSIO_PATH(run_dir, MARK_FILE));
+    unlink(FSIO_PATH(run_dir, OWNERSHIP_FILE));
 }
 
 void device_stop_orphaned(const char *run_dir)
 {
     char device[PATH_MAX];
 
-    if (fsio_read(FSIO_PATH(run_dir, MARK_FILE), device, sizeof device, NULL) < 0)
+    if (fsio_read(FSIO_PATH(run_dir, OWNERSHIP_FILE), device, sizeof device, NULL) < 0)
         return;
     int fd = open(device, O_WRONLY | O_CLOEXEC);
 

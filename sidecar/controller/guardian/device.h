@@ -5,7 +5,8 @@
  * Opening the device starts it, so we read its features from sysfs first. We do not use a device that cannot
  * be stopped again, that stops when its program is killed, or whose reset is not known to come in time.
  *
- * A file in run_dir marks a started device. That mark survives the death of all our processes.
+ * An *ownership file* in run_dir names the device that we started. It survives the death of all our
+ * processes.
  *
  * The functions wait only for the device.
  */
@@ -27,8 +28,8 @@ enum device_state {
     DEVICE_TOO_SLOW,       /* its shortest time-out is too long */
     DEVICE_FAILED,
     DEVICE_DENIED,
-    DEVICE_MARK_FAILED, /* the mark cannot be written in run_dir */
-    DEVICE_UNDESCRIBED, /* its driver shows nothing in sysfs */
+    DEVICE_OWNERSHIP_FAILED, /* the ownership file cannot be written in run_dir */
+    DEVICE_UNDESCRIBED,      /* its driver shows nothing in sysfs */
     DEVICE_STATES
 };
 
@@ -50,7 +51,7 @@ struct device_facts {
 
 /*
  * Checks whether the device is usable with the times of @lease, without opening it. A running device
- * belongs to another program, unless @run_dir marks it as ours.
+ * belongs to another program, unless @run_dir records it as ours.
  */
 enum device_state device_probe(const char *device, const char *run_dir, const struct feed_lease *lease,
                                struct device_facts *ret);

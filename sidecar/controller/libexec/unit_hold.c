@@ -69,13 +69,13 @@ void unit_hook_hold_stop(struct unit_hook *h, const char *unit)
 
     manager_close(&h->manager);
     if (!own || !package_stop_can_be_held(&h->set, own) ||
-        (others_run && !package_stop_mark(h->run_dir, PACKAGE_OTHERS_RUN)))
+        (others_run && !package_stop_set(h->run_dir, PACKAGE_OTHERS_RUN)))
         return;
     int lock_fd = package_stop_hold(h->run_dir); /* another unit of the set may have it */
     uint64_t hold_ms = min_u64(HOLD_MAX_S * UINT64_C(1000), own->timeout_stop_us / 1000 / 2);
 
-    if (package_stop_mark(h->run_dir, PACKAGE_STOPPED))
+    if (package_stop_set(h->run_dir, PACKAGE_STOPPED))
         await_worker(h->run_dir, h->started_ns + hold_ms * NS_PER_MS);
-    package_stop_mark(h->run_dir, PACKAGE_RELEASED);
+    package_stop_set(h->run_dir, PACKAGE_RELEASED);
     closep(&lock_fd);
 }

@@ -130,9 +130,9 @@ static void record_cancelled_start(struct unit_hook *h, const struct unit_info *
 
     manager_process_signals(&h->manager);
     if ((h->cancelled_starts & bit) && stop_request_cancelled_start(&h->manager, u)) {
-        unit_mark_start_cancelled(h->run_dir, h->epoch);
+        unit_record_start_cancelled(h->run_dir, h->epoch);
         if (package_manager_runs())
-            package_stop_mark(h->run_dir, PACKAGE_STOPPED);
+            package_stop_set(h->run_dir, PACKAGE_STOPPED);
     }
     h->cancelled_starts &= ~bit;
 }
@@ -184,7 +184,7 @@ static void await_exec(const struct unit_hook *h, const struct unit_info *u)
 static void forbid_restarts(const struct unit_hook *h)
 {
     UNIT_SET_FOREACH (u, &h->set)
-        if (unit_set_role(&h->set, u) == UNIT_DAEMON && unit_gate_mark_started(h->run_dir, u->id) < 0)
+        if (unit_set_role(&h->set, u) == UNIT_DAEMON && unit_gate_record_started(h->run_dir, u->id) < 0)
             printf("%s cannot be written: a restart of %s by hand keeps its epoch\n", h->run_dir, u->id);
     if (h->set.count == 1 && drop_in_any_legacy(&h->set)) {
         await_exec(h, &h->set.units[0]);

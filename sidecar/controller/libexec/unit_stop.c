@@ -91,7 +91,7 @@ static void await_jobs(struct unit_hook *h)
 {
     UNIT_SET_FOREACH (u, &h->set)
         if (unit_set_role(&h->set, u) == UNIT_JOB)
-            unit_gate_mark_started(h->run_dir, u->id);
+            unit_gate_record_started(h->run_dir, u->id);
     UNIT_SET_FOREACH (u, &h->set) {
         if (unit_set_role(&h->set, u) != UNIT_JOB || !unit_name_has_type(u->id, "service") || !job_runs(h, u))
             continue;

@@ -13,33 +13,33 @@ static const char *const files[] = {
 };
 
 /* An empty file fits into a full run_dir. */
-static int create(const char *run_dir, enum package_mark mark)
+static int create(const char *run_dir, enum package_flag flag)
 {
-    return open(FSIO_PATH(run_dir, files[mark]), O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC,
+    return open(FSIO_PATH(run_dir, files[flag]), O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC,
                 0600);
 }
 
-bool package_stop_mark(const char *run_dir, enum package_mark mark)
+bool package_stop_set(const char *run_dir, enum package_flag flag)
 {
-    _cleanup_(closep) int fd = create(run_dir, mark);
+    _cleanup_(closep) int fd = create(run_dir, flag);
 
     return fd >= 0;
 }
 
-void package_stop_unmark(const char *run_dir, enum package_mark mark)
+void package_stop_unset(const char *run_dir, enum package_flag flag)
 {
-    unlink(FSIO_PATH(run_dir, files[mark]));
+    unlink(FSIO_PATH(run_dir, files[flag]));
 }
 
-bool package_stop_has(const char *run_dir, enum package_mark mark)
+bool package_stop_has(const char *run_dir, enum package_flag flag)
 {
-    return fsio_exists(FSIO_PATH(run_dir, files[mark]));
+    return fsio_exists(FSIO_PATH(run_dir, files[flag]));
 }
 
 void package_stop_clear(const char *run_dir)
 {
-    for (enum package_mark mark = 0; mark < ARRAY_SIZE(files); mark++)
-        package_stop_unmark(run_dir, mark);
+    for (enum package_flag flag = 0; flag < ARRAY_SIZE(files); flag++)
+        package_stop_unset(run_dir, flag);
 }
 
 int package_stop_hold(const char *run_dir)

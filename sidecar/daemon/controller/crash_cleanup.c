@@ -3,7 +3,7 @@
  * finished later.
  *
  * When the sidecar dies, the supervisors kill the unfinished promote. Anything that still runs may be
- * incomplete, so a resume must not treat it as a started controller. Therefore a file in run_dir marks a
+ * incomplete, so a resume must not treat it as a started controller. Therefore a file in run_dir records a
  * running promote, and the next start makes sure that none of its processes is left.
  */
 #include <errno.h>
@@ -21,11 +21,11 @@
 #define KILL_WAIT_NS LEASE_NS_PER_S /* far longer than the kill needs */
 
 #define FENCE_REASON_MAX 31
-#define PROMOTE_MARKER   "promoting"
+#define PROMOTING_FILE   "promoting"
 
-void crash_cleanup_mark_promote(const struct sidecar *sc)
+void crash_cleanup_begin_promote(const struct sidecar *sc)
 {
-    const char *path = FSIO_PATH(sc->config->run_dir, PROMOTE_MARKER);
+    const char *path = FSIO_PATH(sc->config->run_dir, PROMOTING_FILE);
     char boot[CLOCKS_BOOT_ID_SIZE];
     int r = clocks_boot_id(boot);
 
@@ -38,20 +38,20 @@ void crash_cleanup_mark_promote(const struct sidecar *sc)
                     "Check run_dir", "lease=%s path=%s error=\"%s\"", sc->config->name, path, strerror(-r));
 }
 
-void crash_cleanup_unmark_promote(const struct sidecar *sc)
+void crash_cleanup_end_promote(const struct sidecar *sc)
 {
-    unlink(FSIO_PATH(sc->config->run_dir, PROMOTE_MARKER));
+    unlink(FSIO_PATH(sc->config->run_dir, PROMOTING_FILE));
 }
 
 bool crash_cleanup_kill_promote(const struct sidecar *sc)
 {
     char boot[CLOCKS_BOOT_ID_SIZE], this_boot[CLOCKS_BOOT_ID_SIZE];
-    int r = fsio_read(FSIO_PATH(sc->config->run_dir, PROMOTE_MARKER), boot, sizeof boot, NULL);
+    int r = fsio_read(FSIO_PATH(sc->config->run_dir, PROMOTING_FILE), boot, sizeof boot, NULL);
 
     if (r == -ENOENT)
         return false;
     if (r < 0 || clocks_boot_id(this_boot) < 0 || strcmp(boot, this_boot) != 0) {
-        crash_cleanup_unmark_promote(sc); /* from another boot, or never written: no process can be left */
+        crash_cleanup_end_promote(sc); /* from another boot, or never written: no process can be left */
         return false;
     }
     log_warning("hook-kill",
@@ -63,7 +63,7 @@ bool crash_cleanup_kill_promote(const struct sidecar *sc)
                                        .promote_begun = true};
 
     controller_kill_wait(&ref, KILL_WAIT_NS); /* the first check confirms the stop */
-    crash_cleanup_unmark_promote(sc);
+    crash_cleanup_end_promote(sc);
     return true;
 }
 

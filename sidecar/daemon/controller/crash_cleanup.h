@@ -5,7 +5,7 @@
 
 struct sidecar;
 
-void crash_cleanup_mark_promote(const struct sidecar *sidecar);
-void crash_cleanup_unmark_promote(const struct sidecar *sidecar);
+void crash_cleanup_begin_promote(const struct sidecar *sidecar);
+void crash_cleanup_end_promote(const struct sidecar *sidecar);
 bool crash_cleanup_kill_promote(const struct sidecar *sidecar); /* true: a promote was unfinished */
 void crash_cleanup_report_fence(struct sidecar *sidecar);       /* adds an unreported fence to the history */

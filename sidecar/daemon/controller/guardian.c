@@ -309,7 +309,7 @@ void guardian_watchdog_status(const struct sidecar *sc, struct view_watchdog *re
                                   sizeof ret->remedy);
 }
 
-void guardian_mark_stop_confirmed(struct sidecar *sc)
+void guardian_set_stop_confirmed(struct sidecar *sc)
 {
     atomic_store(&sc->guardian.page->stop_confirmed, true);
     if (config_enables_watchdog(sc->config))

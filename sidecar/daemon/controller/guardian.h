@@ -45,7 +45,7 @@ const char *guardian_watchdog_fault(const struct sidecar *sidecar);
 void guardian_watchdog_status(const struct sidecar *sidecar, struct view_watchdog *ret);
 
 /* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
-void guardian_mark_stop_confirmed(struct sidecar *sidecar);
+void guardian_set_stop_confirmed(struct sidecar *sidecar);
 
 /* ---------------------------------------------------------------- for the other parts */
 

@@ -81,7 +81,7 @@ static void prepare_promote(struct sidecar *sc)
     user_forget(sc->config->run_dir); /* its groups may have changed */
     controller_watch_reset(sc);
     page_clear_supervisors(guardian_page(&sc->guardian));
-    crash_cleanup_mark_promote(sc);
+    crash_cleanup_begin_promote(sc);
 }
 
 static void unwatch_hook(struct sidecar *sc)
@@ -183,7 +183,7 @@ static void finish_hook(struct sidecar *sc, enum hook_outcome outcome)
     queue_result(sc, sc->hooks.id, outcome);
     if (sc->hooks.kind == LEASE_HOOK_PROMOTE) {
         controller_watch_take_trees(sc, &sc->hooks.run);
-        crash_cleanup_unmark_promote(sc);
+        crash_cleanup_end_promote(sc);
     }
     if (sc->hooks.kind == LEASE_HOOK_CHECK)
         sc->hooks.check_works = outcome == HOOK_OK || outcome == HOOK_STOPPED;
@@ -443,7 +443,7 @@ void hooks_kill(struct sidecar *sc, uint32_t id)
     }
     sc->hooks.quick_check_running = sc->hooks.start_waits = false;
     if (sc->hooks.kind == LEASE_HOOK_PROMOTE)
-        crash_cleanup_unmark_promote(sc);
+        crash_cleanup_end_promote(sc);
     sc->hooks.killing_leftovers = false;
     sc->hooks.id = 0;
 }

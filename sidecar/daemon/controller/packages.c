@@ -49,7 +49,7 @@ void packages_end_wait(struct sidecar *sc)
     loop_unwatch(sc->loop, p->wait_fd);
     close(p->wait_fd);
     p->waits_since_ns = 0;
-    package_stop_unmark(sc->config->run_dir, PACKAGE_AWAITED);
+    package_stop_unset(sc->config->run_dir, PACKAGE_AWAITED);
 }
 
 static void on_wait_end(void *userdata)
@@ -79,7 +79,7 @@ void packages_begin_wait(struct sidecar *sc)
     p->wait_fd = fds[0];
     p->waits_since_ns = clocks_boot_ns();
     p->restarts = true;
-    package_stop_mark(sc->config->run_dir, PACKAGE_AWAITED);
+    package_stop_set(sc->config->run_dir, PACKAGE_AWAITED);
     if (loop_watch(sc->loop, fds[0], on_wait_end, sc) < 0 ||
         thread_start_detached(wait_thread, t, STACK_SIZE) < 0) {
         packages_end_wait(sc);
@@ -115,11 +115,11 @@ bool packages_wait_is_overdue(const struct sidecar *sc)
 /* A program that runs from memory, or that has removed its own file, was not replaced. */
 static bool runs_replaced_program(uint64_t process, char ret[PATH_MAX])
 {
-    static const char mark[] = " (deleted)";
+    static const char suffix[] = " (deleted)";
     ssize_t length = readlink(FORMAT(64, "/proc/%d/exe", (int)pidref_pid(process)), ret, PATH_MAX - 1);
 
-    length -= (ssize_t)strlen(mark);
-    if (length <= 0 || strncmp(ret + length, mark, strlen(mark)) != 0)
+    length -= (ssize_t)strlen(suffix);
+    if (length <= 0 || strncmp(ret + length, suffix, strlen(suffix)) != 0)
         return false;
     ret[length] = '\0';
     return pidref_alive(process) && access(ret, F_OK) == 0;

@@ -21,7 +21,7 @@
 
 /* ---------------------------------------------------------------- when a controller worked last */
 
-static void mark_up(struct starts *s, uint64_t epoch)
+static void note_up(struct starts *s, uint64_t epoch)
 {
     s->up_epoch = epoch;
     s->up_ns = clocks_boot_ns();
@@ -48,10 +48,10 @@ void starts_observe_members(struct sidecar *sc)
         const struct member_start *start = &m->detail.start;
 
         if (m->held_last && !sc->lease.holding && holder_is_up(sc, m))
-            mark_up(s, m->member.epoch_seen);
+            note_up(s, m->member.epoch_seen);
         /* A controller may have run well between two of our reads. */
         if (start->result == START_GOOD && start->epoch > s->up_epoch)
-            mark_up(s, start->epoch);
+            note_up(s, start->epoch);
         /* The outage may have begun before this sidecar started. */
         if (start->result == START_FAILED && start->epoch == epoch && epoch != 0) {
             s->up_epoch = min_u64(s->up_epoch, epoch - 1);
@@ -253,7 +253,7 @@ void starts_apply_note(struct sidecar *sc, const struct lease_command *c)
 
     if (c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_DEMOTING &&
         c->note.reason == LEASE_REASON_RESTART)
-        mark_up(s, c->note.epoch); /* R14.8: the controller has worked until this restart */
+        note_up(s, c->note.epoch); /* R14.8: the controller has worked until this restart */
     if (c->note.role == LEASE_PROMOTING || resumes) {
         s->open_epoch = c->note.epoch;
         s->opened_ns = clocks_boot_ns();
@@ -290,8 +290,8 @@ void starts_update(struct sidecar *sc)
     bool stops = l->role == LEASE_DEMOTING && l->holding && l->own.epoch == s->up_epoch && !stop_failed;
 
     if (works || stops)
-        mark_up(s, l->own.epoch);
+        note_up(s, l->own.epoch);
     else if (l->watch.row_known && (s->up_ns == 0 || rows_lease_is_blocked(&l->row)))
-        mark_up(s, l->row.version.epoch);
+        note_up(s, l->row.version.epoch);
     track_failed_stop(sc);
 }

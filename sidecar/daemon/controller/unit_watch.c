@@ -90,7 +90,7 @@ static void apply_requested_stop(struct sidecar *sc, enum watch_result result, c
              "lease=%s epoch=%" PRIu64 " why=%s", sc->config->name, sc->lease.own.epoch, LOG_QUOTE(text));
     if (result == WATCH_UPGRADING) {
         /* The unit's own ExecStopPost= may not have recorded the stop. */
-        package_stop_mark(sc->config->run_dir, PACKAGE_STOPPED);
+        package_stop_set(sc->config->run_dir, PACKAGE_STOPPED);
         packages_begin_wait(sc);
     }
     if (!stays)

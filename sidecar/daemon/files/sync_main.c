@@ -427,7 +427,7 @@ static enum sync_package read_package_stop(const char *run_dir)
 static void release_package_if_done(const struct sync_worker *w)
 {
     if (w->protocol.package >= SYNC_PACKAGE_HELD_EARLY && w->protocol.capture_ns == 0)
-        package_stop_mark(w->config.run_dir, PACKAGE_RELEASED);
+        package_stop_set(w->config.run_dir, PACKAGE_RELEASED);
 }
 
 /* Waits for input until @until_ns. Passes orders, commands and file changes to the protocol. */

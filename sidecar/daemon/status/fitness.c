@@ -211,7 +211,7 @@ static void on_start_check(void *userdata)
     own_address_update(sc);
 }
 
-void fitness_mark_save_failed(struct sidecar *sc)
+void fitness_note_save_failed(struct sidecar *sc)
 {
     atomic_store(&sc->fitness.start_check.save_failed, true);
 }

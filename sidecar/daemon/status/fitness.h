@@ -30,7 +30,7 @@ void fitness_end(struct fitness *fitness);
 void fitness_report_if_changed(struct sidecar *sidecar);
 void fitness_update_endpoint(struct sidecar *sidecar);  /* after a database answer or a tick */
 void fitness_update_watchdog(struct sidecar *sidecar);  /* after a report of the guardian */
-void fitness_mark_save_failed(struct sidecar *sidecar); /* the state file could not be written */
+void fitness_note_save_failed(struct sidecar *sidecar); /* the state file could not be written */
 
 /* ---------------------------------------------------------------- for the other parts */
 

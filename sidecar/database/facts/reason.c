@@ -37,21 +37,21 @@ const char *reason_explain(enum lease_reason reason)
     return (unsigned)reason < LEASE_REASONS && explanations[reason] ? explanations[reason] : "";
 }
 
-const char *reason_origin_mark(enum action_origin origin)
+const char *reason_origin_label(enum action_origin origin)
 {
     return origin == ORIGIN_FAILBACK ? " (failback)" : origin == ORIGIN_DRILL ? " (drill)" : "";
 }
 
 /* The request's own reason begins after the first ": ", and may be any text. */
-static bool has_mark(const char *reason, enum action_origin origin)
+static bool has_label(const char *reason, enum action_origin origin)
 {
-    const char *mark = reason_origin_mark(origin), *found = strstr(reason, mark);
+    const char *label = reason_origin_label(origin), *found = strstr(reason, label);
 
-    return found && found + strlen(mark) == strstr(reason, ": ");
+    return found && found + strlen(label) == strstr(reason, ": ");
 }
 
 /* A leader of 0.3.0 does not write the label " (failback)". */
-static bool is_unmarked_failback(const char *reason)
+static bool is_unlabelled_failback(const char *reason)
 {
     static const char prefix[] = ": " ACTION_FAILBACK_PREFIX;
     const char *text = strstr(reason, ": ");
@@ -65,7 +65,7 @@ static bool has_origin(const char *reason, const char *origin, enum action_origi
 {
     if (origin[0])
         return strcmp(origin, action_origin_names[wanted]) == 0;
-    return has_mark(reason, wanted) || (wanted == ORIGIN_FAILBACK && is_unmarked_failback(reason));
+    return has_label(reason, wanted) || (wanted == ORIGIN_FAILBACK && is_unlabelled_failback(reason));
 }
 
 const char *reason_explain_row(const char *reason, const char *who, const char *origin)

@@ -14,4 +14,4 @@ const char *reason_explain(enum lease_reason reason);
 const char *reason_explain_row(const char *reason, const char *who, const char *origin);
 
 /* The label after the account in an event's reason: "switchover, asked by sidecar@h1 (drill): ...". */
-const char *reason_origin_mark(enum action_origin origin);
+const char *reason_origin_label(enum action_origin origin);

@@ -130,7 +130,7 @@ static void apply_guardian(struct lease *l, const struct lease_event *e, struct 
         l->guardian.armed = false;
         if (!l->controller.stopped)
             lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason);
-        stop_mark_confirmed(l);
+        stop_set_confirmed(l);
         if (l->stop.phase != LEASE_STOP_NONE)
             l->stop.phase = LEASE_STOP_CONFIRMED;
         lease_emit(out, LEASE_COMMAND_DISARM)->guardian.epoch = l->guardian.epoch;

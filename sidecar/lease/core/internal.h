@@ -214,7 +214,7 @@ bool stop_is_planned(const struct lease *l);
 void stop_begin_demote(struct lease *l, struct lease_commands *out);
 void stop_begin_fence(struct lease *l, struct lease_commands *out);
 uint64_t stop_fence_end_fast_ns(const struct lease *l);
-void stop_mark_confirmed(struct lease *l);
+void stop_set_confirmed(struct lease *l);
 void stop_drive(struct lease *l, struct lease_commands *out);
 enum lease_reason stop_recheck(struct lease *l, struct lease_commands *out);
 bool stop_confirmed_recently(const struct lease *l);

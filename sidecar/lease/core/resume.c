@@ -140,7 +140,7 @@ void resume_drive_check(struct lease *l, struct lease_commands *out)
         l->epoch_seen <= l->own.epoch) {
         lead_begin(l, out, LEASE_REASON_RESUME);
     } else if (l->hook.result == LEASE_HOOK_STOPPED) {
-        stop_mark_confirmed(l);
+        stop_set_confirmed(l);
         l->start_phase = LEASE_START_BUMP; /* every start has its own epoch */
         deadline_disarm(l, out);
         if (l->handover.active) { /* do not start a controller only to stop it */

@@ -77,7 +77,7 @@ uint64_t stop_fence_end_fast_ns(const struct lease *l)
 }
 
 /* Records a confirmed stop. The confirmation is valid for one check interval. */
-void stop_mark_confirmed(struct lease *l)
+void stop_set_confirmed(struct lease *l)
 {
     l->controller.stopped = true;
     l->stop.required = false;
@@ -88,7 +88,7 @@ void stop_mark_confirmed(struct lease *l)
 static void finish_stop(struct lease *l, struct lease_commands *out)
 {
     l->stop.phase = LEASE_STOP_CONFIRMED;
-    stop_mark_confirmed(l);
+    stop_set_confirmed(l);
     lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason);
     deadline_disarm(l, out);
 }

@@ -73,28 +73,29 @@ static bool hash_network_cards(const char *sys, uint64_t *h)
     return cards != 0;
 }
 
-struct machine_mark machine_read_mark(const char *sys, const char *dir)
+struct machine_fingerprint machine_read_fingerprint(const char *sys, const char *dir)
 {
-    struct machine_mark mark = {0};
+    struct machine_fingerprint fingerprint = {0};
     uint64_t h = HASH_INIT;
     struct stat st;
 
     if (stat(dir, &st) < 0 || (!hash_firmware_ids(sys, &h) && !hash_network_cards(sys, &h)))
-        return mark;
+        return fingerprint;
     h = hash_bytes(h, &st.st_ino, sizeof st.st_ino);
-    mark.known = true;
-    memcpy(mark.bytes, &h, sizeof mark.bytes);
-    return mark;
+    fingerprint.known = true;
+    memcpy(fingerprint.bytes, &h, sizeof fingerprint.bytes);
+    return fingerprint;
 }
 
-void machine_mark_nonce(const struct machine_mark *mark, uint8_t bytes[LEASE_NONCE_SIZE])
+void machine_sign_nonce(const struct machine_fingerprint *fingerprint, uint8_t bytes[LEASE_NONCE_SIZE])
 {
-    if (mark->known)
-        memcpy(bytes + LEASE_NONCE_SIZE - MACHINE_MARK_SIZE, mark->bytes, MACHINE_MARK_SIZE);
+    if (fingerprint->known)
+        memcpy(bytes + LEASE_NONCE_SIZE - MACHINE_FINGERPRINT_SIZE, fingerprint->bytes,
+               MACHINE_FINGERPRINT_SIZE);
 }
 
-bool machine_nonce_has_mark(const struct machine_mark *mark, const struct lease_nonce *nonce)
+bool machine_nonce_is_signed(const struct machine_fingerprint *fingerprint, const struct lease_nonce *nonce)
 {
-    return mark->known &&
-           memcmp(nonce->bytes + LEASE_NONCE_SIZE - MACHINE_MARK_SIZE, mark->bytes, MACHINE_MARK_SIZE) == 0;
+    return fingerprint->known && memcmp(nonce->bytes + LEASE_NONCE_SIZE - MACHINE_FINGERPRINT_SIZE,
+                                        fingerprint->bytes, MACHINE_FINGERPRINT_SIZE) == 0;
 }

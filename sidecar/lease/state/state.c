@@ -144,9 +144,9 @@ int state_load(const char *dir, struct lease_saved_state *ret)
         return r;
     ret->epoch_seen = record.epoch_seen;
     if (strcmp(boot, current_boot) != 0) {
-        struct machine_mark mark = machine_read_mark(MACHINE_SYS, dir);
+        struct machine_fingerprint fingerprint = machine_read_fingerprint(MACHINE_SYS, dir);
 
-        ret->rebooted = machine_nonce_has_mark(&mark, &record.nonce);
+        ret->rebooted = machine_nonce_is_signed(&fingerprint, &record.nonce);
         if (ret->rebooted)
             ret->nonce = record.nonce;
         return STATE_OTHER_BOOT;

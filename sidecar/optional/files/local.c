@@ -70,8 +70,9 @@ static bool decode_record(uint8_t *data, size_t size, struct sync_record *ret)
 
 enum sync_result local_load_record(const char *state_dir, struct sync_record *ret, struct problem *problem)
 {
-    struct machine_mark mark = machine_read_mark(MACHINE_SYS, state_dir);
-    uint64_t machine = hash_bytes(HASH_INIT, mark.bytes, mark.known ? sizeof mark.bytes : 0);
+    struct machine_fingerprint fingerprint = machine_read_fingerprint(MACHINE_SYS, state_dir);
+    uint64_t machine =
+        hash_bytes(HASH_INIT, fingerprint.bytes, fingerprint.known ? sizeof fingerprint.bytes : 0);
     const char *path = FSIO_PATH(state_dir, RECORD_FILE);
     uint8_t data[SYNC_HEAD_MAX + 9];
     size_t size = 0;

@@ -30,7 +30,7 @@
 #define ROOT_ITEM_SIZE   (SYNC_ID_SIZE + 4)
 #define PAGE_ENTRIES_MIN 8
 #define PAGE_END_ONE_IN  32
-#define ACCESS_MARK      "/"
+#define ACCESS_SENTINEL  "/"
 
 enum tag {
     TAG_PATH = 'P',
@@ -173,8 +173,8 @@ static void put_list(struct encoder *e, enum tag tag, char *const *texts, size_t
 static void put_excludes(struct encoder *e, const struct manifest *m)
 {
     if (m->has_access && (m->exclude_count < SYNC_EXCLUDES_MAX || manifest_needs_new_layout(m)) &&
-        (m->exclude_count == 0 || strcmp(m->excludes[0], ACCESS_MARK) != 0))
-        put_list(e, TAG_EXCLUDE, (char *[]){(char[]){ACCESS_MARK}}, 1);
+        (m->exclude_count == 0 || strcmp(m->excludes[0], ACCESS_SENTINEL) != 0))
+        put_list(e, TAG_EXCLUDE, (char *[]){(char[]){ACCESS_SENTINEL}}, 1);
     put_list(e, TAG_EXCLUDE, m->excludes, m->exclude_count);
 }
 
@@ -285,7 +285,7 @@ static enum sync_result parse_exclude(struct wire *w, struct manifest *m, struct
     if (!manifest_get_text(w, pattern, sizeof pattern) || m->exclude_count == SYNC_EXCLUDES_MAX ||
         m->entry_count > 0 || !comes_last(m->excludes, m->exclude_count, pattern))
         return damaged(problem, "an excluded pattern is not valid");
-    if (strcmp(pattern, ACCESS_MARK) == 0) {
+    if (strcmp(pattern, ACCESS_SENTINEL) == 0) {
         m->has_access = true;
         return SYNC_OK;
     }

@@ -233,7 +233,7 @@ static struct sync_step next_for_files(struct sync_protocol *p, enum sync_plan p
     p->scan.fresh = false;
     p->scan.first_ns = p->scan.due_ns = 0;
     if (plan == SYNC_PLAN_REFUSE && our_epoch) {
-        protocol_mark_blocked(p, protocol_refusal(p));
+        protocol_set_blocked(p, protocol_refusal(p));
         return NOTHING;
     }
     if (needs_set_aside(p, plan) && p->order.epoch == 0 && p->now_ns >= p->set_aside_due_ns)

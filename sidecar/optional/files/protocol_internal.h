@@ -104,8 +104,8 @@ struct sync_step protocol_take_over_if_equal(struct sync_protocol *p);
 
 /* protocol_outcome.c */
 void protocol_end_flush(struct sync_protocol *p, bool ok);
-void protocol_mark_stored(struct sync_protocol *p);
-void protocol_mark_blocked(struct sync_protocol *p, const struct problem *problem);
+void protocol_set_stored(struct sync_protocol *p);
+void protocol_set_blocked(struct sync_protocol *p, const struct problem *problem);
 void protocol_fail_start(struct sync_protocol *p, const struct problem *problem);
 void protocol_alarm(struct sync_protocol *p, enum sync_note note, const struct problem *problem);
 const struct problem *protocol_refusal(const struct sync_protocol *p);

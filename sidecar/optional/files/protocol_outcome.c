@@ -126,7 +126,7 @@ void protocol_end_flush(struct sync_protocol *p, bool ok)
 }
 
 /* The head has all that the last scan found. */
-void protocol_mark_stored(struct sync_protocol *p)
+void protocol_set_stored(struct sync_protocol *p)
 {
     p->scan.fresh = p->unstored_noted = p->rate_limited = false;
     p->scan.first_ns = p->unstored_since_ns = p->blocked_since_ns = 0;
@@ -141,7 +141,7 @@ void protocol_mark_stored(struct sync_protocol *p)
         p->scan.due_ns = 0;
 }
 
-void protocol_mark_blocked(struct sync_protocol *p, const struct problem *problem)
+void protocol_set_blocked(struct sync_protocol *p, const struct problem *problem)
 {
     p->problem = *problem;
     p->rate_limited = false;
@@ -315,7 +315,7 @@ static void apply_commit(struct sync_protocol *p, const struct sync_step *step, 
         p->pushes++;
         rest_after_snapshot(p);
         pace_note_commit(&p->pace, p->scan.new_bytes, p->now_ns);
-        protocol_mark_stored(p);
+        protocol_set_stored(p);
     }
 }
 
@@ -409,7 +409,7 @@ static void apply_failure(struct sync_protocol *p, const struct sync_step *step,
         p->prune_due = false; /* the next commit asks again */
     } else {
         if (!of_state || p->order.epoch != 0)
-            protocol_mark_blocked(p, &o->problem);
+            protocol_set_blocked(p, &o->problem);
         protocol_end_flush(p, false);
         start_over(p);
         p->scan.due_ns = p->scan.rested_ns = p->now_ns + FAILED_PAUSE_NS;

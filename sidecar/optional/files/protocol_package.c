@@ -68,7 +68,7 @@ void protocol_skip_push(struct sync_protocol *p)
 void protocol_report_withheld(struct sync_protocol *p)
 {
     if (!p->record.captured || p->flush_ns != 0 || p->order.healthy)
-        protocol_mark_blocked(p, ADVISED_PROBLEM(withheld));
+        protocol_set_blocked(p, ADVISED_PROBLEM(withheld));
     if (!p->order.healthy) /* a long upgrade raises no alarm */
         p->blocked_since_ns = 0;
     protocol_end_flush(p, false);

@@ -87,7 +87,7 @@ static struct sync_step try_again(struct sync_protocol *p)
     struct sync_scan *c = &p->scan;
 
     if (c->tries.last_pause == SYNC_PAUSE_MISSED && c->tries.missed_pauses >= MISSED_PAUSES_MAX) {
-        protocol_mark_blocked(p, &too_slow);
+        protocol_set_blocked(p, &too_slow);
         p->rate_limited = true; /* only a delay: a planned stop would store the files */
         if (!task_open(p))
             protocol_end_flush(p, false);
@@ -125,7 +125,7 @@ struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, boo
     if (!c->fresh)
         return scan_if_due(p, plan);
     if (same && !(head_may_become_whole(p) && allowed)) {
-        protocol_mark_stored(p);
+        protocol_set_stored(p);
         return NOTHING;
     }
     if (!same && p->unstored_since_ns == 0)
@@ -144,7 +144,7 @@ struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, boo
     uint64_t allowed_ns = pace_allowed_ns(&p->pace, c->new_bytes, p->now_ns);
 
     if (!urgent && allowed_ns > p->now_ns) {
-        protocol_mark_blocked(p, ADVISED_PROBLEM(too_fast));
+        protocol_set_blocked(p, ADVISED_PROBLEM(too_fast));
         p->rate_limited = true;
         c->due_ns = c->rested_ns = allowed_ns;
         return scan_again(p, c->rested_ns);
@@ -204,7 +204,7 @@ struct sync_step protocol_take_over_if_equal(struct sync_protocol *p)
         return scan_if_due(p, SYNC_PLAN_KEEP);
     if (sync_id_equal(&p->scan.root, &p->stored.head.root))
         return protocol_send_commit(p, protocol_make_commit(p, SYNC_PLAN_APPLY, false));
-    protocol_mark_blocked(p, ADVISED_PROBLEM(foreign_files));
+    protocol_set_blocked(p, ADVISED_PROBLEM(foreign_files));
     protocol_end_flush(p, false);
     return scan_again(p, LEASE_NEVER);
 }

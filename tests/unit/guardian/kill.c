@@ -83,8 +83,8 @@ static void test_reused_pid_is_not_killed(void **state)
     waitpid(unrelated, NULL, 0);
 }
 
-/* Starts an orphan that only its marks identify. Returns its pid once it runs. */
-static pid_t start_marked_orphan(const char *lease, const char *program)
+/* Starts an orphan that only its tags identify. Returns its pid once it runs. */
+static pid_t start_tagged_orphan(const char *lease, const char *program)
 {
     static const char body[] = "$1 & echo $! >\"$0\"; read x";
     char *argv[] = {(char *)"/bin/sh", (char *)"-c", (char *)body, in_dir("orphan"), (char *)program, NULL};
@@ -140,16 +140,16 @@ static void record_lost_tree(void)
     assert_int_equal(tree_probe_all(dir), TREE_LOST);
 }
 
-/* Only processes with the marks of this lease, member and run_dir die. The test reaps the orphans. */
-static void test_lost_tree_is_killed_by_marks(void **state)
+/* Only processes with the tags of this lease, member and run_dir die. The test reaps the orphans. */
+static void test_lost_tree_is_killed_by_tags(void **state)
 {
     (void)state;
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
     prepare_guardian();
     start_guardian();
     record_lost_tree();
-    pid_t foreign = start_marked_orphan("cmon2", "sleep 600"),
-          ours = start_marked_orphan("cmon", "sleep 600");
+    pid_t foreign = start_tagged_orphan("cmon2", "sleep 600"),
+          ours = start_tagged_orphan("cmon", "sleep 600");
 
     assert_true(is_alive(foreign) && is_alive(ours));
     fence_now(0);
@@ -164,16 +164,16 @@ static void test_process_is_killed_during_exec(void **state)
 {
     static const char exec_loop[] = "#!/bin/sh\nexec $0\n";
     char run_dir[256];
-    const char *const marks[] = {"GALERA_LEASE_NAME=cmon", run_dir, NULL};
+    const char *const tags[] = {"GALERA_LEASE_NAME=cmon", run_dir, NULL};
 
     (void)state;
     snprintf(run_dir, sizeof run_dir, "GALERA_LEASE_RUNDIR=%s", dir);
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
     assert_int_equal(fsio_replace(in_dir("again"), exec_loop, sizeof exec_loop - 1, 0755, false), 0);
     for (int round = 0; round < 200; round++) {
-        pid_t ours = start_marked_orphan("cmon", in_dir("again"));
+        pid_t ours = start_tagged_orphan("cmon", in_dir("again"));
 
-        scan_kill(&(struct scan){.env_tags = marks});
+        scan_kill(&(struct scan){.env_tags = tags});
         assert_process_exits(ours);
     }
 }
@@ -419,7 +419,7 @@ int kill_tests(void)
 {
     const struct CMUnitTest tests[] = {
         FIXTURE_TEST(test_reused_pid_is_not_killed),
-        FIXTURE_TEST(test_lost_tree_is_killed_by_marks),
+        FIXTURE_TEST(test_lost_tree_is_killed_by_tags),
         FIXTURE_TEST(test_process_is_killed_during_exec),
         FIXTURE_TEST(test_earlier_promote_parts_are_killed),
         FIXTURE_TEST(test_running_promote_is_killed),

@@ -35,10 +35,10 @@ static void test_environment_follows_contract(void **state)
 }
 
 /*
- * The search for marks runs only where a rogue controller is possible, because reading every process costs
+ * The search for tags runs only where a rogue controller is possible, because reading every process costs
  * CPU time.
  */
-static void test_marks_are_scanned_only_where_rogue_is_possible(void **state)
+static void test_tags_are_scanned_only_where_rogue_is_possible(void **state)
 {
     (void)state;
     write_hook("marked", "echo \"marked=${GALERA_LEASE_MARKED-?}\"; exit 3");
@@ -204,7 +204,7 @@ int contract_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_environment_follows_contract),
-        cmocka_unit_test(test_marks_are_scanned_only_where_rogue_is_possible),
+        cmocka_unit_test(test_tags_are_scanned_only_where_rogue_is_possible),
         cmocka_unit_test(test_hook_inherits_no_descriptor_or_signal),
         cmocka_unit_test(test_only_urgent_hooks_get_priority),
         cmocka_unit_test(test_output_is_bounded),

@@ -20,7 +20,7 @@
 #define BASELINE_PATH(disk) FSIO_PATH((disk)->settings.directory, "baseline")
 
 /* A mount, as releases before 0.6.0 compare it. It shows no bind mount. See disk/mounts.c. */
-struct mount_mark {
+struct mount_summary {
     uint32_t depth; /* components of the mount point */
     uint32_t type;  /* the magic number of the file system; 0: the mount is unknown */
 };
@@ -70,7 +70,7 @@ struct owners {
 struct disk {
     struct disk_settings settings;
     struct line_matcher ignore_lines;
-    struct mount_mark scanned[SYNC_PATHS_MAX]; /* where the last scan found each configured path */
+    struct mount_summary scanned[SYNC_PATHS_MAX]; /* where the last scan found each configured path */
     struct stat_cache cache;
     struct owners owners;   /* cached from the last scan: the paused controller may be the name service */
     uint64_t copy_bytes;    /* what the next scan with DISK_INSTANT will probably copy */
@@ -136,9 +136,9 @@ struct place {
     size_t rest;             /* where that component begins in @real */
     bool parent_missing, exists;
     struct statx st;
-    struct mount_mark mount; /* of the parent, unless the path is a directory */
-    size_t mount_length;     /* so much of @real is its mount point; 0: that is "/" */
-    uint32_t dynamic_id;     /* see disk/dynamic.c; 0: none */
+    struct mount_summary mount; /* of the parent, unless the path is a directory */
+    size_t mount_length;        /* so much of @real is its mount point; 0: that is "/" */
+    uint32_t dynamic_id;        /* see disk/dynamic.c; 0: none */
 };
 
 /* Some configured paths. Begins as zero. */
@@ -306,7 +306,7 @@ enum sync_result disk_survey(struct disk *disk, struct disk_tree *tree, struct d
 
 struct known_path {
     bool directory;
-    struct mount_mark mount;
+    struct mount_summary mount;
 };
 
 /* What is safe in a snapshot or backup (disk.h). Only the manifests' entries are used. Begins as zero. */
@@ -330,8 +330,8 @@ enum sync_result known_save(const struct disk *disk, const struct known *known, 
 bool known_replace(const struct disk *disk, struct known *known, const struct manifest *manifest);
 
 /* Notes that the paths of @tree are as in @manifest, on their present mounts. */
-void known_mark(const struct disk *disk, struct known *known, const struct disk_tree *tree,
-                const struct manifest *manifest);
+void known_set_paths(const struct disk *disk, struct known *known, const struct disk_tree *tree,
+                     const struct manifest *manifest);
 
 /* Is each path on its mount? For @own_files, each directory must also be there. */
 enum sync_result known_check(const struct disk *disk, const struct known *known, const struct disk_tree *tree,

@@ -86,12 +86,12 @@ static int read_head(const struct disk *disk, int fd, struct known *known)
     known->backed_up = flags & FLAG_BACKED_UP;
     while (w.at < w.size && manifest_get_text(&w, path, sizeof path)) {
         int index = disk_list_find(disk->settings.paths, path);
-        struct known_path mark = {.directory = wire_get(&w, 1)};
+        struct known_path decoded = {.directory = wire_get(&w, 1)};
 
-        mark.mount.depth = (uint32_t)wire_get(&w, 4);
-        mark.mount.type = (uint32_t)wire_get(&w, 4);
+        decoded.mount.depth = (uint32_t)wire_get(&w, 4);
+        decoded.mount.type = (uint32_t)wire_get(&w, 4);
         if (index >= 0)
-            known->paths[index] = mark;
+            known->paths[index] = decoded;
     }
     return wire_done(&w) ? 0 : -EBADMSG;
 }
@@ -280,7 +280,8 @@ bool known_replace(const struct disk *disk, struct known *known, const struct ma
     return ok;
 }
 
-static struct known_path mark_of(const struct manifest *manifest, const char *path, struct mount_mark mount)
+static struct known_path describe_path(const struct manifest *manifest, const char *path,
+                                       struct mount_summary mount)
 {
     const struct manifest_entry *entry = manifest_find(manifest, path);
 
@@ -289,14 +290,14 @@ static struct known_path mark_of(const struct manifest *manifest, const char *pa
     return (struct known_path){.directory = entry->kind == MANIFEST_DIRECTORY, .mount = mount};
 }
 
-void known_mark(const struct disk *disk, struct known *known, const struct disk_tree *tree,
-                const struct manifest *manifest)
+void known_set_paths(const struct disk *disk, struct known *known, const struct disk_tree *tree,
+                     const struct manifest *manifest)
 {
     for (size_t i = 0; i < tree->count; i++) {
         const struct place *place = &tree->places[i];
 
         known->paths[disk_list_find(disk->settings.paths, place->path)] =
-            mark_of(manifest, place->path, place->mount);
+            describe_path(manifest, place->path, place->mount);
     }
 }
 
@@ -314,13 +315,13 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
             continue;
 
         /* Record the mount that the scan saw: a later unmount must not look like a removal of all files. */
-        struct mount_mark mount = disk->scanned[index];
+        struct mount_summary mount = disk->scanned[index];
 
         if (mount.type == 0) {
             r = disk_tree_open(disk, disk_list_of(&manifest->paths[i], 1), &tree, ret_problem);
             mount = r == SYNC_OK ? tree.places[0].mount : mount;
         }
-        known.paths[index] = mark_of(manifest, manifest->paths[i], mount);
+        known.paths[index] = describe_path(manifest, manifest->paths[i], mount);
     }
     if (r != SYNC_OK)
         return r;
@@ -359,18 +360,18 @@ enum sync_result known_check(const struct disk *disk, const struct known *known,
 enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be_gone,
                                       struct problem *ret_problem)
 {
-    _cleanup_(manifest_deinit) struct manifest marked = {0};
+    _cleanup_(manifest_deinit) struct manifest recorded = {0};
     _cleanup_(known_deinit) struct known known = {0};
     _cleanup_(disk_tree_close) struct disk_tree tree = {0};
     enum sync_result r = known_load(disk, false, &known, ret_problem);
 
     for (size_t i = 0; r == SYNC_OK && i < disk->settings.paths.count; i++)
-        if (known.paths[i].mount.type != 0 && !manifest_add_path(&marked, disk->settings.paths.items[i]))
+        if (known.paths[i].mount.type != 0 && !manifest_add_path(&recorded, disk->settings.paths.items[i]))
             r = sync_no_memory(ret_problem);
     for (size_t i = 0; i < may_be_gone.count; i++)
         known.paths[disk_list_find(disk->settings.paths, may_be_gone.items[i])].directory = false;
     if (r == SYNC_OK)
-        r = disk_tree_open(disk, disk_list_of(marked.paths, marked.path_count), &tree, ret_problem);
+        r = disk_tree_open(disk, disk_list_of(recorded.paths, recorded.path_count), &tree, ret_problem);
     return r == SYNC_OK ? known_check(disk, &known, &tree, true, ret_problem) : r;
 }
 

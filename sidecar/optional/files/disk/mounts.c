@@ -70,7 +70,8 @@ int mounts_hides_entry(const struct statx *parent, const struct statx *entry)
 static enum sync_result compare(const struct disk *disk, const struct known *known, const struct place *place,
                                 struct disk_mount *ret, struct problem *problem)
 {
-    const struct mount_mark *mark = &known->paths[disk_list_find(disk->settings.paths, place->path)].mount;
+    const struct mount_summary *summary =
+        &known->paths[disk_list_find(disk->settings.paths, place->path)].mount;
     char was[sizeof ret->record];
     int r = fsio_read(RECORD_PATH(disk, place->path), was, sizeof was, NULL);
 
@@ -81,9 +82,9 @@ static enum sync_result compare(const struct disk *disk, const struct known *kno
                 (int)max_u64(place->mount_length, 1), place->real);
     if (ret->recorded)
         ret->changed = strcmp(was, ret->record) != 0;
-    else /* releases before 0.6.0 have left only this mark */
-        ret->changed =
-            mark->type != 0 && (mark->type != place->mount.type || mark->depth != place->mount.depth);
+    else /* releases before 0.6.0 have left only this summary */
+        ret->changed = summary->type != 0 &&
+                       (summary->type != place->mount.type || summary->depth != place->mount.depth);
     return SYNC_OK;
 }
 

@@ -320,7 +320,7 @@ static enum sync_result note_directory(struct walk *w, const struct folder *fold
     if (new_mount) {
         if (fstatfs(folder->fd, &fs) < 0)
             return walk_fail(w, -errno);
-        w->place->mount = (struct mount_mark){.depth = w->depth, .type = (uint32_t)fs.f_type};
+        w->place->mount = (struct mount_summary){.depth = w->depth, .type = (uint32_t)fs.f_type};
     }
     return w->synced && w->depth > 0 ? disk_refuse_database_in(folder, w->place->real, w->problem) : SYNC_OK;
 }

@@ -5,7 +5,7 @@
 #define REST_S    5
 #define NO_PARENT SIZE_MAX
 
-struct quiet_mark {
+struct quiet_subtree {
     size_t parent, end; /* positions of the entry's directory, and of the first entry after its subtree */
     bool busy;          /* the entry, or one below it, is not quiet */
     bool left_out;
@@ -15,7 +15,7 @@ void quiet_deinit(struct quiet *quiet)
 {
     manifest_deinit(&quiet->manifest);
     instant_deinit(&quiet->instant);
-    free(quiet->marks);
+    free(quiet->subtrees);
     *quiet = (struct quiet){0};
 }
 
@@ -29,33 +29,34 @@ bool quiet_guess(const struct quiet *quiet, const struct stat_cache *cache, stru
            (!S_ISREG(mode) || cache_find(cache, &stamp));
 }
 
-bool quiet_mark(struct quiet *quiet, const struct stat_cache *cache)
+bool quiet_find_subtrees(struct quiet *quiet, const struct stat_cache *cache)
 {
     const struct manifest_entry *entries = quiet->manifest.entries;
-    struct quiet_mark *marks = quiet->marks = sync_array(quiet->manifest.entry_count, sizeof *marks);
+    struct quiet_subtree *subtrees = quiet->subtrees =
+        sync_array(quiet->manifest.entry_count, sizeof *subtrees);
 
-    for (size_t i = 0; marks && i < quiet->manifest.entry_count; i++) {
+    for (size_t i = 0; subtrees && i < quiet->manifest.entry_count; i++) {
         const struct sighting *seen = &quiet->instant.sightings[i];
         bool busy = !quiet_guess(quiet, cache, seen->stamp, seen->mode);
         size_t parent = i > 0 ? i - 1 : NO_PARENT;
 
         while (parent != NO_PARENT && !sync_path_within(entries[i].path, entries[parent].path))
-            parent = marks[parent].parent;
-        marks[i].parent = parent;
+            parent = subtrees[parent].parent;
+        subtrees[i].parent = parent;
         quiet->busy_bytes += busy ? entries[i].size : 0;
-        for (size_t k = i; k != NO_PARENT; k = marks[k].parent) {
-            marks[k].end = i + 1;
-            marks[k].busy = marks[k].busy || busy;
+        for (size_t k = i; k != NO_PARENT; k = subtrees[k].parent) {
+            subtrees[k].end = i + 1;
+            subtrees[k].busy = subtrees[k].busy || busy;
         }
     }
-    return marks != NULL;
+    return subtrees != NULL;
 }
 
 /* Compares the inodes: another directory may have taken the name just during the pause. */
-static bool is_in(const struct quiet *quiet, const struct quiet_mark *mark, const struct folder *folder)
+static bool is_in(const struct quiet *quiet, const struct quiet_subtree *subtree, const struct folder *folder)
 {
-    return mark->parent == NO_PARENT ||
-           quiet->instant.sightings[mark->parent].stamp.inode == folder->st.stx_ino;
+    return subtree->parent == NO_PARENT ||
+           quiet->instant.sightings[subtree->parent].stamp.inode == folder->st.stx_ino;
 }
 
 bool quiet_leave_out(struct quiet *quiet, const char *path, const struct folder *folder, bool first)
@@ -68,12 +69,12 @@ bool quiet_leave_out(struct quiet *quiet, const char *path, const struct folder 
     if (quiet->next == m->entry_count)
         return false;
 
-    const struct quiet_mark *mark = &quiet->marks[quiet->next];
+    const struct quiet_subtree *subtree = &quiet->subtrees[quiet->next];
 
-    if (mark->busy || !is_in(quiet, mark, folder) || !(first || mark->left_out))
+    if (subtree->busy || !is_in(quiet, subtree, folder) || !(first || subtree->left_out))
         return false;
-    for (; quiet->next < mark->end; quiet->next++)
-        quiet->marks[quiet->next].left_out = true;
+    for (; quiet->next < subtree->end; quiet->next++)
+        quiet->subtrees[quiet->next].left_out = true;
     return true;
 }
 
@@ -87,7 +88,7 @@ bool quiet_is_unchanged(const struct quiet *quiet, struct disk_tree *tree,
         const char *name = NULL;
         struct statx st;
 
-        if (!quiet->marks[i].left_out)
+        if (!quiet->subtrees[i].left_out)
             continue;
         if (disk_tree_enter(tree, quiet->manifest.entries[i].path, &folder, &name) < 0 ||
             disk_stat(folder->fd, name, &st) < 0)
@@ -113,7 +114,7 @@ static int compare_entries(const void *a, const void *b)
 bool quiet_merge(const struct quiet *quiet, struct manifest *manifest)
 {
     for (size_t i = 0; i < quiet->manifest.entry_count; i++)
-        if (quiet->marks[i].left_out && !manifest_add(manifest, &quiet->manifest.entries[i]))
+        if (quiet->subtrees[i].left_out && !manifest_add(manifest, &quiet->manifest.entries[i]))
             return false;
     if (manifest->entry_count > 1)
         qsort(manifest->entries, manifest->entry_count, sizeof *manifest->entries, compare_entries);

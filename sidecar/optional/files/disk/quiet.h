@@ -15,7 +15,7 @@ struct quiet {
     struct timespec began; /* when the walk before the pause began */
     struct manifest manifest;
     struct instant instant; /* the notes of that walk; no copies of busy files */
-    struct quiet_mark *marks;
+    struct quiet_subtree *subtrees;
     size_t next; /* position in `manifest`; each walk in the pause begins at 0 */
     uint64_t busy_bytes;
 };
@@ -27,7 +27,7 @@ bool quiet_guess(const struct quiet *quiet, const struct stat_cache *cache, stru
                  uint32_t mode);
 
 /* After the walk before the pause: marks the subtrees that are entirely quiet. False: no memory. */
-bool quiet_mark(struct quiet *quiet, const struct stat_cache *cache);
+bool quiet_find_subtrees(struct quiet *quiet, const struct stat_cache *cache);
 
 /*
  * May a walk in the pause leave out @path, which is in @folder? Ask in the order of a manifest. The @first

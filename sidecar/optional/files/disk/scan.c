@@ -645,7 +645,7 @@ static enum sync_result note_quiet(struct scanner *s, const struct disk_tree *tr
     s->instant = (struct instant){0};
     s->files = s->directories = s->bytes = 0;
     memset(s->largest, 0, sizeof s->largest);
-    return r != SYNC_OK || quiet_mark(&s->quiet, &s->disk->cache) ? r : sync_no_memory(s->problem);
+    return r != SYNC_OK || quiet_find_subtrees(&s->quiet, &s->disk->cache) ? r : sync_no_memory(s->problem);
 }
 
 /* Completes the manifest. The quiet entries are compared first, because the controller runs again. */
@@ -654,7 +654,7 @@ static enum sync_result finish_instant(struct scanner *s, struct disk_tree *tree
     s->guessed_wrong = !s->unsteady && !quiet_is_unchanged(&s->quiet, tree, s->buffer);
     s->unsteady = s->unsteady || s->guessed_wrong;
     if (!hash_copies(s, &s->instant, s->manifest) || !hash_copies(s, &s->quiet.instant, &s->quiet.manifest) ||
-        (s->quiet.marks && !quiet_merge(&s->quiet, s->manifest)))
+        (s->quiet.subtrees && !quiet_merge(&s->quiet, s->manifest)))
         return sync_no_memory(s->problem);
     s->files = s->manifest->files;
     s->directories = s->manifest->entry_count - s->files;

@@ -577,7 +577,7 @@ static enum sync_result remember_result(struct stage *s)
 {
     if (!add_wanted(&s->plan, &s->result) || !known_replace(s->disk, &s->known, &s->result))
         return sync_no_memory(s->problem);
-    known_mark(s->disk, &s->known, &s->tree, &s->result);
+    known_set_paths(s->disk, &s->known, &s->tree, &s->result);
     s->known.backed_up = false;
     return known_save(s->disk, &s->known, s->problem);
 }

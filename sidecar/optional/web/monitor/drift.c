@@ -269,14 +269,14 @@ void drift_compute_digest(const struct drift *d, char ret_digest[DRIFT_DIGEST_MA
 
     ret_digest[0] = '\0';
     for (size_t i = 0; i < d->path_count && at < DRIFT_DIGEST_MAX; i++) {
-        const char *mark = holds_synced(d, d->paths[i]) ? DRIFT_PARTIAL : "";
+        const char *prefix = holds_synced(d, d->paths[i]) ? DRIFT_PARTIAL : "";
 
         if (is_synced(d, d->paths[i]))
             continue;
         if (text)
             hash_path(d, d->paths[i], text, file_hash);
         int r = snprintf(ret_digest + at, DRIFT_DIGEST_MAX + 1 - at, "%s%s:%s%.*s", at > 0 ? "," : "",
-                         d->paths[i], mark, HASH_TEXT_MAX - (int)strlen(mark), file_hash);
+                         d->paths[i], prefix, HASH_TEXT_MAX - (int)strlen(prefix), file_hash);
 
         at += r > 0 ? (size_t)r : 0;
     }
