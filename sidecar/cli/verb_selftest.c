@@ -11,7 +11,7 @@ static void print_progress(const char *line)
     fprintf(stderr, "selftest: %s\n", line);
 }
 
-static const char *meaning(const struct selftest_report *r)
+static const char *meaning(const struct selftest_result *r)
 {
     bool needed = dialect_of(r->server)->needs_proof;
 
@@ -27,7 +27,7 @@ static const char *meaning(const struct selftest_report *r)
            "host only.";
 }
 
-static void print_text(const struct selftest_report *r)
+static void print_text(const struct selftest_result *r)
 {
     printf("galera-lease %s", build_version);
     if (r->node_count > 0)
@@ -37,7 +37,7 @@ static void print_text(const struct selftest_report *r)
         printf("node %zu: %s, Galera %s, %" PRIu64 " applier(s)\n", i + 1, r->nodes[i].version,
                r->nodes[i].provider[0] ? r->nodes[i].provider : "none", r->nodes[i].appliers);
     printf("%-12s %-12s %6s %8s\n", "CASE", "RESULT", "ROUNDS", "CONTROLS");
-    for (const struct selftest_case_report *c = r->cases; c < r->cases + SELFTEST_CASES; c++)
+    for (const struct selftest_case_result *c = r->cases; c < r->cases + SELFTEST_CASES; c++)
         printf("%-12s %-12s %6u %8u  %s\n", c->name, selftest_verdict_name(c->verdict), c->rounds,
                c->controls, c->detail[0] ? c->detail : c->claim);
     printf("Result after %.1f s: %s%s%s.%s\n%s\n", (double)r->took_ms / 1000,
@@ -47,14 +47,14 @@ static void print_text(const struct selftest_report *r)
         printf("This report names no host or account. You can send it to the project as it is.\n");
 }
 
-static int print_json(const struct selftest_report *r)
+static int print_json(const struct selftest_result *r)
 {
     json_t *nodes = json_array(), *cases = json_array();
 
-    for (const struct selftest_node_report *n = r->nodes; n < r->nodes + r->node_count; n++)
+    for (const struct selftest_node_result *n = r->nodes; n < r->nodes + r->node_count; n++)
         json_array_append_new(nodes, json_pack("{s:s, s:s, s:I}", "version", n->version, "provider",
                                                n->provider, "appliers", (json_int_t)n->appliers));
-    for (const struct selftest_case_report *c = r->cases; c < r->cases + SELFTEST_CASES; c++)
+    for (const struct selftest_case_result *c = r->cases; c < r->cases + SELFTEST_CASES; c++)
         json_array_append_new(cases, json_pack("{s:s, s:s, s:i, s:i, s:s}", "name", c->name, "result",
                                                selftest_verdict_name(c->verdict), "rounds", (int)c->rounds,
                                                "controls", (int)c->controls, "detail", c->detail));
@@ -69,7 +69,7 @@ static int print_json(const struct selftest_report *r)
 int verb_selftest(const struct cli_options *o)
 {
     static struct config config;
-    struct selftest_report report;
+    struct selftest_result report;
     struct blocking_config connection;
     int r = session_load_config(o, false, &config);
 

@@ -135,7 +135,7 @@ static void check_crash_loop(const struct lease_facts *f, struct lease_report *r
     char text[CRASH_LOOP_TEXT_SIZE];
     bool runs = has_run_since(f, loop->epoch);
 
-    if (!crash_loop_active(loop) || (runs && loop->last_age_ms >= loop->cure_ms))
+    if (!crash_loop_active(loop) || (runs && loop->last_age_ms >= loop->recovery_ms))
         return;
     crash_loop_describe(loop, text, sizeof text);
     report_add(report, REPORT_CRASH_LOOP, NULL,

@@ -129,7 +129,7 @@ static void test_cured_crash_loop_stays_away_during_a_switchover(void **state)
 {
     (void)state;
     summary.crash_loop =
-        (struct crash_loop){.crashes = 3, .cure_ms = 30000, .last_age_ms = 29999, .epoch = 3};
+        (struct crash_loop){.crashes = 3, .recovery_ms = 30000, .last_age_ms = 29999, .epoch = 3};
     assert_string_equal(codes(), "leader, crash-loop");
     summary.crash_loop.last_age_ms++;
     assert_string_equal(codes(), "leader");

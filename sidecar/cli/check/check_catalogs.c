@@ -32,7 +32,7 @@ static void format_init_remedy(const struct doctor_node *n, char buf[FINDINGS_TE
 /* ---- one node ---- */
 
 /* The lease works with SQL code of an earlier version. A missing part may be needed at the next takeover. */
-static void check_objects(const struct schema_report *r, struct findings *f)
+static void check_objects(const struct schema_inventory *r, struct findings *f)
 {
     if (r->lacks_list)
         findings_add(f, FINDING_FAIL, "schema", NULL, advise(DOCTOR_INIT_REMEDY),

@@ -119,7 +119,7 @@ static size_t check_missing_grants(const struct doctor_facts *facts, const struc
     for (size_t i = 0; i < ARRAY_SIZE(needed_grants); i++)
         count += add_if_missing(c, &needed_grants[i], missing);
     for (size_t i = 0; i < ACTION_COUNT; i++)
-        if (i != ACTION_RESTART || !schema_report_is_before(&c->schema, SCHEMA_REVISION_FOR_RESTART))
+        if (i != ACTION_RESTART || !schema_inventory_is_before(&c->schema, SCHEMA_REVISION_FOR_RESTART))
             count += add_if_missing(c, &(struct need){"EXECUTE", action_specs[i].procedure, NULL}, missing);
     for (size_t i = 0; c->schema.revision >= SCHEMA_REVISION_FOR_DETAILS && i < ARRAY_SIZE(detail_grants);
          i++)

@@ -48,9 +48,9 @@ static size_t check_tables_exist(const struct doctor_database *d, struct finding
 /* Sidecars before 0.5.0 call that function. If it fails, they cannot read the member table. */
 static void check_schema_parses(const struct doctor_facts *facts, struct findings *f)
 {
-    const struct schema_report *r = facts->database.schema;
+    const struct schema_inventory *r = facts->database.schema;
 
-    if (!schema_report_is_before(r, SCHEMA_REVISION_FOR_SET_PATH))
+    if (!schema_inventory_is_before(r, SCHEMA_REVISION_FOR_SET_PATH))
         return;
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].reached && version_has_set_path(facts->nodes[i].server.version)) {
@@ -66,9 +66,9 @@ static void check_schema_parses(const struct doctor_facts *facts, struct finding
 }
 
 /* R29. The lease works with those views, but the user's backups do not. */
-static void check_dumps(const struct schema_report *r, struct findings *f)
+static void check_dumps(const struct schema_inventory *r, struct findings *f)
 {
-    if (schema_report_is_before(r, SCHEMA_REVISION_FOR_DUMPS))
+    if (schema_inventory_is_before(r, SCHEMA_REVISION_FOR_DUMPS))
         findings_add(f, FINDING_WARN, "schema", NULL,
                      advise("run {init}, and make a new backup. Then check the backups since enable"),
                      "the views of a schema before 0.5.0 break backups: a dump by an account without EXECUTE "

@@ -136,7 +136,7 @@ size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct finding
     }
     size_t count = facts->config->priority > 0 ? check_node_list(facts, f) : 0;
 
-    if (schema_report_is_before(d->schema, SCHEMA_REVISION_FOR_PULSES))
+    if (schema_inventory_is_before(d->schema, SCHEMA_REVISION_FOR_PULSES))
         return count + report_unprotected(f, NULL, "the schema is from an earlier version",
                                           advise(DOCTOR_INIT_REMEDY));
     if (!d->pulse_readable)

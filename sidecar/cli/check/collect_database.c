@@ -39,8 +39,8 @@ static bool shows_schema(const struct doctor_catalog *c)
     return c->read && !c->schema_failure.text[0] && !c->schema.lacks_list;
 }
 
-static const struct schema_report *choose_schema(const struct doctor_facts *facts,
-                                                 const struct doctor_node *chosen)
+static const struct schema_inventory *choose_schema(const struct doctor_facts *facts,
+                                                    const struct doctor_node *chosen)
 {
     if (shows_schema(&chosen->catalog))
         return &chosen->catalog.schema;

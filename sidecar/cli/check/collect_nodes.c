@@ -244,7 +244,7 @@ static void read_catalog(struct blocking *db, struct doctor_node *n)
         return;
     read_grants(db, c);
     doctor_take_failure(db, &c->grants_failure);
-    schema_report_read(db, &c->schema);
+    schema_inventory_read(db, &c->schema);
     doctor_take_failure(db, &c->schema_failure);
 }
 

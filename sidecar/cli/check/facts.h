@@ -75,8 +75,8 @@ struct doctor_failure {
 struct doctor_catalog {
     bool read; /* false: the node's state did not allow it */
     struct doctor_failure schema_failure, grants_failure;
-    struct schema_report schema; /* compared with this program's schema */
-    char role[64];               /* the active role; empty: none */
+    struct schema_inventory schema; /* compared with this program's schema */
+    char role[64];                  /* the active role; empty: none */
     size_t grant_count;
     char grants[DOCTOR_GRANTS_MAX][DOCTOR_GRANT_TEXT_MAX];
     struct schema_part_set granted;
@@ -140,7 +140,7 @@ struct doctor_database {
     struct sync_summary files;
     char unproven_fences[DOCTOR_TEXT_MAX]; /* the members that have passed no forced stop (R33) */
     bool cluster_recorded;                 /* the database says which cluster the leases belong to */
-    const struct schema_report *schema;    /* of one node's catalog; NULL: none has it */
+    const struct schema_inventory *schema; /* of one node's catalog; NULL: none has it */
     bool tables_read;
     size_t table_count;
     struct {

@@ -26,7 +26,7 @@ bool files_would_be_replaced(struct files *f)
     struct disk *disk = NULL;
     bool replaced = !files_owned_here(f) && f->head.path_count == f->settings.disk.paths.count &&
                     disk_new(&f->settings.disk, &disk, &ignored) == SYNC_OK &&
-                    disk_check_apply(disk, &f->head, &ignored) == SYNC_OK;
+                    disk_dry_run(disk, &f->head, &ignored) == SYNC_OK;
 
     disk_free(disk);
     return replaced;

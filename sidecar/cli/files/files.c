@@ -59,13 +59,9 @@ int files_report(enum sync_result result, const struct problem *p, const char *e
 {
     if (result == SYNC_OK)
         return CLI_OK;
-    const char *question = strrchr(p->reason, '?');
+    const char *last = strrchr(p->reason, '?');
 
-    output_error("%s%s%s", p->reason,
-                 !effect                    ? ""
-                 : question && !question[1] ? " "
-                                            : ". ",
-                 effect ? effect : "");
+    output_error("%s%s%s", p->reason, !effect ? "" : last && !last[1] ? " " : ". ", effect ? effect : "");
     if (p->remedy[0])
         fprintf(stderr, "      do: %s\n", p->remedy);
     return result == SYNC_RETRY ? CLI_UNREACHABLE : CLI_FAILED;

@@ -17,12 +17,12 @@ bool dba_has_prepared(const struct cli_options *o)
 
 static int check_schema_and_lease(const struct cli_options *o, struct blocking *db, const char *lease)
 {
-    struct schema_report schema;
+    struct schema_inventory schema;
     struct blocking_error error;
     struct lease_row row;
     bool found = false;
 
-    schema_report_read(db, &schema);
+    schema_inventory_read(db, &schema);
     bool current = schema.known && !schema.older_revision && schema.missing_count == 0;
 
     if (current)

@@ -104,9 +104,9 @@ static int check_adoption(struct enable_sync *s)
 
 static int read_stored(struct enable_sync *s, struct blocking *db)
 {
-    struct schema_report schema;
+    struct schema_inventory schema;
 
-    schema_report_read(db, &schema);
+    schema_inventory_read(db, &schema);
     int r = session_require_reads(db, "cannot tell whether files are stored, so nothing was changed");
 
     if (r != CLI_OK)

@@ -48,7 +48,7 @@ static void end_pause(void *userdata)
     uint64_t ended_ns = by_guardian_ns > p->began_ns ? by_guardian_ns : clocks_boot_ns();
 
     p->last.length_ns = ended_ns - p->began_ns;
-    p->allowed_ns = ended_ns + sync_pause_gap_ns(p->last.length_ns);
+    p->allowed_ns = ended_ns + sync_pause_interval_ns(p->last.length_ns);
     p->began_ns = 0;
     count_pause(sc);
 }

@@ -78,7 +78,7 @@ static _Noreturn void end_process(struct sync_worker *w)
 
 static struct statement_sync_report own_report(const struct sync_worker *w, const struct sync_status *status)
 {
-    return store_make_report(status, sync_lineage_end(&w->protocol.record.stored), clocks_boot_ns());
+    return store_make_sync_report(status, sync_lineage_end(&w->protocol.record.stored), clocks_boot_ns());
 }
 
 static void make_report(const struct sync_worker *w, struct sync_report *ret)
@@ -112,7 +112,7 @@ static void make_report(const struct sync_worker *w, struct sync_report *ret)
     loss_amend_status(&w->loss, &ret->status);
     const struct statement_sync_report own = own_report(w, &ret->status);
 
-    ret->published = own.unstored && store_has_report(store, &own);
+    ret->published = own.unstored && store_has_sync_report(store, &own);
 }
 
 static void send_report(struct sync_worker *w, const struct sync_report *report)
@@ -277,9 +277,9 @@ static void publish(struct sync_worker *w)
 
     if (!store->db || p->needs_causal_read || p->order.stalled || has_task(p))
         return;
-    if (!store_has_report(store, &own) && now_ns - w->published_ns >= PUBLISH_EVERY_NS) {
+    if (!store_has_sync_report(store, &own) && now_ns - w->published_ns >= PUBLISH_EVERY_NS) {
         w->published_ns = now_ns;
-        store_report(store, &own, &ignored);
+        store_send_sync_report(store, &own, &ignored);
     }
     if (!store->broken && (store->token != w->usage_token || now_ns - w->usage_ns >= USAGE_EVERY_NS)) {
         w->usage_ns = now_ns;

@@ -25,9 +25,9 @@ static void plan_next(struct sidecar *sc)
 
 static void take_results(struct sidecar *sc)
 {
-    struct client_rehearsal_report report;
+    struct client_rehearsal_result report;
 
-    client_get_rehearsal_report(sc->client, &report);
+    client_get_rehearsal_result(sc->client, &report);
     condition_set_each(sc, report.all_failed ? CONDITION_CANNOT_CLAIM : CONDITION_REHEARSAL, report.failures,
                        may_ever_claim(sc) ? report.count : 0);
     condition_clear(sc, report.all_failed ? CONDITION_REHEARSAL : CONDITION_CANNOT_CLAIM);

@@ -499,9 +499,9 @@ bool client_rehearses(const struct client *client)
     return rehearsal_is_running(&client->rehearsal);
 }
 
-void client_get_rehearsal_report(const struct client *client, struct client_rehearsal_report *ret)
+void client_get_rehearsal_result(const struct client *client, struct client_rehearsal_result *ret)
 {
-    rehearsal_get_report(&client->rehearsal, ret);
+    rehearsal_get_result(&client->rehearsal, ret);
 }
 
 void client_read_for_dashboard(struct client *client)

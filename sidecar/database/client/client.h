@@ -164,7 +164,7 @@ struct client_rehearsal_plan {
     bool marks;              /* set by the client: a claim also writes the columns for pulses (R15) */
 };
 
-struct client_rehearsal_report {
+struct client_rehearsal_result {
     bool all_failed;
     size_t count;
     struct problem failures[CLIENT_ENDPOINTS_MAX]; /* one for each error, with its endpoints */
@@ -223,7 +223,7 @@ int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const s
 void client_rehearse(struct client *client, struct client_rehearsal_plan *plan);
 void client_repeat_rehearsal(struct client *client);
 bool client_rehearses(const struct client *client);
-void client_get_rehearsal_report(const struct client *client, struct client_rehearsal_report *ret);
+void client_get_rehearsal_result(const struct client *client, struct client_rehearsal_result *ret);
 
 /* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
 int client_send_heartbeat(struct client *client, const struct statement_heartbeat *heartbeat);

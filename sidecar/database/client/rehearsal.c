@@ -344,7 +344,7 @@ static bool describe_failure(const struct rehearsal *r, size_t first, struct pro
     return true;
 }
 
-void rehearsal_get_report(const struct rehearsal *r, struct client_rehearsal_report *ret)
+void rehearsal_get_result(const struct rehearsal *r, struct client_rehearsal_result *ret)
 {
     const char *lookup_error = NULL;
 

@@ -46,7 +46,7 @@ void rehearsal_suspect(struct rehearsal *rehearsal, size_t endpoint);
 /* Has the rehearsal failed on @endpoint, and passed on another one? */
 bool rehearsal_knows_better(const struct rehearsal *rehearsal, size_t endpoint);
 
-void rehearsal_get_report(const struct rehearsal *rehearsal, struct client_rehearsal_report *ret);
+void rehearsal_get_result(const struct rehearsal *rehearsal, struct client_rehearsal_result *ret);
 
 /* See route_renumber(). */
 void rehearsal_renumber(struct rehearsal *rehearsal, const size_t indexes[CLIENT_ENDPOINTS_MAX]);

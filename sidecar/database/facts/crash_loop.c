@@ -48,9 +48,9 @@ int crash_loop_statement(char *buffer, size_t size, const char *lease, struct cr
  * How long a controller must run to end the loop. After failed starts, one good start is enough. After
  * crashes, it is twice the time between two of them, so that the warning for a slow loop does not flap.
  */
-static uint64_t find_cure_ms(const struct table *table, size_t crashes)
+static uint64_t find_recovery_ms(const struct table *table, size_t crashes)
 {
-    uint64_t cure_ms = 0;
+    uint64_t recovery_ms = 0;
 
     for (size_t i = 0; i < crashes && i < CRASH_LOOP_MIN; i++) {
         uint64_t age_ms = 0, before_ms = 0;
@@ -60,9 +60,9 @@ static uint64_t find_cure_ms(const struct table *table, size_t crashes)
         table_u64(table, i, COLUMN_AGE_MS, &age_ms);
         if (i + 1 < crashes)
             table_u64(table, i + 1, COLUMN_AGE_MS, &before_ms);
-        cure_ms = max_u64(cure_ms, max_u64(CURE_MIN_MS, 2 * sub_u64(before_ms, age_ms)));
+        recovery_ms = max_u64(recovery_ms, max_u64(CURE_MIN_MS, 2 * sub_u64(before_ms, age_ms)));
     }
-    return cure_ms;
+    return recovery_ms;
 }
 
 void crash_loop_decode(const struct table *table, struct crash_loop_window window, struct crash_loop *ret)
@@ -80,7 +80,7 @@ void crash_loop_decode(const struct table *table, struct crash_loop_window windo
     }
     if (ret->crashes == 0)
         return;
-    ret->cure_ms = find_cure_ms(table, ret->crashes);
+    ret->recovery_ms = find_recovery_ms(table, ret->crashes);
     table_u64(table, 0, COLUMN_AGE_MS, &ret->last_age_ms);
     table_u64(table, 0, COLUMN_EPOCH, &ret->epoch);
     utf8_copy(ret->member, sizeof ret->member, table_text(table, 0, COLUMN_MEMBER));

@@ -27,7 +27,7 @@ struct crash_loop_window {
 struct crash_loop {
     unsigned crashes; /* crashes in the current series, as far as it was read; 0: none */
     uint64_t first_age_ms;
-    uint64_t cure_ms; /* a controller that runs this long after the last crash ends the loop */
+    uint64_t recovery_ms; /* a controller that runs this long after the last crash ends the loop */
 
     /* the last crash */
     uint64_t last_age_ms, epoch;

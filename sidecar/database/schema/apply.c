@@ -303,7 +303,7 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
     if (r == 0)
         r = apply_missing(&work, &lock);
     if (r == 0)
-        schema_password_others_report(&sink, plan);
+        schema_password_others_warn(&sink, plan);
     schema_survey_deinit(&work.survey);
     schema_lock_release(&lock);
     int read_failure = sink_require_reads(&sink);

@@ -86,7 +86,7 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
 /* The sidecars' accounts for all hosts, also those of an earlier init: the server picks one at each login. */
 bool schema_password_others_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_password_others_change(struct sink *sink, const struct schema_plan *plan);
-void schema_password_others_report(const struct sink *sink, const struct schema_plan *plan);
+void schema_password_others_warn(const struct sink *sink, const struct schema_plan *plan);
 
 /* accounts.c */
 bool schema_plan_ok(const struct schema_plan *plan);

@@ -240,7 +240,7 @@ int schema_layout_set(struct schema_work *w)
         r = plain ? change_to_plain(w) : change_to_triggers(w);
         w->survey.layout = w->wanted_layout;
         if (r == 0)
-            schema_work_report(w, "changed the layout of TABLE lease to ", plain ? "plain" : "triggers");
+            schema_work_announce(w, "changed the layout of TABLE lease to ", plain ? "plain" : "triggers");
     }
     if (r != 0 || init_block_fits(w))
         return r;

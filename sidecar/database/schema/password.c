@@ -201,7 +201,7 @@ int schema_password_others_change(struct sink *sink, const struct schema_plan *p
     return r;
 }
 
-void schema_password_others_report(const struct sink *sink, const struct schema_plan *plan)
+void schema_password_others_warn(const struct sink *sink, const struct schema_plan *plan)
 {
     const char *user = plan->sidecar.user;
 

@@ -35,12 +35,12 @@ static int print_revision_record(FILE *file, enum server server, enum schema_fil
     return r < 0 ? r : 0;
 }
 
-/* If a file has code, its revision is recorded first (see claim_revision() in work.c). */
+/* If a file has code, its revision is recorded first (see reserve_revision() in work.c). */
 static int print_file(FILE *file, enum server server, enum schema_file index)
 {
     struct schema_part_set code = schema_survey_pending_code(server, NULL, index, index);
     char claim[WORKER_SQL_MAX];
-    int r = schema_survey_claim_sql(claim, sizeof claim, &code);
+    int r = schema_survey_reserve_sql(claim, sizeof claim, &code);
 
     if (r < 0)
         return r;

@@ -38,7 +38,7 @@ enum replica_sign replicas_read_sign(struct blocking *db)
  * not its views, and a dump of the replica then fails. These are init's own statements, so they do no harm on
  * any other replica.
  */
-static bool is_in_step(const struct schema_part *part)
+static bool is_needed_on_replica(const struct schema_part *part)
 {
     return part->kind == SCHEMA_PART_DATABASE ||
            strcmp(part->name, "USER galera_lease_owner@localhost") == 0 ||
@@ -49,7 +49,7 @@ void replicas_print_step(FILE *file, enum server server, const char *prefix)
 {
     fprintf(file, "%sSET SESSION sql_log_bin = 0;\n", prefix); /* a GTID of its own could stop the replica */
     SCHEMA_FOREACH_PART (part, server) {
-        if (!is_in_step(part))
+        if (!is_needed_on_replica(part))
             continue;
         fputs(prefix, file);
         for (const char *c = part->sql[0]; *c; c++)

@@ -272,7 +272,7 @@ struct schema_part_set schema_survey_pending_code(enum server server, const stru
     return code;
 }
 
-int schema_survey_claim_sql(char *sql, size_t size, const struct schema_part_set *code)
+int schema_survey_reserve_sql(char *sql, size_t size, const struct schema_part_set *code)
 {
     const struct schema_part *parts = schema_texts[code->server].parts;
     unsigned added = 0;
@@ -339,7 +339,7 @@ static void read_checksums(enum server server, const struct table *objects, uint
             ret[part - schema_texts[server].parts] = (uint32_t)checksum;
 }
 
-static void read_report(struct blocking *db, struct schema_report *ret)
+static void read_report(struct blocking *db, struct schema_inventory *ret)
 {
     bool has_constraints;
     _cleanup_(table_freep) struct table *objects = read_objects(db, &has_constraints);
@@ -347,8 +347,8 @@ static void read_report(struct blocking *db, struct schema_report *ret)
         blocking_query_or_null(db, "SELECT object, revision, source FROM galera_lease.schema_code");
     uint64_t revision = schema_survey_revision(&(struct schema_survey){.code = code});
 
-    *ret = (struct schema_report){.known = objects && code,
-                                  .lacks_list = !objects && revision >= SCHEMA_REVISION_FOR_DUMPS};
+    *ret = (struct schema_inventory){.known = objects && code,
+                                     .lacks_list = !objects && revision >= SCHEMA_REVISION_FOR_DUMPS};
     if (!ret->known)
         return;
     read_checksums(blocking_facts(db)->server, objects, ret->checksums);
@@ -374,7 +374,7 @@ static void read_report(struct blocking *db, struct schema_report *ret)
 }
 
 /* No causal read: check must also work while writes are stalled. */
-void schema_report_read(struct blocking *db, struct schema_report *ret)
+void schema_inventory_read(struct blocking *db, struct schema_inventory *ret)
 {
     read_report(db, ret);
     for (unsigned tries = 1; tries < LIST_TRIES && ret->missing_count > 0; tries++) {

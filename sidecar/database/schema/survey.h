@@ -63,7 +63,7 @@ struct schema_part_set schema_survey_pending_code(enum server server, const stru
                                                   enum schema_file from, enum schema_file to);
 
 /* Builds the statement that records the revision before @code is replaced. The length, 0 (none) or -errno. */
-int schema_survey_claim_sql(char *sql, size_t size, const struct schema_part_set *code);
+int schema_survey_reserve_sql(char *sql, size_t size, const struct schema_part_set *code);
 
 /*
  * Builds the statement that records revision and digests after @code was replaced. The length or -errno.
@@ -75,7 +75,7 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_se
  * The names of missing and outdated objects, separated by ", ". Works with the limited privileges of a
  * sidecar's account.
  */
-struct schema_report {
+struct schema_inventory {
     bool known;          /* false: this schema revision cannot report them */
     bool older_revision; /* earlier revision: absent objects count as outdated, not missing */
     bool lacks_list;     /* it should, but the procedure for that is missing or denied */
@@ -86,12 +86,12 @@ struct schema_report {
     uint32_t checksums[SCHEMA_PARTS_MAX]; /* by part, to compare two nodes; 0: none */
 };
 
-static inline bool schema_report_is_before(const struct schema_report *r, unsigned revision)
+static inline bool schema_inventory_is_before(const struct schema_inventory *r, unsigned revision)
 {
     return !r->known || (r->older_revision && r->revision < revision);
 }
 
-void schema_report_read(struct blocking *db, struct schema_report *ret);
+void schema_inventory_read(struct blocking *db, struct schema_inventory *ret);
 
 /* Our GRANT statements that these lines of SHOW GRANTS cover. */
 struct schema_part_set schema_granted_parts(enum server server, const struct table *grants);

@@ -88,7 +88,7 @@ int schema_work_survey(struct schema_work *w)
     return 0;
 }
 
-void schema_work_report(const struct schema_work *w, const char *what, const char *name)
+void schema_work_announce(const struct schema_work *w, const char *what, const char *name)
 {
     char line[SCHEMA_NAME_SIZE + SCHEMA_STEP_SIZE];
 
@@ -103,7 +103,7 @@ void schema_work_report(const struct schema_work *w, const char *what, const cha
 static void report_skip_once(struct schema_work *w, const char *what, const char *name)
 {
     if (!w->skip_reported)
-        schema_work_report(w, what, name);
+        schema_work_announce(w, what, name);
     w->skip_reported = true;
 }
 
@@ -191,7 +191,7 @@ static int add_columns(struct schema_work *w, const struct schema_part *table)
 
         if (r != 0)
             return r;
-        schema_work_report(w, "added COLUMN ", name);
+        schema_work_announce(w, "added COLUMN ", name);
     }
     return 0;
 }
@@ -244,7 +244,7 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
         schema_part_set_add(&w->unrecorded_code, part);
     const char *verb = exists ? "replaced " : "added ";
 
-    schema_work_report(w, part->kind == SCHEMA_PART_GRANT ? "granted " : verb, part->name);
+    schema_work_announce(w, part->kind == SCHEMA_PART_GRANT ? "granted " : verb, part->name);
     return 0;
 }
 
@@ -253,11 +253,11 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
  * An older init would otherwise treat the new code as edited and restore its own. An init of this revision
  * sees the missing digest and replaces the code again.
  */
-static int claim_revision(struct schema_work *w, enum schema_file file)
+static int reserve_revision(struct schema_work *w, enum schema_file file)
 {
     struct schema_part_set code = schema_survey_pending_code(w->sink->server, &w->survey, file, file);
     char sql[WORKER_SQL_MAX];
-    int r = schema_survey_claim_sql(sql, sizeof sql, &code);
+    int r = schema_survey_reserve_sql(sql, sizeof sql, &code);
 
     return r > 0 ? sink_run(w->sink, "the revision of what is replaced next", sql) : r;
 }
@@ -278,7 +278,7 @@ int schema_work_run(struct schema_work *w, enum schema_file from, enum schema_fi
     int r = from <= SCHEMA_FILE_TABLES && alters_requests(w) ? schema_layout_link_requests(w) : 0;
 
     for (enum schema_file file = from; r == 0 && file <= to; file++) {
-        r = claim_revision(w, file);
+        r = reserve_revision(w, file);
         SCHEMA_FOREACH_PART (part, w->sink->server)
             if (r == 0 && part->file == file)
                 r = run_part(w, part);
@@ -310,7 +310,7 @@ int schema_work_grant_triggers(struct schema_work *w)
         strbuf_add(&s, " TO galera_lease_owner@localhost");
         r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(w->sink, sql, sql);
         if (r == 0)
-            schema_work_report(w, "granted ", sql + strlen("GRANT "));
+            schema_work_announce(w, "granted ", sql + strlen("GRANT "));
     }
     return r;
 }

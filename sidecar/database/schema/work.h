@@ -40,7 +40,7 @@ int schema_work_grant_triggers(struct schema_work *work);
 int schema_work_record_revision(struct schema_work *work);
 
 /* Tells the user of a change to an existing schema. */
-void schema_work_report(const struct schema_work *work, const char *what, const char *name);
+void schema_work_announce(const struct schema_work *work, const char *what, const char *name);
 
 /* layout.c. The first one sets wanted_layout, after a survey. */
 void schema_layout_choose(struct schema_work *work);

@@ -28,7 +28,7 @@ __attribute__((format(printf, 3, 4))) static enum round found(struct run *run, e
     va_list args;
 
     va_start(args, format);
-    vsnprintf(run->finding, sizeof run->finding, format, args);
+    vsnprintf(run->failure, sizeof run->failure, format, args);
     va_end(args);
     return round;
 }
@@ -65,7 +65,7 @@ static enum round check_arrival(struct run *run, struct test_node *a, const char
             missed[count++] = n;
     if (count == 0)
         return ROUND_PROVED;
-    run->finding_is_certain = true;
+    run->failure_is_certain = true;
     if (run->stop[0]) /* not all nodes were read, so the fault may be the writer's */
         a->faulty = true;
     if (count == run->node_count - 1) {

@@ -33,8 +33,8 @@ struct run {
 
     unsigned error;                  /* of the last statement */
     uint64_t changed;                /* its rows */
-    char finding[ROWS_TEXT_MAX + 1]; /* of a round that is BROKEN or SUSPECT */
-    bool finding_is_certain;         /* it was made before the run stopped */
+    char failure[ROWS_TEXT_MAX + 1]; /* of a round that is BROKEN or SUSPECT */
+    bool failure_is_certain;         /* it was made before the run stopped */
     char stop[ROWS_TEXT_MAX + 1];    /* why the run cannot go on. No statement is sent from then on */
 };
 

@@ -22,22 +22,22 @@
 #define ABANDONED_RUN_US (UINT64_C(86400) * 1000000) /* a run's id is its wall time */
 
 /* A failure outweighs all else, and the first reason stays. */
-static void conclude(struct selftest_report *report, enum selftest_verdict verdict, const char *detail)
+static void conclude(struct selftest_result *result, enum selftest_verdict verdict, const char *detail)
 {
-    if (report->verdict == SELFTEST_FAILED || report->verdict == verdict)
+    if (result->verdict == SELFTEST_FAILED || result->verdict == verdict)
         return;
-    report->verdict = verdict;
-    snprintf(report->detail, sizeof report->detail, "%s", detail);
+    result->verdict = verdict;
+    snprintf(result->detail, sizeof result->detail, "%s", detail);
 }
 
-static void conclude_case(struct selftest_report *report, struct selftest_case_report *c,
+static void conclude_case(struct selftest_result *result, struct selftest_case_result *c,
                           enum selftest_verdict verdict, const char *detail)
 {
     if (c->verdict == SELFTEST_FAILED || c->verdict == verdict)
         return;
     c->verdict = verdict;
     snprintf(c->detail, sizeof c->detail, "%s", detail);
-    conclude(report, verdict, FORMAT(512, "%s: %s", c->name, detail));
+    conclude(result, verdict, FORMAT(512, "%s: %s", c->name, detail));
 }
 
 /* ---- nodes ---- */
@@ -65,18 +65,18 @@ static bool is_known(const struct run *run, const struct test_node *node)
     return false;
 }
 
-static void add_node(struct run *run, struct test_node node, struct selftest_report *report)
+static void add_node(struct run *run, struct test_node node, struct selftest_result *result)
 {
     _cleanup_(table_freep) struct table *appliers = NULL;
-    struct selftest_node_report *shown = &report->nodes[report->node_count++];
+    struct selftest_node_result *shown = &result->nodes[result->node_count++];
     const struct worker_facts *facts = blocking_facts(node.db);
 
     node.number = (unsigned)run->node_count + 1;
     node.first_status = step_read_status(run, &node);
     run->nodes[run->node_count++] = node;
     run->progress(FORMAT(512, "node %u is %s", node.number, blocking_endpoint(node.db)));
-    report->server = facts->server;
-    report->revision = facts->revision;
+    result->server = facts->server;
+    result->revision = facts->revision;
     strcpy(shown->version, facts->version);
     strcpy(shown->provider, node.first_status.provider);
     if (step_query(run, node.watcher, false, SELFTEST_APPLIERS_SQL, &appliers))
@@ -86,7 +86,7 @@ static void add_node(struct run *run, struct test_node node, struct selftest_rep
 }
 
 /* An endpoint that does not answer may be a second way to a node, so only the number of nodes decides. */
-static void connect_node(struct run *run, const struct blocking_config *k, struct selftest_report *report)
+static void connect_node(struct run *run, const struct blocking_config *k, struct selftest_result *result)
 {
     struct test_node node = {0};
     struct blocking_error error;
@@ -95,20 +95,20 @@ static void connect_node(struct run *run, const struct blocking_config *k, struc
         blocking_open(k, &node.watcher, &error) != BLOCKING_OK) {
         run->progress(FORMAT(1024, "%s: %s", k->endpoints[0].text, error.text));
         if (error.error == WORKER_ERROR_NOT_REPLICATED)
-            conclude(report, SELFTEST_INCONCLUSIVE,
+            conclude(result, SELFTEST_INCONCLUSIVE,
                      advise("a node may not replicate all writes: run {check}"));
     } else if (why_unusable(&node)) {
         run->progress(FORMAT(1024, "%s: %s", k->endpoints[0].text, why_unusable(&node)));
-        conclude(report, SELFTEST_INCONCLUSIVE, why_unusable(&node));
+        conclude(result, SELFTEST_INCONCLUSIVE, why_unusable(&node));
     } else if (!is_known(run, &node)) {
-        add_node(run, node, report);
+        add_node(run, node, result);
         return;
     }
     blocking_close(node.db);
     blocking_close(node.watcher);
 }
 
-static void connect_nodes(struct run *run, const struct blocking_config *all, struct selftest_report *report)
+static void connect_nodes(struct run *run, const struct blocking_config *all, struct selftest_result *result)
 {
     struct blocking_config k = *all;
 
@@ -117,20 +117,20 @@ static void connect_nodes(struct run *run, const struct blocking_config *all, st
     for (size_t i = 0; i < all->endpoint_count; i++) {
         k.endpoints[0] = all->endpoints[i];
         k.limit_ns = min_u64(STEP_LIMIT_NS, clocks_until_ns(run->end_ns));
-        connect_node(run, &k, report);
+        connect_node(run, &k, result);
     }
     const struct node_status *s = &run->nodes[0].first_status;
     /* If a node that we reach shows no address, then others without one may be no arbitrators either. */
     unsigned data_nodes = s->data_nodes < run->node_count ? s->cluster_size : s->data_nodes;
 
     if (run->node_count == 0)
-        conclude(report, SELFTEST_INCONCLUSIVE, advise("no endpoint can be used: run {check}"));
+        conclude(result, SELFTEST_INCONCLUSIVE, advise("no endpoint can be used: run {check}"));
     else if (run->node_count < data_nodes)
-        conclude(report, SELFTEST_INCONCLUSIVE,
+        conclude(result, SELFTEST_INCONCLUSIVE,
                  FORMAT(256, "this host reaches %zu of the cluster's %u nodes: endpoints must list them all",
                         run->node_count, data_nodes));
     else if (run->node_count == 1)
-        conclude(report, SELFTEST_INCONCLUSIVE, "most cases need a cluster of two nodes or more");
+        conclude(result, SELFTEST_INCONCLUSIVE, "most cases need a cluster of two nodes or more");
 }
 
 /* ---- cases ---- */
@@ -153,7 +153,7 @@ static enum round play_round(struct run *run, const struct test_case *c, size_t 
     enum round round = c->play(run, a, b, control);
 
     if (run->stop[0])
-        return run->finding_is_certain ? ROUND_BROKEN : ROUND_VOID;
+        return run->failure_is_certain ? ROUND_BROKEN : ROUND_VOID;
     step_write(run, b->db, SELFTEST_ROLLBACK_SQL);
     step_write(run, a->db, SELFTEST_ROLLBACK_SQL);
     if (run->has_shared_rows && !c->one_node && step_settle(run, a)) /* then the cluster gets a rest */
@@ -184,10 +184,10 @@ static enum round play_rounds(struct run *run, const struct test_case *c, size_t
     return ROUND_PROVED;
 }
 
-static void run_case(struct run *run, size_t number, struct selftest_report *report)
+static void run_case(struct run *run, size_t number, struct selftest_result *result)
 {
     const struct test_case *c = &selftest_cases[number];
-    struct selftest_case_report *shown = &report->cases[number];
+    struct selftest_case_result *shown = &result->cases[number];
 
     run->progress(FORMAT(256, "case %zu of %d, %s: %s", number + 1, SELFTEST_CASES, c->name, c->claim));
     /* Arrival tries every node, because the verdict must be stored through a sound one. */
@@ -200,9 +200,9 @@ static void run_case(struct run *run, size_t number, struct selftest_report *rep
             void_text = "the control never went the other way";
         }
         if (round == ROUND_BROKEN)
-            conclude_case(report, shown, SELFTEST_FAILED, run->finding);
+            conclude_case(result, shown, SELFTEST_FAILED, run->failure);
         else if (round == ROUND_VOID)
-            conclude_case(report, shown, SELFTEST_INCONCLUSIVE, run->stop[0] ? run->stop : void_text);
+            conclude_case(result, shown, SELFTEST_INCONCLUSIVE, run->stop[0] ? run->stop : void_text);
     }
     if (shown->verdict == SELFTEST_NOT_RUN)
         shown->verdict = SELFTEST_PASSED;
@@ -223,17 +223,17 @@ static void insert_shared_rows(struct run *run)
     step_settle(run, &run->nodes[0]);
 }
 
-static void run_cases(struct run *run, struct selftest_report *report)
+static void run_cases(struct run *run, struct selftest_result *result)
 {
     if (run->node_count > 1)
-        run_case(run, 0, report);
-    if (report->cases[0].verdict == SELFTEST_PASSED)
+        run_case(run, 0, result);
+    if (result->cases[0].verdict == SELFTEST_PASSED)
         insert_shared_rows(run);
-    for (size_t i = 1; i < SELFTEST_CASES && report->verdict != SELFTEST_FAILED && !run->stop[0]; i++)
+    for (size_t i = 1; i < SELFTEST_CASES && result->verdict != SELFTEST_FAILED && !run->stop[0]; i++)
         if (selftest_cases[i].one_node ? run->node_count > 0 : run->has_shared_rows)
-            run_case(run, i, report);
+            run_case(run, i, result);
     if (run->stop[0])
-        conclude(report, SELFTEST_INCONCLUSIVE, run->stop);
+        conclude(result, SELFTEST_INCONCLUSIVE, run->stop);
 }
 
 /* ---- the end ---- */
@@ -305,17 +305,17 @@ static void delete_rows(const struct run *run, uint64_t oldest_id)
         delete_run(run, oldest_id);
 }
 
-static bool store_verdict(const struct run *run, const struct selftest_report *report)
+static bool store_verdict(const struct run *run, const struct selftest_result *result)
 {
     for (const struct test_node *n = run->nodes; n < run->nodes + run->node_count; n++) {
         char sql[1024];
         struct strbuf s;
 
         strbuf_init(&s, sql, sizeof sql);
-        strbuf_add(&s, SELFTEST_RECORD_PREFIX, selftest_verdict_name(report->verdict));
+        strbuf_add(&s, SELFTEST_RECORD_PREFIX, selftest_verdict_name(result->verdict));
         statement_add_quoted(&s, blocking_facts(n->watcher)->cluster, WORKER_CLUSTER_UUID_SIZE);
         strbuf_add(&s, ", ");
-        statement_add_quoted(&s, report->detail, ROWS_TEXT_MAX);
+        statement_add_quoted(&s, result->detail, ROWS_TEXT_MAX);
         strbuf_add(&s, ")");
         if (!n->faulty && write_at_end(run, n, sql))
             return true;
@@ -324,15 +324,15 @@ static bool store_verdict(const struct run *run, const struct selftest_report *r
 }
 
 void selftest_run(const struct blocking_config *connection, void (*progress)(const char *line),
-                  struct selftest_report *ret)
+                  struct selftest_result *ret)
 {
     uint64_t began_ns = clocks_boot_ns(), oldest_id = 0;
     struct run run = {
         .id = clocks_wall_us(), .end_ns = began_ns + connection->limit_ns, .progress = progress};
 
-    *ret = (struct selftest_report){.verdict = SELFTEST_PASSED};
+    *ret = (struct selftest_result){.verdict = SELFTEST_PASSED};
     for (size_t i = 0; i < SELFTEST_CASES; i++)
-        ret->cases[i] = (struct selftest_case_report){selftest_cases[i].name, selftest_cases[i].claim};
+        ret->cases[i] = (struct selftest_case_result){selftest_cases[i].name, selftest_cases[i].claim};
     connect_nodes(&run, connection, ret);
     run_cases(&run, ret);
     if (ret->verdict == SELFTEST_PASSED)

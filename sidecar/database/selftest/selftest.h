@@ -14,20 +14,20 @@
 #define SELFTEST_LIMIT_S 50 /* a last statement and the clean-up may add 9 s */
 #define SELFTEST_CASES   7
 
-struct selftest_case_report {
+struct selftest_case_result {
     const char *name, *claim;
     enum selftest_verdict verdict;
     unsigned rounds, controls; /* that went as they must */
     char detail[ROWS_TEXT_MAX + 1];
 };
 
-struct selftest_node_report {
+struct selftest_node_result {
     char version[64], provider[64];
     uint64_t appliers;
 };
 
 /* It names nodes by their numbers, and has no address or account. So a user can publish it. */
-struct selftest_report {
+struct selftest_result {
     enum selftest_verdict verdict;
     char detail[ROWS_TEXT_MAX + 1]; /* why it has not passed */
     bool stored;
@@ -35,11 +35,11 @@ struct selftest_report {
     uint32_t revision;
     uint64_t took_ms;
     size_t node_count;
-    struct selftest_node_report nodes[LEASE_ENDPOINTS_MAX];
-    struct selftest_case_report cases[SELFTEST_CASES];
+    struct selftest_node_result nodes[LEASE_ENDPOINTS_MAX];
+    struct selftest_case_result cases[SELFTEST_CASES];
 };
 
 /* Ends at the first failure, and stores the verdict. @progress gets lines for the operator, with addresses.
  */
 void selftest_run(const struct blocking_config *connection, void (*progress)(const char *line),
-                  struct selftest_report *ret);
+                  struct selftest_result *ret);

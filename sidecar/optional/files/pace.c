@@ -13,10 +13,10 @@
  * both once more when they are deleted. So a larger snapshot gets a longer gap, which keeps this volume below
  * 2 GB a day. The longest gap keeps the loss below 3 s.
  */
-#define GAP_BYTES_PER_S (8 * UINT64_C(1024))
-#define GAP_MIN_NS      (1100 * LEASE_NS_PER_MS)
-#define GAP_MAX_NS      (2200 * LEASE_NS_PER_MS)
-#define GAP_CREDIT_NS   GAP_MAX_NS /* two edits in a row do not wait, or three small ones */
+#define INTERVAL_BYTES_PER_S (8 * UINT64_C(1024))
+#define INTERVAL_MIN_NS      (1100 * LEASE_NS_PER_MS)
+#define INTERVAL_MAX_NS      (2200 * LEASE_NS_PER_MS)
+#define INTERVAL_CREDIT_NS   INTERVAL_MAX_NS /* two edits in a row do not wait, or three small ones */
 
 static uint64_t paid_until_after_commit_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
 {
@@ -36,10 +36,10 @@ void pace_note_commit(struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
 
 uint64_t pace_next_scan_ns(struct sync_pace *pace, uint64_t bytes, uint64_t scan_ns)
 {
-    uint64_t gap_ns = (bytes + COMMIT_BYTES) * LEASE_NS_PER_S / GAP_BYTES_PER_S;
+    uint64_t interval_ns = (bytes + COMMIT_BYTES) * LEASE_NS_PER_S / INTERVAL_BYTES_PER_S;
     /* A scan that came early, as after a database error, leaves no debt. */
-    uint64_t from_ns = min_u64(max_u64(pace->busy_until_ns, scan_ns), scan_ns + GAP_CREDIT_NS);
+    uint64_t from_ns = min_u64(max_u64(pace->busy_until_ns, scan_ns), scan_ns + INTERVAL_CREDIT_NS);
 
-    pace->busy_until_ns = from_ns + min_u64(max_u64(gap_ns, GAP_MIN_NS), GAP_MAX_NS);
-    return sub_u64(pace->busy_until_ns, GAP_CREDIT_NS);
+    pace->busy_until_ns = from_ns + min_u64(max_u64(interval_ns, INTERVAL_MIN_NS), INTERVAL_MAX_NS);
+    return sub_u64(pace->busy_until_ns, INTERVAL_CREDIT_NS);
 }

@@ -18,7 +18,7 @@ struct sync_pause {
 };
 
 /* How long the controller must run after a pause, so that pauses take at most 5 % of the time. */
-static inline uint64_t sync_pause_gap_ns(uint64_t length_ns)
+static inline uint64_t sync_pause_interval_ns(uint64_t length_ns)
 {
     return 19 * (length_ns < SYNC_PAUSE_MAX_NS ? length_ns : SYNC_PAUSE_MAX_NS);
 }

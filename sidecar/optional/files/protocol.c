@@ -245,9 +245,9 @@ static struct sync_step next_for_files(struct sync_protocol *p, enum sync_plan p
     return NOTHING;
 }
 
-static struct sync_step check_if_due(const struct sync_protocol *p, enum sync_plan plan)
+static struct sync_step preflight_if_due(const struct sync_protocol *p, enum sync_plan plan)
 {
-    const struct sync_check *c = &p->check;
+    const struct sync_preflight *c = &p->preflight;
     bool soon =
         c->problem.reason[0] || (plan == SYNC_PLAN_APPLY && !sync_id_equal(&c->root, &p->stored.head.root));
 
@@ -297,7 +297,7 @@ static struct sync_step choose_step(struct sync_protocol *p)
     step = protocol_find_edits_if_due(p, plan);
     if (step.kind == SYNC_WAIT)
         step = next_for_files(p, plan);
-    return step.kind != SYNC_WAIT || p->flush_ns != 0 ? step : check_if_due(p, plan);
+    return step.kind != SYNC_WAIT || p->flush_ns != 0 ? step : preflight_if_due(p, plan);
 }
 
 static uint64_t next_wakeup_ns(const struct sync_protocol *p)

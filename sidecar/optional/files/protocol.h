@@ -130,7 +130,7 @@ struct sync_scan {
 };
 
 /* The check whether a start would work. */
-struct sync_check {
+struct sync_preflight {
     bool done;
     enum sync_plan plan;
     struct sync_id root;
@@ -194,7 +194,7 @@ struct sync_protocol {
     struct problem set_aside_problem;
     struct sync_start start;
     struct sync_scan scan;
-    struct sync_check check;
+    struct sync_preflight preflight;
     struct sync_edits edits;
     struct sync_verdict verdict;
 

@@ -59,7 +59,7 @@ bool protocol_withholds(const struct sync_protocol *p);
 bool protocol_withholds_without_loss(const struct sync_protocol *p);
 void protocol_end_capture(struct sync_protocol *p, bool ok);
 void protocol_skip_push(struct sync_protocol *p);
-void protocol_report_withheld(struct sync_protocol *p);
+void protocol_publish_withheld(struct sync_protocol *p);
 
 /* protocol_verdict.c */
 void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *commit);

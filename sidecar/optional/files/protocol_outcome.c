@@ -230,13 +230,13 @@ static void apply_read(struct sync_protocol *p, const struct sync_step *step, co
     note_regression(p);
 }
 
-static void apply_check(struct sync_protocol *p, const struct problem *problem)
+static void apply_preflight(struct sync_protocol *p, const struct problem *problem)
 {
-    p->check = (struct sync_check){.done = true,
-                                   .plan = current_plan(p),
-                                   .root = p->stored.head.root,
-                                   .at_ns = p->now_ns,
-                                   .problem = *problem};
+    p->preflight = (struct sync_preflight){.done = true,
+                                           .plan = current_plan(p),
+                                           .root = p->stored.head.root,
+                                           .at_ns = p->now_ns,
+                                           .problem = *problem};
 }
 
 static void note_fork(struct sync_protocol *p)
@@ -337,7 +337,7 @@ static void apply_success(struct sync_protocol *p, const struct sync_step *step,
         break;
     case SYNC_CHECK_OWN:
     case SYNC_CHECK_HEAD:
-        apply_check(p, &no_problem);
+        apply_preflight(p, &no_problem);
         p->start.phase = preparing(p) ? SYNC_START_READY : SYNC_START_PLAN;
         break;
     case SYNC_STAGE:
@@ -399,7 +399,7 @@ static void apply_failure(struct sync_protocol *p, const struct sync_step *step,
     if (preparing(p)) {
         apply_start_failure(p, step, o);
     } else if (step->kind == SYNC_CHECK_OWN || step->kind == SYNC_CHECK_HEAD) {
-        apply_check(p, &o->problem);
+        apply_preflight(p, &o->problem);
     } else if (step->kind == SYNC_SET_ASIDE) {
         if (!p->set_aside_problem.reason[0])
             protocol_alarm(p, SYNC_NOTE_FAILED, &o->problem);
@@ -490,9 +490,9 @@ static const struct problem *find_obstacle(const struct sync_protocol *p, enum s
         return NULL;
     if (needs_set_aside(p, plan) && p->set_aside_problem.reason[0]) /* a start needs the same backup */
         return &p->set_aside_problem;
-    if (!p->check.done)
+    if (!p->preflight.done)
         return plan == SYNC_PLAN_KEEP && p->order.epoch != 0 ? NULL : &unchecked;
-    return p->check.problem.reason[0] ? &p->check.problem : NULL;
+    return p->preflight.problem.reason[0] ? &p->preflight.problem : NULL;
 }
 
 static enum sync_state find_state(const struct sync_protocol *p, enum sync_plan plan, bool fit)

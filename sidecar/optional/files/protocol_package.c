@@ -65,7 +65,7 @@ void protocol_skip_push(struct sync_protocol *p)
 }
 
 /* With this problem in our report, a start on another host raises an alarm (R18.27). */
-void protocol_report_withheld(struct sync_protocol *p)
+void protocol_publish_withheld(struct sync_protocol *p)
 {
     if (!p->record.captured || p->flush_ns != 0 || p->order.healthy)
         protocol_set_blocked(p, ADVISED_PROBLEM(withheld));

@@ -67,7 +67,7 @@ void protocol_count_try(struct sync_protocol *p, const struct sync_step *scan, c
     t->held_pauses += o->pause.result == SYNC_PAUSE_HELD;
     t->last_pause = o->pause.result;
     if (o->pause.length_ns != 0)
-        c->pause_allowed_ns = p->now_ns + sync_pause_gap_ns(o->pause.length_ns);
+        c->pause_allowed_ns = p->now_ns + sync_pause_interval_ns(o->pause.length_ns);
 }
 
 /* A whole older head is better than a torn new one, as long as a later pause may help (R23). */
@@ -131,7 +131,7 @@ struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, boo
     if (!same && p->unstored_since_ns == 0)
         p->unstored_since_ns = c->began_ns;
     if (protocol_withholds(p))
-        protocol_report_withheld(p);
+        protocol_publish_withheld(p);
     if (!allowed) {
         c->first_ns = 0;
         if (!p->order.stalled) /* a starting controller that writes a lot must not cause constant scans */

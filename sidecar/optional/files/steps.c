@@ -248,7 +248,7 @@ static enum sync_result check_head(struct steps *s, struct problem *problem)
 
     if (r == SYNC_OK)
         r = require_configured(s, &s->head, problem);
-    return r == SYNC_OK ? disk_recheck_apply(s->disk, &s->head, clocks_boot_ns(), problem) : r;
+    return r == SYNC_OK ? disk_dry_run_if_due(s->disk, &s->head, clocks_boot_ns(), problem) : r;
 }
 
 /* Gives @ret the text of the alarm, if the staged snapshot is torn: the head, or a restored snapshot. */

@@ -392,8 +392,8 @@ enum sync_result store_ask_restore(struct store *s, const struct sync_snapshot *
 }
 
 /* An owner names the snapshot that lacks its changes. So each snapshot renews the report, and its age. */
-struct statement_sync_report store_make_report(const struct sync_status *status, struct sync_position record,
-                                               uint64_t now_ns)
+struct statement_sync_report store_make_sync_report(const struct sync_status *status,
+                                                    struct sync_position record, uint64_t now_ns)
 {
     bool lasting = status->state != SYNC_STATE_UNKNOWN && status->problem.remedy[0];
     bool ahead = status->preference == SYNC_PREFER_AHEAD;
@@ -410,13 +410,13 @@ struct statement_sync_report store_make_report(const struct sync_status *status,
                                           .remedy = lasting ? status->problem.remedy : ""};
 }
 
-bool store_has_report(const struct store *s, const struct statement_sync_report *report)
+bool store_has_sync_report(const struct store *s, const struct statement_sync_report *report)
 {
     return report_digest(report) == s->members.own_digest;
 }
 
-enum sync_result store_report(struct store *s, const struct statement_sync_report *report,
-                              struct problem *problem)
+enum sync_result store_send_sync_report(struct store *s, const struct statement_sync_report *report,
+                                        struct problem *problem)
 {
     char sql[SQL_SIZE];
 

@@ -18,7 +18,7 @@
 /* What the members have reported. */
 struct store_members {
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
-    uint64_t own_digest;         /* see store_has_report() */
+    uint64_t own_digest;         /* see store_has_sync_report() */
     struct sync_member unstored; /* see sync_summary_unstored(); for display */
 
     /* The changes that the head's owner has reported as unstored. */
@@ -87,13 +87,13 @@ enum sync_result store_ask_restore(struct store *store, const struct sync_snapsh
 enum sync_result store_read_usage(struct store *store, struct problem *ret_problem);
 
 /* What a member with @status has to report. The result points into @status. */
-struct statement_sync_report store_make_report(const struct sync_status *status, struct sync_position record,
-                                               uint64_t now_ns);
+struct statement_sync_report store_make_sync_report(const struct sync_status *status,
+                                                    struct sync_position record, uint64_t now_ns);
 
 /* Did the last read find @report as this member's? Its age is not compared. */
-bool store_has_report(const struct store *store, const struct statement_sync_report *report);
-enum sync_result store_report(struct store *store, const struct statement_sync_report *report,
-                              struct problem *ret_problem);
+bool store_has_sync_report(const struct store *store, const struct statement_sync_report *report);
+enum sync_result store_send_sync_report(struct store *store, const struct statement_sync_report *report,
+                                        struct problem *ret_problem);
 
 /* ------------------------------------------------------------------ mixed versions (store_layout.c) */
 

@@ -126,13 +126,13 @@ static void test_impossible_acl_is_found_beforehand_as_root(void **state)
     become_another_host();
     mount_tmpfs("live", "");
     assert_int_equal(mount("none", "live", "ramfs", 0, NULL), 0);
-    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "cannot hold");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "cannot hold");
     assert_has(reviewed(snapshot, "", REVIEW_NO_START), "cannot hold");
     assert_ok(disk_export(snapshot, &t.source, "live/out", &t.problem));
     assert_int_equal(mode_of(FORMAT(128, "live/out%s", at("live/key"))), 0600);
     assert_int_equal(umount("live"), 0);
     snapshot->entries[1].acl[strlen("user:")] = 'x';
-    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "has an ACL for the user xaemon");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "has an ACL for the user xaemon");
 }
 
 static void test_copies_inherit_no_acl_as_root(void **state)

@@ -86,7 +86,7 @@ static void test_user_without_privileges_syncs_its_files_as_root(void **state)
         assert_true(setgid(OTHER_ID) == 0 && setuid(OTHER_ID) == 0);
         test_any_tree_becomes_any_other(state);
         strcpy(t.snapshots[0].entries[0].user, "0");
-        assert_fault(disk_check_apply(t.disk, &t.snapshots[0], &t.problem), "lacks CAP_CHOWN");
+        assert_fault(disk_dry_run(t.disk, &t.snapshots[0], &t.problem), "lacks CAP_CHOWN");
         _exit(0);
     }
     assert_int_equal(waitpid(child, &status, 0), child);
@@ -204,7 +204,7 @@ static void test_missing_chunk_or_user_changes_nothing(void **state)
 
     put("live/file", "mine");
     snapshot->entries[1].user = unknown;
-    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "user no-such-user, which does not exist");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "user no-such-user, which does not exist");
     assert_fault(stage(snapshot), "user no-such-user, which does not exist");
     snapshot->entries[1].user = user;
     chunks_deinit(&t.store);
@@ -225,7 +225,7 @@ static void test_forbidden_setgid_directory_is_noticed_beforehand(void **state)
     shell("rm live/d/file");
     apply(snapshot);
     shell("rm -r live/d");
-    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "the mode 2750");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "the mode 2750");
 }
 
 static void use_capability(int capability, bool use)
@@ -262,7 +262,7 @@ static void test_owners_are_kept_as_root(void **state)
 
     use_capability(CAP_FSETID, false); /* the kernel would drop the setgid bit without an error */
 
-    enum sync_result r = disk_check_apply(t.disk, snapshot, &t.problem);
+    enum sync_result r = disk_dry_run(t.disk, snapshot, &t.problem);
 
     use_capability(CAP_FSETID, true);
     assert_fault(r, "lacks CAP_FSETID");
@@ -279,11 +279,11 @@ static void test_full_disk_leaves_the_old_files_as_root(void **state)
 
     const struct manifest *snapshot = push();
 
-    assert_ok(disk_check_apply(t.disk, snapshot, &t.problem)); /* it is here already */
+    assert_ok(disk_dry_run(t.disk, snapshot, &t.problem)); /* it is here already */
     put("small/live/file", "old");
     assert_ok(stage(snapshot));
     put_random("small/filler", 200 << 10);
-    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "KB free");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "KB free");
     assert_fault(disk_apply(t.disk, &t.problem), "No space left");
     assert_string_equal(text_of("small/live/file"), "old");
     shell("test $(ls -A small/live) = file; rm small/filler");

@@ -52,7 +52,7 @@ static void test_excluded_files_are_not_moved(void **state)
 
     shell("cd live; mkdir -p a/b c; touch x.log a/b/y.log a/b/z; mkfifo c/fifo; truncate -s 70M a/dump");
     shell("cd live; rm file; mkdir file; touch file/x.log");
-    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "is in the way");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "is in the way");
     shell("rm -r live/file");
     apply_once(snapshot);
     assert_true(exists("live/x.log") && exists("live/a/b/y.log") && exists("live/c/fifo"));

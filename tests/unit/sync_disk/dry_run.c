@@ -26,7 +26,7 @@ static enum sync_result dry_run(const struct manifest *snapshot)
 
     t.syncs = 0;
 
-    enum sync_result r = disk_check_apply(t.disk, snapshot, &t.problem);
+    enum sync_result r = disk_dry_run(t.disk, snapshot, &t.problem);
 
     assert_true(t.syncs == 0 && t.fetches == fetches && fingerprint(".") == before);
     return r;
@@ -141,7 +141,7 @@ static void test_backup_leaves_room_for_the_snapshot_as_root(void **state)
 
 static enum sync_result recheck_at(const struct manifest *snapshot, uint64_t seconds)
 {
-    return disk_recheck_apply(t.disk, snapshot, seconds * NS_PER_S, &t.problem);
+    return disk_dry_run_if_due(t.disk, snapshot, seconds * NS_PER_S, &t.problem);
 }
 
 static void test_many_files_are_rechecked_rarely(void **state)

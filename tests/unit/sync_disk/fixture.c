@@ -307,7 +307,7 @@ enum sync_result stage(const struct manifest *manifest)
 void apply_once(const struct manifest *manifest)
 {
     memset(synced, 0, sizeof synced);
-    assert_ok(disk_check_apply(t.disk, manifest, &t.problem));
+    assert_ok(disk_dry_run(t.disk, manifest, &t.problem));
     assert_ok(stage(manifest));
     assert_ok(disk_apply(t.disk, &t.problem));
     assert_int_equal(t.unsynced_renames, 0);

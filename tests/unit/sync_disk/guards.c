@@ -194,7 +194,7 @@ static void test_path_that_is_not_configured_is_not_written(void **state)
 
     shell("rm live/file extra");
     sync_paths(LIST("live"));
-    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "not a synced path on this host");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "not a synced path on this host");
     assert_fault(disk_stage(t.disk, snapshot, LIST(at("live"), at("extra")), &t.source, t.backup, &t.changes,
                             &t.kept, &t.problem),
                  "not a synced path on this host");
@@ -216,7 +216,7 @@ static void test_changed_mount_is_a_fault_as_root(void **state)
     assert_ok(disk_remember(t.disk, &t.scan.manifest, &t.problem));
     disk_record_new_mounts(t.disk); /* as after an upgrade: only the known manifest has the mount */
     assert_fault(disk_check_known(t.disk, &t.problem), "on another mount");
-    assert_fault(disk_check_apply(t.disk, &t.scan.manifest, &t.problem), "on another mount");
+    assert_fault(disk_dry_run(t.disk, &t.scan.manifest, &t.problem), "on another mount");
     assert_fault(stage(&t.scan.manifest), "on another mount");
     assert_fault(scan(0), "on another mount");
 
@@ -229,7 +229,7 @@ static void test_changed_mount_is_a_fault_as_root(void **state)
     const struct manifest *snapshot = push();
 
     assert_int_equal(mount(NULL, "disk/data", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL), 0);
-    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "Read-only");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "Read-only");
 }
 
 static void bind_to(const char *from, const char *to)
@@ -276,7 +276,7 @@ static void test_host_that_never_led_writes_nothing_under_its_mount_point_as_roo
     become_another_host();
     disk_record_new_mounts(t.disk);
     assert_int_equal(umount("live/data"), 0);
-    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "on another mount");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "on another mount");
     assert_fault(stage(snapshot), "on another mount");
 }
 

@@ -84,7 +84,7 @@ enum sync_result parents_check(const struct disk_tree *tree, const struct manife
 enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
                                struct problem *problem);
 
-/* ------------------------------------------------------------------ disk/check.c */
+/* ------------------------------------------------------------------ disk/preflight.c */
 
 /* Does this host have all users and groups of @entry? Can the file system of @place hold its ACL? */
 enum sync_result disk_check_access(const struct place *place, const struct manifest_entry *entry,

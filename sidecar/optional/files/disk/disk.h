@@ -134,15 +134,15 @@ enum sync_result disk_accept_mount(const struct disk_settings *settings, const s
  * Could @manifest be applied? A dry run of disk_stage(): it makes the same plan, and runs the same checks. It
  * writes nothing, and fetches nothing.
  */
-enum sync_result disk_check_apply(struct disk *disk, const struct manifest *manifest,
-                                  struct problem *ret_problem);
+enum sync_result disk_dry_run(struct disk *disk, const struct manifest *manifest,
+                              struct problem *ret_problem);
 
 /*
- * Like disk_check_apply(), for periodic calls. The more files there are, the more rarely it checks each one.
+ * Like disk_dry_run(), for periodic calls. The more files there are, the more rarely it checks each one.
  * In between it checks only the manifest, the configured paths themselves, the owners and the free space.
  */
-enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
-                                    struct problem *ret_problem);
+enum sync_result disk_dry_run_if_due(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
+                                     struct problem *ret_problem);
 
 /* The last dry run's warning about a parent directory that an apply would leave different. Empty: none. */
 const char *disk_access_warning(const struct disk *disk);
@@ -170,7 +170,7 @@ enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manife
                                 struct disk_kept *ret_kept, struct problem *ret_problem);
 
 /*
- * Prepares the apply of those paths of @manifest that are in @paths. Checks as disk_check_apply(), fetches
+ * Prepares the apply of those paths of @manifest that are in @paths. Checks as disk_dry_run(), fetches
  * all that is needed, and makes the backup. Changes no synced path. @manifest must last until disk_apply().
  * *@ret_changes: the number of entries to write or remove. If it is 0, all that is here is known already, and
  * disk_apply() need not follow. SYNC_DAMAGED names the file.

@@ -26,7 +26,7 @@ void instant_deinit(struct instant *instant)
 {
     if (instant->memory)
         munmap(instant->memory, SYNC_BYTES_MAX);
-    free(instant->sightings);
+    free(instant->entries);
     *instant = (struct instant){0};
 }
 
@@ -46,23 +46,23 @@ int instant_copy(struct instant *instant, int fd, struct statx *st)
 
 bool instant_note(struct instant *instant, const struct statx *st)
 {
-    if (!sync_grow(&instant->sightings, instant->count, sizeof *instant->sightings))
+    if (!sync_grow(&instant->entries, instant->count, sizeof *instant->entries))
         return false;
-    instant->sightings[instant->count++] =
-        (struct sighting){disk_stamp(st), st->stx_mode, st->stx_uid, st->stx_gid, instant->last_copy};
+    instant->entries[instant->count++] =
+        (struct seen_entry){disk_stamp(st), st->stx_mode, st->stx_uid, st->stx_gid, instant->last_copy};
     instant->last_copy = NULL;
     return true;
 }
 
-const struct sighting *instant_match(struct instant *instant, const struct manifest *manifest,
-                                     const struct manifest_entry *entry, const struct statx *st)
+const struct seen_entry *instant_match(struct instant *instant, const struct manifest *manifest,
+                                       const struct manifest_entry *entry, const struct statx *st)
 {
     const struct stamp stamp = disk_stamp(st);
     size_t at = instant->compared++;
 
     if (at >= instant->count)
         return NULL;
-    const struct sighting *seen = &instant->sightings[at];
+    const struct seen_entry *seen = &instant->entries[at];
     const struct manifest_entry *noted = &manifest->entries[at];
     bool same = strcmp(noted->path, entry->path) == 0 && memcmp(&seen->stamp, &stamp, sizeof stamp) == 0 &&
                 seen->mode == st->stx_mode && seen->uid == st->stx_uid && seen->gid == st->stx_gid &&
@@ -71,7 +71,7 @@ const struct sighting *instant_match(struct instant *instant, const struct manif
     return same ? seen : NULL;
 }
 
-bool instant_same_bytes(const struct sighting *seen, const struct folder *folder, const char *name,
+bool instant_same_bytes(const struct seen_entry *seen, const struct folder *folder, const char *name,
                         uint8_t buffer[MANIFEST_CHUNK_SIZE])
 {
     struct statx st;

@@ -10,14 +10,14 @@
 #include "optional/files/disk/internal.h"
 
 /* An entry, as the first walk saw it. */
-struct sighting {
+struct seen_entry {
     struct stamp stamp;
     uint32_t mode, uid, gid;
     const uint8_t *copy; /* NULL: not a file, or unchanged by its times, so its chunks are known */
 };
 
 struct instant {
-    struct sighting *sightings; /* for each entry of the manifest */
+    struct seen_entry *entries; /* for each entry of the manifest */
     size_t count, compared;
     uint8_t *memory; /* for the copies */
     size_t used, released;
@@ -33,9 +33,9 @@ int instant_copy(struct instant *instant, int fd, struct statx *st);
 bool instant_note(struct instant *instant, const struct statx *st); /* false: no memory */
 
 /* The second walk: returns what the first walk noted for the next @entry; NULL: the entry has changed. */
-const struct sighting *instant_match(struct instant *instant, const struct manifest *manifest,
-                                     const struct manifest_entry *entry, const struct statx *st);
-bool instant_same_bytes(const struct sighting *seen, const struct folder *folder, const char *name,
+const struct seen_entry *instant_match(struct instant *instant, const struct manifest *manifest,
+                                       const struct manifest_entry *entry, const struct statx *st);
+bool instant_same_bytes(const struct seen_entry *seen, const struct folder *folder, const char *name,
                         uint8_t buffer[MANIFEST_CHUNK_SIZE]);
 
 /* The copies are no longer needed up to @end. */

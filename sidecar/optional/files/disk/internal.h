@@ -46,17 +46,17 @@ struct watches {
 };
 
 /* Room on a file system. */
-struct need {
+struct space {
     uint64_t bytes, inodes;
 };
 
 /* The last dry run of a stage. Zero: there is none. */
 struct dry_run {
     uint64_t at_ns;
-    uint64_t inputs;   /* a hash of the manifest's root, and of the stamps of its paths */
-    size_t entries;    /* how many entries the run has looked at */
-    struct need local; /* the size of this host's own files */
-    bool settled;      /* `local` has not grown since the previous run, as it does during a copy */
+    uint64_t inputs;    /* a hash of the manifest's root, and of the stamps of its paths */
+    size_t entries;     /* how many entries the run has looked at */
+    struct space local; /* the size of this host's own files */
+    bool settled;       /* `local` has not grown since the previous run, as it does during a copy */
     struct problem problem;
     struct problem access_warning;
 };
@@ -346,7 +346,7 @@ int mounts_hides_entry(const struct statx *parent, const struct statx *entry);
 enum sync_result mounts_check(const struct disk *disk, const struct known *known, const struct place *place,
                               bool own_files, struct problem *problem);
 
-/* ------------------------------------------------------------------ disk/check.c */
+/* ------------------------------------------------------------------ disk/preflight.c */
 
 struct plan;
 
@@ -362,10 +362,10 @@ enum sync_result disk_check_plan(struct disk_tree *tree, const struct plan *plan
 int disk_open_nearest(const char *path);
 
 /* The least space that the backup of @plan needs, plus what the apply adds to the same file system. */
-struct need disk_backup_need(const struct disk *disk, const struct disk_tree *tree, const struct plan *plan);
+struct space disk_backup_need(const struct disk *disk, const struct disk_tree *tree, const struct plan *plan);
 
 /* Can our own directory be written, and take a backup of that size? */
-enum sync_result disk_check_backup(const struct disk *disk, struct need need, struct problem *problem);
+enum sync_result disk_check_backup(const struct disk *disk, struct space need, struct problem *problem);
 
 /* The position of the first entry from @at on that an apply to @tree does not leave out. */
 size_t disk_next_applied(const struct disk *disk, const struct disk_tree *tree,

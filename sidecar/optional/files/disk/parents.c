@@ -14,7 +14,7 @@
 #define PLAIN_MODE 0755
 
 /* A walk from "/" down to a synced path. */
-struct way {
+struct parent_walk {
     const struct disk_tree *tree;
     const struct place *place;
     struct owners *owners;
@@ -29,7 +29,7 @@ struct way {
     struct manifest_record here; /* describes `folder`; only the path if it is missing */
 };
 
-typedef enum sync_result (*visit_fn)(struct way *w);
+typedef enum sync_result (*visit_fn)(struct parent_walk *w);
 
 static struct manifest_entry plain_directory(char *path)
 {
@@ -46,7 +46,7 @@ static struct manifest_entry plain_directory(char *path)
 /* ------------------------------------------------------------------ the walk */
 
 /* Links may differ between hosts. So name the directory by a prefix of the configured path, if one fits. */
-static void choose_name(struct way *w)
+static void choose_name(struct parent_walk *w)
 {
     const char *path = w->place->path, *tail = w->place->real + strlen(w->real);
     size_t length = sub_u64(strlen(path), strlen(tail));
@@ -62,7 +62,7 @@ static void choose_name(struct way *w)
         strcpy(w->here.path, w->real);
 }
 
-static enum sync_result step_down(struct way *w, size_t length)
+static enum sync_result step_down(struct parent_walk *w, size_t length)
 {
     int r = -ENOENT;
 
@@ -79,7 +79,7 @@ static enum sync_result step_down(struct way *w, size_t length)
 }
 
 /* Visits the directories above those paths that exist in @manifest. */
-static enum sync_result walk(struct way *w, const struct manifest *manifest, visit_fn visit)
+static enum sync_result walk(struct parent_walk *w, const struct manifest *manifest, visit_fn visit)
 {
     enum sync_result r = SYNC_OK;
 
@@ -101,7 +101,7 @@ static enum sync_result walk(struct way *w, const struct manifest *manifest, vis
 
 /* ------------------------------------------------------------------ a scan */
 
-static enum sync_result add_parent(struct way *w)
+static enum sync_result add_parent(struct parent_walk *w)
 {
     struct manifest_entry plain = plain_directory(NULL);
 
@@ -115,7 +115,7 @@ static enum sync_result add_parent(struct way *w)
 enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owners, struct manifest *manifest,
                               struct problem *problem)
 {
-    struct way w = {.tree = tree, .owners = owners, .scanned = manifest, .problem = problem};
+    struct parent_walk w = {.tree = tree, .owners = owners, .scanned = manifest, .problem = problem};
 
     manifest->has_access = true;
     return walk(&w, manifest, add_parent);
@@ -147,7 +147,7 @@ static bool has_other_entries(const struct disk_tree *tree, const char *path)
 }
 
 /* Also lists the directory by descriptor: the user of its parent can swap what its path leads to. */
-static bool holds_only_synced_paths(const struct way *w)
+static bool holds_only_synced_paths(const struct parent_walk *w)
 {
     _cleanup_(names_deinit) struct names names = {0};
 
@@ -185,13 +185,13 @@ static const char *find_bypassed(const struct disk_tree *tree, const struct mani
 }
 
 /* In these trees the sandbox lets us write only the nearest parent. `check` runs outside, and must agree. */
-static bool is_protected(const struct way *w)
+static bool is_protected(const struct parent_walk *w)
 {
     return strchr(w->place->real + strlen(w->real) + 1, '/') &&
            (starts_with(w->real, "/etc/") || starts_with(w->real, "/usr/") || starts_with(w->real, "/boot/"));
 }
 
-static bool may_change(const struct way *w)
+static bool may_change(const struct parent_walk *w)
 {
     return geteuid() == 0 && !disk_is_system_directory(w->real) && !is_protected(w) &&
            sync_path_within(w->place->path, w->here.path) && !find_bypassed(w->tree, w->manifest) &&
@@ -202,7 +202,7 @@ static bool may_change(const struct way *w)
 /* ------------------------------------------------------------------ a check, and an apply */
 
 /* Sets mode 0700 first, so that the old rights never apply to the new owners. */
-static int set_access(struct way *w, const struct manifest_entry *want, uint32_t uid, uint32_t gid)
+static int set_access(struct parent_walk *w, const struct manifest_entry *want, uint32_t uid, uint32_t gid)
 {
     const char *path = FD_PATH(w->folder.fd);
     uint32_t mode = want->mode & MANIFEST_DIRECTORY_MODES;
@@ -223,7 +223,8 @@ static int set_access(struct way *w, const struct manifest_entry *want, uint32_t
 }
 
 /* Renames the directory into place last. Otherwise a half-made one would count as this host's own. */
-static int make_directory(struct way *w, const struct manifest_entry *want, uint32_t uid, uint32_t gid)
+static int make_directory(struct parent_walk *w, const struct manifest_entry *want, uint32_t uid,
+                          uint32_t gid)
 {
     static const char temporary[] = DISK_TEMPORARY_PREFIX "parent";
     const char *name = strrchr(w->real, '/') + 1;
@@ -242,7 +243,7 @@ static int make_directory(struct way *w, const struct manifest_entry *want, uint
     FORMAT(SYNC_TEXT_SIZE, "%s:%s %04o%s", (e)->user, (e)->group, (e)->mode,                                 \
            acl_present((e)->acl) ? " with an ACL" : "")
 
-static void warn(struct way *w, const struct manifest_entry *want)
+static void warn(struct parent_walk *w, const struct manifest_entry *want)
 {
     const struct manifest_entry *have = &w->here.entry;
     /* With these sizes the remedy is never cut. */
@@ -263,13 +264,14 @@ static void warn(struct way *w, const struct manifest_entry *want)
         SHORT_PATH(w->real), DESCRIBE(have), DESCRIBE(want));
 }
 
-static bool has_access_of(const struct way *w, const struct manifest_entry *want, uint32_t uid, uint32_t gid)
+static bool has_access_of(const struct parent_walk *w, const struct manifest_entry *want, uint32_t uid,
+                          uint32_t gid)
 {
     return w->folder.st.stx_uid == uid && w->folder.st.stx_gid == gid && w->here.entry.mode == want->mode &&
            strcmp(w->here.acl, want->acl ?: "") == 0;
 }
 
-static enum sync_result match_parent(struct way *w)
+static enum sync_result match_parent(struct parent_walk *w)
 {
     const struct manifest_entry *listed = manifest_find_parent(w->manifest, w->here.path);
     struct manifest_entry want = listed ? *listed : plain_directory(w->here.path);
@@ -305,7 +307,7 @@ enum sync_result parents_check(const struct disk_tree *tree, const struct manife
                                struct parents_verdict *ret, struct problem *problem)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
-    struct way w = {.tree = tree, .owners = &owners, .manifest = manifest, .problem = problem};
+    struct parent_walk w = {.tree = tree, .owners = &owners, .manifest = manifest, .problem = problem};
     const char *bypassed = find_bypassed(tree, manifest);
     enum sync_result r = walk(&w, manifest, match_parent);
 
@@ -323,7 +325,7 @@ enum sync_result parents_apply(const struct disk_tree *tree, const struct manife
                                struct problem *problem)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
-    struct way w = {
+    struct parent_walk w = {
         .tree = tree, .owners = &owners, .manifest = manifest, .problem = problem, .writes = true};
 
     return walk(&w, manifest, match_parent);

@@ -36,7 +36,7 @@ bool quiet_find_subtrees(struct quiet *quiet, const struct stat_cache *cache)
         sync_array(quiet->manifest.entry_count, sizeof *subtrees);
 
     for (size_t i = 0; subtrees && i < quiet->manifest.entry_count; i++) {
-        const struct sighting *seen = &quiet->instant.sightings[i];
+        const struct seen_entry *seen = &quiet->instant.entries[i];
         bool busy = !quiet_guess(quiet, cache, seen->stamp, seen->mode);
         size_t parent = i > 0 ? i - 1 : NO_PARENT;
 
@@ -56,7 +56,7 @@ bool quiet_find_subtrees(struct quiet *quiet, const struct stat_cache *cache)
 static bool is_in(const struct quiet *quiet, const struct quiet_subtree *subtree, const struct folder *folder)
 {
     return subtree->parent == NO_PARENT ||
-           quiet->instant.sightings[subtree->parent].stamp.inode == folder->st.stx_ino;
+           quiet->instant.entries[subtree->parent].stamp.inode == folder->st.stx_ino;
 }
 
 bool quiet_leave_out(struct quiet *quiet, const char *path, const struct folder *folder, bool first)
@@ -83,7 +83,7 @@ bool quiet_is_unchanged(const struct quiet *quiet, struct disk_tree *tree,
                         uint8_t buffer[MANIFEST_CHUNK_SIZE])
 {
     for (size_t i = 0; i < quiet->manifest.entry_count; i++) {
-        const struct sighting *seen = &quiet->instant.sightings[i];
+        const struct seen_entry *seen = &quiet->instant.entries[i];
         const struct folder *folder = NULL;
         const char *name = NULL;
         struct statx st;

@@ -338,7 +338,7 @@ static enum sync_result read_file(struct scanner *s, const struct folder *folder
 static enum sync_result compare_file(struct scanner *s, const struct folder *folder, const char *name,
                                      const struct statx *st)
 {
-    const struct sighting *seen =
+    const struct seen_entry *seen =
         instant_match(&s->instant, s->manifest, &(struct manifest_entry){.path = s->path}, st);
 
     return seen && instant_same_bytes(seen, folder, name, s->buffer) ? SYNC_OK : DIFFERS;
@@ -588,7 +588,7 @@ static void cache_copy(struct scanner *s, const struct stamp *stamp, const struc
 static bool hash_copies(struct scanner *s, struct instant *instant, struct manifest *manifest)
 {
     for (size_t i = 0; i < instant->count; i++) {
-        const struct sighting *seen = &instant->sightings[i];
+        const struct seen_entry *seen = &instant->entries[i];
         struct manifest_entry *file = &manifest->entries[i];
 
         if (!seen->copy)

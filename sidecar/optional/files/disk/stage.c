@@ -644,7 +644,7 @@ static enum sync_result prepare(struct stage *s, const struct chunk_source *sour
     if (r == SYNC_OK)
         r = disk_check_plan(&s->tree, &s->plan, s->problem);
     if (r == SYNC_OK)
-        r = disk_check_backup(s->disk, (struct need){0}, s->problem);
+        r = disk_check_backup(s->disk, (struct space){0}, s->problem);
     if (r == SYNC_OK && !s->dry)
         r = sync_unknown(s);
     if (r == SYNC_OK)
@@ -729,8 +729,7 @@ static uint64_t hash_inputs(const struct manifest *manifest, const struct disk_t
     return hash;
 }
 
-enum sync_result disk_check_apply(struct disk *disk, const struct manifest *manifest,
-                                  struct problem *ret_problem)
+enum sync_result disk_dry_run(struct disk *disk, const struct manifest *manifest, struct problem *ret_problem)
 {
     _cleanup_(stage_freep) struct stage *s = NULL;
     enum sync_result r =
@@ -771,11 +770,11 @@ static bool seems_unchanged(const struct disk *disk, const struct manifest *mani
            disk_check_tree(disk, &tree, manifest, &owners, &ignored) == SYNC_OK &&
            parents_check(&tree, manifest, &parents, &ignored) == SYNC_OK &&
            strcmp(parents.warning.reason, disk_access_warning(disk)) == 0 &&
-           disk_check_backup(disk, (struct need){0}, &ignored) == SYNC_OK;
+           disk_check_backup(disk, (struct space){0}, &ignored) == SYNC_OK;
 }
 
-enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
-                                    struct problem *ret_problem)
+enum sync_result disk_dry_run_if_due(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
+                                     struct problem *ret_problem)
 {
     struct dry_run *last = &disk->dry_run;
     uint64_t age_ns = now_ns - last->at_ns;
@@ -787,8 +786,8 @@ enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *ma
         return last->problem.reason[0] ? SYNC_FAILED : SYNC_OK;
     }
 
-    struct need before = last->local;
-    enum sync_result r = disk_check_apply(disk, manifest, ret_problem);
+    struct space before = last->local;
+    enum sync_result r = disk_dry_run(disk, manifest, ret_problem);
 
     last->at_ns = now_ns;
     last->settled = last->local.bytes <= before.bytes && last->local.inodes <= before.inodes;

@@ -225,12 +225,12 @@ static enum sync_result check_writable(const struct checker *c, const struct pla
 /* ------------------------------------------------------------------ space */
 
 /* A total of 0 means that there is no limit. */
-static struct need room_on(const struct statvfs *fs)
+static struct space room_on(const struct statvfs *fs)
 {
     uint64_t blocks = geteuid() == 0 ? fs->f_bfree : fs->f_bavail;
 
-    return (struct need){.bytes = fs->f_blocks > 0 ? blocks * max_u64(fs->f_frsize, 1) : UINT64_MAX,
-                         .inodes = fs->f_files > 0 ? fs->f_favail : UINT64_MAX};
+    return (struct space){.bytes = fs->f_blocks > 0 ? blocks * max_u64(fs->f_frsize, 1) : UINT64_MAX,
+                          .inodes = fs->f_files > 0 ? fs->f_favail : UINT64_MAX};
 }
 
 static uint64_t in_whole_blocks(uint64_t size, uint64_t block_size)
@@ -238,7 +238,7 @@ static uint64_t in_whole_blocks(uint64_t size, uint64_t block_size)
     return (size + block_size - 1) / block_size * block_size;
 }
 
-static enum sync_result check_room(struct need need, struct need room, const char *path, const char *what,
+static enum sync_result check_room(struct space need, struct space room, const char *path, const char *what,
                                    struct problem *problem)
 {
     if (need.bytes > room.bytes)
@@ -270,9 +270,9 @@ static bool seems_here(const struct checker *c, const struct manifest_entry *ent
 }
 
 /* The space that the entries on @device need, without those that seem to exist already. */
-static struct need need_on(const struct checker *c, uint64_t device, uint64_t block_size)
+static struct space need_on(const struct checker *c, uint64_t device, uint64_t block_size)
 {
-    struct need need = {0};
+    struct space need = {0};
 
     for (size_t i = next_applied(c, 0); i < c->manifest->entry_count; i = next_applied(c, i + 1)) {
         const struct manifest_entry *entry = &c->manifest->entries[i];
@@ -290,7 +290,7 @@ static enum sync_result check_space(const struct checker *c, const struct place 
                                     const struct statvfs *fs)
 {
     uint64_t block_size = max_u64(fs->f_frsize, 1), count = c->manifest->entry_count;
-    struct need room = room_on(fs);
+    struct space room = room_on(fs);
 
     if (room.bytes >= c->manifest->bytes + count * block_size && room.inodes >= count)
         return SYNC_OK;
@@ -405,10 +405,10 @@ static uint64_t peak_bytes(const struct disk_tree *tree, const struct plan *plan
     return sub_u64(peak, removed_first);
 }
 
-struct need disk_backup_need(const struct disk *disk, const struct disk_tree *tree, const struct plan *plan)
+struct space disk_backup_need(const struct disk *disk, const struct disk_tree *tree, const struct plan *plan)
 {
     _cleanup_(closep) int fd = disk_open_nearest(FSIO_PATH(disk->settings.directory, DISK_BACKUPS));
-    struct need need = {0};
+    struct space need = {0};
     struct statvfs fs;
     struct statx st;
     bool found = fd >= 0 && fstatvfs(fd, &fs) == 0 && disk_stat(fd, "", &st) == 0;
@@ -425,7 +425,7 @@ struct need disk_backup_need(const struct disk *disk, const struct disk_tree *tr
     return need;
 }
 
-static enum sync_result check_own_directory(const char *path, const char *verb, struct need need,
+static enum sync_result check_own_directory(const char *path, const char *verb, struct space need,
                                             struct problem *problem)
 {
     _cleanup_(closep) int fd = disk_open_nearest(path);
@@ -440,12 +440,12 @@ static enum sync_result check_own_directory(const char *path, const char *verb, 
     return check_room(need, room_on(&fs), path, "a start with a backup of this host's files", problem);
 }
 
-enum sync_result disk_check_backup(const struct disk *disk, struct need need, struct problem *problem)
+enum sync_result disk_check_backup(const struct disk *disk, struct space need, struct problem *problem)
 {
     const char *own = disk->settings.directory;
 
     if (need.inodes > 0 &&
         check_own_directory(FSIO_PATH(own, DISK_BACKUPS), "make a backup in", need, problem) != SYNC_OK)
         return SYNC_FAILED;
-    return check_own_directory(own, "write", (struct need){0}, problem);
+    return check_own_directory(own, "write", (struct space){0}, problem);
 }
