@@ -7,7 +7,8 @@ import pytest
 
 from cluster.lab import sh
 from cluster.service_network import V4, V6, ip, lifetimes, present
-from members.member_steps import reload
+from faults.takeover_faults import apply
+from members.member_steps import reload, start_follower, start_leader
 from members.sidecars import wait_for
 from members.stall_steps import assert_undisturbed, start_members
 
@@ -46,6 +47,27 @@ def test_dead_uplink_moves_the_address_to_an_answered_member(group, network, fam
     assert not present(first) and "present=yes" not in second.log_text()
     assert f"{FAMILIES[family][1]} on svc0" in wait_finding(third, "network-cut-off")
     wait_for("no standby", lambda: "is cut off" in findings(third).get("no-failover", ""), 10)
+
+
+@pytest.mark.slice
+def test_dead_uplink_prefers_a_member_that_can_claim(group, network):
+    first, second, third = group.add(1), group.add(2, user="locked", priority=200), group.add(3)
+    group.init()
+    apply(second, "CREATE USER {account} IDENTIFIED BY 'secret'")
+    try:
+        apply(second, "GRANT galera_lease_sidecar TO {account}")
+        apply(second, "SET DEFAULT ROLE galera_lease_sidecar FOR {account}")
+        for member in group.members:
+            member.options |= {"floating_ip": f"{V4}/24", "neighbours": "10.9.7.250"}
+            (start_leader if member is first else start_follower)(member)
+        apply(second, "ALTER USER {account} ACCOUNT LOCK")
+        reload(second)  # it rehearses at once
+        wait_for("a failed rehearsal", lambda: "cannot-claim" in findings(first), 60)
+        network.set_uplink(first.node, False)
+        wait_for("the address on another host", lambda: present(second) or present(third), 10)
+        assert present(third)
+    finally:
+        apply(second, "DROP USER {account}")
 
 
 @pytest.mark.slice

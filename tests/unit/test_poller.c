@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "optional/web/monitor/poller.h"
 #include "util/clocks.h"
+#include "util/poller.h"
 
 #define MS UINT64_C(1000000)
 

@@ -11,8 +11,8 @@
 #include "controller/unit.h"
 #include "daemon/controller/guardian.h"
 #include "daemon/event_queue.h"
+#include "daemon/pollers.h"
 #include "daemon/sidecar.h"
-#include "daemon/web/monitors.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -208,11 +208,11 @@ void packages_start(struct sidecar *sc)
 {
     if (package_stop_has(sc->config->run_dir, PACKAGE_AWAITED)) /* the previous sidecar was waiting */
         packages_begin_wait(sc);
-    monitors_start_poller(sc, "package", poll_package, on_poll, &sc->packages.poller);
+    pollers_start(sc, "package", poll_package, on_poll, &sc->packages.poller);
 }
 
 void packages_end(struct packages *p)
 {
     if (p->poller)
-        poller_stop_and_free(p->poller, MONITORS_END_TIMEOUT_NS);
+        poller_stop_and_free(p->poller, POLLERS_END_TIMEOUT_NS);
 }

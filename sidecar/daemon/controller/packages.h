@@ -6,7 +6,7 @@
  * Thread: the loop's. No function blocks.
  */
 #include "database/sql/rows.h"
-#include "optional/web/monitor/poller.h"
+#include "util/poller.h"
 
 struct sidecar;
 

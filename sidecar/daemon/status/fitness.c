@@ -10,11 +10,11 @@
 #include "daemon/controller/packages.h"
 #include "daemon/event_queue.h"
 #include "daemon/files/sync_child.h"
+#include "daemon/pollers.h"
 #include "daemon/sidecar.h"
 #include "daemon/status/condition.h"
 #include "daemon/status/detail.h"
 #include "daemon/status/own_address.h"
-#include "daemon/web/monitors.h"
 #include "database/link/answer.h"
 #include "database/link/remedy.h"
 #include "util/advice.h"
@@ -224,15 +224,15 @@ void fitness_start(struct sidecar *sc)
     sc->fitness.started = true;
     condition_set(sc, CONDITION_NODE_UNCHECKED, "", NULL);
     condition_set_if(sc, sc->config->precheck[0], CONDITION_PRECHECK_UNCHECKED, "");
-    monitors_start_poller(sc, "start", run_start_check, on_start_check, &sc->fitness.start_poller);
+    pollers_start(sc, "start", run_start_check, on_start_check, &sc->fitness.start_poller);
     if (sc->config->precheck[0])
-        monitors_start_poller(sc, "precheck", run_precheck, on_precheck, &sc->fitness.precheck);
+        pollers_start(sc, "precheck", run_precheck, on_precheck, &sc->fitness.precheck);
 }
 
 void fitness_end(struct fitness *f)
 {
-    if (f->start_poller && poller_stop_and_free(f->start_poller, MONITORS_END_TIMEOUT_NS))
+    if (f->start_poller && poller_stop_and_free(f->start_poller, POLLERS_END_TIMEOUT_NS))
         start_check_deinit(&f->start_check);
     if (f->precheck)
-        poller_stop_and_free(f->precheck, MONITORS_END_TIMEOUT_NS);
+        poller_stop_and_free(f->precheck, POLLERS_END_TIMEOUT_NS);
 }

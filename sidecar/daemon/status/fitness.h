@@ -6,7 +6,7 @@
  */
 #include "daemon/controller/start_check.h"
 #include "database/sql/rows.h"
-#include "optional/web/monitor/poller.h"
+#include "util/poller.h"
 
 struct sidecar;
 

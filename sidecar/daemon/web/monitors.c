@@ -6,23 +6,11 @@
 
 #include "daemon/controller/unit_watch.h"
 #include "daemon/event_queue.h"
+#include "daemon/pollers.h"
 #include "daemon/sidecar.h"
 #include "optional/web/monitor/drift.h"
 #include "optional/web/monitor/health_probe.h"
 #include "util/log.h"
-
-void monitors_start_poller(struct sidecar *sc, const char *what, poller_check_fn check, loop_fn on_result,
-                           struct poller **ret)
-{
-    int r = poller_new(check, sc, sc->config->timing.check_interval_ns, ret);
-
-    if (r == 0)
-        r = loop_watch(sc->loop, poller_fd(*ret), on_result, sc);
-    if (r < 0)
-        log_error("watch", "Cannot start this monitor. Its check does not run",
-                  "Check the limit on processes, then restart the sidecar", "lease=%s what=%s error=\"%s\"",
-                  sc->config->name, what, strerror(-r));
-}
 
 /* ---------------------------------------------------------------- health URL */
 
@@ -121,7 +109,7 @@ void monitors_reload_health(struct sidecar *sc)
     if (m->health)
         poller_take_result(m->health, &m->last_health);
     else if (sc->config->health_url[0])
-        monitors_start_poller(sc, "health", run_health_probe, on_health, &m->health);
+        pollers_start(sc, "health", run_health_probe, on_health, &m->health);
     m->last_health = (struct poller_result){0};
     if (sc->lease.role != LEASE_LEADER || sc->lease.startup.active)
         return;
@@ -251,7 +239,7 @@ void monitors_reload_drift(struct sidecar *sc)
     if (m->drift_poller || sc->config->drift_paths.count == 0)
         return;
     strcpy(m->digest, DRIFT_UNREAD);
-    monitors_start_poller(sc, "files", compute_drift_digest, on_drift_digest, &m->drift_poller);
+    pollers_start(sc, "files", compute_drift_digest, on_drift_digest, &m->drift_poller);
 }
 
 /* ---------------------------------------------------------------- start and end */
@@ -266,7 +254,7 @@ void monitors_end(struct monitors *m)
 {
     atomic_store(&m->ending, true);
     if (m->health)
-        poller_stop_and_free(m->health, MONITORS_END_TIMEOUT_NS);
-    if (!m->drift_poller || poller_stop_and_free(m->drift_poller, MONITORS_END_TIMEOUT_NS))
+        poller_stop_and_free(m->health, POLLERS_END_TIMEOUT_NS);
+    if (!m->drift_poller || poller_stop_and_free(m->drift_poller, POLLERS_END_TIMEOUT_NS))
         m->drift = drift_free(m->drift); /* only once the poller's thread has ended */
 }

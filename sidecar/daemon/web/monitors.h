@@ -2,11 +2,9 @@
 /* Polls the controller's health URL and hashes its files, outside the loop. */
 #include <stdatomic.h>
 
-#include "optional/web/monitor/poller.h"
 #include "report/view.h"
 #include "util/loop.h"
-
-#define MONITORS_END_TIMEOUT_NS (100 * LEASE_NS_PER_MS) /* the wait for a poller to end */
+#include "util/poller.h"
 
 struct sidecar;
 
@@ -38,10 +36,6 @@ void monitors_set_drift(struct sidecar *sidecar, const char *drift);
 
 /* The last result of the health URL. */
 enum view_health monitors_health(const struct sidecar *sidecar);
-
-/* Runs @check every check_interval, and calls @on_result in the loop. Logs if that cannot start. */
-void monitors_start_poller(struct sidecar *sidecar, const char *what, poller_check_fn check,
-                           loop_fn on_result, struct poller **ret);
 
 /* ---------------------------------------------------------------- for the other parts */
 

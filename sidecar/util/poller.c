@@ -1,4 +1,4 @@
-#include "optional/web/monitor/poller.h"
+#include "util/poller.h"
 
 #include <errno.h>
 #include <stdlib.h>
