@@ -182,7 +182,13 @@ static void log_network(const struct sidecar *sc, const struct uplink_report *be
                   LOG_QUOTE(now->conflict));
 }
 
-/* The follower with the highest priority among those that are ready and better connected; NULL: none. */
+/* R36.4: a member whose rehearsal has failed ranks after the others. */
+static bool ranks_before(const struct lease_member *a, const struct lease_member *b)
+{
+    return a->cannot_claim != b->cannot_claim ? b->cannot_claim : a->priority > b->priority;
+}
+
+/* The first in rank among the followers that are eligible and better connected; NULL: none. */
 static const struct rows_member *find_answered_follower(const struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;
@@ -193,9 +199,8 @@ static const struct rows_member *find_answered_follower(const struct sidecar *sc
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
         const struct rows_member *m = client_member_info(sc->client, p->member.name);
 
-        if (m && lease_peer_alive(l, p) && rows_member_has_role(m, "follower") &&
-            m->member.priority > (best ? best->member.priority : 0) &&
-            !(m->differs & 1U << SETTING_ADDRESSES) &&
+        if (m && lease_peer_alive(l, p) && rows_member_has_role(m, "follower") && m->member.priority != 0 &&
+            (!best || ranks_before(&m->member, &best->member)) && !(m->differs & 1U << SETTING_ADDRESSES) &&
             uplink_is_better(sc->floating_ips.report.network.silent, m->detail.network.answered,
                              m->detail.network.silent))
             best = m;
