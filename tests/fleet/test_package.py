@@ -183,6 +183,7 @@ def test_purge_keeps_operator_files(hosts):
     try:
         machine.run(f"""echo 'floating_ip = "{machine.address_v6}/64";' >>/etc/galera-lease/cmon.conf""")
         machine.run("! systemctl reload galera-lease@cmon && ls /var/lib/galera-lease/cmon/refused")
+        machine.run("touch /var/lib/galera-lease/cmon/late-fence")
         machine.run("dpkg --purge galera-lease")
         left = machine.run("find /etc/galera-lease /var/lib/galera-lease -type f").stdout.split()
         assert sorted(left) == sorted([*own, "/etc/galera-lease/password"])
