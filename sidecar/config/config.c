@@ -104,8 +104,8 @@ int config_load(const char *path, config_verify_hook_fn verify, struct config *r
         for (int i = 0; i < config_setting_length(root); i++)
             store_setting(&r, config_setting_get_elem(root, (unsigned)i));
         config_complete_and_check(&r);
-        config_adapt_to_host(ret);
         set_default_directories(ret);
+        config_adapt_to_host(ret); /* it reads run_dir */
     } else {
         errors->timing_invalid = true;
     }

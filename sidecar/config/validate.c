@@ -283,9 +283,10 @@ static void check_http(struct config_reader *r)
             "\"%s\" is not a numeric address with a port, like \"127.0.0.1:8008\" or \"[::1]:8008\"",
             c->http_listen);
     if (redirect_check_template(c->http_redirect) < 0)
-        config_reject_option(r, "http_redirect",
-                             "\"%s\" is not an http:// or https:// URL with {address} and {port} in it",
-                             c->http_redirect);
+        config_reject_option(
+            r, "http_redirect",
+            "\"%s\" is not an http:// or https:// URL whose only placeholders are {address} and {port}",
+            c->http_redirect);
     if (strstr(c->address, "//"))
         config_error_nonfatal(r, config_find_setting(r, "address"), "address",
                               "\"%s\" is a URL: write the host alone, and its port as controller_port",

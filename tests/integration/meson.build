@@ -31,7 +31,7 @@ test('units', executable('test_units', 'units/fixture.c', 'units/driver.c', 'uni
   depends: exe_unit, suite: 'integration', timeout: 90)
 
 # The cases of these unit tests that need root.
-foreach name : ['guardian', 'hook', 'log', 'sync_disk']
+foreach name : ['config', 'guardian', 'hook', 'log', 'sync_disk']
   test(name + '_as_root', unit_programs[name], args: '--as-root', suite: 'integration',
     env: unit_tests[name].get('env', {}), depends: unit_tests[name].get('depends', []))
 endforeach

@@ -1,4 +1,5 @@
 /* The option table, the configuration reader, and the sample that ships: which input gives which messages. */
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,13 +7,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
+#include "lib/c/as_root.h"
 #include "config/config.h"
 #include "config/options.h"
+#include "optional/address/owned.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 
@@ -140,8 +144,8 @@ static const struct error_case error_cases[] = {
     {BASE "http_listen = \"localhost:80\";\nhttp_redirect = \"ftp://{address}/\";\nhttp_tls_key = \"/x\";\n",
      {":2: http_listen: \"localhost:80\" is not a numeric address with a port, like \"127.0.0.1:8008\" or "
       "\"[::1]:8008\"",
-      ":3: http_redirect: \"ftp://{address}/\" is not an http:// or https:// URL with {address} and {port} "
-      "in it",
+      ":3: http_redirect: \"ftp://{address}/\" is not an http:// or https:// URL whose only placeholders are "
+      "{address} and {port}",
       ":4: http_tls_cert and http_tls_key: only one of them is given"}},
     {BASE "http_tls_cert = \"/x\"; http_tls_key = \"/x\";\n",
      {":2: http_tls_cert: has no effect without http_listen"}},
@@ -450,7 +454,23 @@ static void test_option_table_is_consistent(void **state)
     assert_null(option_find("nonsense"));
 }
 
-int main(void)
+/* A floating IP may have left the file, and still be on the host. Only its record in run_dir shows that. */
+static void test_old_floating_ip_is_not_the_hosts_address_as_root(void **state)
+{
+    const char *text = BASE "address = \"127.0.0.0/30\";\n";
+    struct address ip;
+
+    (void)state;
+    assert_true(unshare(CLONE_NEWNS) == 0 && mount("", "/", "", MS_REC | MS_PRIVATE, NULL) == 0);
+    assert_int_equal(mount("tmpfs", "/run", "tmpfs", 0, NULL), 0);
+    load(text, NULL);
+    assert_true(address_parse(config.address, &ip));
+    assert_true(fsio_mkdir_p(config.run_dir, 0755) == 0 && owned_add(config.run_dir, &ip) == 0);
+    load(text, NULL);
+    assert_string_equal(config.address, "");
+}
+
+int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_option_table_is_consistent),
@@ -464,7 +484,10 @@ int main(void)
         cmocka_unit_test(test_unit_list_is_validated),
         cmocka_unit_test(test_sample_has_every_option),
         cmocka_unit_test(test_sample_shows_the_defaults),
+        cmocka_unit_test(test_old_floating_ip_is_not_the_hosts_address_as_root),
     };
+
+    as_root_select_tests(argc, argv);
     strcpy(directory, "/tmp/test_config.XXXXXX");
     if (!mkdtemp(directory))
         return 1;
