@@ -69,9 +69,13 @@ def make_base(directory, more_packages=(), downloads=()):
     assert not directory.exists() or is_of_release(directory), (
         f"{directory} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another directory"
     )
-    command(str(DEBIAN), "make", str(directory), RELEASE, *PACKAGES, *more_packages)
+    directory.parent.mkdir(parents=True, exist_ok=True)
+    lock = "flock", "--close", f"{directory}.lock"  # several fleets share the base
+    command(*lock, DEBIAN, "make", directory, RELEASE, *PACKAGES, *more_packages)
     if downloads:
-        command("chroot", str(directory), "apt-get", "install", "-dy", "--no-install-recommends", *downloads)
+        command(
+            *lock, "chroot", directory, "apt-get", "install", "-dy", "--no-install-recommends", *downloads
+        )
 
 
 def cgroup_root():

@@ -36,6 +36,8 @@ def test_row_applies_in_any_folder_and_is_undone(tmp_path, source):
         ({"sidecar/a.c": SOURCE.replace("if", "else if")}, "no longer has"),
         ({"sidecar/b.c": SOURCE}, "but b.c has"),
         ({"sidecar/a.c": SOURCE, "tests/mutants/r02.txt": MUTANT}, "two mutants"),
+        ({"tests/mutants/r01.txt": MUTANT.replace("File:", "@@ -1 +1 @@\nFile:")}, "neither a header"),
+        ({"tests/mutants/r01.txt": MUTANT + "+++ b/a.c\n"}, "neither a header"),
     ],
 )
 def test_doubtful_row_is_refused(tmp_path, files, error):
@@ -51,7 +53,25 @@ def test_only_a_change_of_source_or_row_selects_it(tmp_path):
     commit = "git init -q; git add .; git -c user.name=test -c user.email=test@example.invalid commit -qm a"
     subprocess.run(f"{commit} && rm -r sidecar", shell=True, cwd=tmp_path, check=True)
     assert not is_selected({"sidecar/lease/a.c": SOURCE.replace("core/", "lease/"), "sidecar/b.c": ""})
+    assert not is_selected({"tests/mutants/r01.txt": MUTANT.replace("File:", "What: new words.\nFile:")})
+    assert not is_selected({"sidecar/lease/a.c": "/* A member's\n * lease. */\n" + SOURCE})
     assert is_selected({"tests/mutants/r01.txt": MUTANT.replace("(now)", "(end)")})
     assert is_selected({"sidecar/lease/a.c": SOURCE + "int x;\n"})
     with pytest.raises(ROWS["MutantError"], match="cannot compare"):
         is_selected({}, "no-such-commit")
+
+
+@pytest.mark.parametrize(
+    "suffix, text, counts",
+    [
+        (".c", 'f("/* WORD */");', True),
+        (".c", 'f(\'"\'); /* "WORD" */', False),
+        (".sql", "DO 1; -- WORD", False),
+        (".sql", "DO '-- WORD';", True),
+        (".sql", "-- only: WORD", True),
+        ("", "  # WORD", False),
+        ("", "echo $# WORD", True),
+    ],
+)
+def test_only_comments_are_ignored(suffix, text, counts):
+    assert ("WORD" in str(ROWS["code_of"](text, suffix))) == counts

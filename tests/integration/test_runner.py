@@ -95,7 +95,7 @@ def test_group_counts_what_the_machine_cannot_run(tree, slices):
     assert tree.run("ci") == (0, 1)
     assert "not run: fleet: it lacks a thing\n" in tree.output.partition(" s in all")[2]
     assert tree.run("ci", "trixie") == (1, 1)
-    assert tree.run("slice", slices["mysql, 1"]) == tree.run("slice", slices["bullseye, 1"]) == (0, 1)
+    assert tree.run("slice", "mysql") == tree.run("slice", "bullseye") == (0, 1)
 
 
 @pytest.mark.parametrize("suite, parts", [("fleet", 1), ("mysql", 1), ("packages", 3), ("mutants", 2)])
@@ -121,12 +121,12 @@ def test_bug_in_the_fleets_harness_fails(tree):
 def test_failed_installation_of_mysql_fails(tree, slices, micromamba):
     tree.mysqld.unlink()
     tree.script("bin/micromamba", micromamba)
-    assert tree.run("slice", slices["mysql, 1"]) == (1, 0)
+    assert tree.run("slice", "mysql") == (1, 0)
 
 
 def test_wrong_path_of_mysql_fails(tree, slices):
     tree.env["GALERA_LEASE_MYSQLD"] = str(tree.root / "missing")
-    assert tree.run("slice", slices["mysql, 1"]) == (1, 0)
+    assert tree.run("slice", "mysql") == (1, 0)
 
 
 @needs_root
@@ -140,7 +140,7 @@ def test_release_is_skipped_only_if_a_working_mirror_lacks_it(tree, slices, mirr
         tree.path(f"scripts/{release}").touch()
     if mirror_works:
         tree.path("mirror/dists/own/InRelease").write_text("Suite: own\n")
-    assert tree.run("ci", "slice", slices["trixie, 1"]) == counts
+    assert tree.run("ci", "slice", "trixie") == counts
 
 
 @pytest.mark.parametrize(
@@ -156,39 +156,51 @@ def test_program_without_a_clean_end_fails(tree, program):
 
 @pytest.fixture
 def slices(tree):
-    """The real parts, with a few tests. The first has two slices. Returns the slices' numbers by name."""
-    for name in "runner/slices", "debian/fleet.txt", "debian/bullseye.txt", "debian/trixie.txt":
+    """The real parts, with a few tests. The file `commit` has the commit, and `changes` git's status."""
+    for name in "runner/slices", "runner/parts.txt", "debian/fleet.txt", "mutants/rows.py":
         tree.use_real(name)
-    table = re.sub(r"slices = \d+", "slices = 1", (TESTS / "runner/slices.ini").read_text())
-    tree.path("tests/runner/slices.ini").write_text(table.replace("slices = 1", "slices = 2", 1))
-    tree.use_real("mutants/rows.py")
-    for name in "a", "b":
-        tree.path(f"tests/mutants/{name}.txt").write_text(f"== test_{name}\nDriver: unit core\n")
-    tree.path("pytest.py").write_text(r"print('test_x.py::test_a[a b]\ntest_x.py::test_b')")
-    listed = subprocess.check_output([tree.root / "tests/runner/slices", "list"], text=True)
-    return {name: number for number, name in re.findall(r"(\d+)  (.*) of", listed)}
-
-
-def single_tests(calls):
-    """Each call once for each test that it names."""
-    test = re.compile(r" (?:\S*test_\S+(?: b])?|unit|integration|quickstart)")
-    return sorted((test.sub("", call), name) for call in calls for name in test.findall(call) or [""])
-
-
-def test_ci_and_the_slices_run_all_that_full_runs(tree, slices):
-    calls = tree.calls() + tree.calls("ci")
-    calls += [call for number in slices.values() for call in tree.calls("slice", number)]
-    assert tree.output.splitlines()[-2] == f"repeat this slice with: tests/run slice {len(slices)}"
-    assert single_tests(calls) == single_tests(tree.calls("full", "--seed", "1"))
+    tree.script("tests/runner/supervise", 'exec "$@"')
+    tree.script("packaging/deb", "echo built.deb")
+    tree.script("bin/git", "case $1 in rev-parse) cat commit ;; status) cat changes ;; esac")
+    tree.path("commit").write_text("first")
+    tree.path("changes").touch()
+    tree.path("tests/mutants/a.txt").write_text("== a\nDriver: unit core\n== b\nDriver: fleet test_x.py\n")
+    tree.path("pytest.py").write_text(r"print('test_x.py::test_a[a b]\ntest_y.py::test_b')")
 
 
 def test_full_runs_each_suite(tree, slices):
     def programs(calls):
         """With the first argument, which is a report or a release for some."""
+        calls = (re.sub(r"slices/[\w-]+/", "", call) for call in calls)
         return {tuple(call.split()[: 1 if call.startswith(("lint", "mutants")) else 2]) for call in calls}
 
-    suites = set(re.findall(r"(?m)^suite_(\w+)", (TESTS / "run").read_text())) - {"ci", "slice", "deep"}
-    assert programs(tree.calls(*suites, "--short")) - programs(tree.calls("full")) == set()
+    suites = set(re.findall(r"(?m)^suite_(\w+)", (TESTS / "run").read_text())) - {"slice", "full"}
+    calls = tree.calls("full")
+    assert programs(tree.calls(*suites, "--short")) - programs(calls) == set()
+    for suite, options in ("system", " -n 4 -m "), ("fleet", " -m "):
+        tests = f"tests/{suite}/test_x.py::test_a[a b] tests/{suite}/test_y.py::test_b"
+        assert f"runner/pytest build/slices/{suite}-1/{suite}.xml{options} {tests}" in calls
+    assert "mutants/kill --report=build/slices/cluster-mutants-1/mutants.xml --clusters b" in calls
+
+
+def test_full_repeats_what_has_not_passed_on_this_commit(tree, slices):
+    def repeated(*options):
+        tree.run("full", *options)
+        return re.findall(r"slice (\S+) starts", tree.output)
+
+    tree.path("tests/runner/parts.txt").write_text("fuzz 2 1 fuzz\nrpm 2 1 rpm\nmysql 2 1 mysql\n")
+    tree.script("tests/rpm/run", "echo FAIL spec; echo 0 passed, 1 failed")
+    tree.mysqld.unlink()
+    assert tree.run("full") == (1, 1) and "FAIL spec" in tree.output
+    assert re.search(r"(?m)^rpm failed \d+ first ", tree.path("build/slices/results.txt").read_text())
+    assert repeated() == ["rpm", "mysql"]
+    tree.path("tests/runner/parts.txt").write_text("fuzz 2 1 fuzz\n")
+    tree.path("commit").write_text("second")
+    assert repeated("--resume") == [] and repeated() == ["fuzz"]
+    tree.path("changes").write_text(" M README.md")
+    assert repeated() == repeated() == ["fuzz"]
+    tree.path("tests/runner/parts.txt").write_text("fuzz 2 1 fuzz --for 1\n")
+    assert repeated("--resume") == ["fuzz"]
 
 
 def test_ci_leaves_out_only_what_the_slices_have(tree):
@@ -223,4 +235,4 @@ def test_ci_prints_its_ratio_and_fails_only_for_a_test(tree, failing, status):
 
 
 def test_unknown_slice_fails(tree, slices):
-    assert tree.run("slice", "0") == tree.run("slice", str(len(slices) + 1)) == (1, 0)
+    assert tree.run("slice", "flet") == tree.run("slice", "fleet-2") == (1, 0)

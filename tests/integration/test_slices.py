@@ -5,73 +5,84 @@ import re
 import runpy
 import shutil
 import subprocess
+import types
 
 import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-SLICES = "tests/runner/slices"
-TOOL = runpy.run_path(str(ROOT / SLICES))
 
 
-def lines(*command, root=ROOT):
-    return subprocess.check_output(command, cwd=root, text=True).splitlines()
+def tool(root=ROOT):
+    return types.SimpleNamespace(**runpy.run_path(str(root / "tests/runner/slices")))
 
 
 def sliced(part, root=ROOT):
     """The tests of all its slices."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.chdir(root)
-        slices = TOOL["read_parts"]((root / f"{SLICES}.ini").read_text())[part].divide()
-    assert all(slices), "a slice is empty"
-    return [test for tests in slices for test in tests]
+    slices = tool(root).select([part])
+    assert all(one.tests for one in slices), "a slice is empty"
+    return [test for one in slices for test in one.tests]
 
 
 def collected(suite, *options):
-    listed = lines(*TOOL["COLLECT"], f"tests/{suite}", *options)
-    return [f"tests/{suite}/{line}" for line in listed if "::" in line]
+    listed = subprocess.check_output([*tool().COLLECT, f"tests/{suite}", *options], cwd=ROOT, text=True)
+    return [f"tests/{suite}/{line}" for line in listed.splitlines() if "::" in line]
 
 
 @pytest.fixture
 def copy(tmp_path):
+    """Its fleet has two tests."""
     for directory in "tests/runner", "tests/mutants":
         shutil.copytree(ROOT / directory, tmp_path / directory)
+    (tmp_path / "tests/fleet").mkdir()
+    shutil.copy(ROOT / "tests/fleet/pytest.ini", tmp_path / "tests/fleet")
+    (tmp_path / "tests/fleet/test_new.py").write_text(
+        "import pytest\npytestmark = pytest.mark.slice\ndef test_a(): pass\ndef test_b(): pass\n"
+    )
     return tmp_path
 
 
-# test_runner.py pins the markers of CI.
-@pytest.mark.parametrize(
-    "part, suite, in_ci",
-    [
-        ("system", ["system"], "not slice"),
-        ("mysql", ["system", "--mysql"], None),
-        ("fleet", ["fleet"], "not slice"),
-        ("watchdog", ["watchdog"], None),
-        ("bench", ["bench"], None),
-    ],
-)
-def test_slices_have_the_rest_of_each_suite(monkeypatch, part, suite, in_ci):
-    monkeypatch.setenv("GALERA_LEASE_BENCH_SHORT", "1")
-    rest = collected(*suite, "-m", f"not ({in_ci})" if in_ci else "")
-    assert sorted(sliced(part)) == sorted(rest)
+@pytest.mark.parametrize("suite", ["system", "fleet"])
+def test_slices_have_the_rest_of_each_suite(suite):
+    """test_runner.py pins the markers of CI."""
+    assert sorted(sliced(suite)) == sorted(collected(suite, "-m", "slice"))
 
 
-@pytest.mark.parametrize("release", ["bullseye", "trixie"])
-def test_slices_have_all_tests_of_other_releases(release):
-    listed = re.findall("(?m)^tests.*", (ROOT / f"tests/debian/{release}.txt").read_text())
-    assert sorted(sliced(release)) == sorted(["unit", "integration", "quickstart", *listed])
+@pytest.mark.parametrize("suite", ["watchdog", "bench"])
+def test_suite_outside_ci_can_be_collected(suite):
+    assert collected(suite)
 
 
 def test_new_mutant_lands_in_a_slice(copy):
     (copy / "tests/mutants/new.txt").write_text("== new\nDriver: unit core\n")
-    rows = "".join(path.read_text() for path in copy.glob("tests/mutants/*.txt"))
-    assert sorted(sliced("mutants", copy)) == sorted(re.findall(r"(?m)^== (.*)", rows))
+    rows = "".join(f"\n{path.read_text()}" for path in copy.glob("tests/mutants/*.txt")).split("\n== ")
+    without_cluster = [row.split()[0] for row in rows if re.search("\nDriver: (?!system|mysql|fleet)", row)]
+    assert sorted(sliced("mutants", copy)) == sorted(without_cluster)
 
 
 def test_new_file_lands_in_a_slice_unless_it_is_broken(copy):
-    (copy / "tests/watchdog").mkdir()
-    (copy / "tests/watchdog/pytest.ini").touch()
-    (copy / "tests/watchdog/test_new.py").write_text("def test_it(): pass\n")
-    assert sliced("watchdog", copy) == ["tests/watchdog/test_new.py::test_it"]
-    (copy / "tests/watchdog/test_broken.py").write_text("import what_is_missing\n")
+    assert sliced("fleet", copy) == [f"tests/fleet/test_new.py::test_{name}" for name in "ab"]
+    (copy / "tests/fleet/test_broken.py").write_text("import what_is_missing\n")
     with pytest.raises(SystemExit, match="what_is_missing"):
-        sliced("watchdog", copy)
+        sliced("fleet", copy)
+
+
+def test_times_come_from_the_passed_cases_of_a_report(copy):
+    def measure(*cases):
+        case = '<testcase classname="test_new" name="test_{}" time="{}">{}</testcase>'
+        (copy / "report").write_text(f"<testsuite>{''.join(case.format(*c) for c in cases)}</testsuite>")
+        tool(copy).measure("fleet", copy / "report")
+        (one,) = tool(copy).select(["fleet"])
+        return one.seconds, one.unmeasured_s
+
+    assert measure(("a", 100, ""), ("b", 7, "<failure/>"), ("of_ci", 7, "")) == (200, 100)
+    assert measure(("a", 10, ""), ("b", 20, "")) == measure(("a", 500, "")) == (30, 0)
+
+
+@pytest.mark.parametrize(
+    "parts, rounds",
+    [(["fleet"] * 4, 1), (["fleet"] * 5, 2), (["system", "fleet"], 2), (["cluster-mutants"] * 2, 2)],
+)
+def test_slices_run_side_by_side_within_their_shares(parts, rounds):
+    slices = tool()
+    known = slices.read_parts()
+    assert slices.expected_s([slices.Slice(known[name], name, [], 1, 0) for name in parts]) == rounds

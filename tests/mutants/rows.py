@@ -9,7 +9,12 @@ import subprocess
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SOURCE_FOLDERS = "sidecar", "sql", "hooks", "packaging", "tests/sim", "tests/model", "tests/lib"
+CLUSTER_DRIVERS = "system", "mysql", "fleet"
+HEADER_LINE = "(Also|What|Driver|Checker): "
 COMMENT = r"(?: +/\*.*\*/$)?"  # after code, at the end of a line
+STRING = r""" "(?:\\.|[^"\\\n])*" | '(?:\\.|[^'\\\n])*' """
+C_TOKEN = re.compile(rf"/\*(?s:.*?)\*/ | //.* | ^\#include.* | \\$ | ({STRING} | \w+ | \S)", re.M | re.X)
+SQL_TOKEN = re.compile(rf"--(?!\ only:|\ end\ only)(?:\ .*|$) | ({STRING} | \w+ | \S)", re.M | re.X)
 
 
 class MutantError(Exception):
@@ -67,6 +72,10 @@ class Row:
         self.header, *edits = self.text.split("\nFile: ")
         self.name, self.edits = self.header.partition("\n")[0], list(map(Edit, edits))
         self.rules = [rule, *" ".join(self.values("Also")).split()]
+        stray = [line for line in self.header.split("\n")[1:] if not re.match(HEADER_LINE, line)]
+        stray += re.findall(r"(?m)^(?:--- a|\+\+\+ b)/.*", self.text)
+        if stray:
+            raise MutantError(f"{self.name} has a line that is neither a header nor an edit: `{stray[0]}`")
 
     def values(self, key):
         return re.findall(rf"^{key}: (.*)", self.header, re.M)
@@ -106,8 +115,20 @@ def load(root=ROOT):
     return rows
 
 
+def code_of(text, suffix):
+    """The text without comments. In C and SQL also without its line breaks and includes."""
+    token = {".c": C_TOKEN, ".h": C_TOKEN, ".sql": SQL_TOKEN}.get(suffix)
+    return list(filter(None, token.findall(text) if token else re.split(r"(?m)^\s*#(?!!).*|\n", text)))
+
+
+def effect_of(text):
+    """The drivers of a row or a patch, and the code that it removes and adds."""
+    lines = re.findall(r"(?m)^(?!--- a/|\+\+\+ b/)(?:Driver: |Checker: |[-+]).*", text)
+    return tuple(code_of("\n".join(lines), ".c"))
+
+
 def changed_since(commit, rows, root=ROOT):
-    """The ROWS that are new or changed, or whose source has changed. A move changes nothing."""
+    """The ROWS that are new or changed, or whose source has changed. A move or a comment changes nothing."""
 
     def git(*arguments):
         done = subprocess.run(["git", *arguments], cwd=root, capture_output=True, text=True, check=False)
@@ -115,15 +136,18 @@ def changed_since(commit, rows, root=ROOT):
             raise MutantError(f"cannot compare with {commit}: {done.stderr.strip()}")
         return done.stdout
 
-    def without_includes(text):
-        return re.sub(r"(?m)^#include .*\n", "", text)
-
     old_files = git("ls-tree", "-r", "--name-only", commit).splitlines()
-    old_rows = git("grep", "-h", "", commit, "--", "tests/mutants/*.txt")
+    # Up to 0.5.0 each mutant was a patch that began with "Rule:".
+    old_rows = git("grep", "-h", "", commit, "--", "tests/mutants/*.txt", "tests/mutants/*.patch")
+    old_effects = set(map(effect_of, re.split(r"(?m)^(?:==|Rule:) ", old_rows)))
 
     @functools.cache
     def is_unchanged(path):
         versions = (git("show", f"{commit}:{old}") for old in old_files if old.endswith(f"/{path.name}"))
-        return without_includes(read(path)) in map(without_includes, versions)
+        return code_of(read(path), path.suffix) in (code_of(text, path.suffix) for text in versions)
 
-    return [row for row in rows if row.text not in old_rows or not all(map(is_unchanged, row.mutated(root)))]
+    return [
+        row
+        for row in rows
+        if effect_of(row.text) not in old_effects or not all(map(is_unchanged, row.mutated(root)))
+    ]

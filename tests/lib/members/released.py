@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """The released commits, built from git once and cached in the build directory.
 
-As a program it builds all of them, or with --ci those that CI tests.
+As a program it builds all of them, or with --ci those that CI tests. --packages builds their packages
+instead. --latest only prints the commit of the last release.
 """
 
 import fcntl
@@ -121,5 +122,11 @@ def each(releases=EACH_FORM, in_ci=IN_CI):
 
 
 if __name__ == "__main__":
-    for release in IN_CI if "--ci" in sys.argv else ALL:
-        release.tree()
+    if "--latest" in sys.argv:
+        print(LATEST.commit)
+    elif "--packages" in sys.argv:
+        for release in WITH_PACKAGE:
+            release.package()
+    else:
+        for release in IN_CI if "--ci" in sys.argv else ALL:
+            release.tree()
