@@ -2,8 +2,10 @@
 
 They need root, overlayfs and cgroup v2, which may be mounted beside v1."""
 
+import functools
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import time
@@ -52,6 +54,9 @@ PACKAGES = (
     *OTHER_PROGRAMS,
     *LIBRARIES[RELEASE],
 )
+# Each daemon-reload would run them, and they have nothing to do in a container.
+IDLE_GENERATORS = "cryptsetup debug gpt-auto hibernate-resume integritysetup run system-update veritysetup"
+APT_LISTS = "var/lib/apt/lists"
 BOOT_S = 180  # a busy host; an idle one needs 5
 DEBIAN = pathlib.Path(__file__).resolve().parent.parent / "runner/debian"
 
@@ -76,6 +81,25 @@ def make_base(directory, more_packages=(), downloads=()):
         command(
             *lock, "chroot", directory, "apt-get", "install", "-dy", "--no-install-recommends", *downloads
         )
+
+
+@functools.cache
+def short_package_list(base, name):
+    """Only what is installed or downloaded. With all of Debian, each call of apt computes for two seconds."""
+    wanted = set(re.findall(r"(?m)^Package: .*", (base / "var/lib/dpkg/status").read_text()))
+    wanted |= {f"Package: {deb.name.split('_')[0]}" for deb in base.glob("var/cache/apt/archives/*.deb")}
+    entries = (base / APT_LISTS / name).read_text().split("\n\n")
+    return "".join(f"{entry}\n\n" for entry in entries if entry.partition("\n")[0] in wanted)
+
+
+def save_cpu(root, base):
+    """The CPU limits how many fleets can run side by side."""
+    for path in list((root / APT_LISTS).iterdir()):
+        if path.name.endswith(("_Packages", "_Translation-en")):
+            path.unlink()
+            path.write_text(short_package_list(base, path.name))
+    for name in IDLE_GENERATORS.split():
+        (root / f"lib/systemd/system-generators/systemd-{name}-generator").unlink(missing_ok=True)
 
 
 def cgroup_root():
@@ -111,6 +135,7 @@ class Machine:
         )
         (self.root / "etc/hostname").write_text(self.name + "\n")
         (self.root / "etc/machine-id").write_text("")
+        save_cpu(self.root, self.fleet.base)
         bridge, port = self.fleet.bridge, f"p{self.name}"
         command("ip", "netns", "add", self.label)
         command(

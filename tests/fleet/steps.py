@@ -5,11 +5,13 @@ import re
 import time
 
 
-def wait_for(what, condition, seconds, pause_s=0.05):
-    end = time.monotonic() + seconds
+def wait_for(what, condition, seconds, pause_s=None):
+    """Most conditions start processes, so a long wait asks less often."""
+    begin = time.monotonic()
     while not (found := condition()):
-        assert time.monotonic() < end, f"{what}: not within {seconds} s"
-        time.sleep(pause_s)
+        waited_s = time.monotonic() - begin
+        assert waited_s < seconds, f"{what}: not within {seconds} s"
+        time.sleep(min(0.05 + waited_s / 30, 0.25) if pause_s is None else pause_s)
     return found
 
 
