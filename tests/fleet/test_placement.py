@@ -12,7 +12,8 @@ from machines import ADDRESS
 from observers.failover import drill
 from steps import switch_over, track_changes, wait_for, write
 
-ON_LEADER, ON_OTHERS = code_blocks(page_section("docs/address.md", "Add a floating IP"))
+[ON_LEADER] = code_blocks(page_section("docs/address.md", "Add a floating IP"))
+[ON_OTHERS] = code_blocks(page_section("docs/operate.md", "Copy the configuration"))
 PREFER, RELOAD, *_ = code_blocks(page_section("docs/failover.md", "Prefer a host"))
 FLOATING, FOREVER = f"{ADDRESS}100", 2**32 - 1
 SANDBOX = "/etc/systemd/system/galera-lease@cmon.service.d/sandbox.conf"
