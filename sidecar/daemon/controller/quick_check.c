@@ -27,13 +27,19 @@ static bool is_as_expected(const struct quick_check *q)
 {
     const struct command *c = &q->command;
 
-    if (q->driver == DRIVER_ADDRESS_ONLY)
-        return unit_gate_is_open(c->run_dir) == (q->outcome == HOOK_OK);
-    if (q->driver == DRIVER_UNIT)
+    switch (q->driver) {
+    case DRIVER_ADDRESS_ONLY: return unit_gate_is_open(c->run_dir) == (q->outcome == HOOK_OK);
+    case DRIVER_UNIT:
         return q->outcome == HOOK_OK ? unit_known_running(c->run_dir) : unit_known_stopped(c->run_dir);
-    if (q->driver == DRIVER_SCRIPTS && !pid_file_agrees(q))
-        return false;
-    return q->outcome == HOOK_OK ? command_known_running(c) : command_known_stopped(c);
+    case DRIVER_COMMAND:
+    case DRIVER_SCRIPTS:
+        if (q->driver == DRIVER_SCRIPTS && !pid_file_agrees(q))
+            return false;
+        return q->outcome == HOOK_OK ? command_known_running(c) : command_known_stopped(c);
+    case DRIVER_HOOKS:
+    case DRIVERS: break;
+    }
+    return false;
 }
 
 static void *check_thread(void *userdata)
