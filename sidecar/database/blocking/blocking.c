@@ -17,11 +17,11 @@
 
 struct blocking {
     struct worker *worker;
-    uint64_t end_ns; /* clocks_boot_ns() */
+    uint64_t end_ns; /* the deadline, as clocks_boot_ns() */
     struct sightings sightings;
     bool waits_for_locks, requires_objects;
-    bool has_details; /* see rows_members_have_details() */
-    int failed_read;  /* see blocking_failed_read() */
+    bool has_details; /* the schema has the table member_detail */
+    int failed_read;  /* the result of the first read that failed */
     struct blocking_error failed_read_error;
 };
 
@@ -252,7 +252,7 @@ void blocking_wait_for_locks(struct blocking *db)
     db->waits_for_locks = true;
 }
 
-/* Returns @r, the result of a read. */
+/* Keeps the first failed read for blocking_failed_read(). Returns @r. */
 static int remember_failure(struct blocking *db, int r, const struct blocking_error *error)
 {
     if (r == BLOCKING_OK || db->failed_read != BLOCKING_OK ||

@@ -236,7 +236,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
             queue->has_conditions = false;
     if (answer_absent(result->error) && queue->entries[0].kind == CLIENT_MEMBERS)
         queue->has_details = false;
-    /* R36.8: the search for these columns needs a file in the server's tmpdir. Go by the revision then. */
+    /* The query for these columns needs the server's tmpdir. If it fails, trust the revision (R36.8). */
     if (remedy_for_server_fault(result->error) && result->facts.revision >= SCHEMA_REVISION_FOR_EVENT_CODES)
         queue->has_details = queue->has_event_codes = true;
     if (worker_result_suspects_node(result) || moves) {

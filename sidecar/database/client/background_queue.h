@@ -41,9 +41,9 @@ struct background_queue {
     struct sightings sightings;
     struct shared_time shared_time;
     bool has_pulse_column, has_ready_column; /* as last read: see rows_member */
-    bool has_details;                        /* see rows_members_have_details() */
+    bool has_details;                        /* the schema has the table member_detail */
     bool has_conditions;                     /* the table member_detail has the column `conditions` */
-    bool has_event_codes;                    /* see rows_events_have_codes() */
+    bool has_event_codes;                    /* the table event has request_origin and last_push */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };
 
@@ -67,7 +67,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
 /* Ends the running statement if its connection was closed. */
 void background_queue_end_if_cut_off(struct background_queue *queue);
 
-/* See client_unstored_count(). */
+/* The number of queued events and outcomes. */
 size_t background_queue_unstored_count(const struct background_queue *queue);
 
 /* Handles timeouts and retries. */

@@ -219,7 +219,7 @@ const char *client_cancel(struct client *client, uint32_t id);
  */
 int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
 
-/* See rehearsal.h. Call client_rehearse() after each client_tick(). */
+/* Test logins and claims on each endpoint (R36). Call client_rehearse() after each client_tick(). */
 void client_rehearse(struct client *client, struct client_rehearsal_plan *plan);
 void client_repeat_rehearsal(struct client *client);
 bool client_rehearses(const struct client *client);

@@ -41,7 +41,7 @@ struct client {
     struct pulse_mark pulse_mark;
     struct rehearsal rehearsal;
     enum server server;  /* the kind of server that answered last */
-    bool lacks_selftest; /* see struct worker_facts */
+    bool lacks_selftest; /* the cluster needs a passed selftest, and has none (R21) */
     uint64_t selftest_read_ns;
     bool has_all_columns; /* the last read found all its columns */
 };

@@ -25,5 +25,5 @@ void dashboard_reads_start(struct dashboard_reads *reads, bool has_handovers);
 
 void dashboard_reads_on_result(struct dashboard_reads *reads, struct worker_result *result);
 
-/* Once a second. */
+/* Call once a second. */
 void dashboard_reads_tick(struct dashboard_reads *reads);

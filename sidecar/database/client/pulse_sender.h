@@ -20,7 +20,7 @@ struct pulse_sender {
 
 void pulse_sender_deinit(struct pulse_sender *sender);
 
-/* See route_renumber(). Also cancels the last probe. */
+/* Call when the endpoints have changed. @indexes maps old indexes to new ones. Cancels the last probe. */
 void pulse_sender_renumber(struct pulse_sender *sender, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
 
 /* See client_probe(). */

@@ -20,7 +20,7 @@
 #define NEXT_TICK_NS    1
 #define FIRST_DELAY_NS  (5 * NS_PER_S) /* by then a new member knows its rank */
 #define QUICK_RETRY_NS  (3 * NS_PER_S)
-#define LOGIN_RETRY_NS  (11 * NS_PER_S) /* even an idle spare is pinged in this time */
+#define LOGIN_RETRY_NS  (11 * NS_PER_S) /* longer than the interval at which an idle spare is pinged */
 #define NS_PER_MEMBER   (6 * NS_PER_S)  /* all later candidates together log in about this often */
 #define REMEDY_BY_CHECK "run {check} on that host"
 #define REMEDY_PASSWORD                                                                                      \
@@ -87,7 +87,10 @@ bool rehearsal_is_refusal(const struct worker_result *result)
            error != ER_STATEMENT_TIMEOUT && error != WORKER_ERROR_STALLED;
 }
 
-/* A node that is down is no failure. But one that answers only old connections is, as behind a firewall. */
+/*
+ * A node that is down does not fail the rehearsal. A node that answers only old connections does, as behind a
+ * new firewall rule.
+ */
 static bool answers_only_old_connections(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
     const struct route_server *server = &r->route->servers[e->connection.endpoint];
@@ -195,7 +198,7 @@ void rehearsal_dispatch(struct rehearsal *r)
 
 /* ------------------------------------------------------------------ the schedule */
 
-/* A fixed part of @ns for each member, so that they do not all log in at once. */
+/* A fraction of @ns that is fixed for each member, so that the members do not all log in at once. */
 static uint64_t own_share_ns(const struct rehearsal *r, uint64_t ns)
 {
     return ns / 256 * r->route->config->incarnation.bytes[LEASE_NONCE_SIZE - 1];

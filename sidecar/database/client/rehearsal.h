@@ -32,7 +32,7 @@ struct rehearsal {
     struct rehearsal_endpoint endpoints[CLIENT_ENDPOINTS_MAX];
 };
 
-/* Once a second. */
+/* Call once a second. */
 void rehearsal_tick(struct rehearsal *rehearsal, const struct client_rehearsal_plan *plan);
 void rehearsal_dispatch(struct rehearsal *rehearsal);
 bool rehearsal_is_running(const struct rehearsal *rehearsal); /* on any endpoint */
@@ -48,7 +48,7 @@ bool rehearsal_knows_better(const struct rehearsal *rehearsal, size_t endpoint);
 
 void rehearsal_get_result(const struct rehearsal *rehearsal, struct client_rehearsal_result *ret);
 
-/* See route_renumber(). */
+/* Call when the endpoints have changed. @indexes maps old indexes to new ones. */
 void rehearsal_renumber(struct rehearsal *rehearsal, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
 void rehearsal_deinit(struct rehearsal *rehearsal);
 

@@ -5,7 +5,7 @@
  *   3  wait for the cluster, with or without a client (admission.h);
  *   2  connections of the route, in this order: lease, background, controller, spare, failback, dashboard;
  *   1  probe connection;
- *   2  connections of a running command: check opens one for each endpoint, and a node may be listed twice.
+ *   2  of a verb: `galera-lease check` connects to each endpoint, and a node may be listed twice.
  *
  * File sync adds two: its worker's connection, and one statement that waits in its own lane.
  *

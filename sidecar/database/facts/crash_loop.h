@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Finds a crash loop in the history, for `list`, `check` and the metrics. A loop moves from host to host, so
+ * Finds a crash loop in the history, for the verbs and the metrics. A loop moves from host to host, so
  * no single member can count it.
  *
  * A series is a run of crashes, each within restart_window of the next, and the last one within

@@ -13,7 +13,7 @@ struct open_alarms {
     uint64_t total;
 };
 
-/* Texts are sanitised. Empty: there is none, or the reader does not know it. */
+/* Texts are sanitised. An empty text is absent, or was not read. */
 struct lease_summary {
     uint64_t unrenewed_ms; /* time since the last renewal, or since the lease was created */
     struct rows_hold hold;
@@ -23,7 +23,7 @@ struct lease_summary {
     struct crash_loop crash_loop;
 };
 
-/* Takes the lease's name. */
+/* The kinds of the open alarms. %s is the name of the lease. */
 #define OPEN_ALARM_KINDS_SQL                                                                                 \
     "SELECT what, COUNT(*) FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL "   \
     "GROUP BY what ORDER BY what LIMIT 100"

@@ -43,7 +43,7 @@ void sightings_record_lease(struct sightings *s, const struct lease_row *row, ui
         record(&s->lease, 0, row->version.counter, s->renew_ms, now_ms);
 }
 
-/* Returns s->count if there is none. */
+/* The index of the sighting of @name, or s->count if there is none. */
 static size_t find(const struct sightings *s, const char *name)
 {
     size_t i = 0;

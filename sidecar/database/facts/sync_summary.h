@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The state of the synced files (R18), for `list`, `check` and the dashboard. Nothing here is authenticated,
+ * The state of the synced files (R18), for the verbs and the dashboard. Nothing here is authenticated,
  * so it serves only displays. An old snapshot is healthy: what a failover loses are the unstored changes.
  * Pure. Thread: any.
  */

@@ -75,7 +75,7 @@ static const struct {
     {MYSQL_ER_ACCOUNT_BLOCKED, LOGIN_REFUSED},
     {ER_CON_COUNT_ERROR, SERVER_FULL},
     {ER_TOO_MANY_USER_CONNECTIONS, SERVER_FULL},
-    /* may be applied, now or seconds later: never mark these as refused */
+    /* the write may be applied, now or seconds later: never class these as refused */
     {ER_ERROR_DURING_COMMIT, UNCERTAIN}, /* one of two such writes had committed (measured) */
     {ER_QUERY_INTERRUPTED, UNCERTAIN},   /* KILL QUERY does not stop a waiting commit */
     {ER_SERVER_SHUTDOWN, UNCERTAIN},

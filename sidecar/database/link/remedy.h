@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The first thing that an operator should do when a server rejects a sidecar. `check`, `status`, `list` and
+ * The first thing that an operator should do when a server rejects a sidecar. The verbs and
  * the log all use this table.
  */
 

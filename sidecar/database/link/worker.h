@@ -47,10 +47,10 @@ struct worker_config {
     struct endpoint_tls tls;
     uint32_t connect_timeout_s; /* only a fallback; at least 1 */
     uint32_t io_timeout_s;
-    bool require_lease_support; /* demand a Galera node and a known schema; false for init and the doctor */
+    bool require_lease_support; /* demand a Galera node and a known schema; false for some verbs */
     bool standalone;            /* ... but accept a single server without Galera */
     bool experimental_pxc;      /* accept Percona XtraDB Cluster */
-    bool dirty_reads;           /* read also where there is no quorum, for the doctor */
+    bool dirty_reads;           /* read also where there is no quorum; the rows may be old */
     bool for_background_queue;  /* background connection: never writes the lease */
     bool bulk;                  /* for file sync: long statements, and large cells in answers */
     char extra_condition[WORKER_CONDITION_MAX]; /* SQL, evaluated with each lease write; empty: none */

@@ -49,7 +49,7 @@ bool schema_plan_ok(const struct schema_plan *plan)
     return !plan->lease || (rows_name_ok(plan->lease) && plan->ttl_ms >= 1000 && plan->ttl_ms <= 3600000);
 }
 
-/* Frees the result of a SELECT COUNT(*). False also if we may not read the grant tables. */
+/* Is the result of this SELECT COUNT(*) above 0? Frees @table. NULL, as from a denied read, gives false. */
 static bool count_is_positive(struct table *table)
 {
     uint64_t count = 0;
@@ -82,7 +82,6 @@ static bool login_needs_no_change(const struct sink *sink, const struct schema_a
     return login == LOGIN_SAME || login == LOGIN_OTHER_PLUGIN;
 }
 
-/* True if the account needs no change. */
 static bool account_needs_no_change(const struct sink *sink, const struct schema_account *account,
                                     const char *role)
 {
@@ -121,7 +120,7 @@ static int set_up_account(struct sink *sink, const struct schema_account *accoun
     return r;
 }
 
-/* MySQL does not load it by default. */
+/* MySQL does not load its plugin for socket logins by default. */
 static bool lacks_socket_plugin(const struct sink *sink)
 {
     return sink->server != SERVER_MARIADB &&
@@ -161,7 +160,7 @@ bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *pl
     return schema_password_others_ready(sink, plan);
 }
 
-/* In MariaDB a role belongs to the account that first ran init. If it is missing, we create it. */
+/* In MariaDB a role belongs to the account that first ran init. A missing role passes: we will create it. */
 int schema_accounts_check_grantable(struct sink *sink, const char *role)
 {
     _cleanup_(table_freep) struct table *own =

@@ -60,7 +60,7 @@ static void wait_for_legacy_init(struct sink *sink)
     }
 }
 
-/* Needed even for a complete schema: it may be an older version without this part, or a restored copy. */
+/* Records the cluster's uuid. Even a complete schema may need that: an older version, or a restored copy. */
 static int accept_cluster(struct sink *sink)
 {
     char accepted[WORKER_CLUSTER_UUID_SIZE];
@@ -76,7 +76,10 @@ static int accept_cluster(struct sink *sink)
     return r == SCHEMA_FAILED && optional ? 0 : r;
 }
 
-/* Optional: this part needs a privilege that not every administrator may grant. */
+/*
+ * Installs the procedure that reduces replication traffic. It is optional, because it needs a privilege that
+ * not every administrator may grant.
+ */
 static int install_log_less(struct schema_work *w)
 {
     if (!w->needs_log_less)
@@ -90,7 +93,7 @@ static int install_log_less(struct schema_work *w)
     return r == SCHEMA_FAILED && refused ? 0 : r;
 }
 
-/* Also in the table epoch. */
+/* Does the lease have its row in both tables, `lease` and `epoch`? */
 static bool lease_row_exists(const struct sink *sink, const struct schema_plan *plan)
 {
     struct lease_row row = {0};
@@ -122,7 +125,7 @@ static int install(struct schema_work *w)
     int r = 0;
 
     if (w->version != SCHEMA_VERSION) {
-        r = schema_work_run(w, from, SCHEMA_FILE_TABLES); /* safe if two inits run them */
+        r = schema_work_run(w, from, SCHEMA_FILE_TABLES); /* two inits may run these at once */
         if (r == 0 && w->sink->server == SERVER_MARIADB)
             wait_for_legacy_init(w->sink);
         if (r == 0)
@@ -147,7 +150,7 @@ static int install(struct schema_work *w)
         r = schema_work_grant_triggers(w);
     if (r == 0 && !w->skip_schema && !schema_layout_ready(w))
         r = schema_layout_set(w);
-    return r == 0 ? install_log_less(w) : r; /* last: a refusal replaces the connection */
+    return r == 0 ? install_log_less(w) : r; /* last, because a refusal reconnects */
 }
 
 static bool is_up_to_date(const struct schema_work *w)

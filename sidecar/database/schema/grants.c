@@ -43,7 +43,7 @@ struct privilege {
     size_t name_length, columns_length; /* no columns: applies to the whole object */
 };
 
-/* "UPDATE (a, b), INSERT ON ..." */
+/* Parses the next privilege of a list such as "UPDATE (a, b), INSERT ON ...". */
 static bool next_privilege(const char **at, const char *end, struct privilege *ret)
 {
     if (*at >= end)
@@ -53,7 +53,7 @@ static bool next_privilege(const char **at, const char *end, struct privilege *r
         ret->name_length = (size_t)(end - *at);
     *at += ret->name_length;
     if (**at == '(') {
-        ret->name_length--; /* the space before it */
+        ret->name_length--; /* drop the space before the parenthesis */
         ret->columns = ++*at;
         ret->columns_length = strcspn(*at, ")");
         *at += ret->columns_length + 1;
@@ -98,7 +98,7 @@ static bool line_grants(const char *line, const char *wanted)
     if (!on != !line_on || !rest || (*rest && *rest != ' '))
         return false;
     if (!on)
-        return true; /* a role */
+        return true; /* the line grants a role */
     for (const char *at = wanted + strlen("GRANT "); next_privilege(&at, on, &need);) {
         bool found = false;
 
@@ -140,7 +140,7 @@ enum grant_scope schema_grant_scope(const char *text, char ret_object[static GRA
 
     ret_object[0] = '\0';
     if (!on)
-        return GRANT_ELSEWHERE; /* a role */
+        return GRANT_ELSEWHERE; /* the line grants a role */
     on += strlen(" ON ");
     if (object_covers_schema(on, "galera_lease"))
         return object_covers_schema(on, NULL) ? GRANT_ON_ALL : GRANT_ON_SCHEMA;

@@ -45,7 +45,7 @@ static inline bool sink_lost_race(const struct sink *sink)
     return blocking_is_conflict(sink->error) || sink->error->error == ER_DUP_ENTRY;
 }
 
-/* SCHEMA_FAILED once a read has failed: what was decided since then rests on a missing answer. */
+/* Returns SCHEMA_FAILED once a read has failed, because later decisions may rest on its missing answer. */
 int sink_require_reads(struct sink *sink);
 
 /* These send nothing after a failed read. */
@@ -63,11 +63,11 @@ int schema_proof_test_replication(struct sink *sink, const struct schema_plan *p
 /* Returns 0, SCHEMA_GUARD_BROKEN or an error. */
 int schema_proof_test_guard(struct sink *sink);
 
-/* roles.c: schema_roles_are_unsafe() as a statement for PXC. */
+/* roles.c. Prints a statement that stops the script on a PXC that may not replicate CREATE ROLE. */
 void schema_roles_print_check(FILE *file);
 /* Returns SCHEMA_ROLE_DENIED or SCHEMA_ROLE_ORPHANED. */
 int schema_roles_refuse(struct sink *sink, const char *role);
-/* The same if @sql grants a role, and MariaDB would refuse that. Else 0. It needs no privilege. */
+/* Calls schema_roles_refuse() if @sql grants a role and MariaDB would refuse it. Needs no privilege. */
 int schema_roles_check_grant(struct sink *sink, const char *sql);
 void schema_roles_print_grant_check(FILE *file);
 
@@ -83,7 +83,10 @@ void schema_password_print_placeholder(const struct sink *sink);
 int schema_password_print_variables(struct sink *sink, const struct schema_account *account);
 /* @verb is CREATE USER or ALTER USER. */
 int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account);
-/* The sidecars' accounts for all hosts, also those of an earlier init: the server picks one at each login. */
+/*
+ * These cover the sidecars' accounts for all host patterns, also those of an earlier init. The server may
+ * pick any of them at a login, so they need the same password.
+ */
 bool schema_password_others_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_password_others_change(struct sink *sink, const struct schema_plan *plan);
 void schema_password_others_warn(const struct sink *sink, const struct schema_plan *plan);

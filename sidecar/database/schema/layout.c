@@ -25,7 +25,7 @@
 #define ADD_INIT_BLOCK                                                                                       \
     "ADD CONSTRAINT " INIT_BLOCK " CHECK (LEFT(nonce, 4) IN (x'00000000', x'" SCHEMA_LOCK_NONCE_PREFIX "'))"
 
-/* The CHECK passes a row whose claimed_nonce is NULL. So it refuses no claim yet. */
+/* Adds the CHECK that refuses claims by UPDATE. It has no effect on a row while claimed_nonce is NULL. */
 #define ADD_CLAIM_BLOCK                                                                                      \
     "ADD claimed_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0, ADD claimed_nonce BINARY(4) NULL, "               \
     "ADD CONSTRAINT " CLAIM_BLOCK " CHECK (claimed_nonce IS NULL OR nonce = " NO_NONCE                       \
@@ -37,7 +37,7 @@
     "UPDATE galera_lease.lease SET claimed_nonce = '' WHERE claimed_nonce IS NULL AND nonce = " NO_NONCE
 #define UNBARRED_LEASES_SQL "SELECT name FROM galera_lease.lease WHERE claimed_nonce IS NULL"
 
-/* A lease row is written while it is held, and while a sidecar may claim it. */
+/* The leases whose row may be written now: they are held, or a running sidecar may claim them. */
 #define BUSY_LEASES_SQL                                                                                      \
     "SELECT name FROM galera_lease.lease l WHERE nonce <> " NO_NONCE " OR (stopped_at IS NULL AND "          \
     "(retired_at IS NULL OR reviving) AND EXISTS (SELECT 1 FROM galera_lease.member m "                      \
@@ -47,7 +47,7 @@
     "SELECT CONCAT(m.name, ' of lease ', m.lease) FROM galera_lease.member m JOIN galera_lease.lease l "     \
     "ON l.name = m.lease WHERE "
 #define OLD_MEMBERS_SQL MEMBERS_SQL ROWS_CLAIMS_BY_UPDATE_SQL
-/* That version sends claims also for a stopped lease. */
+/* The running members of version 0.1, which send claims even for a stopped lease. */
 #define CLAIMING_MEMBERS_SQL MEMBERS_SQL "m.sidecar LIKE '0.1.%' AND m.role <> 'ended'"
 
 #define STEP "the layout of the lease table"
@@ -60,7 +60,7 @@ static bool has_link(const struct table *objects, const char *table)
     return schema_names_have(objects, FORMAT(64, "CONSTRAINT %s_lease_link", table));
 }
 
-/* Also the twin that an interrupted init can leave on MySQL. */
+/* Also matches the copy NAME_twin, which an interrupted init can leave on MySQL. */
 static bool is_our_trigger(const char *object)
 {
     SCHEMA_FOREACH_PART (part, SERVER_MARIADB)
@@ -130,13 +130,17 @@ static int drop_links(struct schema_work *w)
     return r;
 }
 
-/* A holder may have come since our check. Its row gets no block, so it can go on renewing. */
+/*
+ * Makes the table refuse claims by UPDATE. A lease that was taken since our last query is left out, so that
+ * its holder can still renew.
+ */
 static int block_old_claims(struct schema_work *w)
 {
     bool lacks_block = w->survey.layout == SCHEMA_LAYOUT_TRIGGERS;
     int r = 0;
 
-    if (lacks_block && schema_names_have(w->survey.columns, "lease.claimed_nonce")) /* dropped by hand */
+    /* The columns are left if the CHECK was dropped by hand. */
+    if (lacks_block && schema_names_have(w->survey.columns, "lease.claimed_nonce"))
         r = alter(w, "lease", DROP_CLAIM_COLUMNS);
     if (r == 0 && lacks_block)
         r = alter(w, "lease", ADD_CLAIM_BLOCK);
@@ -174,7 +178,10 @@ static int change_to_plain(struct schema_work *w)
     return r == 0 ? drop_triggers(w) : r;
 }
 
-/* The init of 0.4.0 would add the foreign keys beside running sidecars. It skips a table writer in use. */
+/*
+ * Also adds the foreign keys. Otherwise the init of 0.4.0 would add them while sidecars run. Like that init,
+ * we skip the table `writer` while it is in use.
+ */
 static int change_to_triggers(struct schema_work *w)
 {
     int r = refuse_if_any(w->sink, CLAIMING_MEMBERS_SQL, SCHEMA_CLAIMING_MEMBERS);
@@ -185,7 +192,7 @@ static int change_to_triggers(struct schema_work *w)
         if (!w->survey.has_writers || strcmp(linked_tables[i], "writer") != 0)
             r = add_link(w, linked_tables[i]);
     if (r == 0)
-        r = alter(w, "lease", BLOCK_NEW_LEASES); /* only to empty the cache */
+        r = alter(w, "lease", BLOCK_NEW_LEASES); /* only to empty the nodes' table cache */
     w->survey.layout = SCHEMA_LAYOUT_TRIGGERS;   /* so the triggers count as missing */
     if (r == 0)
         r = schema_work_run(w, SCHEMA_FILE_TRIGGERS, SCHEMA_FILE_TRIGGERS);
@@ -199,7 +206,10 @@ static bool has_init_block(const struct schema_work *w)
     return schema_survey_has_object(&w->survey, "CONSTRAINT " INIT_BLOCK);
 }
 
-/* A dump or a schema of the first release has no table schema_lock. So the two blocks can disagree. */
+/*
+ * The constraints against old inits and old claims must both exist, or both be absent. They can disagree,
+ * because a dump and a schema of the first release lack the table schema_lock.
+ */
 static bool init_block_fits(const struct schema_work *w)
 {
     return !w->survey.known || has_init_block(w) == (w->survey.layout != SCHEMA_LAYOUT_TRIGGERS);
@@ -207,7 +217,7 @@ static bool init_block_fits(const struct schema_work *w)
 
 void schema_layout_choose(struct schema_work *w)
 {
-    /* A lease table that was dropped is created in the plain layout. That must not block old sidecars. */
+    /* A dropped lease table is recreated without triggers. If it had them, old sidecars need them back. */
     bool had_triggers = w->version == SCHEMA_VERSION && w->survey.known &&
                         w->survey.layout == SCHEMA_LAYOUT_NONE && !has_init_block(w);
 

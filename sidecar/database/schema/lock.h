@@ -17,7 +17,7 @@
 
 struct schema_lock {
     struct blocking *db;
-    char nonce[SCHEMA_LOCK_NONCE_SIZE]; /* ours */
+    char nonce[SCHEMA_LOCK_NONCE_SIZE]; /* the nonce of this init */
     bool held;
 
     /* the row as last read, and since when it is unchanged */

@@ -32,14 +32,14 @@ bool login_hash(enum server server, const char *password, char ret[static LOGIN_
     return server == SERVER_MARIADB ? native_hash(password, ret) : sha2_password_hash(password, ret);
 }
 
-/* @priv: that column of mysql.global_priv. */
+/* @priv is the account's JSON from the column mysql.global_priv.Priv. */
 static enum login compare_mariadb(const char *priv, const char *password)
 {
     char wanted[LOGIN_HASH_SIZE] = "unix_socket";
 
     if (password && !native_hash(password, wanted))
         return LOGIN_NONE;
-    /* Search all of it: an account may have several ways to log in. A hash may be in lowercase. */
+    /* Search the whole JSON: an account may have several ways to log in. A hash may be in lowercase. */
     if (strcasestr(priv, wanted))
         return LOGIN_SAME;
     bool known =

@@ -4,29 +4,29 @@
 #include "database/schema/sha2_password.h"
 
 enum login {
-    LOGIN_NONE,         /* no such account, no privilege to read it, or see blocking_failed_read() */
-    LOGIN_SAME,         /* it can log in with that password, or as that OS user */
-    LOGIN_DIFFERS,      /* it cannot */
+    LOGIN_NONE,         /* the account is missing or hidden from us, or the read has failed */
+    LOGIN_SAME,         /* the account accepts the configured password or OS user */
+    LOGIN_DIFFERS,      /* the account refuses it */
     LOGIN_OTHER_PLUGIN, /* unknown: it uses another authentication plugin */
 };
 
-#define LOGIN_HASH_SIZE SHA2_PASSWORD_SIZE /* the longer one */
+#define LOGIN_HASH_SIZE SHA2_PASSWORD_SIZE /* MySQL's hash is longer than MariaDB's */
 
 /* The hash that the server stores. It allows password guessing, but no login by itself. */
 bool login_hash(enum server server, const char *password, char ret[static LOGIN_HASH_SIZE]);
 
-/* @stored: from the query login of struct dialect_accounts. @password NULL: by the OS user. */
+/* @stored is the result of the query dialect_accounts.login. @password NULL: a login as the OS user. */
 enum login login_compare(enum server server, const char *stored, const char *password);
 
-/* The same for an account on the server. Sends neither the password nor its hash. */
+/* Like login_compare(), for an account on the server. Sends neither the password nor its hash. */
 enum login login_compare_account(struct blocking *db, const char *user, const char *host,
                                  const char *password);
 
 #define LOGIN_HOST_SIZE 256
 
 /*
- * The host pattern of the sidecars' account for TCP. It is "%" if they have none. False: we may not read the
- * grant tables, or see blocking_failed_read().
+ * Reads the host pattern of the sidecars' account for TCP; "%" if there is no such account. False: we may not
+ * read the grant tables, or the read has failed.
  */
 bool login_read_tcp_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE]);
 

@@ -6,7 +6,7 @@
 
 #define SCHEMA_PARTS_MAX 256
 
-/* In the order in which they run. */
+/* The files of sql/, in the order in which they run. */
 enum schema_file {
     SCHEMA_FILE_LOCK,
     SCHEMA_FILE_TABLES,
@@ -22,7 +22,7 @@ enum schema_file {
     SCHEMA_FILE_STOP,
     SCHEMA_FILE_SYNC,
     SCHEMA_FILE_COMPAT,
-    SCHEMA_FILE_TRIGGERS, /* only for that layout of the lease table */
+    SCHEMA_FILE_TRIGGERS, /* runs only if the lease table is to have triggers */
     SCHEMA_FILE_ROLES,
     SCHEMA_FILE_CLUSTER,
     SCHEMA_FILE_LOG, /* the last one; optional */
@@ -47,9 +47,9 @@ struct schema_part {
     const char *name;           /* like "TABLE lease", "VIEW leader", "ROLE galera_lease_reader" */
     const char *const *sql;     /* one statement, or on MySQL the steps that replace code; ends with NULL */
     const char *permanent_body; /* SHA-256: a procedure with this body must not be dropped; mostly NULL */
-    const char *digest;         /* of its text in sql/ */
-    const char *table;          /* of an index: like "TABLE request" */
-    const char *const *columns; /* of a table: definitions that begin with the name; ends with NULL */
+    const char *digest;         /* a hash of this part's text in sql/ */
+    const char *table;          /* for an index: its table, like "TABLE request" */
+    const char *const *columns; /* for a table: its column definitions; ends with NULL */
 };
 
 struct schema_text {

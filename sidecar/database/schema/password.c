@@ -59,7 +59,7 @@ int schema_password_print_variables(struct sink *sink, const struct schema_accou
                     "    QUOTE(@galera_lease_password), CONCAT('PASSWORD ', QUOTE(@galera_lease_hash))))");
 }
 
-/* MySQL has no function for its hash. */
+/* MySQL has no SQL function that computes its password hash. */
 static int print_login(struct sink *sink, const char *verb, const struct schema_account *account)
 {
     if (sink->server == SERVER_MARIADB)

@@ -6,7 +6,10 @@
 #include "database/schema/survey.h"
 #include "util/format.h"
 
-/* The script keeps a permanent routine that exists. If its body is not ours, init must replace it later. */
+/*
+ * The script never drops a routine with permanent_body. If the stored body is not ours, these statements make
+ * the next init replace it.
+ */
 static void print_permanent_checks(FILE *file, const struct schema_part_set *code)
 {
     const struct schema_part *parts = schema_texts[code->server].parts;
@@ -21,7 +24,7 @@ static void print_permanent_checks(FILE *file, const struct schema_part_set *cod
     }
 }
 
-/* Records the revision and digests of the code, for the next init and for check. */
+/* Records the revision and digests of the code, for the next init and for `galera-lease check`. */
 static int print_revision_record(FILE *file, enum server server, enum schema_file from, enum schema_file to)
 {
     struct schema_part_set code = schema_survey_pending_code(server, NULL, from, to);
@@ -44,7 +47,7 @@ static int print_file(FILE *file, enum server server, enum schema_file index)
 
     if (r < 0)
         return r;
-    if (r > 0 && index != SCHEMA_FILE_TRIGGERS) /* the script may leave them as they are */
+    if (r > 0 && index != SCHEMA_FILE_TRIGGERS) /* the script may leave the triggers unchanged */
         fprintf(file, "%s;\n", claim);
     fprintf(file, "%s\n", schema_texts[server].files[index]);
     return 0;

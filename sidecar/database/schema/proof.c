@@ -72,7 +72,7 @@ static int explain_not_replicated(struct sink *sink)
     return SCHEMA_NOT_REPLICATED;
 }
 
-/* As database/link/pxc.h, whose procedures may not exist yet. */
+/* Refuses a PXC node with a replication filter. Unlike a sidecar, init cannot use our routines for that. */
 static int check_pxc_filters(struct sink *sink)
 {
     _cleanup_(table_freep) struct table *log = NULL, *filters = NULL;
@@ -109,7 +109,7 @@ int schema_proof_test_replication(struct sink *sink, const struct schema_plan *p
     return strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0 ? 0 : explain_not_replicated(sink);
 }
 
-/* No lease has this name, so the foreign key must refuse it. No row of a real lease is locked. */
+/* Calls guard() for a lease that cannot exist, so the foreign key must refuse. No real row is locked. */
 static int call_guard(struct sink *sink)
 {
     struct blocking_error ignored;

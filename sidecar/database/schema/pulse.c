@@ -5,7 +5,7 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-/* SELECT is granted first: the leader marks the row once it may insert, and followers must then read. */
+/* SELECT is granted first: the leader relies on pulses once it may insert, and followers must read them. */
 static const struct {
     const char *before, *after;
 } steps[] = {
@@ -41,6 +41,6 @@ int schema_pulse_create(struct sink *sink, const struct schema_plan *plan)
         r = sink_runf(sink, "the pulse table",
                       "EXECUTE IMMEDIATE CONCAT('%s galera_lease.', " PULSE_TABLE_SQL ", ' %s')",
                       steps[i].before, plan->lease, steps[i].after);
-    /* Without the privileges for this table, the lease still works, but has no pulses. check reports that. */
+    /* Without these privileges the lease works, but has no pulses. `galera-lease check` warns of that. */
     return r == SCHEMA_FAILED && sink_denied(sink) ? 0 : r;
 }

@@ -5,13 +5,19 @@
 #include "database/schema/part.h"
 #include "util/cleanup.h"
 
-/* MariaDB's counter needs no privilege. MySQL has only the process list. Format: the status table. */
+/*
+ * Is a replica connected, and is the binary log on? %s is the status table. MariaDB has a counter that needs
+ * no privilege; MySQL has only the process list.
+ */
 #define SERVER_SQL                                                                                           \
     "SELECT EXISTS (SELECT 1 FROM %s WHERE variable_name = 'Slaves_connected' AND variable_value > 0) OR "   \
     "EXISTS (SELECT 1 FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%%'), "             \
     "@@GLOBAL.log_bin + 0"
 
-/* Administrators have that privilege, too. An account that may not read the others sees only itself. */
+/*
+ * Is there an account for replication, and can we see other accounts at all? Those with SUPER do not count:
+ * administrators have REPLICATION SLAVE, too.
+ */
 #define ACCOUNTS_SQL                                                                                         \
     "SELECT MAX(replicates), COUNT(*) > 1 FROM (SELECT MAX(privilege_type = 'REPLICATION SLAVE') AND NOT "   \
     "MAX(privilege_type = 'SUPER') AS replicates FROM information_schema.user_privileges GROUP BY grantee) " \
@@ -34,9 +40,9 @@ enum replica_sign replicas_read_sign(struct blocking *db)
 }
 
 /*
- * A filter by table drops our CREATE DATABASE, but not our routines. A filter of mysql.% drops the owner, but
- * not its views, and a dump of the replica then fails. These are init's own statements, so they do no harm on
- * any other replica.
+ * Must @part be run by hand on a filtered replica? A filter by table drops our CREATE DATABASE, but not our
+ * routines. A filter of mysql.% drops the owner account, but not its views, and a dump of the replica then
+ * fails. These are init's own statements, so they do no harm on any other replica.
  */
 static bool is_needed_on_replica(const struct schema_part *part)
 {

@@ -1,19 +1,19 @@
 #pragma once
-/* Asynchronous replicas of the database: the signs of them, and the step that a filtered one needs. */
+/* Detects asynchronous replicas of the database, and prints the statements that a filtered replica needs. */
 #include <stdio.h>
 
 #include "database/blocking/blocking.h"
 
-/* From the weakest to the strongest. */
+/* Evidence that a replica exists, from the weakest to the strongest. */
 enum replica_sign {
     REPLICA_NO_SIGN,
     REPLICA_UNKNOWN,    /* this account cannot see the accounts of others */
-    REPLICA_BINARY_LOG, /* this server has one */
-    REPLICA_ACCOUNT,    /* the only sign of a replica of another node */
-    REPLICA_CONNECTED,  /* to this server */
+    REPLICA_BINARY_LOG, /* this server writes a binary log */
+    REPLICA_ACCOUNT,    /* a replication account exists: another node may have a replica */
+    REPLICA_CONNECTED,  /* a replica is connected to this server */
 };
 
-/* Ask blocking_failed_read() afterwards. */
+/* The result counts only if blocking_failed_read() has no error afterwards. */
 enum replica_sign replicas_read_sign(struct blocking *db);
 
 /* Prints the statements to run on a replica. Each line begins with @prefix. */

@@ -13,7 +13,7 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-/* Finds both the component and the plugin. */
+/* Finds validate_password, both as a component and as a plugin. */
 #define VALIDATOR_SQL                                                                                        \
     "SELECT COUNT(*) FROM performance_schema.global_variables WHERE variable_name LIKE 'validate_password%'"
 

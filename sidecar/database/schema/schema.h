@@ -25,7 +25,8 @@ struct schema_account {
 struct schema_plan {
     const char *lease; /* NULL: no lease row */
     uint32_t ttl_ms;
-    struct schema_account sidecar, sidecar_local; /* for unix sockets, if the host of sidecar excludes them */
+    /* sidecar_local: for unix sockets, if sidecar.host excludes them. */
+    struct schema_account sidecar, sidecar_local;
     struct schema_account operator_, reader;
     bool change_logins;  /* also change the logins of existing accounts */
     bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
@@ -40,19 +41,22 @@ struct schema_plan {
 enum schema_result {
     SCHEMA_OK = 0,
     SCHEMA_FAILED, /* see the error and @ret_step */
-    /* With the next eight, nothing was changed. */
+    /* The next eight results mean that nothing was changed. */
     SCHEMA_TOO_NEW,         /* the database has a version that this program does not know */
     SCHEMA_FOREIGN_ACCOUNT, /* the account in @ret_step is used for something else */
     SCHEMA_LOGIN_DIFFERS,   /* the account in @ret_step has other credentials */
     SCHEMA_NO_SOCKET_LOGIN, /* the account in @ret_step needs a plugin that is not loaded */
     SCHEMA_NO_PRIVILEGE,    /* parts are missing, and the account lacks what @ret_step names */
     SCHEMA_ROLE_DENIED,     /* the account may not give the role that @ret_step names */
-    SCHEMA_ROLE_ORPHANED,   /* nor may any other account */
-    SCHEMA_ROLES_UNSAFE,    /* see schema_roles_are_unsafe() */
+    SCHEMA_ROLE_ORPHANED,   /* no account at all may give that role */
+    SCHEMA_ROLES_UNSAFE,    /* this PXC node may not replicate CREATE ROLE */
     SCHEMA_WRONG_CLUSTER,   /* the leases belong to cluster @ret_step, or this one has no uuid */
     SCHEMA_NOT_REPLICATED,  /* the error names the option at fault. No lease or account was changed */
     SCHEMA_GUARD_BROKEN,    /* all is installed, but guard() does not work; see the error */
-    /* With the next three, all is installed but the layout. @ret_step names the members or leases. */
+    /*
+     * The next three results mean that all is installed, but the lease table keeps its layout. @ret_step
+     * names the members or leases in the way.
+     */
     SCHEMA_OLD_MEMBERS,
     SCHEMA_CLAIMING_MEMBERS,
     SCHEMA_LEASES_BUSY,
@@ -68,7 +72,7 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
 enum schema_change {
     SCHEMA_CHANGE_NONE,
     SCHEMA_CHANGE_SOME,
-    SCHEMA_CHANGE_PROTECTION, /* among them a procedure that the triggers of protected tables call */
+    SCHEMA_CHANGE_PROTECTION, /* the changes include a procedure that the triggers of protected tables call */
     SCHEMA_CHANGE_FIRST_INSTALLATION,
 };
 
@@ -76,6 +80,9 @@ enum schema_change {
 int schema_preview(struct blocking *db, const struct schema_plan *plan, enum schema_change *ret,
                    char *ret_step, struct blocking_error *ret_error);
 
-/* Runs it. 0, enum schema_result, or -errno. @ret_step (SCHEMA_STEP_SIZE bytes) says which part failed. */
+/*
+ * Runs @plan. Returns 0, enum schema_result, or -errno. @ret_step (SCHEMA_STEP_SIZE bytes) names the part
+ * that failed.
+ */
 int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_step,
                  struct blocking_error *ret_error);

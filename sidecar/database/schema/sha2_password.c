@@ -31,7 +31,7 @@ static void add_repeated(struct hasher *h, const uint8_t digest[DIGEST_SIZE], si
         add(h, digest, min_u64(size - done, DIGEST_SIZE));
 }
 
-/* Also begins the next digest. */
+/* Ends the current digest, and begins the next one. */
 static void finish(struct hasher *h, uint8_t ret[DIGEST_SIZE])
 {
     h->ok = h->ok && EVP_DigestFinal_ex(h->context, ret, NULL) == 1 &&

@@ -8,7 +8,7 @@
 
 #define SHA2_PASSWORD_SIZE 71 /* "$A$005$", the salt, 43 characters and a NUL */
 
-/* With a new salt, which needs no quoting. */
+/* Hashes @password with a new salt. The result needs no escaping in SQL. */
 bool sha2_password_hash(const char *password, char ret[static SHA2_PASSWORD_SIZE]);
 
 bool sha2_password_matches(const char *password, const char stored[static SHA2_PASSWORD_SIZE]);

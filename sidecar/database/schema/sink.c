@@ -6,7 +6,7 @@
 #include "database/sql/statement.h"
 #include "util/utf8.h"
 
-#define ATTEMPTS_MAX 20 /* of one statement */
+#define ATTEMPTS_MAX 20 /* tries of one statement */
 #define PAUSE_MS     100
 
 void sink_pause(void)
@@ -62,7 +62,7 @@ int sink_run(struct sink *sink, const char *step, const char *sql)
             r = use_our_database(sink);
         if (r == BLOCKING_OK)
             r = blocking_exec(sink->db, sql, NULL, sink->error);
-        /* DDL that fails for a broken trigger has removed it from the server's cache. */
+        /* Repeat DDL that failed for a broken trigger: the failure has removed it from the server's cache. */
         bool repeat = r == BLOCKING_FAILED &&
                       (sink_lost_race(sink) || sink->error->error == WORKER_ERROR_BROKEN_TRIGGER);
 

@@ -83,7 +83,10 @@ static int survey_exempt_epoch(struct blocking *db, struct schema_survey *ret, s
     return r == BLOCKING_FAILED && answer_table_missing(error->error) ? BLOCKING_OK : r;
 }
 
-/* A plain table without its CHECK would get the triggers. A causal read waits for the end of an ALTER. */
+/*
+ * During an ALTER the list may lack the CHECK of the lease table, and init would then add the triggers. A
+ * causal read waits for the end of that ALTER.
+ */
 static int survey_objects(struct blocking *db, const char *sql, struct table **ret,
                           struct blocking_error *error)
 {
@@ -171,7 +174,7 @@ bool schema_survey_needs_column(const struct schema_survey *s, const struct sche
 {
     snprintf(ret_name, SCHEMA_NAME_SIZE, "%s.%.*s", table->name + strlen("TABLE "),
              (int)strcspn(definition, " "), definition);
-    if (starts_with(ret_name, "lease.claimed_")) /* they belong to the layout */
+    if (starts_with(ret_name, "lease.claimed_")) /* only a change of the layout adds these columns */
         return false;
     return !schema_names_have(s->columns, ret_name);
 }
@@ -307,7 +310,10 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_se
     return statement_end(&s);
 }
 
-/* A schema before 0.5.0 has a function instead, which gives the names in one text, and no constraints. */
+/*
+ * Lists the schema's objects. Before 0.5.0 a schema has no procedure for that, only a function. It returns
+ * all names in one text, without the constraints.
+ */
 static struct table *read_objects(struct blocking *db, bool *ret_has_constraints)
 {
     struct table *objects = blocking_query_or_null(db, "CALL galera_lease.list_objects()");
@@ -373,7 +379,7 @@ static void read_report(struct blocking *db, struct schema_inventory *ret)
     }
 }
 
-/* No causal read: check must also work while writes are stalled. */
+/* Uses no causal read, because `galera-lease check` must also work while writes are stalled. */
 void schema_inventory_read(struct blocking *db, struct schema_inventory *ret)
 {
     read_report(db, ret);

@@ -8,14 +8,14 @@
 #define SCHEMA_GRANTEES  5 /* the owner, and the four roles */
 
 struct schema_survey {
-    bool known;            /* false: the account may not read it */
+    bool known;            /* false: the account may not read the schema */
     struct table *objects; /* name, digest of the stored definition */
     struct table *columns; /* "table.column" */
-    struct table *code;    /* object, revision, source, shown: as init left it */
+    struct table *code;    /* the table schema_code: object, revision, source, shown */
     enum schema_layout layout;
     struct table *grants[SCHEMA_GRANTEES];
-    bool has_writers;               /* else no table is protected */
-    bool lacks_exempt_epoch;        /* see sql/37_protect.sql */
+    bool has_writers;               /* false: no table is protected */
+    bool lacks_exempt_epoch;        /* the row that add_exempt_epoch() inserts is missing */
     struct table *ungranted_tables; /* protected tables (schema, name) where the owner lacks TRIGGER */
 };
 
@@ -57,8 +57,10 @@ struct schema_part_set {
 
 void schema_part_set_add(struct schema_part_set *set, const struct schema_part *part);
 
-/* The code in these files that is missing or differs. @survey NULL: all of it, but the
- * triggers only if they are the one file. */
+/*
+ * The views, routines and triggers in these files that are missing or differ. If @survey is NULL, returns all
+ * of them, but the triggers only if their file is the only one asked for.
+ */
 struct schema_part_set schema_survey_pending_code(enum server server, const struct schema_survey *survey,
                                                   enum schema_file from, enum schema_file to);
 
@@ -76,9 +78,9 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_se
  * sidecar's account.
  */
 struct schema_inventory {
-    bool known;          /* false: this schema revision cannot report them */
+    bool known;          /* false: this schema revision cannot list its objects */
     bool older_revision; /* earlier revision: absent objects count as outdated, not missing */
-    bool lacks_list;     /* it should, but the procedure for that is missing or denied */
+    bool lacks_list;     /* the procedure that lists the objects is missing or denied */
     uint64_t revision;
     enum schema_layout layout;
     unsigned missing_count, missing_tables, outdated_count;

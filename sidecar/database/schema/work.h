@@ -10,7 +10,7 @@ struct schema_work {
 
     struct schema_survey survey;
     bool parts_missing;     /* a required part is not there */
-    bool parts_differ;      /* a required part has another text */
+    bool parts_differ;      /* a required part differs from our text */
     bool older_revision;    /* the schema has an earlier revision */
     bool needs_log_less;    /* a part of the optional file is missing or differs */
     char role_to_grant[64]; /* a role to grant to another role; empty: none */
@@ -21,13 +21,13 @@ struct schema_work {
     struct schema_part_set unrecorded_code; /* code that is not recorded yet */
 };
 
-/* Fills in all but the version. */
+/* Reads the schema, and fills in all fields of @work but `version`. */
 int schema_work_survey(struct schema_work *work);
 
 /* Checks the account's privileges. SCHEMA_NO_PRIVILEGE: it may not make a required change. */
 int schema_work_check_privileges(struct schema_work *work);
 
-/* The same for what a complete schema may still need: the lease's row and the accounts. */
+/* Like the above, for what a complete schema may still need: the lease's row and the accounts. */
 int schema_work_check_lease_privileges(struct schema_work *work, bool lease_exists);
 
 /* Runs the needed statements of the files @from to @to. */
@@ -47,5 +47,5 @@ void schema_layout_choose(struct schema_work *work);
 bool schema_layout_must_change(const struct schema_work *work);
 bool schema_layout_ready(const struct schema_work *work);
 int schema_layout_set(struct schema_work *work);
-/* Call before DDL on the table request. On the trigger layout, each renewal locks that table. */
+/* Call before DDL on the table `request`. If the lease table has triggers, each renewal locks `request`. */
 int schema_layout_link_requests(struct schema_work *work);

@@ -1,6 +1,6 @@
 /*
- * One round of each case. The caller rolls back what a round leaves open. If the run has stopped, it ignores
- * the round, unless its finding is certain.
+ * Plays one round of each test case. Node A writes first, and node B is tested. The caller rolls back what a
+ * round leaves open. If the run has stopped, the caller ignores the round, unless its failure is certain.
  *
  * A control takes the same steps as its case, but without the cause, and must get the opposite result. That
  * shows that the case can fail. So both share one function, which judges the control first.
@@ -40,7 +40,7 @@ static enum round proved_if(bool condition)
 
 /* ---- arrival (R3) ---- */
 
-/* A node that is only slow has not committed as much as the writer. */
+/* Has @node skipped a write? If it has committed less than @writer, it is only slow, and the run stops. */
 static bool has_missed(struct run *run, const struct test_node *writer, const struct test_node *node,
                        const char *sql, uint64_t value)
 {
@@ -82,7 +82,7 @@ static enum round play_arrival(struct run *run, struct test_node *a, struct test
 {
     const char *sql = SQL(SELFTEST_READ_SQL, run->id, a->number);
 
-    /* Before its first write, a connection tests for filters (database/link/replication.h). */
+    /* A connection tests before its first write whether the node replicates. This statement starts that. */
     if (!step_write(run, a->db, SELFTEST_NOTHING_SQL) && run->error == WORKER_ERROR_NOT_REPLICATED) {
         a->faulty = true;
         return found(run, ROUND_BROKEN, "node %u does not replicate its writes", a->number);
@@ -100,7 +100,7 @@ static enum round play_arrival(struct run *run, struct test_node *a, struct test
         return proved_if(!moved && !step_await(run, b, sql, value, SHORTLY_NS));
     enum round round = check_arrival(run, a, sql, value);
 
-    if (round == ROUND_PROVED && !moved) /* a replayed commit keeps it, too */
+    if (round == ROUND_PROVED && !moved) /* only suspect: a replayed commit also keeps the GTID */
         return found(run, ROUND_SUSPECT, "node %u gives its writes no GTID", a->number);
     return round;
 }
@@ -146,7 +146,7 @@ static enum round play_race(struct run *run, struct test_node *a, struct test_no
     if (committed)
         return found(run, ROUND_BROKEN, "nodes %u and %u have both replaced one version of a row", a->number,
                      b->number);
-    if (run->error != ER_LOCK_DEADLOCK || !step_settle(run, a))
+    if (run->error != ER_LOCK_DEADLOCK || !step_await_all_nodes(run, a))
         return ROUND_VOID;
     for (const struct test_node *n = run->nodes; n < run->nodes + run->node_count; n++)
         if (step_read(run, n->watcher, "%s", own_sql) != own)
@@ -156,7 +156,7 @@ static enum round play_race(struct run *run, struct test_node *a, struct test_no
 
 /* ---- causal read (R2, R8, R9) ---- */
 
-/* Every round has its control, because only that shows the lag. */
+/* Each round begins with a plain read on B, because only its old value proves that B lags. */
 static enum round play_causal_read(struct run *run, struct test_node *a, struct test_node *b, bool control)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -206,7 +206,7 @@ static enum round play_guard(struct run *run, struct test_node *a, struct test_n
                  b->number, a->number);
 }
 
-/* B's transaction never commits. */
+/* A takeover must abort a guarded transaction that stays open on B. */
 static enum round play_idle_guard(struct run *run, struct test_node *a, struct test_node *b, bool control)
 {
     const char *sql = SQL(SELFTEST_READ_EPOCH_SQL, run->id);
@@ -253,7 +253,10 @@ static enum round play_triggers(struct run *run, struct test_node *a, struct tes
     return ROUND_PROVED;
 }
 
-/* R4: a fast counter would make a restarted server seem old. The control is a counter of bytes. */
+/*
+ * InnoDB's loop counters must not outrun the clock, or a restarted server would seem old (R4). The control
+ * uses Bytes_sent, which rises faster.
+ */
 static enum round play_age(struct run *run, struct test_node *a, struct test_node *b, bool control)
 {
     const struct node_status *first = &b->first_status;

@@ -6,9 +6,9 @@
 #define STEP_LIMIT_NS (4 * LEASE_NS_PER_S)
 
 struct node_status {
-    uint64_t before_ns, after_ns; /* of the query */
+    uint64_t before_ns, after_ns; /* when the query was sent, and answered */
     uint64_t committed, loops, bytes_sent;
-    unsigned cluster_size, data_nodes; /* of the cluster, without arbitrators */
+    unsigned cluster_size, data_nodes; /* data_nodes leaves out the arbitrators */
     bool flow_control;
     char provider[64];
 };
@@ -16,7 +16,7 @@ struct node_status {
 struct test_node {
     unsigned number;          /* from 1; also the id of its row */
     struct blocking *db;      /* for the steps of a round */
-    struct blocking *watcher; /* in no transaction while cases run */
+    struct blocking *watcher; /* a second connection, outside the rounds' transactions */
     struct node_status first_status;
     bool has_row;
     bool faulty; /* its writes do not arrive, or it misses those of others */
@@ -28,27 +28,27 @@ struct run {
     void (*progress)(const char *line);
     struct test_node nodes[LEASE_ENDPOINTS_MAX];
     size_t node_count;
-    unsigned ballast; /* how often a lagging transaction updates the ballast */
+    unsigned ballast; /* how often a transaction updates the filler rows, to make other nodes lag */
     bool has_shared_rows;
 
-    unsigned error;                  /* of the last statement */
-    uint64_t changed;                /* its rows */
-    char failure[ROWS_TEXT_MAX + 1]; /* of a round that is BROKEN or SUSPECT */
-    bool failure_is_certain;         /* it was made before the run stopped */
+    unsigned error;                  /* the error of the last statement */
+    uint64_t changed;                /* the rows that the last statement has changed */
+    char failure[ROWS_TEXT_MAX + 1]; /* what went wrong in a BROKEN or SUSPECT round */
+    bool failure_is_certain;         /* the failure was seen before the run stopped */
     char stop[ROWS_TEXT_MAX + 1];    /* why the run cannot go on. No statement is sent from then on */
 };
 
 enum round {
-    ROUND_PROVED,  /* it went as it must */
-    ROUND_VOID,    /* it proves nothing: B did not lag, or another transaction came in between */
-    ROUND_SUSPECT, /* it went wrong, but chance can explain that once */
+    ROUND_PROVED,  /* the round had the expected result */
+    ROUND_VOID,    /* the round proves nothing: B did not lag, or another transaction came in between */
+    ROUND_SUSPECT, /* the result was wrong, but chance can explain that once */
     ROUND_BROKEN,
 };
 
 struct test_case {
     const char *name, *claim;
     enum round (*play)(struct run *run, struct test_node *a, struct test_node *b, bool control);
-    bool one_node; /* it uses only B, and has no race: one round is enough */
+    bool one_node; /* the case uses only B, and has no race: one round is enough */
 };
 
 extern const struct test_case selftest_cases[SELFTEST_CASES];
@@ -60,7 +60,7 @@ __attribute__((format(printf, 3, 4))) bool step_write(struct run *run, struct bl
                                                       const char *format, ...);
 bool step_query(struct run *run, struct blocking *db, bool causal, const char *sql, struct table **ret);
 
-/* The first cell; 0 after an error, or without a row. */
+/* Runs a query, and returns its first cell; 0 after an error, or without a row. */
 __attribute__((format(printf, 3, 4))) uint64_t step_read(struct run *run, struct blocking *db,
                                                          const char *format, ...);
 struct node_status step_read_status(struct run *run, const struct test_node *node);
@@ -70,9 +70,9 @@ bool step_await(struct run *run, const struct test_node *node, const char *sql, 
                 uint64_t limit_ns);
 
 /* Waits until all nodes have applied all that is committed now. It does not rely on causal reads. */
-bool step_settle(struct run *run, const struct test_node *writer);
+bool step_await_all_nodes(struct run *run, const struct test_node *writer);
 
-/* Begins a transaction with the ballast, so that the other nodes apply its next changes late. */
+/* Begins a transaction that updates many filler rows, so that the other nodes apply its next changes late. */
 bool step_begin_with_lag(struct run *run, const struct test_node *node);
 
 /* Commits a transaction that has changed the run's epoch. */

@@ -13,15 +13,15 @@
 
 #define ROUNDS           5
 #define VOID_ROUNDS_MAX  20 /* for one case on one node */
-#define SUSPECT_ROUNDS   3  /* in a row: that is no chance */
+#define SUSPECT_ROUNDS   3  /* so many suspect rounds in a row count as a failure */
 #define BALLAST_MAX      16
-#define FLOW_CONTROL_NS  LEASE_NS_PER_S /* a busy cluster has shorter pauses all the time */
+#define FLOW_CONTROL_NS  LEASE_NS_PER_S /* the longest wait for flow control; short pauses are normal */
 #define FLOW_POLL_NS     (20 * LEASE_NS_PER_MS)
 #define CLEAN_UP_NS      (5 * LEASE_NS_PER_S)
 #define CLEAN_UP_TRIES   5
 #define ABANDONED_RUN_US (UINT64_C(86400) * 1000000) /* a run's id is its wall time */
 
-/* A failure outweighs all else, and the first reason stays. */
+/* Sets the verdict. A failure replaces any other verdict; otherwise the first one stays. */
 static void conclude(struct selftest_result *result, enum selftest_verdict verdict, const char *detail)
 {
     if (result->verdict == SELFTEST_FAILED || result->verdict == verdict)
@@ -85,7 +85,9 @@ static void add_node(struct run *run, struct test_node node, struct selftest_res
         step_stop(run, "a read failed with error %u", run->error);
 }
 
-/* An endpoint that does not answer may be a second way to a node, so only the number of nodes decides. */
+/*
+ * A silent endpoint is no error here: another endpoint may reach the same node. The nodes are counted later.
+ */
 static void connect_node(struct run *run, const struct blocking_config *k, struct selftest_result *result)
 {
     struct test_node node = {0};
@@ -113,14 +115,14 @@ static void connect_nodes(struct run *run, const struct blocking_config *all, st
     struct blocking_config k = *all;
 
     k.endpoint_count = 1;
-    k.lease = NULL; /* no heartbeat must wait for our statements (database/link/admission.h) */
+    k.lease = NULL; /* no admission tag: heartbeats must not wait for our statements */
     for (size_t i = 0; i < all->endpoint_count; i++) {
         k.endpoints[0] = all->endpoints[i];
         k.limit_ns = min_u64(STEP_LIMIT_NS, clocks_until_ns(run->end_ns));
         connect_node(run, &k, result);
     }
     const struct node_status *s = &run->nodes[0].first_status;
-    /* If a node that we reach shows no address, then others without one may be no arbitrators either. */
+    /* A node without an address counts as an arbitrator, unless a node that we reach has none either. */
     unsigned data_nodes = s->data_nodes < run->node_count ? s->cluster_size : s->data_nodes;
 
     if (run->node_count == 0)
@@ -156,12 +158,12 @@ static enum round play_round(struct run *run, const struct test_case *c, size_t 
         return run->failure_is_certain ? ROUND_BROKEN : ROUND_VOID;
     step_write(run, b->db, SELFTEST_ROLLBACK_SQL);
     step_write(run, a->db, SELFTEST_ROLLBACK_SQL);
-    if (run->has_shared_rows && !c->one_node && step_settle(run, a)) /* then the cluster gets a rest */
+    if (run->has_shared_rows && !c->one_node && step_await_all_nodes(run, a)) /* pause, to limit our load */
         clocks_sleep(min_u64((clocks_boot_ns() - began_ns) / 2, clocks_until_ns(run->end_ns)));
     return round;
 }
 
-/* Plays until enough rounds have gone as they must, and adds them to @proved. */
+/* Plays until enough rounds have had the expected result, and adds them to @proved. */
 static enum round play_rounds(struct run *run, const struct test_case *c, size_t index, bool control,
                               unsigned *proved)
 {
@@ -190,7 +192,7 @@ static void run_case(struct run *run, size_t number, struct selftest_result *res
     struct selftest_case_result *shown = &result->cases[number];
 
     run->progress(FORMAT(256, "case %zu of %d, %s: %s", number + 1, SELFTEST_CASES, c->name, c->claim));
-    /* Arrival tries every node, because the verdict must be stored through a sound one. */
+    /* Case 0, "arrival", goes on after a failure: we need a sound node to store the verdict through. */
     for (size_t i = 0; i < run->node_count && (number == 0 || shown->verdict == SELFTEST_NOT_RUN); i++) {
         enum round round = play_rounds(run, c, i, false, &shown->rounds);
         const char *void_text = "too few rounds proved anything: the nodes did not lag, or did not refuse";
@@ -208,7 +210,7 @@ static void run_case(struct run *run, size_t number, struct selftest_result *res
         shown->verdict = SELFTEST_PASSED;
 }
 
-/* Only after arrival has passed: an update of a row that a node lacks would get that node voted out. */
+/* Call only after the case "arrival" has passed: a node that lacks a row is voted out at its update. */
 static void insert_shared_rows(struct run *run)
 {
     struct blocking *db = run->nodes[0].db;
@@ -220,7 +222,7 @@ static void insert_shared_rows(struct run *run)
              step_write(run, db, SELFTEST_INSERT_BALLAST_SQL, run->id) &&
              step_write(run, db, SELFTEST_INSERT_EPOCH_SQL, run->id) && step_commit_epoch(run, db)))
         step_write(run, db, SELFTEST_ROLLBACK_SQL);
-    step_settle(run, &run->nodes[0]);
+    step_await_all_nodes(run, &run->nodes[0]);
 }
 
 static void run_cases(struct run *run, struct selftest_result *result)
@@ -238,7 +240,7 @@ static void run_cases(struct run *run, struct selftest_result *result)
 
 /* ---- the end ---- */
 
-/* Unlike steps, these are sent also after the run has stopped. A conflict repeats all of them. */
+/* Sends the statements @sql, even if the run has stopped. After a conflict it repeats all of them. */
 static bool write_all_at_end(const struct run *run, const struct test_node *node, const char *const *sql,
                              size_t count)
 {
@@ -272,7 +274,7 @@ static void delete_run(const struct run *run, uint64_t id)
         SELFTEST_ROLLBACK_SQL, /* or the next statement would commit half of a failed try */
         SELFTEST_BEGIN_SQL,
         FORMAT(256, SELFTEST_DELETE_ROWS_SQL, id),
-        FORMAT(256, SELFTEST_RAISE_EPOCH_SQL, id), /* the tables in the order of a takeover */
+        FORMAT(256, SELFTEST_RAISE_EPOCH_SQL, id), /* lock the tables in the same order as a takeover */
         FORMAT(256, SELFTEST_INSERT_CHILD_SQL, id),
         FORMAT(256, SELFTEST_DELETE_CHILD_SQL, id),
         FORMAT(256, SELFTEST_DELETE_EPOCH_SQL, id),
@@ -282,7 +284,7 @@ static void delete_run(const struct run *run, uint64_t id)
     write_all_at_end(run, &run->nodes[0], sql, ARRAY_SIZE(sql));
 }
 
-/* 0: unknown. The verdict does not depend on it. */
+/* The id of the oldest run that has left rows; 0: unknown. A failed read does not change the verdict. */
 static uint64_t find_oldest_run(struct run *run)
 {
     uint64_t id = step_read(run, run->nodes[0].watcher, SELFTEST_OLDEST_RUN_SQL);
@@ -292,7 +294,7 @@ static uint64_t find_oldest_run(struct run *run)
     return id;
 }
 
-/* A row that did not arrive is deleted where it was written, so that the DELETE takes the same way. */
+/* A row that was not replicated is deleted on its own node, so that the DELETE is not replicated either. */
 static void delete_rows(const struct run *run, uint64_t oldest_id)
 {
     for (const struct test_node *n = run->nodes; !run->has_shared_rows && n < run->nodes + run->node_count;
@@ -338,7 +340,7 @@ void selftest_run(const struct blocking_config *connection, void (*progress)(con
     if (ret->verdict == SELFTEST_PASSED)
         oldest_id = find_oldest_run(&run);
     for (size_t i = 0; i < run.node_count; i++)
-        blocking_close(run.nodes[i].db); /* that ends its transaction */
+        blocking_close(run.nodes[i].db); /* closing rolls back an open transaction */
     run.end_ns = clocks_boot_ns() + CLEAN_UP_NS;
     ret->stored = store_verdict(&run, ret);
     delete_rows(&run, oldest_id);

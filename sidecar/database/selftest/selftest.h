@@ -17,7 +17,7 @@
 struct selftest_case_result {
     const char *name, *claim;
     enum selftest_verdict verdict;
-    unsigned rounds, controls; /* that went as they must */
+    unsigned rounds, controls; /* how many of each had the expected result */
     char detail[ROWS_TEXT_MAX + 1];
 };
 
@@ -26,10 +26,10 @@ struct selftest_node_result {
     uint64_t appliers;
 };
 
-/* It names nodes by their numbers, and has no address or account. So a user can publish it. */
+/* The result names nodes by number, and has no address or account. So a user can publish it. */
 struct selftest_result {
     enum selftest_verdict verdict;
-    char detail[ROWS_TEXT_MAX + 1]; /* why it has not passed */
+    char detail[ROWS_TEXT_MAX + 1]; /* why the test has not passed */
     bool stored;
     enum server server;
     uint32_t revision;
@@ -39,7 +39,9 @@ struct selftest_result {
     struct selftest_case_result cases[SELFTEST_CASES];
 };
 
-/* Ends at the first failure, and stores the verdict. @progress gets lines for the operator, with addresses.
+/*
+ * Runs the cases up to the first failure, and stores the verdict. @progress gets lines for the operator,
+ * which may contain addresses.
  */
 void selftest_run(const struct blocking_config *connection, void (*progress)(const char *line),
                   struct selftest_result *ret);

@@ -31,7 +31,10 @@ static bool may_send(struct run *run, struct blocking *db)
     return !run->stop[0];
 }
 
-/* After a lost connection the worker would connect again, and the rest of a transaction would commit. */
+/*
+ * Stops the run after an unexpected error. Otherwise the worker would reconnect, and commit the rest of a
+ * broken transaction.
+ */
 static bool accept_result(struct run *run, int r, const struct blocking_error *error)
 {
     run->error = error->error;
@@ -40,7 +43,8 @@ static bool accept_result(struct run *run, int r, const struct blocking_error *e
     run->progress(FORMAT(1024, "%s: %s", error->endpoint, r < 0 ? strerror(-r) : error->text));
     if (r == BLOCKING_TIMEOUT)
         step_stop(run, "a statement got no answer in time: writes may be stalled");
-    else if (error->error != WORKER_ERROR_NOT_REPLICATED || run->has_shared_rows) /* else arrival fails */
+    /* The case "arrival" handles an unreplicated write itself. */
+    else if (error->error != WORKER_ERROR_NOT_REPLICATED || run->has_shared_rows)
         step_stop(run, "a statement failed with error %u", error->error);
     return false;
 }
@@ -74,7 +78,7 @@ uint64_t step_read(struct run *run, struct blocking *db, const char *format, ...
     va_start(args, format);
     statement_vformat(sql, sizeof sql, format, args);
     va_end(args);
-    if (!step_query(run, db, false, sql, &t)) /* a missing value must not look like a finding */
+    if (!step_query(run, db, false, sql, &t)) /* a missing value must not look like a failed case */
         step_stop(run, "a read failed with error %u", run->error);
     table_u64(t, 0, 0, &value);
     return value;
@@ -120,7 +124,7 @@ bool step_await(struct run *run, const struct test_node *node, const char *sql, 
 }
 
 /* All nodes commit in one order. So a node that shows a later write has applied the earlier ones. */
-bool step_settle(struct run *run, const struct test_node *writer)
+bool step_await_all_nodes(struct run *run, const struct test_node *writer)
 {
     const char *sql = FORMAT(256, SELFTEST_READ_SQL, run->id, writer->number);
 

@@ -14,7 +14,7 @@
 #define CONDITIONS_MAX       64   /* each code once, and a failed rehearsal for each endpoint */
 #define CONDITIONS_JSON_SIZE 3072 /* the column member_detail.conditions, with the NUL */
 
-/* In the order of their ranks. A place that has room for only one condition shows the first. */
+/* Ordered by importance. Where only one condition can be shown, the first one is. */
 enum condition_code {
     CONDITION_NONE,
 
@@ -32,7 +32,7 @@ enum condition_code {
     CONDITION_START_UNCHECKED,
     CONDITION_PRECHECK_UNCHECKED,
     CONDITION_PRECHECK,
-    CONDITION_OTHER_LEASE, /* R26.7. It is no fault, so it must hide no other cause */
+    CONDITION_OTHER_LEASE, /* a tracked unit follows another lease (R26.7). No fault, so it comes last */
 
     CONDITION_ROGUE,       /* a copy of the daemon runs outside the lease (R13.5) */
     CONDITION_COPY_SEARCH, /* ... or the search for one has failed */
@@ -40,10 +40,10 @@ enum condition_code {
     CONDITION_CANNOT_CLAIM, /* the rehearsal has failed on all nodes (R36) */
     CONDITION_REHEARSAL,    /* ... on some */
     CONDITION_LOOKUP,
-    CONDITION_ADDRESS_GONE, /* the host's own address (R10.3) */
+    CONDITION_ADDRESS_GONE, /* the host has lost its own address (R10.3) */
     CONDITION_ADDRESS_STALE,
 
-    CONDITION_WITHHELD,    /* withheld floating IPs (R19); the first step, because other members act on it */
+    CONDITION_WITHHELD,    /* floating IPs are not in use (R19); first here, as other members act on it */
     CONDITION_CORRECTION,  /* the configuration has an error */
     CONDITION_ENABLE,      /* enable has refused the options, or has not run */
     CONDITION_REFUSED,     /* ... and a start has taken them anyway */
@@ -51,7 +51,7 @@ enum condition_code {
     CONDITION_SEED,        /* a synced path is not stored */
     CONDITION_DECLARATION, /* the promote hook has left no process, without controller_untracked (R32) */
     CONDITION_PID_FILE,    /* the pid file does not name the daemon that runs */
-    CONDITION_DATABASE,    /* this, EXCLUDE and LINK are gaps of file sync (optional/files/gaps.h) */
+    CONDITION_DATABASE,    /* this, EXCLUDE and LINK: the settings keep data from the next leader */
     CONDITION_EXCLUDE,
     CONDITION_SIDECAR_RESTART,
     CONDITION_CONTROLLER_RESTART, /* new extra hooks have not run yet */
@@ -63,14 +63,14 @@ enum condition_code {
 };
 
 enum condition_effect {
-    EFFECT_WARNS = 1 << 0, /* the report prints its text and remedy as they are */
-    EFFECT_STEP = 1 << 1,  /* a value of pending_step: the report builds its own sentence around the text */
+    EFFECT_WARNS = 1 << 0, /* it becomes a finding, with its text and remedy unchanged */
+    EFFECT_STEP = 1 << 1,  /* an operator has a step to do; its finding puts a sentence around the text */
     EFFECT_RANKS_LAST = 1 << 2,      /* the member is not ready, but still competes */
     EFFECT_UNFIT = 1 << 3,           /* the member is not eligible (R11) */
     EFFECT_SPARES_ADOPTION = 1 << 4, /* ... except for an adoption, which starts nothing (R14) */
     EFFECT_CANNOT_START = 1 << 5,    /* even a restart in place would fail (R9.9) */
     EFFECT_START_PROBLEM = 1 << 6,   /* the member's reason has the code cannot-start */
-    EFFECT_UNPUBLISHED = 1 << 7,     /* a first answer is awaited, which is not worth a write */
+    EFFECT_UNPUBLISHED = 1 << 7,     /* not written to the database: the member only awaits a first result */
 };
 
 /* The log messages of a condition. If conditions share them, @cleared is logged when the last one ends. */

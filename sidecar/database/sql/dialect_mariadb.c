@@ -60,7 +60,10 @@ const struct dialect dialect_mariadb = {
     /* With the query cache, a node without a quorum would answer reads (R4). */
     .settings = DIALECT_COMMON_SETTINGS DIALECT_WSREP_SETTINGS
     ", max_statement_time = 0, check_constraint_checks = 1, query_cache_type = OFF"
-    /* Our small tables are scanned several times a second. Slow statements are still logged (R29.8). */
+    /*
+     * Keep the frequent scans of our small tables out of the slow query log. Slow statements are still logged
+     * (R29.8).
+     */
     ", log_queries_not_using_indexes = 0",
     .identity = DIALECT_WSREP_IDENTITY ", @@max_password_errors",
     .causal_prefix = "SET STATEMENT wsrep_sync_wait = 1 FOR ",

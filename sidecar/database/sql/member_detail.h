@@ -37,9 +37,9 @@ struct member_sync {
     char edited[DETAIL_TEXT_SIZE]; /* edits that the next start would replace; empty once acknowledged */
     uint64_t edited_digest;        /* a hash of the edits; written, but not read back */
     uint64_t suspects_since;       /* the snapshot of the last good start */
-    char suspects[DETAIL_TEXT_SIZE], suspect_paths[DETAIL_TEXT_SIZE]; /* see struct sync_suspects */
+    char suspects[DETAIL_TEXT_SIZE], suspect_paths[DETAIL_TEXT_SIZE]; /* files changed since that snapshot */
 
-    char access[DETAIL_TEXT_SIZE]; /* see disk_access_warning() */
+    char access[DETAIL_TEXT_SIZE]; /* a warning about a parent directory's rights */
 };
 
 /* The first condition with EFFECT_STEP. Before 0.6.0, members publish and read no other one. */
@@ -48,7 +48,7 @@ struct member_pending {
     char what[DETAIL_TEXT_SIZE]; /* options, or a path; empty: only the sandbox */
 };
 
-/* See struct uplink_report (R27). */
+/* Which networks of the floating IPs answer this member (R27). */
 struct member_network {
     uint64_t answered, silent;
     char neighbours[DETAIL_TEXT_SIZE], conflict[DETAIL_TEXT_SIZE];

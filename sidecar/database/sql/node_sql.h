@@ -1,7 +1,7 @@
 #pragma once
 /* The queries about a database node itself: its settings, its state and our account. */
 
-/* In two pieces, because they may exceed the size limit of a cell. */
+/* Reads wsrep_provider_options in two pieces, because it may exceed the size limit of a cell. */
 #define NODE_PROVIDER_OPTIONS_SQL                                                                            \
     "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000), "                                           \
     "SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)"

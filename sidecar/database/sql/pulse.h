@@ -36,5 +36,5 @@ struct pulse_answer {
 /* Pulses if the column `mark` is @nonce. NULL: only tests that a pulse is allowed. The length, or -errno. */
 int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce);
 
-/* @table may be NULL. */
+/* Decodes the answer to pulse_statement(). @table may be NULL. */
 struct pulse_answer pulse_decode(const struct table *table);

@@ -159,7 +159,7 @@ static void set_blocked(struct rows_member *m)
     strcpy(m->why_not, ROWS_BLOCKED_TEXT);
 }
 
-/* @buf may be NULL. */
+/* Does the member's rehearsal fail on all its nodes? The cause goes to @buf, which may be NULL. */
 static bool find_claim_failure(const struct rows_member *m, char *buf, size_t size)
 {
     struct conditions all;
@@ -235,7 +235,7 @@ static void compare_with_holder(struct rows_member *m, const struct rows_member 
         snprintf(m->difference, sizeof m->difference, "It differs from the leader in: %s.", names);
 }
 
-#define NETWORK_FRESH_MS 10000 /* a member's network report is outdated at this heartbeat age */
+#define NETWORK_FRESH_MS 10000 /* a member's network state is outdated at this heartbeat age */
 
 size_t rows_members_decode(const struct table *table, struct rows_member *members, size_t max)
 {

@@ -53,7 +53,7 @@ struct statement_event {
     const char *request_origin, *last_push; /* constant words; NULL: none. They need revision 19 */
 };
 
-/* What a member has not stored, and why: a row of file_member. */
+/* A *sync report*: what a member has not stored, and why. It is a row of the table file_member. */
 struct statement_sync_report {
     unsigned preference;
     uint64_t epoch, number;

@@ -13,7 +13,10 @@
     "LEFT JOIN galera_lease.file_head h ON h.lease = l.name LEFT JOIN galera_lease.file_snapshot s ON "      \
     "s.lease = l.name AND s.number = h.snapshot WHERE l.name = '%s'"
 
-/* The last column: a later snapshot has made the report obsolete. 0.3.0 names no snapshot in `number`. */
+/*
+ * The members' sync reports. The last column is true if a later snapshot has made the row obsolete. Version
+ * 0.3.0 names no snapshot in `number`.
+ */
 #define SYNC_REPORTS_SQL                                                                                     \
     "SELECT f.member, f.preference, f.epoch, f.number, f.problem, f.remedy, GREATEST(0, "                    \
     "TIMESTAMPDIFF(MICROSECOND, f.unstored_at, UTC_TIMESTAMP(3)) DIV 1000), GREATEST(0, "                    \

@@ -67,7 +67,7 @@ bool sync_record_owns(const struct sync_record *r, const struct sync_stored *s)
            !sync_position_before(r->sent, head) && !sync_position_before(head, sync_lineage_end(&r->stored));
 }
 
-/* ------------------------------------------------------------------ stored forms */
+/* ------------------------------------------------------------------ stored layouts */
 
 static void put_position(struct wire *w, struct sync_position position)
 {

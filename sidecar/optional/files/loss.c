@@ -9,7 +9,7 @@
 
 #define BOOT_NS 1 /* the earliest time: 0 means none */
 
-/* Is the head outdated? A short wait without a problem is normal. The lease report uses the same rule. */
+/* Does the head lack changes? A short delay without a problem is normal. The findings use the same rule. */
 static bool is_old(const struct store_loss *loss)
 {
     return loss->owner.unstored && (loss->owner.problem[0] || loss->span_ms >= SYNC_SUMMARY_LATE_MS);
@@ -25,7 +25,7 @@ void loss_note_read(struct sync_loss *l, struct sync_protocol *p, const struct s
         protocol_note_unstored(p, max_u64(BOOT_NS, sub_u64(p->now_ns, age_ns)));
     }
     l->has_read = true;
-    /* The owner withdraws its report as soon as this start has moved the head. */
+    /* Note the loss now: the old owner withdraws its sync report once this start has moved the head. */
     if (!preparing(p) || current_plan(p) != SYNC_PLAN_APPLY || p->stored.epoch != p->order.epoch)
         return;
     l->epoch = is_old(found) && !protocol_keeps_own(p) ? p->order.epoch : 0;

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Tracks the changes that an owner had not stored when its worker ended (R18). Its next worker, and the next
- * start on another host, learn of them from the owner's report in the database. Performs no I/O.
+ * start on another host, learn of them from the owner's row in the table file_member. Performs no I/O.
  */
 
 #include "optional/files/protocol.h"

@@ -1,5 +1,5 @@
 /*
- * The stored form of a manifest. Later releases must read it. The number after a field is its size in bytes.
+ * The stored layout of a manifest. Later releases must read it. A number after a field is its size in bytes.
  *
  *   root     "GLM", version:1, count:4, then for each page: id:16, size:4
  *   page     whole records: first all paths, then all excludes, then all parents, then all entries

@@ -10,8 +10,8 @@
 
 /*
  * Each snapshot of a growing log sends its last chunk and a page of the manifest again, and other nodes log
- * both once more when they are deleted. So a larger snapshot gets a longer gap, which keeps this volume below
- * 2 GB a day. The longest gap keeps the loss below 3 s.
+ * both once more when they are deleted. So a longer interval follows a larger snapshot, which keeps this
+ * volume below 2 GB a day. The longest interval keeps the loss below 3 s.
  */
 #define INTERVAL_BYTES_PER_S (8 * UINT64_C(1024))
 #define INTERVAL_MIN_NS      (1100 * LEASE_NS_PER_MS)
@@ -37,7 +37,7 @@ void pace_note_commit(struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
 uint64_t pace_next_scan_ns(struct sync_pace *pace, uint64_t bytes, uint64_t scan_ns)
 {
     uint64_t interval_ns = (bytes + COMMIT_BYTES) * LEASE_NS_PER_S / INTERVAL_BYTES_PER_S;
-    /* A scan that came early, as after a database error, leaves no debt. */
+    /* An early scan, such as after a database error, must not delay the later ones. */
     uint64_t from_ns = min_u64(max_u64(pace->busy_until_ns, scan_ns), scan_ns + INTERVAL_CREDIT_NS);
 
     pace->busy_until_ns = from_ns + min_u64(max_u64(interval_ns, INTERVAL_MIN_NS), INTERVAL_MAX_NS);

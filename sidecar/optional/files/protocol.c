@@ -4,7 +4,7 @@
 
 #define READ_EVERY_NS     SYNC_S
 #define RECHECK_NS        (10 * SYNC_S)
-#define RECHECK_SOON_NS   (2 * SYNC_S) /* after a new head, or a failed check */
+#define RECHECK_SOON_NS   (2 * SYNC_S) /* after a new head, or a failed preflight */
 #define UNSTORED_ALARM_NS (30 * SYNC_S)
 
 enum sync_plan protocol_plan(const struct sync_record *r, const struct sync_seed *seed,
@@ -22,7 +22,7 @@ enum sync_plan protocol_plan(const struct sync_record *r, const struct sync_seed
         return SYNC_PLAN_OFF;
     if (s->state == SYNC_HEAD_NONE)
         return went_back ? SYNC_PLAN_RESEED : SYNC_PLAN_UNSEEDED;
-    if (!valid) /* only the host of the current start knows that no other has led since */
+    if (!valid) /* without a head, only the host of the current start knows that no other has led since */
         return s->state == SYNC_HEAD_DAMAGED && went_back && ours.epoch == s->epoch ? SYNC_PLAN_RESEED
                                                                                     : SYNC_PLAN_REFUSE;
     if (went_back)
@@ -195,7 +195,7 @@ static struct sync_step next_for_start(struct sync_protocol *p)
 {
     if (!is_our_epoch(p, p->order.epoch)) {
         p->needs_causal_read = true;
-        p->pause_until_ns = p->now_ns + SETTLE_NS;
+        p->pause_until_ns = p->now_ns + BETWEEN_SCANS_NS;
         return NOTHING;
     }
     if (p->start.phase == SYNC_START_PLAN) {

@@ -122,14 +122,14 @@ struct sync_scan {
     struct sync_id root;
     uint64_t new_bytes;
     bool has_all_paths;
-    bool fresh;   /* the last scan has not been acted on */
-    bool whole;   /* the last scan shows one instant */
-    bool settled; /* the last two scans found the same files */
+    bool fresh;  /* the last scan has not been acted on */
+    bool whole;  /* the last scan shows one instant */
+    bool stable; /* the last two scans found the same files */
     struct sync_tries tries;
     uint64_t pause_allowed_ns;
 };
 
-/* The check whether a start would work. */
+/* The periodic test of whether a start on this host would work. */
 struct sync_preflight {
     bool done;
     enum sync_plan plan;

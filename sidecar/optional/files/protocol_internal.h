@@ -6,7 +6,7 @@
 #define SYNC_MS LEASE_NS_PER_MS
 #define SYNC_S  LEASE_NS_PER_S
 
-#define SETTLE_NS (100 * SYNC_MS) /* between the two scans of a snapshot */
+#define BETWEEN_SCANS_NS (100 * SYNC_MS) /* between the two scans of a snapshot */
 
 /* No step for now. */
 #define NOTHING ((struct sync_step){.kind = SYNC_WAIT})

@@ -1,4 +1,4 @@
-/* Applies orders and the outcomes of steps to the state of file sync, and reports on it (R18). */
+/* Applies orders and the outcomes of steps to the state of file sync, and derives its status (R18). */
 #include "optional/files/protocol_internal.h"
 #include "util/advice.h"
 #include "util/macro.h"
@@ -33,7 +33,10 @@ static void start_over(struct sync_protocol *p)
     p->pause_until_ns = 0;
 }
 
-/* Records only the controller's first end after a start: a follower's failing check looks like a crash. */
+/*
+ * Records only the controller's first end after a start: on a follower, a failing check hook looks like a
+ * crash.
+ */
 static void record_end(struct sync_protocol *p, enum sync_end end)
 {
     if (p->record.end != SYNC_END_OTHER || !p->record.ran)

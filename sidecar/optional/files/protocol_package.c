@@ -64,7 +64,7 @@ void protocol_skip_push(struct sync_protocol *p)
     protocol_end_flush(p, true);
 }
 
-/* With this problem in our report, a start on another host raises an alarm (R18.27). */
+/* Publishes that changes are withheld. A start on another host then raises an alarm (R18.27). */
 void protocol_publish_withheld(struct sync_protocol *p)
 {
     if (!p->record.captured || p->flush_ns != 0 || p->order.healthy)

@@ -3,12 +3,12 @@
 #include "util/advice.h"
 #include "util/macro.h"
 
-#define TORN_AFTER_NS       SYNC_S
-#define TRIES_TO_SETTLE     2
-#define TRIES_WITHOUT_PAUSE 3
-#define HELD_PAUSES_MAX     2 /* if files change in this many pauses, another program writes them */
-#define MISSED_PAUSES_MAX   3 /* this many missed pauses are reported as a problem */
-#define TRY_EVERY_NS        (500 * SYNC_MS) /* the interval of scans until a pause is allowed */
+#define TORN_AFTER_NS         SYNC_S
+#define TRIES_FOR_EQUAL_SCANS 2
+#define TRIES_WITHOUT_PAUSE   3
+#define HELD_PAUSES_MAX       2 /* if files change in this many pauses, another program writes them */
+#define MISSED_PAUSES_MAX     3 /* this many missed pauses are reported as a problem */
+#define TRY_EVERY_NS          (500 * SYNC_MS) /* the interval of scans until a pause is allowed */
 
 static const struct problem foreign_files = {
     "The controller runs here on files that differ from the stored ones, so nothing is stored",
@@ -60,7 +60,7 @@ void protocol_count_try(struct sync_protocol *p, const struct sync_step *scan, c
     struct sync_tries *t = &c->tries;
 
     c->whole = scan->instant && !o->unsteady;
-    c->settled = sync_id_equal(&c->root, &o->root);
+    c->stable = sync_id_equal(&c->root, &o->root);
     t->all++;
     t->unsteady = o->unsteady ? t->unsteady + 1 : 0;
     t->missed_pauses += o->pause.result == SYNC_PAUSE_MISSED;
@@ -76,7 +76,7 @@ static bool is_worth_storing(const struct sync_protocol *p)
     const struct sync_scan *c = &p->scan;
 
     if (c->whole) /* an edit of several steps may be about to end */
-        return c->settled || c->tries.all >= TRIES_TO_SETTLE;
+        return c->stable || c->tries.all >= TRIES_FOR_EQUAL_SCANS;
     if (c->tries.last_pause == SYNC_PAUSE_HELD)
         return c->tries.held_pauses >= HELD_PAUSES_MAX && p->now_ns - c->first_ns >= TORN_AFTER_NS;
     return c->tries.last_pause == SYNC_PAUSE_IMPOSSIBLE && p->now_ns - c->first_ns >= TORN_AFTER_NS;
@@ -98,7 +98,7 @@ static struct sync_step try_again(struct sync_protocol *p)
     }
     bool at_once = p->flush_ns != 0 && c->tries.unsteady <= TRIES_WITHOUT_PAUSE;
 
-    return scan_again(p, at_once ? p->now_ns : p->now_ns + SETTLE_NS);
+    return scan_again(p, at_once ? p->now_ns : p->now_ns + BETWEEN_SCANS_NS);
 }
 
 /* Our own torn head is whole if a later scan equals it, unless we wrote the files from that snapshot. */

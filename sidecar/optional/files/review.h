@@ -1,5 +1,8 @@
 #pragma once
-/* Finds the access rights of synced files that a failover would lose (R18). For `enable` and `check`. */
+/*
+ * Finds the access rights of synced files that a failover would lose (R18). For `galera-lease enable` and
+ * `galera-lease check`.
+ */
 
 #include "optional/files/disk/disk.h"
 

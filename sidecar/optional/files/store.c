@@ -106,7 +106,7 @@ static void open_restore(const struct store *s, const struct table_cell *cell, s
         *ret = (struct sync_restore){0};
 }
 
-/* 0: there is nothing to report. */
+/* A hash of the sync report; 0: that report is empty. */
 static uint64_t report_digest(const struct statement_sync_report *r)
 {
     if (r->preference == 0 && !r->unstored && !r->problem[0])
@@ -165,7 +165,7 @@ static enum sync_result read_members(struct store *s, const char *holder, const 
             rows_name_ok(table_text(t, i, MEMBER_NAME)))
             strcpy(s->members.preferred[count++], table_text(t, i, MEMBER_NAME));
     }
-    /* Whole seconds, so that two reads in a row give the same report. */
+    /* Round to seconds, so that two reads in a row give the same result. */
     s->members.unstored.unstored_ms -= s->members.unstored.unstored_ms % 1000;
     return r;
 }
@@ -391,7 +391,10 @@ enum sync_result store_ask_restore(struct store *s, const struct sync_snapshot *
                      NULL, problem);
 }
 
-/* An owner names the snapshot that lacks its changes. So each snapshot renews the report, and its age. */
+/*
+ * An owner's sync report names the snapshot that lacks its changes. So each new snapshot changes that report,
+ * and resets its age.
+ */
 struct statement_sync_report store_make_sync_report(const struct sync_status *status,
                                                     struct sync_position record, uint64_t now_ns)
 {

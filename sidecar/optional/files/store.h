@@ -15,7 +15,7 @@
 #include "optional/files/retention.h"
 #include "optional/files/status.h"
 
-/* What the members have reported. */
+/* The members' sync reports: their rows in the table file_member. */
 struct store_members {
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
     uint64_t own_digest;         /* see store_has_sync_report() */
@@ -86,7 +86,7 @@ enum sync_result store_ask_restore(struct store *store, const struct sync_snapsh
 /* An older schema is no failure. Then store->usage is not `known`. */
 enum sync_result store_read_usage(struct store *store, struct problem *ret_problem);
 
-/* What a member with @status has to report. The result points into @status. */
+/* Builds the sync report of a member with @status. The result points into @status. */
 struct statement_sync_report store_make_sync_report(const struct sync_status *status,
                                                     struct sync_position record, uint64_t now_ns);
 

@@ -6,7 +6,10 @@
 
 #define UPGRADE_EVERY_READS 15 /* read again this often: the schema or a member may have been upgraded */
 
-/* An early crash takes a good start back. Its host then moves the head again, or releases the lease. */
+/*
+ * Can the table file_start differ from our copy? A good start is revoked if its controller crashes early. Its
+ * host then moves the head again, or releases the lease.
+ */
 static bool may_have_changed(struct store *s)
 {
     if (s->stored.state != SYNC_HEAD_VALID || s->stored.closed ||

@@ -181,7 +181,7 @@ static enum sync_result keep_for_drills(struct store *s, const struct sync_snaps
 
     for (size_t row = 0; t && count > 0 && row < t->rows; row++) {
         const char *outcome = table_text(t, row, 0);
-        /* No answer names the snapshot yet. Skip the head: it may already have what the kill has left. */
+        /* An open request names no snapshot yet. Skip the head: it may have been stored after the kill. */
         uint64_t number = outcome[0] ? drill_answer_decode(outcome).snapshot
                                      : retention_last_whole(list, count, list[0].number - 1);
 
@@ -329,7 +329,7 @@ static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct pro
     return SYNC_OK;
 }
 
-/* Sends the directory count and the busiest file, for the report. A seed does not count as a change. */
+/* Sends the directory count and the busiest file, for display. A seed does not count as a change. */
 static enum sync_result describe_snapshot(struct store *s, const struct store_commit *commit,
                                           struct problem *problem)
 {

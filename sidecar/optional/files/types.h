@@ -57,7 +57,7 @@ struct sync_found_edits {
     uint64_t touched; /* in the first search after a start: a bit for each file that changed during it */
 };
 
-/* See optional/files/gaps.h. */
+/* The ways in which the settings can keep data from the next leader. */
 enum sync_gap_kind { SYNC_GAP_LINK, SYNC_GAP_PATH, SYNC_GAP_EXCLUDE, SYNC_GAP_DATABASE, SYNC_GAP_KINDS };
 
 /* The first gap of each kind; empty: none. A sentence, or for SYNC_GAP_PATH the path that is not stored. */

@@ -1,5 +1,5 @@
 #pragma once
-/* Who may use the synced files, beyond their modes (R18). A part of disk/internal.h, with its conventions. */
+/* Owners, ACLs and labels of the synced files (R18). An int result is a negative errno on failure. */
 
 #include "optional/files/acl.h"
 #include "optional/files/disk/internal.h"
@@ -41,7 +41,7 @@ struct seen_acl {
 int xattr_see_acl(struct disk *disk, const struct folder *folder, const char *name, const struct statx *st,
                   struct owners *owners, struct seen_acl *ret);
 
-/* False: the entry was replaced since, or has got other rights. */
+/* Does @acl still describe @st? False if the entry was replaced, or its permissions have changed. */
 bool xattr_acl_fits(const struct seen_acl *acl, const struct statx *st);
 
 /* Fills the kind, the mode, the owners and the ACL of @ret from @fd, which is in @place or above it. */

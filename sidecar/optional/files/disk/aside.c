@@ -273,7 +273,7 @@ static enum sync_result check(const struct mover *m, int error)
     return error < 0 && error != -ENOENT ? disk_fail(m->problem, error, "move aside", m->path) : SYNC_OK;
 }
 
-/* False: a dry run has seen enough. */
+/* Counts one entry. Returns false when a dry run has reached its limit of entries. */
 static bool count_visit(struct mover *m)
 {
     const struct disk_settings *settings = &m->aside->disk->settings;

@@ -110,7 +110,7 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
 
 /* ------------------------------------------------------------------ mounts */
 
-/* Records the mount of each path that has no record yet. After a failure the next call tries again. */
+/* Records the mount of each synced path that has no mount record yet. The next call repeats a failure. */
 void disk_record_new_mounts(const struct disk *disk);
 
 /* The present mount of a configured path. */
@@ -118,13 +118,14 @@ struct disk_mount {
     const char *path;
     char record[PATH_MAX + 16];
     bool recorded, changed;
-    char missing[SYNC_TEXT_SIZE]; /* if it has changed: a known file that it lacks; empty: none */
+    /* After a change of mount: the first known file that is gone; empty: none. */
+    char missing[SYNC_TEXT_SIZE];
 };
 
 enum sync_result disk_read_mount(const struct disk_settings *settings, const char *path,
                                  struct disk_mount *ret, struct problem *ret_problem);
 
-/* Makes it the recorded one. @own_files: the next start here may keep this host's files. */
+/* Records @mount as the expected mount. @own_files: the next start here may keep this host's files. */
 enum sync_result disk_accept_mount(const struct disk_settings *settings, const struct disk_mount *mount,
                                    bool own_files, struct problem *ret_problem);
 

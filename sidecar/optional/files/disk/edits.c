@@ -296,7 +296,7 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
     enum sync_result r = survey(&s);
 
     *ret = (struct sync_found_edits){0};
-    disk->dry_run.settled = false; /* a change may also be in the way of an apply */
+    disk->dry_run.stable = false; /* a change may also be in the way of an apply */
     if (r != SYNC_OK)
         return r;
     uint64_t tag = make_tag(&s, start.epoch);

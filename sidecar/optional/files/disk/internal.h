@@ -19,7 +19,7 @@
 
 #define BASELINE_PATH(disk) FSIO_PATH((disk)->settings.directory, "baseline")
 
-/* A mount, as releases before 0.6.0 compare it. It shows no bind mount. See disk/mounts.c. */
+/* The part of a mount that releases before 0.6.0 compare. A bind mount does not change it. */
 struct mount_summary {
     uint32_t depth; /* components of the mount point */
     uint32_t type;  /* the magic number of the file system; 0: the mount is unknown */
@@ -45,7 +45,7 @@ struct watches {
     bool complete;
 };
 
-/* Room on a file system. */
+/* An amount of space on a file system. */
 struct space {
     uint64_t bytes, inodes;
 };
@@ -56,7 +56,7 @@ struct dry_run {
     uint64_t inputs;    /* a hash of the manifest's root, and of the stamps of its paths */
     size_t entries;     /* how many entries the run has looked at */
     struct space local; /* the size of this host's own files */
-    bool settled;       /* `local` has not grown since the previous run, as it does during a copy */
+    bool stable;        /* `local` has not grown since the previous run, as it does during a copy */
     struct problem problem;
     struct problem access_warning;
 };
@@ -137,11 +137,11 @@ struct place {
     bool parent_missing, exists;
     struct statx st;
     struct mount_summary mount; /* of the parent, unless the path is a directory */
-    size_t mount_length;        /* so much of @real is its mount point; 0: that is "/" */
-    uint32_t dynamic_id;        /* see disk/dynamic.c; 0: none */
+    size_t mount_length;        /* the length of the mount point in @real; 0: the mount point is "/" */
+    uint32_t dynamic_id;        /* the id of the systemd DynamicUser= that owns the path; 0: none */
 };
 
-/* Some configured paths. Begins as zero. */
+/* A set of configured paths, resolved and open. Begins as zero. */
 struct disk_tree {
     struct place *places; /* in the order of a manifest */
     size_t count;
@@ -262,7 +262,7 @@ struct cached {
 
 void cache_deinit(struct stat_cache *cache);
 
-/* NULL: unknown, or changed since. */
+/* Returns NULL if the file is not cached, or has changed since it was cached. */
 const struct cached *cache_find(const struct stat_cache *cache, const struct stamp *stamp);
 
 /* Would a change after @read_at give another stamp? */
@@ -333,7 +333,7 @@ bool known_replace(const struct disk *disk, struct known *known, const struct ma
 void known_set_paths(const struct disk *disk, struct known *known, const struct disk_tree *tree,
                      const struct manifest *manifest);
 
-/* Is each path on its mount? For @own_files, each directory must also be there. */
+/* Fails unless each path is on its recorded mount. With @own_files, a vanished directory fails, too. */
 enum sync_result known_check(const struct disk *disk, const struct known *known, const struct disk_tree *tree,
                              bool own_files, struct problem *problem);
 
@@ -342,7 +342,7 @@ enum sync_result known_check(const struct disk *disk, const struct known *known,
 /* 1: @entry is a mount point. 0: it is not, or is only bound to itself, as in a sandbox. Else -errno. */
 int mounts_hides_entry(const struct statx *parent, const struct statx *entry);
 
-/* Is @place on its recorded mount? */
+/* Fails if @place is no longer on the mount that was recorded for it. */
 enum sync_result mounts_check(const struct disk *disk, const struct known *known, const struct place *place,
                               bool own_files, struct problem *problem);
 
@@ -449,7 +449,7 @@ void disk_tree_remove_leftovers(struct disk_tree *tree, const struct manifest *l
 
 /* ------------------------------------------------------------------ disk/backup.c */
 
-/* Copies the files and links of @local that @chosen marks to a new backup. Fills the directory of @kept. */
+/* Copies each file and link of @local whose @chosen is true to a new backup. Sets kept->directory. */
 enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, const struct manifest *local,
                              const bool *chosen, uint64_t epoch, struct disk_kept *kept,
                              struct problem *problem);

@@ -22,7 +22,7 @@
 
 /* ------------------------------------------------------------------ bind mounts */
 
-/* Of a line of mountinfo, with its escapes. "/" is empty. */
+/* Two fields of a line of /proc/self/mountinfo, still escaped. "/" is stored as "". */
 struct mount_line {
     char root[PATH_MAX], point[PATH_MAX];
     bool found;
@@ -60,7 +60,7 @@ int mounts_hides_entry(const struct statx *parent, const struct statx *entry)
     }
     if (!inner.found || ferror(f))
         return -ESTALE;
-    /* A chroot does not list the mount of its "/". */
+    /* The entry is bound to itself if both paths have the same suffix. In a chroot, `outer` may be empty. */
     return !starts_with(inner.root, outer.root) || !starts_with(inner.point, outer.point) ||
            strcmp(inner.root + strlen(outer.root), inner.point + strlen(outer.point)) != 0;
 }
@@ -82,7 +82,7 @@ static enum sync_result compare(const struct disk *disk, const struct known *kno
                 (int)max_u64(place->mount_length, 1), place->real);
     if (ret->recorded)
         ret->changed = strcmp(was, ret->record) != 0;
-    else /* releases before 0.6.0 have left only this summary */
+    else /* releases before 0.6.0 have recorded only the type and the depth */
         ret->changed = summary->type != 0 &&
                        (summary->type != place->mount.type || summary->depth != place->mount.depth);
     return SYNC_OK;
@@ -107,7 +107,7 @@ enum sync_result mounts_check(const struct disk *disk, const struct known *known
                      SHORT_PATH(mount.record + TYPE_LENGTH));
 }
 
-/* Names the first known file at mount->path that is not there. */
+/* Sets mount->missing to the first file that we knew below mount->path, and that is gone. */
 static void find_missing(const struct known *known, struct disk_mount *mount)
 {
     struct statx st;
@@ -148,7 +148,7 @@ enum sync_result disk_read_mount(const struct disk_settings *settings, const cha
 
 /* ------------------------------------------------------------------ recording */
 
-/* A sidecar with User= must be able to read what root has written. */
+/* The file is world-readable, because root may write it for a sidecar with User=. */
 static enum sync_result save(const struct disk *disk, const struct disk_mount *mount, struct problem *problem)
 {
     const char *path = RECORD_PATH(disk, mount->path);
@@ -173,7 +173,7 @@ void disk_record_new_mounts(const struct disk *disk)
     }
 }
 
-/* The files that stayed on the old mount were not removed: the next start raises no alarm. */
+/* Forgets the files on the old mount. Otherwise the next start would raise an alarm for their removal. */
 static enum sync_result forget_files(const struct disk *disk, const char *path, struct problem *problem)
 {
     _cleanup_(manifest_deinit) struct manifest empty = {0};
@@ -187,7 +187,7 @@ static enum sync_result forget_files(const struct disk *disk, const char *path, 
     return known_save(disk, &known, problem);
 }
 
-/* The worker writes nothing until the record fits, so that comes last. */
+/* Saves the mount record last: until then the worker writes nothing, so it cannot race with us. */
 enum sync_result disk_accept_mount(const struct disk_settings *settings, const struct disk_mount *mount,
                                    bool own_files, struct problem *ret_problem)
 {
@@ -196,7 +196,7 @@ enum sync_result disk_accept_mount(const struct disk_settings *settings, const s
 
     if (!own_files && mount->missing[0])
         r = forget_files(&disk, mount->path, ret_problem);
-    if (!own_files) /* another disk is no edit (R24) */
+    if (!own_files) /* the files on the new mount must not count as local edits (R24) */
         unlink(BASELINE_PATH(&disk));
     return r == SYNC_OK ? save(&disk, mount, ret_problem) : r;
 }

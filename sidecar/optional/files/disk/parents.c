@@ -184,7 +184,10 @@ static const char *find_bypassed(const struct disk_tree *tree, const struct mani
     return NULL;
 }
 
-/* In these trees the sandbox lets us write only the nearest parent. `check` runs outside, and must agree. */
+/*
+ * In these trees the sandbox lets us write only the nearest parent. `galera-lease check` runs outside the
+ * sandbox, and must get the same answer.
+ */
 static bool is_protected(const struct parent_walk *w)
 {
     return strchr(w->place->real + strlen(w->real) + 1, '/') &&

@@ -215,7 +215,7 @@ static enum sync_result check_writable(const struct checker *c, const struct pla
                          "%s is a mount point, and cannot be replaced", SHORT_PATH(place->path));
     if (inside && (place->st.stx_attributes & STATX_ATTR_IMMUTABLE))
         return disk_fail_locked(c->problem, &place->st, place->path);
-    /* An apply makes a synced directory of our own writable for the time being. */
+    /* An apply temporarily makes a synced directory writable if we own it. */
     if (faccessat(fd, ".", W_OK | X_OK, AT_EACCESS) < 0 &&
         !(errno == EACCES && inside && place->st.stx_uid == geteuid()))
         return disk_fail(c->problem, -errno, "write", place->path);

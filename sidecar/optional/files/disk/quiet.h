@@ -26,7 +26,7 @@ void quiet_deinit(struct quiet *quiet);
 bool quiet_guess(const struct quiet *quiet, const struct stat_cache *cache, struct stamp stamp,
                  uint32_t mode);
 
-/* After the walk before the pause: marks the subtrees that are entirely quiet. False: no memory. */
+/* After the walk before the pause: finds the subtrees that are entirely quiet. False: no memory. */
 bool quiet_find_subtrees(struct quiet *quiet, const struct stat_cache *cache);
 
 /*

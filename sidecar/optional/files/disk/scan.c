@@ -12,10 +12,11 @@
 
 #define READ_TRIES        3   /* reads of a file that keeps changing, in disk_survey() */
 #define OPEN_TRIES        100 /* for an entry that is replaced between two system calls */
-#define WRONG_GUESSES_MAX 2   /* in a row; then a pause covers the quiet entries, too */
+#define WRONG_GUESSES_MAX 2   /* after so many wrong guesses in a row, a pause covers all entries */
 #define LARGEST_NAMED     3
 #define UNFINISHED_FACTOR 4 /* multiplies the limits: each interrupted apply may have left a snapshot */
-#define VISITS_MAX        (UINT64_C(10) * SYNC_ENTRIES_MAX) /* walk on, to find the largest files */
+/* A walk goes on past the limits, to name the largest files. */
+#define VISITS_MAX (UINT64_C(10) * SYNC_ENTRIES_MAX)
 
 #define REMEDY_LIMIT                                                                                         \
     "move files out of the synced paths, or leave them out with sync_exclude, "                              \

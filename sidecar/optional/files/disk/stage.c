@@ -186,7 +186,7 @@ static enum sync_result make_steps(struct stage *s)
                                      s->known.unfinished, s->dry, &s->local, &ignored);
     size_t i = disk_next_applied(s->disk, &s->tree, m, 0), k = 0;
 
-    /* Local files that a scan refuses, as above the limits, must not block the start: move them aside. */
+    /* If the scan refuses the local files, such as for their size, move them aside: the start must go on. */
     s->moves = r != SYNC_OK;
     if (s->moves)
         r = aside_survey(&s->aside, s->dry, s->problem);
@@ -566,7 +566,7 @@ static enum sync_result forget_lost_snapshot(struct stage *s, struct disk_backup
     return known_save(s->disk, &s->known, s->problem);
 }
 
-/* Only a start changes the synced paths. */
+/* Only a start may change the synced paths, so the files are not moved yet. */
 static enum sync_result leave_in_place(struct stage *s, struct disk_backup backup, struct disk_kept *kept)
 {
     strcpy(kept->directory, "place, until a start on this host moves them aside");
@@ -763,7 +763,7 @@ static bool seems_unchanged(const struct disk *disk, const struct manifest *mani
     struct parents_verdict parents;
     struct problem ignored;
 
-    return disk->dry_run.settled && !disk->dry_run.problem.reason[0] &&
+    return disk->dry_run.stable && !disk->dry_run.problem.reason[0] &&
            disk_tree_open(disk, disk_list_of(manifest->paths, manifest->path_count), &tree, &ignored) ==
                SYNC_OK &&
            hash_inputs(manifest, &tree) == disk->dry_run.inputs &&
@@ -790,6 +790,6 @@ enum sync_result disk_dry_run_if_due(struct disk *disk, const struct manifest *m
     enum sync_result r = disk_dry_run(disk, manifest, ret_problem);
 
     last->at_ns = now_ns;
-    last->settled = last->local.bytes <= before.bytes && last->local.inodes <= before.inodes;
+    last->stable = last->local.bytes <= before.bytes && last->local.inodes <= before.inodes;
     return r;
 }
