@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "controller/proc/pidref.h"
-#include "controller/proc/reap.h"
+#include "controller/proc/child.h"
 #include "util/cleanup.h"
 #include "util/compat.h"
 

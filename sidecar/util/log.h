@@ -43,3 +43,18 @@ const char *log_quote(const char *text, char *buf, size_t size);
 #define log_warning(event, ...) log_emit(LOG_LEVEL_WARNING, event, __VA_ARGS__)
 #define log_info(event, ...)    log_emit(LOG_LEVEL_INFO, event, __VA_ARGS__)
 #define log_debug(event, ...)   log_emit(LOG_LEVEL_DEBUG, event, __VA_ARGS__)
+
+/* ------------------------------------------------------------------ the journal */
+
+/*
+ * Under systemd, sends log messages to the journal, with fields. Does nothing elsewhere.
+ *
+ * We implement the protocol ourselves, because sd_journal_send() blocks while the journal is stuck. That
+ * would block the loop, and the lease would expire. If the socket is full, the message goes to stderr,
+ * without fields. If that is full, too, it is dropped, and counted in a later message.
+ */
+
+#define JOURNAL_SOCKET "/run/systemd/journal/socket"
+
+/* Makes the journal at @socket_path the log's backend when stderr is connected to one. */
+void journal_init(const char *lease, const char *socket_path);

@@ -19,7 +19,6 @@
 #include <cmocka.h>
 
 #include "lib/c/as_root.h"
-#include "util/journal.h"
 #include "util/log.h"
 
 #define FLOOD 3000 /* lines: more than any of the buffers takes */

@@ -126,7 +126,7 @@ static bool has_other_directory(const char *path)
     return false;
 }
 
-/* controller/hook/environment.c and user_become() make the new environment. */
+/* controller/hook/hook.c and user_become() make the new environment. */
 static bool variable_differs(const char *name, const char *value, const struct user *user)
 {
     WORDLIST_FOREACH (pattern, HARMLESS_VARIABLES)

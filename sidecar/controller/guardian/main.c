@@ -39,7 +39,6 @@
 #include "util/clocks.h"
 #include "util/compat.h"
 #include "util/fsio.h"
-#include "util/journal.h"
 #include "util/log.h"
 #include "util/macro.h"
 

@@ -67,3 +67,21 @@ int child_exit_fd(const struct child *child);
  * supervised child counts as killed if its supervisors end without a report. Never blocks.
  */
 bool child_poll_exit(struct child *child, int *ret_status);
+
+/* ------------------------------------------------------------------ children that do not end */
+
+/*
+ * Tracks killed children that hang in the kernel, for example on an unreachable network file system. The loop
+ * and the guardian must not wait for them, but must reap them later. Each child keeps its pid and memory, and
+ * counts against the process limits. In the end no hook could start.
+ *
+ * Thread: any. No function blocks.
+ */
+
+#define REAP_MAX 12 /* more are not tracked; callers stop starting children well before that */
+
+/* A killed child of this process that had not ended yet. */
+void reap_later(pid_t pid);
+
+/* Reaps the children that have ended. Returns how many are left. */
+unsigned reap_and_count_left(void);

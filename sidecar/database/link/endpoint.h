@@ -25,7 +25,7 @@ struct endpoint {
     uint16_t port;
 };
 
-/* TLS for connections to other hosts. Loopback uses it only where it must (link_open.c). */
+/* TLS for connections to other hosts. Loopback uses it only where it must (link.c). */
 #define ENDPOINT_PATH_MAX 256
 struct endpoint_tls {
     char ca[ENDPOINT_PATH_MAX];                           /* the trusted CA; empty: no TLS */

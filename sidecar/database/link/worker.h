@@ -89,7 +89,7 @@ struct worker_facts {
     bool revision_unknown;        /* the query for the revision has failed */
     bool limits_connections;      /* this account has a max_user_connections */
     uint32_t max_password_errors; /* 0: the server has no such setting */
-    bool auth_restricted;         /* only safe login plugins are allowed, so TCP needs no TLS (link_open.c) */
+    bool auth_restricted;         /* only safe login plugins are allowed, so TCP needs no TLS (link.c) */
     char version[64];             /* sanitised */
     char cluster_status[32];      /* wsrep_cluster_status, sanitised */
     char node_name[64];           /* wsrep_node_name, sanitised */

@@ -71,9 +71,6 @@ int schema_roles_refuse(struct sink *sink, const char *role);
 int schema_roles_check_grant(struct sink *sink, const char *sql);
 void schema_roles_print_grant_check(FILE *file);
 
-/* summary.c */
-void schema_summary_print(const struct sink *sink, const struct schema_plan *plan);
-
 /* pulse.c */
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_pulse_create(struct sink *sink, const struct schema_plan *plan);

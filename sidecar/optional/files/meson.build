@@ -2,9 +2,9 @@
 libsync_disk = static_library('sync_disk',
   'acl.c', 'busiest.c', 'chunks.c', 'disk/aside.c', 'disk/backup.c', 'disk/cache.c', 'disk/preflight.c',
   'disk/database.c', 'disk/disk.c', 'disk/dynamic.c', 'disk/edits.c', 'disk/instant.c', 'disk/known.c',
-  'disk/lines.c', 'disk/mounts.c', 'disk/parents.c', 'disk/path.c', 'disk/quiet.c', 'disk/read.c',
-  'disk/scan.c', 'disk/stage.c', 'disk/watch.c', 'disk/write.c', 'disk/xattr.c', 'gaps.c', 'manifest.c',
-  'manifest_format.c', 'problem.c', 'review.c', 'seal.c', 'selection.c', 'suspects.c',
+  'disk/lines.c', 'disk/mounts.c', 'disk/parents.c', 'disk/path.c', 'disk/read.c', 'disk/scan.c',
+  'disk/stage.c', 'disk/watch.c', 'disk/write.c', 'disk/xattr.c', 'gaps.c', 'manifest.c', 'manifest_format.c',
+  'problem.c', 'review.c', 'seal.c', 'selection.c', 'suspects.c',
   include_directories: inc_sidecar, dependencies: [util_dep, dep_crypto])
 sync_disk_dep = declare_dependency(link_with: libsync_disk, include_directories: inc_sidecar,
   dependencies: [util_dep, dep_crypto])
@@ -19,6 +19,6 @@ sync_protocol_dep = declare_dependency(link_with: libsync_protocol, include_dire
 
 sync_deps = [sync_disk_dep, sync_protocol_dep, db_dep, state_dep]
 libsync = static_library('sync',
-  'local.c', 'loss.c', 'steps.c', 'store.c', 'store_layout.c', 'store_starts.c', 'store_write.c',
+  'local.c', 'loss.c', 'steps.c', 'store.c', 'store_write.c',
   include_directories: inc_sidecar, dependencies: sync_deps)
 sync_dep = declare_dependency(link_with: libsync, include_directories: inc_sidecar, dependencies: sync_deps)

@@ -1,4 +1,5 @@
 #include <inttypes.h>
+#include <stdio.h>
 #include <sys/random.h>
 
 #include "database/link/remedy.h"
@@ -427,4 +428,91 @@ enum sync_result store_send_sync_report(struct store *s, const struct statement_
         return sync_fail(problem, "", "The report on the files does not fit into a statement");
     s->members.own_digest = report_digest(report); /* if the write fails, the next read corrects this */
     return store_run(s, false, sql, NULL, problem);
+}
+
+/* ------------------------------------------------------------------ the last good start */
+
+/* The table file_start: the last good start, and its snapshot (R24). Schemas before 0.4.0 lack it. */
+
+#define UPGRADE_EVERY_READS 15 /* read again this often: the schema or a member may have been upgraded */
+
+/*
+ * Can the table file_start differ from our copy? A good start is revoked if its controller crashes early. Its
+ * host then moves the head again, or releases the lease.
+ */
+static bool may_have_changed(struct store *s)
+{
+    if (s->stored.state != SYNC_HEAD_VALID || s->stored.closed ||
+        (s->starts.last.epoch == sync_lineage_end(&s->stored.head.lineage).epoch && !s->lease_is_free))
+        return false;
+    return ++s->starts_age >= UPGRADE_EVERY_READS || s->starts.by_all || s->starts_epoch != s->stored.epoch;
+}
+
+enum sync_result store_read_starts(struct store *s, bool causal, struct problem *problem)
+{
+    enum { EPOCH, SNAPSHOT, PREVIOUS_EPOCH, PREVIOUS_SNAPSHOT, BY_ALL };
+    _cleanup_(table_freep) struct table *t = NULL;
+
+    if (causal || may_have_changed(s)) {
+        enum sync_result r =
+            store_run(s, false, FORMAT(WORKER_SQL_MAX, SYNC_STARTS_SQL, s->lease), &t, problem);
+
+        if (r == SYNC_RETRY)
+            return r;
+        s->starts = (struct sync_starts){.recorded = r == SYNC_OK};
+        s->starts_age = 0;
+        s->starts_epoch = s->stored.epoch;
+    }
+    if (t) {
+        table_u64(t, 0, EPOCH, &s->starts.last.epoch);
+        table_u64(t, 0, SNAPSHOT, &s->starts.last.number);
+        table_u64(t, 0, PREVIOUS_EPOCH, &s->starts.previous.epoch);
+        table_u64(t, 0, PREVIOUS_SNAPSHOT, &s->starts.previous.number);
+        s->starts.by_all = table_equals(t, 0, BY_ALL, "1");
+    }
+    s->stored.starts = s->starts;
+    return SYNC_OK;
+}
+
+enum sync_result store_record_starts(struct store *s, uint64_t epoch, const struct sync_starts *starts,
+                                     struct problem *problem)
+{
+    const char *sql = FORMAT(WORKER_SQL_MAX, SYNC_RECORD_START_SQL, s->lease, epoch, starts->last.epoch,
+                             starts->last.number, starts->previous.epoch, starts->previous.number);
+    enum sync_result r = store_run(s, false, sql, NULL, problem);
+
+    if (r == SYNC_OK)
+        s->stored.starts = s->starts = *starts;
+    return r;
+}
+
+/* ------------------------------------------------------------------ a manifest that all members can read */
+
+static bool reads_new_layout(const char *version)
+{
+    unsigned major = 0, minor = 0;
+
+    return sscanf(version, "%3u.%3u", &major, &minor) == 2 && (major > 0 || minor >= 4);
+}
+
+enum sync_result store_find_old_reader(struct store *s, char ret[LEASE_NAME_MAX + 1], struct problem *problem)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    enum sync_result r =
+        store_run(s, false, FORMAT(WORKER_SQL_MAX, SYNC_VERSIONS_SQL, s->lease, s->member), &t, problem);
+
+    ret[0] = '\0';
+    for (size_t i = 0; r == SYNC_OK && i < t->rows; i++)
+        if (!reads_new_layout(table_text(t, i, 0)))
+            utf8_copy(ret, LEASE_NAME_MAX + 1, table_text(t, i, 1));
+    return r;
+}
+
+enum sync_result store_choose_layout(struct store *s, struct manifest *manifest, struct problem *problem)
+{
+    char old_reader[LEASE_NAME_MAX + 1] = "";
+    enum sync_result r =
+        manifest_needs_new_layout(manifest) ? store_find_old_reader(s, old_reader, problem) : SYNC_OK;
+
+    return old_reader[0] ? manifest_use_old_layout(manifest, s->key, problem) : r;
 }

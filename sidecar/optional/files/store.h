@@ -95,7 +95,7 @@ bool store_has_sync_report(const struct store *store, const struct statement_syn
 enum sync_result store_send_sync_report(struct store *store, const struct statement_sync_report *report,
                                         struct problem *ret_problem);
 
-/* ------------------------------------------------------------------ mixed versions (store_layout.c) */
+/* ------------------------------------------------------------------ mixed versions */
 
 /* Finds another member, even one that is down, that cannot read the new manifest format; empty: none. */
 enum sync_result store_find_old_reader(struct store *store, char ret[LEASE_NAME_MAX + 1],

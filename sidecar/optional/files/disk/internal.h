@@ -74,7 +74,7 @@ struct disk {
     struct stat_cache cache;
     struct owners owners;   /* cached from the last scan: the paused controller may be the name service */
     uint64_t copy_bytes;    /* what the next scan with DISK_INSTANT will probably copy */
-    unsigned wrong_guesses; /* scans in a row in which only a quiet entry changed: see disk/quiet.h */
+    unsigned wrong_guesses; /* scans in a row in which only a quiet entry changed: see disk/instant.h */
     struct watches watches;
     struct dry_run dry_run;
     uint64_t *without_acl; /* a cache of inodes that have no ACL: see disk/xattr.c */

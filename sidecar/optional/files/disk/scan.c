@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "optional/files/disk/access.h"
-#include "optional/files/disk/quiet.h"
+#include "optional/files/disk/instant.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
