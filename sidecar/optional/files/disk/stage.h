@@ -1,0 +1,57 @@
+#pragma once
+/* A *stage* is an apply that is planned, but has not changed a synced path yet. For the files stage*.c. */
+#include "optional/files/disk/access.h"
+#include "optional/files/disk/aside.h"
+
+struct stage {
+    struct disk *disk;
+    const struct manifest *manifest;
+    struct manifest result; /* the paths to apply; later, also what they will hold */
+    struct disk_tree tree;  /* closed between the stage and the apply, so it blocks no unmount */
+    struct survey local;
+    struct known known;
+    struct owners owners;
+    struct plan plan;
+    struct aside aside;
+    bool moves; /* no backup can take a copy of this host's files */
+    struct parents_verdict parents;
+    bool dry; /* nothing is fetched or written */
+    struct problem *problem;
+};
+
+/* ------------------------------------------------------------------ stage_plan.c */
+
+/* Lists the local files, and adds a step for each path that they or the manifest have. */
+enum sync_result stage_make_steps(struct stage *s);
+
+/* Fails if a step would replace an excluded or special file. */
+enum sync_result stage_refuse_conflicts(const struct stage *s);
+
+/* Takes the chunks that the plan needs from local files with the same content. */
+enum sync_result stage_reuse_local_contents(struct stage *s);
+
+/* Puts this host's own lines (ignore_lines) into the text files that the plan writes. */
+enum sync_result stage_merge_lines(struct stage *s);
+
+/* ------------------------------------------------------------------ stage_keep.c */
+
+/* Copies what would be lost, or else plans to move it aside. */
+enum sync_result stage_keep_changes(struct stage *s, struct disk_backup backup, struct disk_kept *ret_kept);
+
+/*
+ * Syncs the entries that are correct, but not in the known manifest. They may come from a copy or an
+ * interrupted apply that never reached the disk.
+ */
+enum sync_result stage_sync_unknown(struct stage *s);
+
+/* Makes all local files known. The recorded mounts stay: a vanished directory is a fault until it is back. */
+enum sync_result stage_remember_local(struct stage *s, struct disk_backup backup, bool apply_follows);
+
+/* Empties the known manifest now: the later try that moves the files aside may no longer have backup.all. */
+enum sync_result stage_forget_lost_snapshot(struct stage *s, struct disk_backup backup);
+
+/* Only a start may change the synced paths, so the files are not moved yet. */
+enum sync_result stage_leave_in_place(struct stage *s, struct disk_backup backup, struct disk_kept *kept);
+
+/* Records the files that the apply leaves in the known manifest. */
+enum sync_result stage_remember_result(struct stage *s);
