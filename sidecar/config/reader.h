@@ -62,9 +62,7 @@ bool config_is_printable(const char *text);
 void config_store_list(struct config_reader *r, const struct option_row *o, const config_setting_t *s);
 bool config_has_endpoint(const struct config *c, const char *text);
 
-/* values.c: warns about a suspicious accepted value, or about the host at the start of @text. */
-void config_warn_about_text(struct config_reader *r, const struct option_row *o, const char *text,
-                            const config_setting_t *where);
+/* values.c: warns if the host at the start of @text is probably not the address that was meant. */
 void config_warn_about_host(struct config_reader *r, const struct option_row *o, const char *text,
                             const config_setting_t *where);
 
