@@ -257,12 +257,12 @@ static void print_findings(const struct lease_report *report, bool long_list, FI
     char line[REPORT_LINE_SIZE];
 
     REPORT_FOREACH (finding, report) {
-        enum report_level level = report_info(finding)->level;
+        enum finding_level level = finding->level;
 
-        if (level < (long_list ? REPORT_UNKNOWN : REPORT_NOTE) || finding->kind == REPORT_ALARMS)
+        if (level < (long_list ? FINDING_SKIP : FINDING_STATE) || finding->kind == REPORT_ALARMS)
             continue;
-        if (level != REPORT_NOTE)
-            fprintf(f, "%s  ", report_level_name(level));
+        if (level != FINDING_STATE)
+            fprintf(f, "%s  ", finding_level_name(level));
         fprintf(f, "%s\n", report_line(finding, line));
         if (finding->remedy[0])
             fprintf(f, "      do: %s\n", finding->remedy);

@@ -29,6 +29,7 @@ static int exit_code(const struct findings *f, bool unreadable_password)
     case FINDING_OK:
     case FINDING_SKIP:
     case FINDING_NOTE:
+    case FINDING_STATE:
     case FINDING_WARN_EXIT_0:
     case FINDING_LEVELS: break;
     }
@@ -66,7 +67,7 @@ static void print_finding(const struct finding *finding)
 
 static void print_text(const char *lease, const struct findings *f, int code)
 {
-    char text[FINDINGS_TEXT_MAX + FINDINGS_WHERE_MAX];
+    char text[FINDING_TEXT_SIZE + FINDING_WHERE_SIZE];
 
     format_summary(f, false, text, sizeof text);
     /* Monitoring systems read the text after '|' as performance data. */
@@ -89,7 +90,7 @@ static bool begins_passed_topic(const struct findings *f, size_t index)
 
 static void print_passed_topics(const struct findings *f)
 {
-    char topics[FINDINGS_TEXT_MAX] = "";
+    char topics[FINDING_TEXT_SIZE] = "";
 
     for (size_t i = 0; i < f->count; i++)
         if (begins_passed_topic(f, i))
@@ -126,14 +127,14 @@ static const char *json_level(enum finding_level level)
 static int print_json(const char *lease, const struct findings *f, int code)
 {
     json_t *list = json_array();
-    char text[FINDINGS_TEXT_MAX + FINDINGS_WHERE_MAX];
+    char text[FINDING_TEXT_SIZE + FINDING_WHERE_SIZE];
 
     format_summary(f, true, text, sizeof text);
     for (size_t i = 0; i < f->count; i++)
         json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?}", "level",
                                               json_level(f->list[i].level), "topic", f->list[i].topic,
                                               "where", f->list[i].where, "text", f->list[i].text, "fix",
-                                              f->list[i].remedy, "code", f->list[i].code));
+                                              f->list[i].remedy, "code", finding_code(&f->list[i])));
     return output_json(stdout,
                        json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", check_exit_name(code),
                                  "exit", code, "summary", text, "findings", list));

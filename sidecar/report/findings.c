@@ -9,67 +9,92 @@
 #include "util/utf8.h"
 
 static const struct report_kind_info kinds[REPORT_KINDS] = {
-    [REPORT_UNREAD] = {"unknown", REPORT_UNKNOWN, REPORT_UNKNOWN, "members"},
-    [REPORT_OUTAGE] = {"outage", REPORT_FAIL, REPORT_FAIL, "members"},
-    [REPORT_STALL] = {"write-stall", REPORT_WARN, REPORT_WARN, "stall"},
-    [REPORT_STALL_WITHOUT_PULSES] = {"write-stall", REPORT_WARN, REPORT_FAIL, "stall"},
-    [REPORT_STOPPED] = {"stopped", REPORT_NOTE, REPORT_WARN, "members",
+    [REPORT_UNREAD] = {"unknown", FINDING_SKIP, FINDING_SKIP, "members"},
+    [REPORT_OUTAGE] = {"outage", FINDING_FAIL, FINDING_FAIL, "members"},
+    [REPORT_STALL] = {"write-stall", FINDING_WARN, FINDING_WARN, "stall"},
+    [REPORT_STALL_WITHOUT_PULSES] = {"write-stall", FINDING_WARN, FINDING_FAIL, "stall"},
+    [REPORT_STOPPED] = {"stopped", FINDING_STATE, FINDING_WARN, "members",
                         "the lease is stopped, so no member takes it; {list} shows who stopped it, and why"},
-    [REPORT_STOP_UNCONFIRMED] = {"stop-unconfirmed", REPORT_WARN, REPORT_WARN, "members",
+    [REPORT_STOP_UNCONFIRMED] = {"stop-unconfirmed", FINDING_WARN, FINDING_WARN, "members",
                                  "it has not confirmed the stop: its controller may still run"},
-    [REPORT_RETIRED] = {"retired", REPORT_NOTE, REPORT_WARN, "members"},
-    [REPORT_BLOCKED_BY_MARK] = {"blocked-by-mark", REPORT_FAIL, REPORT_FAIL, "stall"},
-    [REPORT_OBSTACLE] = {"obstacle", REPORT_NOTE, REPORT_FAIL, "replication"},
-    [REPORT_LEADER] = {"leader", REPORT_OK, REPORT_OK, "members"},
-    [REPORT_LEADER_UNKNOWN] = {"leader-unknown", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_CHANGING] = {"changing", REPORT_INFO, REPORT_INFO, "members"},
-    [REPORT_NO_LEADER] = {"no-leader", REPORT_NOTE, REPORT_WARN, "members"},
-    [REPORT_NO_LEADER_FOR_GOOD] = {"no-leader", REPORT_NOTE, REPORT_FAIL, "members"},
-    [REPORT_NO_FAILOVER] = {"no-failover", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_SYNC_UNSTORED] = {"files-unstored", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_NEAR_LIMIT] = {"files-near-limit", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_UNSEEDED] = {"files-unseeded", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_OFF] = {"files-off", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_PROBLEM] = {"files-problem", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_SUSPECT] = {"files-suspect", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_EDITED] = {"files-edited", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_ACCESS] = {"files-access", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_DATABASE] = {"files-database", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_EXCLUDE] = {"files-exclude", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_LINK] = {"files-link", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_SYNC_TORN] = {"files-torn", REPORT_WARN, REPORT_WARN, "sync", .exits_0 = true},
-    [REPORT_CRASH_LOOP] = {"crash-loop", REPORT_WARN, REPORT_WARN, "lease"},
-    [REPORT_ROGUE] = {"rogue", REPORT_FAIL, REPORT_FAIL, "members"},
-    [REPORT_ROGUE_ACKNOWLEDGED] = {"rogue", REPORT_NOTE, REPORT_NOTE, "members"},
-    [REPORT_ALARMS] = {"alarms", REPORT_WARN, REPORT_WARN, "lease"},
-    [REPORT_HOLD] = {"hold", REPORT_NOTE, REPORT_NOTE, "lease"},
-    [REPORT_NOT_SEEN] = {"not-seen", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_NOT_ELECTED] = {"not-elected", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_NOT_ELECTED_FOR_SYNC] = {"not-elected", REPORT_WARN, REPORT_WARN, "sync"},
-    [REPORT_CANNOT_LEAD] = {"cannot-lead", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_CANNOT_CLAIM] = {"cannot-claim", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_REHEARSAL] = {"rehearsal-failed", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_LOOKUP] = {"name-unresolved", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_CONDITION] = {"condition", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_START_FAILED] = {"start-failed", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_START_UNPROVEN] = {"start-unproven", REPORT_INFO, REPORT_INFO, "members"},
-    [REPORT_DIFFERS] = {"differs", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_DRIFT] = {"drift", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_SAME_ADDRESS] = {"same-address", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_UPGRADING] = {"upgrading", REPORT_NOTE, REPORT_NOTE, "members"},
-    [REPORT_UNTRACKED] = {"untracked", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_PID_FILE] = {"pid-file", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_OLD_PROGRAM] = {"old-program", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_VERSION_DIFFERS] = {"version-differs", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_PENDING] = {"pending", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_PENDING_SANDBOX] = {"pending-sandbox", REPORT_NOTE, REPORT_NOTE, "members"},
-    [REPORT_TRACKED_DOWN] = {"tracked-down", REPORT_WARN, REPORT_WARN, "members"},
-    [REPORT_NETWORK_SILENT] = {"network-silent", REPORT_WARN, REPORT_WARN, "network"},
-    [REPORT_NETWORK_CUT_OFF] = {"network-cut-off", REPORT_WARN, REPORT_WARN, "network"},
-    [REPORT_NETWORK_UNWATCHED] = {"network-unwatched", REPORT_INFO, REPORT_INFO, "network"},
-    [REPORT_ADDRESS_CONFLICT] = {"address-conflict", REPORT_FAIL, REPORT_FAIL, "network"},
-    [REPORT_ADDRESS_WITHHELD] = {"address-withheld", REPORT_WARN, REPORT_WARN, "network"},
+    [REPORT_RETIRED] = {"retired", FINDING_STATE, FINDING_WARN, "members"},
+    [REPORT_BLOCKED_BY_MARK] = {"blocked-by-mark", FINDING_FAIL, FINDING_FAIL, "stall"},
+    [REPORT_OBSTACLE] = {"obstacle", FINDING_STATE, FINDING_FAIL, "replication"},
+    [REPORT_LEADER] = {"leader", FINDING_OK, FINDING_OK, "members"},
+    [REPORT_LEADER_UNKNOWN] = {"leader-unknown", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_CHANGING] = {"changing", FINDING_NOTE, FINDING_NOTE, "members"},
+    [REPORT_NO_LEADER] = {"no-leader", FINDING_STATE, FINDING_WARN, "members"},
+    [REPORT_NO_LEADER_FOR_GOOD] = {"no-leader", FINDING_STATE, FINDING_FAIL, "members"},
+    [REPORT_NO_FAILOVER] = {"no-failover", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_SYNC_UNSTORED] = {"files-unstored", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_NEAR_LIMIT] = {"files-near-limit", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_UNSEEDED] = {"files-unseeded", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_OFF] = {"files-off", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_PROBLEM] = {"files-problem", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_SUSPECT] = {"files-suspect", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_EDITED] = {"files-edited", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_ACCESS] = {"files-access", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_DATABASE] = {"files-database", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_EXCLUDE] = {"files-exclude", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_LINK] = {"files-link", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_SYNC_TORN] = {"files-torn", FINDING_WARN, FINDING_WARN_EXIT_0, "sync"},
+    [REPORT_CRASH_LOOP] = {"crash-loop", FINDING_WARN, FINDING_WARN, "lease"},
+    [REPORT_ROGUE] = {"rogue", FINDING_FAIL, FINDING_FAIL, "members"},
+    [REPORT_ROGUE_ACKNOWLEDGED] = {"rogue", FINDING_STATE, FINDING_NOTE, "members"},
+    [REPORT_ALARMS] = {"alarms", FINDING_WARN, FINDING_WARN, "lease"},
+    [REPORT_HOLD] = {"hold", FINDING_STATE, FINDING_NOTE, "lease"},
+    [REPORT_NOT_SEEN] = {"not-seen", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_NOT_ELECTED] = {"not-elected", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_NOT_ELECTED_FOR_SYNC] = {"not-elected", FINDING_WARN, FINDING_WARN, "sync"},
+    [REPORT_CANNOT_LEAD] = {"cannot-lead", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_CANNOT_CLAIM] = {"cannot-claim", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_REHEARSAL] = {"rehearsal-failed", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_LOOKUP] = {"name-unresolved", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_CONDITION] = {"condition", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_START_FAILED] = {"start-failed", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_START_UNPROVEN] = {"start-unproven", FINDING_NOTE, FINDING_NOTE, "members"},
+    [REPORT_DIFFERS] = {"differs", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_DRIFT] = {"drift", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_SAME_ADDRESS] = {"same-address", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_UPGRADING] = {"upgrading", FINDING_STATE, FINDING_NOTE, "members"},
+    [REPORT_UNTRACKED] = {"untracked", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_PID_FILE] = {"pid-file", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_OLD_PROGRAM] = {"old-program", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_VERSION_DIFFERS] = {"version-differs", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_PENDING] = {"pending", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_PENDING_SANDBOX] = {"pending-sandbox", FINDING_STATE, FINDING_NOTE, "members"},
+    [REPORT_TRACKED_DOWN] = {"tracked-down", FINDING_WARN, FINDING_WARN, "members"},
+    [REPORT_NETWORK_SILENT] = {"network-silent", FINDING_WARN, FINDING_WARN, "network"},
+    [REPORT_NETWORK_CUT_OFF] = {"network-cut-off", FINDING_WARN, FINDING_WARN, "network"},
+    [REPORT_NETWORK_UNWATCHED] = {"network-unwatched", FINDING_NOTE, FINDING_NOTE, "network"},
+    [REPORT_ADDRESS_CONFLICT] = {"address-conflict", FINDING_FAIL, FINDING_FAIL, "network"},
+    [REPORT_ADDRESS_WITHHELD] = {"address-withheld", FINDING_WARN, FINDING_WARN, "network"},
 };
+
+const char *finding_code(const struct finding *finding)
+{
+    return finding->kind == REPORT_NO_KIND ? NULL : kinds[finding->kind].code;
+}
+
+const char *finding_level_name(enum finding_level level)
+{
+    static const char *const names[FINDING_LEVELS] = {"OK", "SKIP", "NOTE", "NOTE", "WARN", "WARN", "FAIL"};
+
+    return names[level];
+}
+
+__attribute__((format(printf, 5, 0))) static void set_texts(struct finding *finding, const char *topic,
+                                                            const char *where, const char *remedy,
+                                                            const char *format, va_list args)
+{
+    utf8_copy(finding->topic, sizeof finding->topic, topic);
+    utf8_copy(finding->where, sizeof finding->where, where ? where : "");
+    utf8_copy(finding->remedy, sizeof finding->remedy, remedy ? remedy : "");
+    vsnprintf(finding->text, sizeof finding->text, format, args);
+    utf8_sanitise(finding->text);
+}
+
+/* ---------------------------------------------------------------- the list of a report */
 
 void report_add(struct lease_report *report, enum report_kind kind, const char *member, const char *remedy,
                 const char *format, ...)
@@ -78,15 +103,13 @@ void report_add(struct lease_report *report, enum report_kind kind, const char *
 
     if (report->count == REPORT_FINDINGS_MAX)
         return;
-    struct report_finding *finding = &report->list[report->count++];
+    struct finding *finding = &report->list[report->count++];
 
     finding->kind = kind;
-    utf8_copy(finding->member, sizeof finding->member, member ? member : "");
-    utf8_copy(finding->remedy, sizeof finding->remedy, remedy ? remedy : "");
+    finding->level = kinds[kind].level;
     va_start(args, format);
-    vsnprintf(finding->text, sizeof finding->text, format, args);
+    set_texts(finding, kinds[kind].topic, member, remedy, format, args);
     va_end(args);
-    utf8_sanitise(finding->text);
 }
 
 bool report_has(const struct lease_report *report, enum report_kind kind)
@@ -97,7 +120,7 @@ bool report_has(const struct lease_report *report, enum report_kind kind)
     return false;
 }
 
-const struct report_kind_info *report_info(const struct report_finding *finding)
+const struct report_kind_info *report_info(const struct finding *finding)
 {
     return &kinds[finding->kind];
 }
@@ -110,26 +133,19 @@ enum report_kind report_kind_of_condition(const char *name)
     return REPORT_CONDITION;
 }
 
-bool report_is_warning(const struct report_finding *finding)
+bool report_is_warning(const struct finding *finding)
 {
-    return report_info(finding)->level >= REPORT_NOTE;
+    return finding->level >= FINDING_STATE;
 }
 
-const char *report_line(const struct report_finding *finding, char ret[REPORT_LINE_SIZE])
+const char *report_line(const struct finding *finding, char ret[REPORT_LINE_SIZE])
 {
-    if (finding->member[0] && !starts_with(finding->text, FORMAT(LEASE_NAME_MAX + 2, "%s ", finding->member)))
-        return format_text(ret, REPORT_LINE_SIZE, "%s: %s", finding->member, finding->text);
+    if (finding->where[0] && !starts_with(finding->text, FORMAT(LEASE_NAME_MAX + 2, "%s ", finding->where)))
+        return format_text(ret, REPORT_LINE_SIZE, "%s: %s", finding->where, finding->text);
     strcpy(ret, finding->text);
-    if (report_info(finding)->level == REPORT_NOTE && ret[0] >= 'a' && ret[0] <= 'z')
+    if (finding->level == FINDING_STATE && ret[0] >= 'a' && ret[0] <= 'z')
         ret[0] = (char)(ret[0] - 'a' + 'A');
     return ret;
-}
-
-const char *report_level_name(enum report_level level)
-{
-    static const char *const names[] = {"OK", "SKIP", "NOTE", "NOTE", "WARN", "FAIL"};
-
-    return names[level];
 }
 
 bool report_quotes(const struct lease_report *report, const char *text)
@@ -138,4 +154,52 @@ bool report_quotes(const struct lease_report *report, const char *text)
         if (text[0] && strstr(finding->text, text))
             return true;
     return false;
+}
+
+/* ---------------------------------------------------------------- the list of `check` */
+
+/* A full list drops its first finding of a lower level, so that failures are always shown. */
+static bool make_room(struct findings *f, enum finding_level level)
+{
+    for (size_t i = 0; f->count == FINDINGS_MAX && i < f->count; i++)
+        if (f->list[i].level < level)
+            memmove(&f->list[i], &f->list[i + 1], (--f->count - i) * sizeof f->list[0]);
+    return f->count < FINDINGS_MAX;
+}
+
+struct finding *findings_add(struct findings *f, enum finding_level level, const char *topic,
+                             const char *where, const char *remedy, const char *format, ...)
+{
+    va_list args;
+
+    f->level_counts[level]++;
+    if (!make_room(f, level))
+        return NULL;
+    struct finding *finding = &f->list[f->count++];
+
+    finding->kind = REPORT_NO_KIND;
+    finding->level = level;
+    va_start(args, format);
+    set_texts(finding, topic, where, remedy, format, args);
+    va_end(args);
+    return finding;
+}
+
+enum finding_level findings_worst_level(const struct findings *f)
+{
+    if (f->level_counts[FINDING_FAIL] > 0)
+        return FINDING_FAIL;
+    if (f->level_counts[FINDING_WARN] > 0)
+        return FINDING_WARN;
+    return f->level_counts[FINDING_WARN_EXIT_0] > 0 ? FINDING_WARN_EXIT_0 : FINDING_OK;
+}
+
+const struct finding *findings_first_worst(const struct findings *f)
+{
+    enum finding_level worst = findings_worst_level(f);
+
+    for (size_t i = 0; worst != FINDING_OK && i < f->count; i++)
+        if (f->list[i].level == worst)
+            return &f->list[i];
+    return NULL;
 }

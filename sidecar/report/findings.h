@@ -1,21 +1,29 @@
 #pragma once
-/* The findings of a lease's report, and the table of their kinds. docs/findings.md explains each. Pure. */
+/*
+ * A finding is a verdict with its reason and its remedy. A lease's report and `galera-lease check` are both
+ * lists of findings. Those of the report have a kind; docs/findings.md explains each. Pure.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "lease/core/lease.h"
 
+#define FINDING_TOPIC_SIZE  16
+#define FINDING_WHERE_SIZE  256
+#define FINDING_TEXT_SIZE   768
+#define FINDINGS_MAX        160
 #define REPORT_FINDINGS_MAX 96
-#define REPORT_TEXT_SIZE    768
-#define REPORT_LINE_SIZE    (REPORT_TEXT_SIZE + LEASE_NAME_MAX + 2)
+#define REPORT_LINE_SIZE    (FINDING_TEXT_SIZE + LEASE_NAME_MAX + 2)
 
-enum report_level {
-    REPORT_OK,
-    REPORT_UNKNOWN, /* a fact is missing for now */
-    REPORT_INFO,    /* worth knowing, also of a healthy lease. This and the above are no warnings */
-    REPORT_NOTE,    /* a state that an operator has asked for, or the reason why no member leads */
-    REPORT_WARN,
-    REPORT_FAIL,
+enum finding_level {
+    FINDING_OK,
+    FINDING_SKIP,        /* a fact is missing; the text says which */
+    FINDING_NOTE,        /* worth knowing, but nothing is wrong */
+    FINDING_STATE,       /* only in the report: a state that an operator asked for, or why no member leads */
+    FINDING_WARN_EXIT_0, /* only in `check`: a warning that leaves the exit code at 0 */
+    FINDING_WARN,        /* it works, but needs attention */
+    FINDING_FAIL,        /* it does not work, or will fail when needed */
+    FINDING_LEVELS
 };
 
 enum report_kind {
@@ -77,35 +85,42 @@ enum report_kind {
     REPORT_NETWORK_UNWATCHED,
     REPORT_ADDRESS_CONFLICT,
     REPORT_ADDRESS_WITHHELD,
-    REPORT_KINDS
+    REPORT_KINDS,
+    REPORT_NO_KIND = REPORT_KINDS /* a finding that only `check` makes */
 };
 
 /* Monitoring acts on the exit code of `check`. So `check` gives some kinds a higher level than the others. */
 struct report_kind_info {
     const char *code; /* one word, for scripts. Two kinds share one if they differ only in `check` */
-    enum report_level level, check_level;
+    enum finding_level level, check_level;
     const char *topic;      /* of `check` */
     const char *check_text; /* replaces the text there; mostly NULL */
-    bool exits_0;           /* `check` warns, but its exit code stays 0 */
 };
 
 /* It has no pointers, because the HTTP process gets a copy. Texts are sanitised. */
-struct report_finding {
+struct finding {
+    enum finding_level level;
     enum report_kind kind;
-    char member[LEASE_NAME_MAX + 1];                       /* empty: it is about the whole lease */
-    char text[REPORT_TEXT_SIZE], remedy[REPORT_TEXT_SIZE]; /* the remedy may be empty */
+    char topic[FINDING_TOPIC_SIZE]; /* one word */
+    char where[FINDING_WHERE_SIZE]; /* a member; in `check` also an endpoint or a file. May be empty */
+    char text[FINDING_TEXT_SIZE], remedy[FINDING_TEXT_SIZE]; /* the remedy may be empty */
 };
+
+const char *finding_code(const struct finding *finding);  /* NULL: it has no kind */
+const char *finding_level_name(enum finding_level level); /* "OK", "SKIP", "NOTE", "WARN", "FAIL" */
+
+/* ---------------------------------------------------------------- the list of a report */
 
 /* Findings about the whole lease come first. So a full list lacks only some about single members. */
 struct lease_report {
     size_t count;
-    struct report_finding list[REPORT_FINDINGS_MAX];
+    struct finding list[REPORT_FINDINGS_MAX];
 };
 
 // NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @finding
 #define REPORT_FOREACH(finding, report)                                                                      \
-    for (const struct report_finding *finding = (report)->list;                                              \
-         (finding) < (report)->list + (report)->count; (finding)++)
+    for (const struct finding *finding = (report)->list; (finding) < (report)->list + (report)->count;       \
+         (finding)++)
 
 /* @member and @remedy may be NULL. */
 __attribute__((format(printf, 5, 6))) void report_add(struct lease_report *report, enum report_kind kind,
@@ -114,12 +129,29 @@ __attribute__((format(printf, 5, 6))) void report_add(struct lease_report *repor
 
 bool report_quotes(const struct lease_report *report, const char *text); /* does a finding contain it? */
 bool report_has(const struct lease_report *report, enum report_kind kind);
-const struct report_kind_info *report_info(const struct report_finding *finding);
+const struct report_kind_info *report_info(const struct finding *finding);
 enum report_kind
 report_kind_of_condition(const char *name); /* the kind with that code, or REPORT_CONDITION */
-bool report_is_warning(const struct report_finding *finding);
+bool report_is_warning(const struct finding *finding);
 
 /* The text, with the member's name before it. A note has no level before it, so it begins a sentence. */
-const char *report_line(const struct report_finding *finding, char ret[REPORT_LINE_SIZE]);
+const char *report_line(const struct finding *finding, char ret[REPORT_LINE_SIZE]);
 
-const char *report_level_name(enum report_level level); /* "OK", "SKIP", "NOTE", "WARN", "FAIL" */
+/* ---------------------------------------------------------------- the list of `check` */
+
+struct findings {
+    size_t count; /* beyond FINDINGS_MAX only counted in @level_counts */
+    struct finding list[FINDINGS_MAX];
+    size_t level_counts[FINDING_LEVELS];
+};
+
+/* @where and @remedy may be NULL. Returns the finding, or NULL if the list is full. */
+__attribute__((format(printf, 6, 7))) struct finding *
+findings_add(struct findings *f, enum finding_level level, const char *topic, const char *where,
+             const char *remedy, const char *format, ...);
+
+/* The worst of all levels: OK, WARN_EXIT_0, WARN or FAIL. */
+enum finding_level findings_worst_level(const struct findings *f);
+
+/* The first finding of the worst level; NULL when all is well. */
+const struct finding *findings_first_worst(const struct findings *f);

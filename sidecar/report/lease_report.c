@@ -87,7 +87,7 @@ static void check_unstored_files(const struct lease_facts *f, const struct sync_
         report, REPORT_SYNC_UNSTORED, NULL,
         m->remedy[0]
             ? m->remedy
-            : FORMAT(REPORT_TEXT_SIZE,
+            : FORMAT(FINDING_TEXT_SIZE,
                      advise("run {files} on %s. A start stores nothing until its controller is healthy"),
                      m->name),
         "%s has not stored its changed files for %s: a leader on another host would lack them%s%s", m->name,
@@ -145,7 +145,7 @@ static void check_crash_loop(const struct lease_facts *f, struct lease_report *r
 static void check_alarms(const struct lease_facts *f, struct lease_report *report)
 {
     const struct open_alarms *alarms = &f->summary->alarms;
-    char kinds[REPORT_TEXT_SIZE / 2] = "";
+    char kinds[FINDING_TEXT_SIZE / 2] = "";
 
     for (size_t i = 0; i < alarms->kind_count; i++)
         strbuf_append_item(kinds, sizeof kinds, alarms->kinds[i].what);

@@ -3,7 +3,7 @@
 #include "util/advice.h"
 #include "util/format.h"
 
-#define REMEDY(...) FORMAT(REPORT_TEXT_SIZE, __VA_ARGS__)
+#define REMEDY(...) FORMAT(FINDING_TEXT_SIZE, __VA_ARGS__)
 
 static void check_program(const struct lease_facts *f, const struct rows_member *m,
                           struct lease_report *report)

@@ -49,7 +49,7 @@ static void check_suspects(const struct lease_facts *f, struct lease_report *rep
         WORDLIST_FOREACH (path, files->suspect_paths)
             strbuf_append_or_cut(paths, sizeof paths, " --path %s", path.word);
     report_add(report, REPORT_SYNC_SUSPECT, NULL,
-               FORMAT(REPORT_TEXT_SIZE,
+               FORMAT(FINDING_TEXT_SIZE,
                       advise("if they are the cause, correct them on a host whose start has failed: it then "
                              "tries again. To see the changes: {files diff %" PRIu64 " %" PRIu64
                              "}. To take back %s: {files restore %" PRIu64 "}%s"),
@@ -65,7 +65,7 @@ static void check_access(const struct lease_facts *f, struct lease_report *repor
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.files.access[0] && facts_member_is_alive(f, m))
             report_add(report, REPORT_SYNC_ACCESS, m->member.name,
-                       FORMAT(REPORT_TEXT_SIZE,
+                       FORMAT(FINDING_TEXT_SIZE,
                               advise("make that directory equal on all hosts. {check} on %s says how"),
                               m->member.name),
                        "%s", m->detail.files.access);
@@ -78,7 +78,7 @@ void rules_edits(const struct lease_facts *f, struct lease_report *report)
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.files.edited[0] && facts_member_is_alive(f, m))
             report_add(report, REPORT_SYNC_EDITED, m->member.name,
-                       FORMAT(REPORT_TEXT_SIZE,
+                       FORMAT(FINDING_TEXT_SIZE,
                               advise("to keep a change, make it on the leader, too, or copy the file there, "
                                      "unless it is part of a database. To see the changes, run on %s: {files "
                                      "diff}. If they are not needed: {alarm ack} --reason TEXT"),

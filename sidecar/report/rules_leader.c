@@ -78,7 +78,7 @@ static void add_outage_of_stop(const struct lease_facts *f, const struct rows_me
                                struct lease_report *report)
 {
     report_add(report, REPORT_OUTAGE, NULL,
-               FORMAT(REPORT_TEXT_SIZE,
+               FORMAT(FINDING_TEXT_SIZE,
                       "on %s, read the sidecar's log (journalctl -u galera-lease@%s), and remove the cause. "
                       "The stop is repeated until it succeeds",
                       holder->member.name, f->lease),
@@ -91,7 +91,7 @@ static void add_outage_of_start(const struct rows_member *m, uint64_t down_ms, s
     const struct member_start *start = &m->detail.start;
 
     report_add(report, REPORT_OUTAGE, NULL,
-               FORMAT(REPORT_TEXT_SIZE,
+               FORMAT(FINDING_TEXT_SIZE,
                       advise("on %s, read the log (%s), and remove the cause. The members keep trying. To "
                              "try at once: {switchover --to %s}"),
                       m->member.name, start->log, m->member.name),
@@ -129,7 +129,7 @@ static bool check_upgrade(const struct lease_facts *f, struct lease_report *repo
                    AGE(m->detail.down_ms));
     else if (reason == ROWS_REASON_UPGRADE_OVERDUE)
         report_add(report, REPORT_OUTAGE, NULL,
-                   FORMAT(REPORT_TEXT_SIZE,
+                   FORMAT(FINDING_TEXT_SIZE,
                           advise("on %s, let the package manager finish: it may wait for an answer. If "
                                  "another host's version may run now, hand over: {switchover}"),
                           m->member.name),

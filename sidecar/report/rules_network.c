@@ -10,7 +10,7 @@ static void add_cut_off(const struct lease_facts *f, const struct rows_member *m
                               "if it has done so lately. To move now: {switchover}");
 
     report_add(report, REPORT_NETWORK_CUT_OFF, m->member.name,
-               FORMAT(REPORT_TEXT_SIZE, "check that host's switch and its uplink%s", holds ? move : ""),
+               FORMAT(FINDING_TEXT_SIZE, "check that host's switch and its uplink%s", holds ? move : ""),
                "it gets no answer from %s, but another member is answered: %s", m->detail.network.neighbours,
                holds ? "clients may not reach the floating IP" : "it ranks last");
 }
@@ -27,7 +27,7 @@ static void check_holder(const struct lease_facts *f, const struct rows_member *
     if (m->detail.settings[SETTING_ADDRESSES].text[0] && !network->neighbours[0])
         report_add(
             report, REPORT_NETWORK_UNWATCHED, m->member.name,
-            FORMAT(REPORT_TEXT_SIZE,
+            FORMAT(FINDING_TEXT_SIZE,
                    "on each host, name a machine in that network: galera-lease enable --lease %s --neighbour "
                    "ADDRESS",
                    f->lease),
@@ -38,7 +38,7 @@ static void check_holder(const struct lease_facts *f, const struct rows_member *
 static void add_withheld(const struct rows_member *m, struct lease_report *report)
 {
     report_add(report, REPORT_ADDRESS_WITHHELD, m->member.name,
-               FORMAT(REPORT_TEXT_SIZE,
+               FORMAT(FINDING_TEXT_SIZE,
                       advise("free that address, or correct floating_ip. To see the cause, on %s: {status}"),
                       m->member.name),
                "it does not add the new floating IP %s, which is in use elsewhere or does not fit its host",

@@ -34,7 +34,7 @@ static bool has_ready_follower(const struct lease_facts *f, uint64_t limit_ms)
 /* A sidecar that has ended in order has no finding of its own. */
 static void add_no_standby(const struct lease_facts *f, struct lease_report *report)
 {
-    char ended[REPORT_TEXT_SIZE / 2] = "";
+    char ended[FINDING_TEXT_SIZE / 2] = "";
 
     FACTS_FOREACH_MEMBER (m, f)
         if (rows_member_has_role(m, "ended"))
@@ -50,7 +50,7 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
     uint64_t limit_ms = f->summary->hold.until[0] ? UINT64_MAX : f->failover_ms; /* that wait is as asked */
     const struct rows_member *best = find_best_follower(f);
     const char *leader = f->context.row->holder, *name = best ? best->member.name : "";
-    const char *remedy = FORMAT(REPORT_TEXT_SIZE, advise("run {status} on %s"), name);
+    const char *remedy = FORMAT(FINDING_TEXT_SIZE, advise("run {status} on %s"), name);
 
     if (!report_has(report, REPORT_LEADER) || has_ready_follower(f, limit_ms))
         return;
@@ -75,7 +75,7 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
         report_add(
             report, REPORT_NO_FAILOVER, NULL,
             best->member.priority == 0
-                ? FORMAT(REPORT_TEXT_SIZE, advise("wait, or end its back-off: {switchover --to %s}"), name)
+                ? FORMAT(FINDING_TEXT_SIZE, advise("wait, or end its back-off: {switchover --to %s}"), name)
                 : remedy,
             "no other member is sure to take over from %s within %.1f s: %s needs up to %.1f s", leader,
             (double)f->failover_ms / 1e3, name, (double)best->takeover_ms / 1e3);
@@ -84,7 +84,7 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
 /* The leader's start needs no proof, and a member that is not ready has a finding of its own. */
 static void note_unproven_starts(const struct lease_facts *f, struct lease_report *report)
 {
-    char names[REPORT_TEXT_SIZE / 2] = "";
+    char names[FINDING_TEXT_SIZE / 2] = "";
 
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.known && m->detail.start.result != START_GOOD &&
@@ -110,7 +110,7 @@ static void check_seen(const struct lease_facts *f, const struct rows_member *m,
     if (rows_member_has_role(m, "ended") || member_status_state_char(&f->context, m) != '-')
         return;
     report_add(report, REPORT_NOT_SEEN, m->member.name,
-               may_be_gone ? FORMAT(REPORT_TEXT_SIZE,
+               may_be_gone ? FORMAT(FINDING_TEXT_SIZE,
                                     advise("start its sidecar, or check that host; if it will not come back: "
                                            "{forget --member %s}"),
                                     m->member.name)
@@ -126,10 +126,10 @@ static void check_last_start(const struct lease_facts *f, const struct rows_memb
 
     if (!member_status_start_failed(m))
         return;
-    const char *switchover = FORMAT(REPORT_TEXT_SIZE, advise(": {switchover --to %s}"), m->member.name);
+    const char *switchover = FORMAT(FINDING_TEXT_SIZE, advise(": {switchover --to %s}"), m->member.name);
 
     report_add(report, REPORT_START_FAILED, m->member.name,
-               FORMAT(REPORT_TEXT_SIZE,
+               FORMAT(FINDING_TEXT_SIZE,
                       advise("on that host, read the log (%s), and remove the cause. A good start there ends "
                              "this warning%s. So does {alarm ack} --reason TEXT"),
                       start->log, member_status_is_holder(&f->context, m) ? "" : switchover),
@@ -198,7 +198,7 @@ static bool is_reported(const struct lease_report *report, const struct rows_mem
     const char *beginning = FORMAT(ROWS_TEXT_MAX / 2, "%s", text); /* a heartbeat cuts its reason */
 
     REPORT_FOREACH (finding, report)
-        if (strcmp(finding->member, m->member.name) == 0 && strstr(finding->text, beginning))
+        if (strcmp(finding->where, m->member.name) == 0 && strstr(finding->text, beginning))
             return true;
     return false;
 }
@@ -227,7 +227,7 @@ static bool rogue_is_acknowledged(const struct lease_facts *f)
 static void check_conditions(const struct lease_facts *f, const struct rows_member *m,
                              struct lease_report *report)
 {
-    char sentence[REPORT_TEXT_SIZE];
+    char sentence[FINDING_TEXT_SIZE];
     struct conditions all;
 
     member_detail_conditions(&m->detail, &all);

@@ -33,16 +33,15 @@ void view_json_add_report(json_t *object, const struct lease_report *report, siz
     bool more = false;
 
     REPORT_FOREACH (finding, report) {
-        const struct report_kind_info *info = report_info(finding);
         json_t *list = report_is_warning(finding) ? warnings : notes;
 
         if (json_array_size(list) == max)
             more = true;
-        else if (info->level != REPORT_OK)
-            json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s?}", "code", info->code, "level",
-                                                  report_level_name(info->level), "text",
+        else if (finding->level != FINDING_OK)
+            json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s?}", "code", finding_code(finding),
+                                                  "level", finding_level_name(finding->level), "text",
                                                   report_line(finding, line), "action", finding->remedy,
-                                                  "member", finding->member[0] ? finding->member : NULL));
+                                                  "member", finding->where[0] ? finding->where : NULL));
     }
     json_object_set_new(object, "warnings", warnings);
     json_object_set_new(object, "more_warnings", json_boolean(more || report->count == REPORT_FINDINGS_MAX));

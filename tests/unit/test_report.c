@@ -51,8 +51,8 @@ static const char *codes(void)
     text[0] = '\0';
     lease_report_make(&facts, &report);
     REPORT_FOREACH (finding, &report) {
-        assert_int_equal(finding->remedy[0] != '\0', report_info(finding)->level >= REPORT_INFO);
-        strbuf_append_item(text, sizeof text, report_info(finding)->code);
+        assert_int_equal(finding->remedy[0] != '\0', finding->level >= FINDING_NOTE);
+        strbuf_append_item(text, sizeof text, finding_code(finding));
     }
     return text;
 }
@@ -240,7 +240,7 @@ static void test_unstored_path_is_named_once(void **state)
     assert_non_null(strstr(report.list[1].remedy, "on the leader"));
     holder->detail.pending.step = CONDITION_SEED;
     assert_string_equal(codes(), "leader, pending");
-    assert_string_equal(report.list[1].member, "m1");
+    assert_string_equal(report.list[1].where, "m1");
 }
 
 static void test_no_warning_hides_another(void **state)

@@ -46,9 +46,11 @@ static bool reaches_check(const struct report_kind_info *info)
     reports_made = 0;
     doctor_check_all(&facts, &findings);
     assert_int_equal(reports_made, 1);
-    assert_true(info->check_level >= info->level);
-    return f->code == info->code && strcmp(f->remedy, REMEDY) == 0 && !strchr(f->text, '{') &&
-           strcmp(finding_level_name(f->level), report_level_name(info->check_level)) == 0;
+    assert_true(info->check_level != FINDING_STATE && info->level != FINDING_WARN_EXIT_0);
+    assert_true(info->check_level > info->level ||
+                strcmp(finding_level_name(info->check_level), finding_level_name(info->level)) == 0);
+    return finding_code(f) == info->code && strcmp(f->remedy, REMEDY) == 0 && !strchr(f->text, '{') &&
+           strcmp(finding_level_name(f->level), finding_level_name(info->check_level)) == 0;
 }
 
 /* Its table shows the leader, and it prints the alarms one by one. */
@@ -61,7 +63,7 @@ static bool reaches_list(const struct report_kind_info *info)
     size_t size;
     FILE *file = open_memstream(&text, &size);
 
-    listing_print_notices(&listing, info->level < REPORT_NOTE, file);
+    listing_print_notices(&listing, info->level < FINDING_STATE, file);
     fclose(file);
     return kind == REPORT_LEADER || kind == REPORT_ALARMS || (strstr(text, TEXT) && strstr(text, REMEDY));
 }
@@ -73,7 +75,7 @@ static bool reaches_json(const struct report_kind_info *info)
     const char *code = "", *text = "", *action = "";
 
     view_json_add_report(json, &view.report, 1);
-    json_unpack(json, "{s:[{s:s, s:s, s:s}]}", info->level >= REPORT_NOTE ? "warnings" : "notes", "code",
+    json_unpack(json, "{s:[{s:s, s:s, s:s}]}", info->level >= FINDING_STATE ? "warnings" : "notes", "code",
                 &code, "text", &text, "action", &action);
     return view.report.list[0].kind == REPORT_LEADER ||
            (strcmp(code, info->code) == 0 && strstr(text, TEXT) && strstr(action, REMEDY));

@@ -1,7 +1,6 @@
 #pragma once
 /* Turns facts into findings, each with a reason and a remedy. Pure: no clock, no file, no database. */
 #include "cli/check/facts.h"
-#include "cli/check/findings.h"
 #include "report/lease_report.h"
 
 #define DOCTOR_INIT_REMEDY "run {init}"

@@ -42,7 +42,7 @@ static void check_name(const struct doctor_facts *facts, struct findings *f)
 
     if (h->running_member[0] && next[0] && strcmp(next, h->running_member) != 0)
         findings_add(f, FINDING_WARN, TOPIC, h->running_member,
-                     FORMAT(FINDINGS_TEXT_MAX,
+                     FORMAT(FINDING_TEXT_SIZE,
                             "to keep its name, add this to this host's configuration: member = \"%s\";",
                             h->running_member),
                      "%s is now %s: after %s this host comes back as another member",
@@ -54,10 +54,10 @@ static void check_proxy(const struct proxy *p, struct findings *f)
 {
     const char *remedy =
         !p->obstacle[0]
-            ? FORMAT(FINDINGS_TEXT_MAX, advise("this adds After=%s to the sidecar's unit: {enable}"), p->unit)
+            ? FORMAT(FINDING_TEXT_SIZE, advise("this adds After=%s to the sidecar's unit: {enable}"), p->unit)
         : strcmp(p->obstacle, p->unit) == 0
             ? "it belongs to this lease: list the database nodes themselves in endpoints"
-            : FORMAT(FINDINGS_TEXT_MAX,
+            : FORMAT(FINDING_TEXT_SIZE,
                      advise("it starts after %s, so the sidecar cannot wait for it. Remove that order, and "
                             "run: {enable}"),
                      p->obstacle);
@@ -90,7 +90,7 @@ void doctor_check_boot(const struct doctor_facts *facts, struct findings *f)
         findings_add(f, FINDING_OK, TOPIC, service, NULL, "the sidecar starts at boot");
     else
         findings_add(f, FINDING_WARN, TOPIC, service,
-                     FORMAT(FINDINGS_TEXT_MAX, "%ssystemctl enable %s",
+                     FORMAT(FINDING_TEXT_SIZE, "%ssystemctl enable %s",
                             starts_with(h->service_state, "masked") ? "unmask it, and then: " : "", service),
                      "it is %s: after a boot this host cannot take over", h->service_state);
     check_paths(facts->config, f);

@@ -18,14 +18,14 @@ static const char *node_name(const struct doctor_node *n)
 }
 
 /* init sees only the node that it logs in to, and an administrator can seldom log in from another host. */
-static void format_init_remedy(const struct doctor_node *n, char buf[FINDINGS_TEXT_MAX])
+static void format_init_remedy(const struct doctor_node *n, char buf[FINDING_TEXT_SIZE])
 {
     const char *socket = doctor_node_value(n, "socket");
 
     if (starts_with(n->endpoint, "unix:"))
-        snprintf(buf, FINDINGS_TEXT_MAX, advise("run {init} --socket %s"), n->endpoint + strlen("unix:"));
+        snprintf(buf, FINDING_TEXT_SIZE, advise("run {init} --socket %s"), n->endpoint + strlen("unix:"));
     else
-        snprintf(buf, FINDINGS_TEXT_MAX, advise("on the host of %s, run {init} --socket %s"), node_name(n),
+        snprintf(buf, FINDING_TEXT_SIZE, advise("on the host of %s, run {init} --socket %s"), node_name(n),
                  socket[0] ? socket : "PATH");
 }
 
@@ -83,7 +83,7 @@ static void compare_texts(const struct doctor_node *first, const struct doctor_n
 {
     const struct schema_part *parts = schema_texts[n->server.server].parts;
     const uint32_t *ours = n->catalog.schema.checksums, *theirs = first->catalog.schema.checksums;
-    char names[NAMES_SIZE] = "", remedy[FINDINGS_TEXT_MAX], second_remedy[FINDINGS_TEXT_MAX];
+    char names[NAMES_SIZE] = "", remedy[FINDING_TEXT_SIZE], second_remedy[FINDING_TEXT_SIZE];
 
     for (size_t i = 0; parts[i].sql; i++)
         if (ours[i] && theirs[i] && ours[i] != theirs[i])
@@ -141,7 +141,7 @@ static bool has_lost_table(const struct doctor_facts *facts, const struct doctor
 static void add_for_node(const struct doctor_facts *facts, const struct doctor_node *n,
                          const struct finding *one, struct findings *f)
 {
-    char remedy[FINDINGS_TEXT_MAX];
+    char remedy[FINDING_TEXT_SIZE];
 
     strcpy(remedy, one->remedy);
     if (one->level == FINDING_FAIL && has_lost_table(facts, n))

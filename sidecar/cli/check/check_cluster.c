@@ -161,7 +161,7 @@ static void check_weights(const struct doctor_facts *facts, const struct doctor_
 static void check_size(const struct doctor_facts *facts, const struct doctor_node *first, struct findings *f)
 {
     bool one = doctor_node_value_is(first, "wsrep_cluster_size", "1");
-    char absent[DOCTOR_TEXT_MAX] = "", remedy[FINDINGS_TEXT_MAX];
+    char absent[DOCTOR_TEXT_MAX] = "", remedy[FINDING_TEXT_SIZE];
 
     if (!one && !doctor_node_value_is(first, "wsrep_cluster_size", "2"))
         return;

@@ -20,7 +20,7 @@ void doctor_check_protection(const struct doctor_facts *facts, struct findings *
                      "this lease has writers, so it may have protected tables. " RISKS);
     else if (p->unacked_tables > 0)
         findings_add(f, FINDING_WARN, "schema", NULL,
-                     FORMAT(FINDINGS_TEXT_MAX,
+                     FORMAT(FINDING_TEXT_SIZE,
                             "use guard() or the watchdog, and call unprotect_table. Or read PROTECTED TABLES "
                             "in galera-lease-sql(7), and accept the risks as an administrator: "
                             "CALL galera_lease.protection_ack('%s', 'REASON')",

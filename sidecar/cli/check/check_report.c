@@ -19,8 +19,8 @@ static void add_unreported_copy(const struct doctor_facts *facts, struct lease_r
     const struct condition_kind *kind = condition_kind(CONDITION_ROGUE);
 
     REPORT_FOREACH (finding, report)
-        if (strcmp(report_info(finding)->code, kind->name) == 0 &&
-            strcmp(finding->member, facts->config->member) == 0)
+        if (strcmp(finding_code(finding), kind->name) == 0 &&
+            strcmp(finding->where, facts->config->member) == 0)
             return;
     if (facts->host.copies.count > 0)
         report_add(report, REPORT_ROGUE, facts->config->member, advise(COPIES_REMEDY), "%s%s", kind->before,
@@ -56,17 +56,13 @@ void doctor_make_report(const struct doctor_facts *facts, struct lease_report *r
 
 void doctor_add_report(const struct lease_report *report, struct findings *f)
 {
-    static const enum finding_level levels[] = {
-        [REPORT_OK] = FINDING_OK,     [REPORT_UNKNOWN] = FINDING_SKIP, [REPORT_INFO] = FINDING_NOTE,
-        [REPORT_NOTE] = FINDING_NOTE, [REPORT_WARN] = FINDING_WARN,    [REPORT_FAIL] = FINDING_FAIL};
-
     REPORT_FOREACH (finding, report) {
         const struct report_kind_info *info = report_info(finding);
-        struct finding *added = findings_add(
-            f, info->exits_0 ? FINDING_WARN_EXIT_0 : levels[info->check_level], info->topic, finding->member,
-            finding->remedy, "%s", info->check_text ? advise(info->check_text) : finding->text);
+        struct finding *added =
+            findings_add(f, info->check_level, finding->topic, finding->where, finding->remedy, "%s",
+                         info->check_text ? advise(info->check_text) : finding->text);
 
         if (added)
-            added->code = info->code;
+            added->kind = finding->kind;
     }
 }

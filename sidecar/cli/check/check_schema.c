@@ -172,7 +172,7 @@ static size_t count_schema_findings(const struct findings *f)
     size_t count = 0;
 
     for (size_t i = 0; i < f->count; i++)
-        count += strcmp(f->list[i].topic, "schema") == 0 && !f->list[i].code;
+        count += strcmp(f->list[i].topic, "schema") == 0 && f->list[i].kind == REPORT_NO_KIND;
     return count;
 }
 

@@ -61,7 +61,7 @@ static void format_provider_remedy(const struct doctor_node *n, const char *name
 
 static void check_setting(const struct doctor_node *n, size_t i, struct findings *f)
 {
-    char value[96] = "", remedy[FINDINGS_TEXT_MAX];
+    char value[96] = "", remedy[FINDING_TEXT_SIZE];
 
     if (n->server.server != SERVER_MARIADB && strcmp(wanted_settings[i].name, MARIADB_ONLY_SETTING) == 0)
         return;

@@ -19,7 +19,7 @@ static size_t report_at(enum finding_level level, struct findings *f, const char
                         const char *remedy)
 {
     const char *full_remedy = FORMAT(
-        FINDINGS_TEXT_MAX,
+        FINDING_TEXT_SIZE,
         advise("%s. Until then, before each long schema change: {hold --for 1h} --reason TEXT"), remedy);
 
     findings_add(f, level, "stall", where, full_remedy, "a long write stall stops the controller: %s", cause);

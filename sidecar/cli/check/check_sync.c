@@ -81,10 +81,10 @@ static void check_disk(const struct doctor_facts *facts, struct findings *f)
         findings_add(
             f, FINDING_FAIL, TOPIC, NULL,
             h->adds_path
-                ? FORMAT(FINDINGS_TEXT_MAX,
+                ? FORMAT(FINDING_TEXT_SIZE,
                          "on the leader, then on each other host: galera-lease enable --lease %s %s", c->name,
                          h->changes)
-                : FORMAT(FINDINGS_TEXT_MAX,
+                : FORMAT(FINDING_TEXT_SIZE,
                          advise("on the leader, then on each other host: %s in %s, and run {enable}"),
                          h->changes, c->file),
             "%s", h->reason);

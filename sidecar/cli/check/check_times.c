@@ -153,7 +153,7 @@ static void check_ttl_survives_stall(const struct config *c, const char *endpoin
 {
     const struct lease_timing *t = &c->timing;
     uint64_t stall_ns = node_death_stall_ns(e), silent_ns = lease_timing_silence_ns(t);
-    char stall_text[192], remedy[FINDINGS_TEXT_MAX];
+    char stall_text[192], remedy[FINDING_TEXT_SIZE];
 
     snprintf(
         stall_text, sizeof stall_text,

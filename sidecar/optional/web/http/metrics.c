@@ -145,10 +145,10 @@ static void render_lease(struct metrics *m, const struct view *v, const struct v
 }
 
 /* Prometheus refuses a series that comes twice. */
-static bool repeats_labels(const struct lease_report *report, const struct report_finding *finding)
+static bool repeats_labels(const struct lease_report *report, const struct finding *finding)
 {
-    for (const struct report_finding *earlier = report->list; earlier < finding; earlier++)
-        if (earlier->kind == finding->kind && strcmp(earlier->member, finding->member) == 0)
+    for (const struct finding *earlier = report->list; earlier < finding; earlier++)
+        if (earlier->kind == finding->kind && strcmp(earlier->where, finding->where) == 0)
             return true;
     return false;
 }
@@ -158,12 +158,11 @@ static void render_report(struct metrics *m, const struct lease_report *report)
     add_family(m, "finding", "gauge",
                "A finding in the report of the lease. 0: a note; 1: a warning; 2: a failure.");
     REPORT_FOREACH (finding, report) {
-        const struct report_kind_info *info = report_info(finding);
-
-        if (info->level == REPORT_OK || repeats_labels(report, finding))
+        if (finding->level == FINDING_OK || repeats_labels(report, finding))
             continue;
-        begin_sample(m, "", "code", info->code, finding->member[0] ? "member" : NULL, finding->member);
-        strbuf_add(m->out, "%d\n", (info->level >= REPORT_WARN) + (info->level == REPORT_FAIL));
+        begin_sample(m, "", "code", finding_code(finding), finding->where[0] ? "member" : NULL,
+                     finding->where);
+        strbuf_add(m->out, "%d\n", (finding->level >= FINDING_WARN) + (finding->level == FINDING_FAIL));
     }
 }
 
