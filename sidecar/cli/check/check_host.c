@@ -116,20 +116,21 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
     const char *hook = facts->config->check;
     bool changing = role_is_changing(h);
 
-    if (doctor_role_is_unknown(h) && (h->check == DOCTOR_HOOK_RUNNING || h->check == DOCTOR_HOOK_STOPPED)) {
+    if (!h->check_hook_ran)
+        return;
+    if (doctor_role_is_unknown(h) && h->check_hook.state != CONTROLLER_UNKNOWN) {
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
                      "this member's role is unknown: the check hook's result is not compared with it");
         return;
     }
-    switch (h->check) {
-    case DOCTOR_HOOK_NOT_RUN: return;
-    case DOCTOR_HOOK_UNHEALTHY:
+    switch (h->check_hook.state) {
+    case CONTROLLER_UNKNOWN:
         findings_add(
             f, FINDING_FAIL, "hooks", hook,
             "run it by hand and fix the error that it prints; exit code 0 means running, 3 means stopped",
-            "the check hook reports neither \"running\" nor \"stopped\": %s", h->check_error);
+            "the check hook reports neither \"running\" nor \"stopped\": %s", h->check_hook.error);
         return;
-    case DOCTOR_HOOK_RUNNING:
+    case CONTROLLER_RUNNING:
         if (changing)
             break;
         if (!h->sidecar_running)
@@ -143,7 +144,7 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
             findings_add(f, FINDING_OK, "hooks", hook, NULL,
                          "the check hook says that the controller runs, and this member leads");
         break;
-    case DOCTOR_HOOK_STOPPED:
+    case CONTROLLER_STOPPED:
         if (changing)
             break;
         if (doctor_sidecar_leads(h))
@@ -159,10 +160,10 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
                      "this member is %s right now: the check hook's result is not compared with its role",
                      h->role);
-    if (2 * h->check_elapsed_ns > facts->config->timing.check_budget_ns)
+    if (2 * h->check_hook.elapsed_ns > facts->config->timing.check_budget_ns)
         findings_add(f, FINDING_WARN, "hooks", hook, "make the check hook faster, or raise check_budget",
                      "the check hook took %s of its check_budget of %s",
-                     FORMAT_DURATION(h->check_elapsed_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS),
+                     FORMAT_DURATION(h->check_hook.elapsed_ns / LEASE_NS_PER_MS * LEASE_NS_PER_MS),
                      FORMAT_DURATION(facts->config->timing.check_budget_ns));
 }
 

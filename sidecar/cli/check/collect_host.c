@@ -10,8 +10,6 @@
 #include "cli/check/local_status.h"
 #include "cli/check/status_file.h"
 #include "config/running.h"
-#include "controller/hook/hook.h"
-#include "util/clocks.h"
 #include "util/executable.h"
 #include "util/fsio.h"
 #include "util/macro.h"
@@ -161,44 +159,8 @@ void doctor_collect_host(struct doctor_facts *facts)
     config_watchdog_probe(facts->config, &facts->host.next_watchdog);
 }
 
-/* ---- the check hook ---- */
-
-static void keep_first_line(void *userdata, const char *line)
-{
-    char *text = userdata;
-
-    if (text[0] == '\0')
-        snprintf(text, DOCTOR_TEXT_MAX, "%s", line);
-}
-
 void doctor_collect_check_hook(struct doctor_facts *facts)
 {
-    const struct config *c = facts->config;
-    struct doctor_host *h = &facts->host;
-    char launcher[CONFIG_PATH_MAX + 32], line[DOCTOR_TEXT_MAX] = "";
-    struct hook_facts hook_facts = config_hook_facts(c);
-    struct hook_spec spec = {.kind = HOOK_CHECK,
-                             .path = c->check,
-                             .launcher = launcher,
-                             .page_fd = -1,
-                             .budget_ns = c->timing.check_budget_ns};
-    uint64_t start_ns = clocks_boot_ns();
-    struct hook_run run;
-
-    hook_facts.role = h->role;
-    hook_facts.reason = "doctor";
-    format_libexec_path(facts, "galera-lease-launch", launcher, sizeof launcher);
-    enum hook_outcome outcome = hook_run_blocking_into(&run, &spec, &hook_facts, keep_first_line, line);
-
-    h->check_elapsed_ns = clocks_boot_ns() - start_ns;
-    h->check = outcome == HOOK_OK        ? DOCTOR_HOOK_RUNNING
-               : outcome == HOOK_STOPPED ? DOCTOR_HOOK_STOPPED
-                                         : DOCTOR_HOOK_UNHEALTHY;
-    if (outcome == HOOK_TIMED_OUT)
-        snprintf(h->check_error, sizeof h->check_error, "no answer within check_budget");
-    else if (outcome == HOOK_NOT_RUN)
-        snprintf(h->check_error, sizeof h->check_error, "no answer, because it cannot be run");
-    else if (h->check == DOCTOR_HOOK_UNHEALTHY)
-        snprintf(h->check_error, sizeof h->check_error, "exit code %d%s%s", run.code,
-                 line[0] ? ": " : ", and no output", line);
+    facts->host.check_hook = hook_probe_run(facts->config, facts->host.role);
+    facts->host.check_hook_ran = true;
 }

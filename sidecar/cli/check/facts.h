@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cli/check/hook_probe.h"
 #include "cli/check/proxies.h"
 #include "config/running.h"
 #include "config/watchdog.h"
@@ -164,13 +165,6 @@ struct doctor_unit {
     struct problem start_problem; /* why not */
 };
 
-enum doctor_hook_result {
-    DOCTOR_HOOK_NOT_RUN,
-    DOCTOR_HOOK_RUNNING,
-    DOCTOR_HOOK_STOPPED,
-    DOCTOR_HOOK_UNHEALTHY
-};
-
 /* This host. */
 struct doctor_host {
     bool status_unknown;                      /* the status file cannot be read, so a sidecar may run */
@@ -209,9 +203,8 @@ struct doctor_host {
     char boot_member[LEASE_NAME_MAX + 1];    /* the host name after the next boot; empty: unknown */
     size_t tracked_count;
     struct trackable tracked[UNIT_SET_MAX];
-    enum doctor_hook_result check;
-    char check_error[DOCTOR_TEXT_MAX]; /* details, if unhealthy */
-    uint64_t check_elapsed_ns;
+    bool check_hook_ran; /* only with --hooks */
+    struct hook_probe check_hook;
 };
 
 enum doctor_certificate_use {

@@ -3,7 +3,7 @@
 #include <poll.h>
 #include <string.h>
 
-#include "cli/check/collect.h"
+#include "cli/check/hook_probe.h"
 #include "cli/check/local_status.h"
 #include "cli/hook_lint.h"
 #include "cli/setup/last_lines.h"
@@ -136,19 +136,6 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
     return CLI_OK;
 }
 
-enum controller_state enable_hooks_ask_check(const struct config *c, char ret_reason[PROBLEM_TEXT_SIZE])
-{
-    static struct doctor_facts facts;
-
-    facts.config = c;
-    strcpy(facts.host.role, lease_role_name(LEASE_BOOT));
-    doctor_collect_check_hook(&facts);
-    snprintf(ret_reason, PROBLEM_TEXT_SIZE, "its check gave %s", facts.host.check_error);
-    return facts.host.check == DOCTOR_HOOK_RUNNING   ? CONTROLLER_RUNNING
-           : facts.host.check == DOCTOR_HOOK_STOPPED ? CONTROLLER_STOPPED
-                                                     : CONTROLLER_UNKNOWN;
-}
-
 /* Otherwise the restart would stop the controller, and no check would confirm that. */
 static int compare_check_with_pid_file(const struct enable_hooks *h)
 {
@@ -157,7 +144,7 @@ static int compare_check_with_pid_file(const struct enable_hooks *h)
 
     without_pid_file = *h->config;
     without_pid_file.scripts.pid_file[0] = '\0';
-    enum controller_state state = enable_hooks_ask_check(&without_pid_file, reason);
+    enum controller_state state = hook_probe_without_sidecar(&without_pid_file, reason);
 
     if (state == CONTROLLER_RUNNING)
         return CLI_OK;
@@ -187,7 +174,7 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
     if (c->scripts.check_command[0] && h->state == CONTROLLER_RUNNING)
         return compare_check_with_pid_file(h);
     if (!c->scripts.pid_file[0] || c->scripts.check_command[0])
-        h->state = enable_hooks_ask_check(c, h->unknown_reason);
+        h->state = hook_probe_without_sidecar(c, h->unknown_reason);
     if (!uses_scripts(c) || h->state == CONTROLLER_RUNNING)
         return CLI_OK;
     if (h->state == CONTROLLER_STOPPED)
@@ -367,10 +354,7 @@ static int judge_start(const struct enable_hooks *h, const struct rows_member *s
                        uint64_t *good_ns)
 {
     const struct member_start *start = &self->detail.start;
-    const struct local_status status = local_status_running(h->config);
 
-    if (status.adoption.restarted && !status.adoption.stopped)
-        return report_failure(h, HOOK_DEMOTE, self->why_not);
     if (start->epoch <= h->last_start_epoch)
         return -1;
     if (start->result == START_FAILED)
@@ -391,6 +375,15 @@ static int judge_start(const struct enable_hooks *h, const struct rows_member *s
     return CLI_OK;
 }
 
+/* adopt_and_start() has waited for the stop of the old daemon, so one read is enough. */
+static bool restart_is_stuck(const struct config *c)
+{
+    const struct local_status status = local_status_running(c);
+
+    return status.adoption.restarted && !status.adoption.stopped;
+}
+
+/* Polls this member's row, which has the result of its last start. */
 static int await_first_start(void *context)
 {
     const struct enable_hooks *h = context;
@@ -400,6 +393,7 @@ static int await_first_start(void *context)
     uint64_t good_epoch = 0, good_ns = 0;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     int r = session_open(h->options, c, false, &db);
+    bool is_stuck = r == CLI_OK && restart_is_stuck(c);
 
     for (; r == CLI_OK && clocks_boot_ns() < until_ns; poll(NULL, 0, POLL_MS)) {
         _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
@@ -407,6 +401,9 @@ static int await_first_start(void *context)
         blocking_set_timeout(db, READ_TIMEOUT_NS);
         r = session_read_members(db, false, c->name, &members.list, &members.count);
         const struct rows_member *self = find_self(c, &members);
+
+        if (self && is_stuck)
+            return report_failure(h, HOOK_DEMOTE, self->why_not);
         int verdict = self ? judge_start(h, self, &good_epoch, &good_ns) : -1;
 
         if (verdict >= 0)

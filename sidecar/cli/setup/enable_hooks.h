@@ -28,9 +28,6 @@ struct enable_hooks {
 int enable_hooks_check_host(struct enable_hooks *hooks);
 int enable_hooks_find_controller(struct enable_hooks *hooks, struct blocking *db); /* once lease is read */
 
-/* Runs the check hook once. @ret_reason explains CONTROLLER_UNKNOWN. */
-enum controller_state enable_hooks_ask_check(const struct config *config, char ret_reason[PROBLEM_TEXT_SIZE]);
-
 /* For adopt_and_start(). 0: there is nothing to adopt or to stop. */
 unsigned enable_hooks_adoption_flags(const struct enable_hooks *hooks);
 

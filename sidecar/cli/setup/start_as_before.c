@@ -11,8 +11,9 @@
 #include <systemd/sd-journal.h>
 
 #include "cli/membership.h"
-#include "cli/setup/enable_hooks.h"
+#include "cli/check/hook_probe.h"
 #include "cli/setup/start_context.h"
+#include "controller/pid_file.h"
 #include "controller/proc/child.h"
 #include "controller/proc/user.h"
 #include "util/cleanup.h"
@@ -104,11 +105,11 @@ static _Noreturn void exec_start(const struct config *c, const struct user *user
 /* A failed start may have recorded a shell as the daemon. The real one would then count as foreign. */
 static enum controller_state find_daemon(const struct config *c, char ret_reason[PROBLEM_TEXT_SIZE])
 {
-    if (enable_hooks_ask_check(c, ret_reason) == CONTROLLER_RUNNING)
+    if (hook_probe_without_sidecar(c, ret_reason) == CONTROLLER_RUNNING)
         return CONTROLLER_RUNNING;
     unlink(FSIO_PATH(c->run_dir, IDENTITY_OWN_FILE));
     unlink(FSIO_PATH(c->run_dir, IDENTITY_HOLDER_FILE));
-    return enable_hooks_ask_check(c, ret_reason);
+    return hook_probe_without_sidecar(c, ret_reason);
 }
 
 /* For the next enable: the database may still have that wrong identity. */
@@ -124,10 +125,9 @@ static void learn_daemon(const struct config *c)
 static int await_daemon(const struct config *c, pid_t script)
 {
     char reason[PROBLEM_TEXT_SIZE];
-
     for (uint64_t until_ns = clocks_boot_ns() + c->start_timeout_ns; clocks_boot_ns() < until_ns;) {
         poll(NULL, 0, POLL_MS);
-        if (enable_hooks_ask_check(c, reason) == CONTROLLER_RUNNING) {
+        if (hook_probe_without_sidecar(c, reason) == CONTROLLER_RUNNING) {
             learn_daemon(c);
             start_context_forget(c->run_dir);
             return CLI_OK;

@@ -303,23 +303,23 @@ FAULT(sidecar_disabled, strcpy(facts.host.service_state, "disabled"))
 FAULT(password_in_tmp, strcpy(facts.host.service_state, "enabled"); strcpy(config.password_file, "/tmp/a"))
 FAULT(address_conflict, strcpy(members[0].detail.network.conflict, "02:00:00:00:00:01 has 10.0.0.9"))
 FAULT(unit_stopped_on_follower, set_role_and_unit_activity("follower", "inactive"))
-static void set_check_result(const char *role, enum doctor_hook_result result)
+static void set_check_result(const char *role, enum controller_state result)
 {
     strcpy(facts.host.role, role);
-    facts.host.check = result;
+    facts.host.check_hook_ran = true;
+    facts.host.check_hook.state = result;
 }
-FAULT(runs_on_leader, set_check_result("leader", DOCTOR_HOOK_RUNNING))
-FAULT(stopped_on_follower, set_check_result("follower", DOCTOR_HOOK_STOPPED))
-FAULT(runs_on_follower, set_check_result("follower", DOCTOR_HOOK_RUNNING))
-FAULT(stopped_on_leader, set_check_result("leader", DOCTOR_HOOK_STOPPED))
-FAULT(hook_unhealthy, set_check_result("leader", DOCTOR_HOOK_UNHEALTHY);
-      strcpy(facts.host.check_error, "no answer within check_budget"))
-FAULT(hook_while_promoting, set_check_result("promoting", DOCTOR_HOOK_STOPPED))
-FAULT(runs_without_sidecar, set_check_result("", DOCTOR_HOOK_RUNNING); facts.host.sidecar_running = false)
-FAULT(runs_with_unknown_role, set_check_result("leader", DOCTOR_HOOK_RUNNING);
-      facts.host.status_fresh = false)
-FAULT(hook_slow, set_check_result("leader", DOCTOR_HOOK_RUNNING);
-      facts.host.check_elapsed_ns = 1500 * LEASE_NS_PER_MS)
+FAULT(runs_on_leader, set_check_result("leader", CONTROLLER_RUNNING))
+FAULT(stopped_on_follower, set_check_result("follower", CONTROLLER_STOPPED))
+FAULT(runs_on_follower, set_check_result("follower", CONTROLLER_RUNNING))
+FAULT(stopped_on_leader, set_check_result("leader", CONTROLLER_STOPPED))
+FAULT(hook_unhealthy, set_check_result("leader", CONTROLLER_UNKNOWN);
+      strcpy(facts.host.check_hook.error, "no answer within check_budget"))
+FAULT(hook_while_promoting, set_check_result("promoting", CONTROLLER_STOPPED))
+FAULT(runs_without_sidecar, set_check_result("", CONTROLLER_RUNNING); facts.host.sidecar_running = false)
+FAULT(runs_with_unknown_role, set_check_result("leader", CONTROLLER_RUNNING); facts.host.status_fresh = false)
+FAULT(hook_slow, set_check_result("leader", CONTROLLER_RUNNING);
+      facts.host.check_hook.elapsed_ns = 1500 * LEASE_NS_PER_MS)
 
 #endif
 FAULT(heavy_node, set_value(&facts.nodes[0], "wsrep_cluster_weight", "4");
