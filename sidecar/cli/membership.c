@@ -1,16 +1,15 @@
 #include "cli/membership.h"
 
 #include <mysqld_error.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
-#include "util/clocks.h"
 #include "util/utf8.h"
+#include "util/wait.h"
 
-#define WATCH_STEP_MS      250
+#define WATCH_STEP_NS      (250 * NS_PER_MS)
 #define COMMIT_LIMIT_NS    (2 * LEASE_NS_PER_S)
 #define CONFLICT_TRIES     5
 #define ASSUMED_ALIVE_TEXT "The members count as alive"
@@ -130,18 +129,19 @@ static enum liveness watch_members(struct blocking *db, const struct cli_options
                                    member_filter filter, struct membership_rows *silent)
 {
     _cleanup_(membership_rows_deinit) struct membership_rows first = {0};
-    uint64_t until = clocks_boot_ns() + lease_timing_peer_timeout_ns(&c->timing);
+    const struct wait wait = wait_for(lease_timing_peer_timeout_ns(&c->timing), WATCH_STEP_NS);
     struct blocking_error error = {0};
 
     if (session_read_members(db, true, c->name, &first.list, &first.count) != CLI_OK)
         return LIVENESS_UNKNOWN;
     if (count_new_heartbeats(c, filter, &first, silent) == 0)
         return LIVENESS_NONE_ALIVE;
+    /* Only a read that begins after the deadline proves the silence, so wait_again() does not fit. */
     for (bool last = false; !last;) {
         _cleanup_(membership_rows_deinit) struct membership_rows now = {0};
 
-        poll(NULL, 0, WATCH_STEP_MS);
-        last = clocks_boot_ns() >= until;
+        wait_pause(wait.step_ns);
+        last = wait_is_over(&wait);
         blocking_set_timeout(db, o->timeout_ns);
         if (session_require_fresh(db, c, ASSUMED_ALIVE_TEXT) != CLI_OK ||
             session_read_members(db, true, c->name, &now.list, &now.count) != CLI_OK)
@@ -181,17 +181,17 @@ enum liveness membership_watch_free_row(struct blocking *db, const struct cli_op
                                         const struct config *c, struct lease_version *watched)
 {
     struct lease_version seen = *watched;
-    uint64_t until = 0;
+    struct wait wait = wait_until(0, WATCH_STEP_NS);
 
-    for (;; poll(NULL, 0, WATCH_STEP_MS)) {
+    for (;; wait_pause(wait.step_ns)) {
         struct lease_row row;
-        bool over = clocks_boot_ns() >= until;
+        bool over = wait_is_over(&wait); /* before the read, as in watch_members() */
 
         blocking_set_timeout(db, o->timeout_ns);
         if (session_read_lease(db, true, c->name, &row) != CLI_OK)
             return LIVENESS_UNKNOWN;
         if (row.state != LEASE_ROW_FREE) {
-            poll(NULL, 0, WATCH_STEP_MS); /* if our own sidecar has taken it, its status shows that by then */
+            wait_pause(WATCH_STEP_NS); /* if our own sidecar has taken it, its status shows that by then */
             return LIVENESS_ALIVE;
         }
         if (row.version.epoch != seen.epoch || row.version.counter != seen.counter) {
@@ -199,7 +199,7 @@ enum liveness membership_watch_free_row(struct blocking *db, const struct cli_op
 
             ttl_ns = ttl_ns > c->timing.ttl_ns ? ttl_ns : c->timing.ttl_ns;
             seen = row.version;
-            until = clocks_boot_ns() + lease_timing_watch_ns(ttl_ns);
+            wait = wait_for(lease_timing_watch_ns(ttl_ns), WATCH_STEP_NS);
         } else if (over) {
             *watched = seen;
             return LIVENESS_NONE_ALIVE;

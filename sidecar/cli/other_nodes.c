@@ -9,9 +9,9 @@
 #include "database/sql/node_sql.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
-#include "util/clocks.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
+#include "util/wait.h"
 
 #define LIMIT_NS (3 * LEASE_NS_PER_S)
 #define PAUSE_NS (500 * LEASE_NS_PER_MS)
@@ -118,7 +118,7 @@ int other_nodes_check(const struct config *c, const char *password, struct block
         return r;
     /* A node may have applied our new account or grants only after the login. */
     if (!examine(&login, &own, &facts, &findings)) {
-        clocks_sleep(PAUSE_NS);
+        wait_pause(PAUSE_NS);
         examine(&login, &own, &facts, &findings);
     }
     describe_unchecked(&facts, own.instance, nodes, ret_note, size);

@@ -1,6 +1,5 @@
 #include "cli/outcome.h"
 
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,8 +8,9 @@
 #include "util/advice.h"
 #include "util/clocks.h"
 #include "util/macro.h"
+#include "util/wait.h"
 
-#define POLL_MS        50
+#define POLL_NS        (50 * NS_PER_MS)
 #define HISTORY_LAG_NS LEASE_NS_PER_S        /* the history may show a new leader this late */
 #define QUERY_DIVISOR  3                     /* one query gets a third of the time left */
 #define QUERY_MIN_NS   LEASE_NS_PER_S        /* minimum for one query */
@@ -100,6 +100,7 @@ static void progress_clear(struct progress *p)
 /* Waits until a member leads. false: the leader can no longer be read. */
 static bool await_successor(const struct outcome_wait *w, struct blocking_successor *ret)
 {
+    const struct wait wait = wait_until(w->until_ns, POLL_NS);
     uint64_t history_until = UINT64_MAX;
 
     for (;;) {
@@ -112,9 +113,10 @@ static bool await_successor(const struct outcome_wait *w, struct blocking_succes
             return false;
         if (leads && history_until == UINT64_MAX)
             history_until = now + HISTORY_LAG_NS;
-        if (now >= w->until_ns || (leads && (ret->in_history || now >= history_until)))
+        if (r != 0)
+            wait_pause(POLL_NS); /* the new connection gets a try, also after the deadline */
+        else if ((leads && (ret->in_history || now >= history_until)) || !wait_again(&wait))
             return true;
-        poll(NULL, 0, POLL_MS);
     }
 }
 
@@ -206,20 +208,21 @@ int outcome_await(const struct outcome_wait *w)
     char claimed_by[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
     struct blocking_error error = {0};
     struct progress progress = {0};
+    const struct wait wait = wait_until(w->until_ns, POLL_NS);
 
     for (;;) {
         int r = blocking_read_outcome(*w->db, w->request_id, query_limit_ns(w), claimed_by, outcome, &error);
 
-        if (r == 0 && !outcome[0] && clocks_boot_ns() < w->until_ns) {
+        if (r == 0 && !outcome[0] && !wait_is_over(&wait)) {
             progress_show(&progress, w, claimed_by);
-            poll(NULL, 0, POLL_MS);
-            continue;
+            if (wait_again(&wait))
+                continue;
         }
         progress_clear(&progress);
         if (r != 0) {
-            poll(NULL, 0, POLL_MS);
+            wait_pause(POLL_NS);
             /* This node may not have applied the request yet. In that case, stay on it and retry. */
-            if (r == BLOCKING_MALFORMED ? clocks_boot_ns() < w->until_ns : reconnect(w, error.endpoint))
+            if (r == BLOCKING_MALFORMED ? !wait_is_over(&wait) : reconnect(w, error.endpoint))
                 continue;
             session_report_error(advise("the request is written and stays; {history} will show its outcome. "
                                         "Cannot read the outcome now"),

@@ -2,13 +2,13 @@
 
 #include <inttypes.h>
 #include <mysqld_error.h>
-#include <poll.h>
 #include <stdio.h>
 
 #include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/macro.h"
+#include "util/wait.h"
 
 /*
  * The new epoch is above all that can have begun since the backup, and since the lease was made. All backups
@@ -79,7 +79,7 @@ int raise_epoch_after_restore(struct blocking *db, const struct config *c, bool 
     if (r != CLI_OK || !row.found || !(told || row.looks_restored))
         return r;
     if (!told && row.held) { /* a wrong clock must not restart a controller */
-        poll(NULL, 0, (int)(2 * c->timing.renew_ns / LEASE_NS_PER_MS));
+        wait_pause(2 * c->timing.renew_ns);
         blocking_set_timeout(db, RAISE_LIMIT_NS);
         r = read_row(db, c->name, told, &later);
         if (r != CLI_OK || !later.found || later.counter != row.counter)

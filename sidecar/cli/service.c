@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <limits.h>
 #include <linux/capability.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -19,11 +18,12 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/unreadable.h"
+#include "util/wait.h"
 #include "util/wordlist.h"
 
 #define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
 #define START_TIMEOUT_NS   (5 * LEASE_NS_PER_S)
-#define POLL_MS            100
+#define POLL_NS            (100 * NS_PER_MS)
 #define CGROUP_MAX         4096
 
 int service_require_root(const struct cli_options *o)
@@ -109,15 +109,16 @@ int service_await_start(const struct config *c)
 {
     uint64_t boot_until = clocks_boot_ns() + START_TIMEOUT_NS;
     uint64_t name_until = boot_until + lease_timing_peer_timeout_ns(&c->timing);
+    struct wait wait = wait_until(boot_until, POLL_NS);
 
-    for (;; poll(NULL, 0, POLL_MS)) {
+    do {
         const struct local_status status = local_status_running(c);
         bool booting = !status.exists || strcmp(status.role, "boot") == 0;
-        bool name_pending = status.name_pending;
 
-        if ((!booting && !name_pending) || clocks_boot_ns() > (name_pending ? name_until : boot_until))
+        if (!booting && !status.name_pending)
             break;
-    }
+        wait.until_ns = status.name_pending ? name_until : boot_until;
+    } while (wait_again(&wait));
     char role[ROWS_WORD_MAX + 1];
     struct service s = service_read(c);
 

@@ -1,7 +1,6 @@
 #include "cli/successor.h"
 
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,12 +8,12 @@
 #include "database/blocking/report_read.h"
 #include "report/handover.h"
 #include "util/cleanup.h"
-#include "util/clocks.h"
 #include "util/format.h"
 #include "util/macro.h"
+#include "util/wait.h"
 
 #define CAUSE_WAIT_NS    (4 * LEASE_NS_PER_S) /* a member rehearses after a failed claim, and publishes that */
-#define POLL_MS          50
+#define POLL_NS          (50 * NS_PER_MS)
 #define HEARTBEAT_LAG_NS (500 * LEASE_NS_PER_MS) /* for a heartbeat to reach our node */
 
 void successor_print(const struct blocking_successor *s, const char *previous)
@@ -103,11 +102,11 @@ void successor_await_candidate(struct blocking *db, const struct config *c, cons
                                const struct cli_options *o)
 {
     uint64_t wait_ns = 2 * c->timing.poll_ns + HEARTBEAT_LAG_NS;
-    uint64_t until_ns = clocks_boot_ns() + min_u64(wait_ns, o->timeout_ns / 4);
+    const struct wait wait = wait_for(min_u64(wait_ns, o->timeout_ns / 4), POLL_NS);
     struct listing listing = {.lease = c->name, .row = row, .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS};
     bool watched = false;
 
-    for (;; poll(NULL, 0, POLL_MS)) {
+    for (;;) {
         _cleanup_(freep) struct rows_member *members = NULL;
         struct blocking_error error = {0};
 
@@ -116,12 +115,13 @@ void successor_await_candidate(struct blocking *db, const struct config *c, cons
         listing.members = members;
         enum availability availability = successor_availability(&listing, o);
 
-        if (availability == AVAILABILITY_UNCLEAR && clocks_boot_ns() < until_ns)
+        if (availability == AVAILABILITY_UNCLEAR && wait_again(&wait))
             continue;
         if (availability == AVAILABILITY_READY || o->to_member)
             return;
         if (!watched && freshness_watch(db, c->name, o->timeout_ns / 4)) { /* for the members' reasons */
             watched = true;
+            wait_pause(POLL_NS);
             continue;
         }
         /* In a stall all members look silent, also the leader. */
@@ -172,10 +172,11 @@ static const char *find_cause(const struct rows_member *m, uint64_t from_epoch, 
 void successor_explain_miss(struct blocking *db, const struct config *c, const struct blocking_successor *s,
                             const char *target)
 {
-    uint64_t until_ns = clocks_boot_ns() + (db ? min_u64(CAUSE_WAIT_NS, blocking_time_left_ns(db) / 2) : 0);
+    const struct wait wait =
+        wait_within(db ? min_u64(CAUSE_WAIT_NS, blocking_time_left_ns(db) / 2) : 0, 4 * POLL_NS);
     char text[2 * PROBLEM_TEXT_SIZE];
 
-    for (; clocks_boot_ns() < until_ns; poll(NULL, 0, 4 * POLL_MS)) {
+    for (bool has_time = !wait_is_over(&wait); has_time; has_time = wait_again(&wait)) {
         _cleanup_(freep) struct rows_member *members = NULL;
         struct blocking_error error = {0};
         const char *cause = NULL;

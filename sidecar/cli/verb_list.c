@@ -1,5 +1,4 @@
 /* list: the members of the lease, and its report, from any host. */
-#include <poll.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -9,6 +8,7 @@
 #include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/format.h"
+#include "util/wait.h"
 
 /* Reads the database once and prints the list. */
 static int print_list(const struct cli_options *o, const struct config *config)
@@ -65,7 +65,7 @@ static int watch_list(const struct cli_options *o, const struct config *config)
             putchar('\n');
         if (fflush(stdout) != 0)
             return CLI_FAILED;
-        poll(NULL, 0, (int)(interval_ns / LEASE_NS_PER_MS));
+        wait_pause(interval_ns);
     }
 }
 

@@ -4,7 +4,6 @@
  * on.
  */
 #include <mysqld_error.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -18,6 +17,7 @@
 #include "util/clocks.h"
 #include "util/format.h"
 #include "util/utf8.h"
+#include "util/wait.h"
 
 #define RELEASE_MISSED_RENEWALS 2 /* missed renewals before the lease is taken from its holder */
 #define RELEASE_SLACK_NS        (500 * LEASE_NS_PER_MS) /* time for the rest of a release */
@@ -27,7 +27,7 @@ static int refuse_if_renewed(struct blocking *db, const char *lease, struct leas
 {
     const struct lease_version seen = row->version;
 
-    poll(NULL, 0, (int)((RELEASE_MISSED_RENEWALS * renew_ns + LEASE_NS_PER_MS - 1) / LEASE_NS_PER_MS));
+    wait_pause(RELEASE_MISSED_RENEWALS * renew_ns);
     int r = repair_read_lease_leniently(db, true, lease, row, NULL);
 
     if (r != CLI_OK || row->state == LEASE_ROW_FREE ||

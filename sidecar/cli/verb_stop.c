@@ -1,6 +1,5 @@
 /* stop and start (R16): the database blocks all claims, and these verbs wait for the effect. */
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -15,8 +14,9 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 #include "util/utf8.h"
+#include "util/wait.h"
 
-#define POLL_MS        100
+#define POLL_NS        (100 * NS_PER_MS)
 #define OUTCOME_LAG_NS (3 * LEASE_NS_PER_S)  /* the leader writes the outcome after the release */
 #define READ_MAX_NS    (10 * LEASE_NS_PER_S) /* then another node is tried */
 
@@ -95,11 +95,12 @@ static void read_state(struct block_job *job)
 }
 
 /* False: the time is over. */
-static bool sleep_and_read_state(struct block_job *job)
+static bool wait_and_read_state(struct block_job *job)
 {
-    if (clocks_boot_ns() + POLL_MS * LEASE_NS_PER_MS >= job->until_ns)
+    const struct wait wait = wait_until(sub_u64(job->until_ns, POLL_NS), POLL_NS); /* ends before the limit */
+
+    if (!wait_again(&wait))
         return false;
-    poll(NULL, 0, POLL_MS);
     read_state(job);
     return true;
 }
@@ -109,7 +110,7 @@ static void read_first_state(struct block_job *job)
 {
     read_state(job);
     while (!job->latest_valid && job->read_failures <= job->config->endpoint_count &&
-           sleep_and_read_state(job)) {
+           wait_and_read_state(job)) {
     }
 }
 
@@ -168,7 +169,7 @@ static bool await_release(struct block_job *job)
         }
         if (clocks_boot_ns() - since_ns > lease_timing_watch_ns(job->config->timing.ttl_ns))
             return false;
-        if (!sleep_and_read_state(job))
+        if (!wait_and_read_state(job))
             break;
     }
     return true;
@@ -205,16 +206,17 @@ static int check_stopped(const struct block_job *job, bool holder_alive)
 static void read_outcome(struct block_job *job)
 {
     blocking_set_timeout(job->latest.db, READ_MAX_NS);
-    for (uint64_t until_ns = clocks_boot_ns() + OUTCOME_LAG_NS;; poll(NULL, 0, POLL_MS)) {
+    const struct wait wait = wait_for(OUTCOME_LAG_NS, POLL_NS);
+
+    do {
         _cleanup_(table_freep) struct table *t =
             blocking_query_or_null(job->latest.db, STOP_OUTCOME_SQL, job->config->name);
 
         if (!t && !job->latest.row.syncs) /* else the files are unknown, too */
             session_require_reads(job->latest.db, "warning: it is unknown whether the stop needed force");
-        if (utf8_copy(job->outcome, sizeof job->outcome, table_text(t, 0, 0)) > 0 || !t || t->rows == 0 ||
-            clocks_boot_ns() >= until_ns)
+        if (utf8_copy(job->outcome, sizeof job->outcome, table_text(t, 0, 0)) > 0 || !t || t->rows == 0)
             break;
-    }
+    } while (wait_again(&wait));
     char *forced = strstr(job->outcome, ACTION_FORCED_TEXT);
 
     if (forced) {
@@ -414,7 +416,7 @@ int verb_start(const struct cli_options *o)
         fflush(stdout);
     }
     read_first_state(&job);
-    while (o->wait && !has_leader(&job) && !stays_blocked(&job) && sleep_and_read_state(&job)) {
+    while (o->wait && !has_leader(&job) && !stays_blocked(&job) && wait_and_read_state(&job)) {
     }
     if (o->wait || !job.latest_valid || stays_blocked(&job))
         r = check_started(&job);

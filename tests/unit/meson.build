@@ -101,6 +101,7 @@ unit_tests = {
     'link_args': ['-Wl,--wrap=manager_get_properties,--wrap=manager_get_job_type,--wrap=pidref_alive',
       '-Wl,--wrap=job_watch_open,--wrap=job_watch_pollfd,--wrap=job_watch_process']},
   'utf8': {'deps': [util_dep]},
+  'wait': {'deps': [util_dep], 'link_args': ['-Wl,--wrap=clocks_boot_ns,--wrap=clocks_sleep']},
   'wrap': {'deps': [cli_dep]},
   'watchdog': {'deps': [device_dep, page_dep, dep_threads],
     'sources': ['test_watchdog.c', '../../sidecar/controller/guardian/watchdog.c'],

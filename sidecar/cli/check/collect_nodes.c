@@ -18,6 +18,7 @@
 #include "util/clocks.h"
 #include "util/thread.h"
 #include "util/utf8.h"
+#include "util/wait.h"
 
 /* Between two readings of a clock. With a round trip of 1 ms its rate is known to 0.35 %. */
 #define CLOCK_SAMPLE_GAP_NS (600 * LEASE_NS_PER_MS)
@@ -300,7 +301,7 @@ static void probe_node(void *userdata)
     query_values(db, n, NODE_CERTIFICATE_END_SQL);
     if (blocking_dialect(db)->has_wsrep)
         query_provider_options(db, n);
-    clocks_sleep(pause_ns);
+    wait_pause(pause_ns);
     if (n->sample_count == 1)
         query_clock(db, n);
     struct doctor_component_view second = query_view(db);

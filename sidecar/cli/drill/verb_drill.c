@@ -15,6 +15,7 @@
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/utf8.h"
+#include "util/wait.h"
 
 #define POLL_NS           (250 * NS_PER_MS)
 #define QUERY_LIMIT_NS    (10 * NS_PER_S)
@@ -307,7 +308,7 @@ static void run(struct job *j)
         else if (is_record_due(j))
             record_progress(j, FAILBACK_PAUSE_S);
         drill_print_progress(d, &progress);
-        clocks_sleep(view ? POLL_NS : NS_PER_S);
+        wait_pause(view ? POLL_NS : NS_PER_S);
     }
     record_end(j);
     for (size_t i = 0; i < d->count; i++)

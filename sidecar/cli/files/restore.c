@@ -1,7 +1,6 @@
 /* files restore: a sealed request makes the next start apply an older snapshot, on whichever host. */
 #include <inttypes.h>
 #include <mysqld_error.h>
-#include <poll.h>
 
 #include "cli/files/verb_files.h"
 #include "database/sql/sync_sql.h"
@@ -11,8 +10,9 @@
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/utf8.h"
+#include "util/wait.h"
 
-#define POLL_MS        100
+#define POLL_NS        (100 * NS_PER_MS)
 #define ASK_TRIES      20
 #define HISTORY_LAG_NS (5 * LEASE_NS_PER_S)
 
@@ -208,18 +208,18 @@ static int await_restore(struct restore *t)
 {
     struct files *f = &t->job->files;
     const struct cli_options *o = f->options;
-    uint64_t until_ns =
-        clocks_boot_ns() + o->timeout_ns + (o->timeout_given ? 0 : session_stop_time_ns(f->config));
+    struct wait wait =
+        wait_within(o->timeout_ns + (o->timeout_given ? 0 : session_stop_time_ns(f->config)), POLL_NS);
     bool pending = true;
 
-    for (; clocks_boot_ns() < until_ns; poll(NULL, 0, POLL_MS)) {
+    do {
         if (files_read(f) != CLI_OK ||
             (sync_restore_pending(&f->store.stored) && !t->ended_backoff && end_later_backoff(t) != CLI_OK))
             return output_fail(
                 CLI_TIMEOUT,
                 "it is unknown whether the snapshot is restored yet: {history} will show the result");
         if (pending && !sync_restore_pending(&f->store.stored))
-            until_ns = clocks_boot_ns() + HISTORY_LAG_NS;
+            wait.until_ns = clocks_boot_ns() + HISTORY_LAG_NS;
         pending = sync_restore_pending(&f->store.stored);
         read_event(t);
         if (t->restored)
@@ -228,8 +228,8 @@ static int await_restore(struct restore *t)
             return output_fail(CLI_FAILED, "the snapshot could not be restored on %s: %s", t->member,
                                t->text);
         if (pending && t->request != 0 && !t->refusal[0] && restart_was_refused(t))
-            until_ns = min_u64(until_ns, clocks_boot_ns() + f->config->timing.ttl_ns);
-    }
+            wait.until_ns = min_u64(wait.until_ns, clocks_boot_ns() + f->config->timing.ttl_ns);
+    } while (wait_again(&wait));
     if (f->store.db)
         session_require_reads(f->store.db, "cannot read the history");
     if (t->refusal[0])

@@ -1,14 +1,14 @@
 /* Gives orders to the worker of the local sidecar, and reads the results from status.json. */
 #include <inttypes.h>
-#include <poll.h>
 
 #include "cli/check/local_status.h"
 #include "cli/files/files.h"
 #include "util/advice.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
+#include "util/wait.h"
 
-#define POLL_MS          50
+#define POLL_NS          (50 * NS_PER_MS)
 #define PROBLEM_LASTS_NS (4 * LEASE_NS_PER_S) /* the worker tries again after 2 s */
 #define WORKER_START_NS  (10 * LEASE_NS_PER_S)
 #define WORKER_ID_SIZE   64
@@ -32,14 +32,14 @@ bool files_worker_is_current(const struct config *c)
 int files_await_worker(const struct files *f)
 {
     const struct config *c = f->config;
+    const struct wait wait = wait_within(WORKER_START_NS, POLL_NS);
 
-    for (uint64_t until_ns = clocks_boot_ns() + WORKER_START_NS; clocks_boot_ns() < until_ns;
-         poll(NULL, 0, POLL_MS)) {
+    do {
         if (files_worker_is_current(c))
             return CLI_OK;
         if (session_require_readable_files("it is unknown which files the sidecar syncs") != CLI_OK)
             return CLI_FAILED;
-    }
+    } while (wait_again(&wait));
     const struct local_status status = local_status_running(c);
 
     return output_fail(CLI_FAILED,
@@ -50,20 +50,20 @@ int files_await_worker(const struct files *f)
 }
 
 /* The default time limit counts from the last progress. */
-struct wait {
-    uint64_t limit_ns, until_ns, done_bytes;
+struct store_wait {
+    struct wait wait; /* begins at the first keep_waiting() */
+    uint64_t limit_ns, done_bytes;
     bool fixed;
 };
 
-static bool keep_waiting(struct wait *w, const struct local_sync *v)
+static bool keep_waiting(struct store_wait *w, const struct local_sync *v)
 {
-    if (w->until_ns == 0 || (!w->fixed && v->done_bytes != w->done_bytes))
-        w->until_ns = clocks_boot_ns() + w->limit_ns;
+    if (w->wait.until_ns == 0 || (!w->fixed && v->done_bytes != w->done_bytes))
+        w->wait = wait_within(w->limit_ns, POLL_NS);
     w->done_bytes = v->done_bytes;
     if (v->total_bytes != 0)
         files_show_progress((void *)"storing", v->done_bytes, v->total_bytes);
-    poll(NULL, 0, POLL_MS);
-    return clocks_boot_ns() < w->until_ns;
+    return wait_again(&w->wait);
 }
 
 static int report_timeout(const struct local_sync *v)
@@ -87,8 +87,8 @@ int files_await_seed(struct files *f)
 {
     const struct config *c = f->config;
     const struct cli_options *o = f->options;
-    struct wait wait = {.limit_ns = o->timeout_ns + (o->timeout_given ? 0 : 2 * c->timing.ttl_ns),
-                        .fixed = o->timeout_given};
+    struct store_wait wait = {.limit_ns = o->timeout_ns + (o->timeout_given ? 0 : 2 * c->timing.ttl_ns),
+                              .fixed = o->timeout_given};
     uint64_t before = files_head_number(f), well_ns = clocks_boot_ns();
 
     local_tell_worker(c->run_dir, SYNC_FIFO_SEED); /* a new worker reads the seed anyway */
@@ -126,7 +126,7 @@ int files_await_seed(struct files *f)
 
 int files_push(const struct config *c, uint64_t timeout_ns, bool fixed)
 {
-    struct wait wait = {.limit_ns = timeout_ns, .fixed = fixed};
+    struct store_wait wait = {.limit_ns = timeout_ns, .fixed = fixed};
     char told[WORKER_ID_SIZE] = "", id[WORKER_ID_SIZE];
     uint64_t asked_ns = clocks_boot_ns();
     struct local_sync v;

@@ -1,6 +1,5 @@
 #include "cli/setup/adopt.h"
 
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,8 +8,9 @@
 #include "cli/setup/plan.h"
 #include "lease/state/state.h"
 #include "util/cleanup.h"
+#include "util/wait.h"
 
-#define POLL_MS 100
+#define POLL_NS (100 * NS_PER_MS)
 
 static bool sidecar_runs(const struct config *c)
 {
@@ -61,14 +61,13 @@ static bool print_watch_notice(const struct local_status *status)
 
 static void await_stop(const struct config *c, const char *name)
 {
-    uint64_t until = clocks_boot_ns() + c->stop_timeout_ns + c->timing.ttl_ns; /* the ttl is for a fence */
+    /* The ttl is for a fence. */
+    const struct wait wait = wait_for(c->stop_timeout_ns + c->timing.ttl_ns, POLL_NS);
     struct local_status status = local_status_running(c);
 
     fflush(stdout);
-    while (status.adoption.asked && !status.adoption.stopped && clocks_boot_ns() < until) {
-        poll(NULL, 0, POLL_MS);
+    while (status.adoption.asked && !status.adoption.stopped && wait_again(&wait))
         status = local_status_running(c);
-    }
     if (!status.adoption.stopped)
         printf(
             "the stop of %s is not confirmed, so it may still run. To see why: galera-lease status --lease "
@@ -83,11 +82,10 @@ static void await_stop(const struct config *c, const char *name)
 static void await_outcome(const struct config *c, const char *name, unsigned flags)
 {
     /* The claim may take a ttl. The second ttl is for the sidecar's start. */
-    uint64_t until = clocks_boot_ns() + lease_adoption_timeout_ns(&c->timing) + 2 * c->timing.ttl_ns;
+    const struct wait wait = wait_for(lease_adoption_timeout_ns(&c->timing) + 2 * c->timing.ttl_ns, POLL_NS);
     bool watch_printed = false;
 
-    while (clocks_boot_ns() < until) {
-        poll(NULL, 0, POLL_MS);
+    while (wait_again(&wait)) {
         const struct local_status status = local_status_fresh(c);
 
         if (status.exists) {

@@ -1,6 +1,5 @@
 #include "cli/setup/enable_hooks.h"
 
-#include <poll.h>
 #include <string.h>
 
 #include "cli/check/hook_probe.h"
@@ -16,9 +15,10 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/wait.h"
 #include "util/wordlist.h"
 
-#define POLL_MS         250
+#define POLL_NS         (250 * NS_PER_MS)
 #define SETTLE_NS       (3 * LEASE_NS_PER_S) /* a daemon that lacks something often ends just after its start */
 #define READ_TIMEOUT_NS (5 * LEASE_NS_PER_S)
 
@@ -388,14 +388,14 @@ static int await_first_start(void *context)
 {
     const struct enable_hooks *h = context;
     const struct config *c = h->config;
-    uint64_t until_ns =
-        clocks_boot_ns() + lease_adoption_timeout_ns(&c->timing) + c->timing.promote_budget_ns;
+    const struct wait wait =
+        wait_within(lease_adoption_timeout_ns(&c->timing) + c->timing.promote_budget_ns, POLL_NS);
     uint64_t good_epoch = 0, good_ns = 0;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     int r = session_open(h->options, c, false, &db);
     bool is_stuck = r == CLI_OK && restart_is_stuck(c);
 
-    for (; r == CLI_OK && clocks_boot_ns() < until_ns; poll(NULL, 0, POLL_MS)) {
+    for (bool has_time = !wait_is_over(&wait); r == CLI_OK && has_time; has_time = wait_again(&wait)) {
         _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
 
         blocking_set_timeout(db, READ_TIMEOUT_NS);

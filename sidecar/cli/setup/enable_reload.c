@@ -12,15 +12,15 @@
 #include "config/refusal.h"
 #include "controller/proc/pidref.h"
 #include "util/cleanup.h"
-#include "util/clocks.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/thread.h"
+#include "util/wait.h"
 #include "util/wordlist.h"
 
 #define RELOAD_TIMEOUT_NS (10 * LEASE_NS_PER_S)
-#define POLL_MS           20
+#define POLL_NS           (20 * NS_PER_MS)
 
 static int write_restart_file(void *context)
 {
@@ -92,11 +92,11 @@ static int reload_service(const struct enable_reload *r)
 static int reload_sidecar(void *context)
 {
     struct enable_reload *r = context;
-    uint64_t until_ns = clocks_boot_ns() + RELOAD_TIMEOUT_NS;
+    const struct wait wait = wait_for(RELOAD_TIMEOUT_NS, POLL_NS);
     int result = r->sidecar ? signal_sidecar(r) : reload_service(r);
 
-    for (; result == CLI_OK && needs_reload(r->config); poll(NULL, 0, POLL_MS))
-        if (clocks_boot_ns() >= until_ns)
+    while (result == CLI_OK && needs_reload(r->config))
+        if (!wait_again(&wait))
             return output_fail(CLI_FAILED,
                                "the sidecar has not taken the new options, and runs on with the "
                                "old ones. To see why: galera-lease status --lease %s",

@@ -1,20 +1,19 @@
 #include "cli/setup/enable_result.h"
 
-#include <poll.h>
 #include <string.h>
 
 #include "cli/check/local_status.h"
 #include "cli/service.h"
 #include "cli/setup/plan.h"
 #include "util/cleanup.h"
-#include "util/clocks.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/wait.h"
 #include "util/wordlist.h"
 
 #define LEADER_TIMEOUT_NS (2 * LEASE_NS_PER_S)
-#define POLL_MS           50
+#define POLL_NS           (50 * NS_PER_MS)
 
 static bool leads(const struct local_status *status)
 {
@@ -29,12 +28,13 @@ static bool follows(const struct local_status *status, const struct config *c)
 /* A new sidecar needs a moment to read the lease, or to claim it. */
 static struct local_status await_leader(const struct enable_result *r)
 {
-    uint64_t until_ns = clocks_boot_ns() + (r->started_sidecar && !r->lease->stopped ? LEADER_TIMEOUT_NS : 0);
+    const struct wait wait =
+        wait_for(r->started_sidecar && !r->lease->stopped ? LEADER_TIMEOUT_NS : 0, POLL_NS);
 
-    for (;; poll(NULL, 0, POLL_MS)) {
+    for (;;) {
         const struct local_status status = local_status_fresh(r->config);
 
-        if (leads(&status) || follows(&status, r->config) || clocks_boot_ns() >= until_ns)
+        if (leads(&status) || follows(&status, r->config) || !wait_again(&wait))
             return status;
     }
 }

@@ -1,6 +1,5 @@
 #include "cli/setup/floating_ip_setup.h"
 
-#include <poll.h>
 #include <string.h>
 
 #include "cli/check/local_status.h"
@@ -10,11 +9,12 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/wait.h"
 #include "util/wordlist.h"
 
 #define PROBE_NS NS_PER_S
 #define WAIT_NS  (2 * NS_PER_S) /* for each address */
-#define POLL_MS  20
+#define POLL_NS  (20 * NS_PER_MS)
 
 static int refuse(const struct problem *problem)
 {
@@ -255,10 +255,10 @@ static bool leader_lacks_address(const struct config *c)
 static int await_addresses(void *context)
 {
     const struct floating_ip_setup *s = context;
-    uint64_t until_ns = clocks_boot_ns() + (s->config->floating_ip.count + 1) * WAIT_NS;
+    const struct wait wait = wait_for((s->config->floating_ip.count + 1) * WAIT_NS, POLL_NS);
 
-    while (leader_lacks_address(s->config) && clocks_boot_ns() < until_ns)
-        poll(NULL, 0, POLL_MS);
+    while (leader_lacks_address(s->config) && wait_again(&wait)) {
+    }
     if (leader_lacks_address(s->config))
         output_error(
             "warning: this member leads, but lacks a floating IP. To see why: galera-lease status --lease %s",

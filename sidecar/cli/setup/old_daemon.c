@@ -1,22 +1,21 @@
 #include "cli/setup/old_daemon.h"
 
-#include <poll.h>
 #include <string.h>
 
 #include "cli/output.h"
 #include "cli/setup/stray_command.h"
 #include "controller/proc/pidref.h"
 #include "util/cleanup.h"
-#include "util/clocks.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/subprocess.h"
 #include "util/utf8.h"
+#include "util/wait.h"
 
 #define SHOW_SIZE       65536
 #define SHOW_TIMEOUT_MS 10000
 #define LEFTOVERS_NS    (2 * NS_PER_S) /* workers often end just after their main process */
-#define POLL_MS         100
+#define POLL_NS         (100 * NS_PER_MS)
 
 static const char *read_name(pid_t pid, char ret[NAME_MAX])
 {
@@ -81,13 +80,13 @@ int old_daemon_record(void *daemon)
 int old_daemon_name_leftovers(void *daemon)
 {
     const struct old_daemon *d = daemon;
-    uint64_t until_ns = clocks_boot_ns() + LEFTOVERS_NS;
+    const struct wait wait = wait_for(LEFTOVERS_NS, POLL_NS);
     char name[NAME_MAX];
     size_t count = 0;
 
     for (const uint64_t *p = d->processes; p < d->processes + d->process_count; p++) {
-        while (pidref_alive(*p) && clocks_boot_ns() < until_ns)
-            poll(NULL, 0, POLL_MS);
+        while (pidref_alive(*p) && wait_again(&wait)) {
+        }
         if (pidref_alive(*p))
             fprintf(stderr, "%s%d (%s)",
                     count++

@@ -3,7 +3,6 @@
 #include <ctype.h>
 #include <errmsg.h>
 #include <errno.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -19,11 +18,12 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/parse.h"
+#include "util/wait.h"
 
 #define TEXT_MAX         131072
 #define PROBE_TIMEOUT_NS (5 * LEASE_NS_PER_S)
 #define LOGIN_TRIES      25
-#define LOGIN_PAUSE_MS   200
+#define LOGIN_PAUSE_NS   (200 * NS_PER_MS)
 #define INIT_TIMEOUT_NS  (60 * LEASE_NS_PER_S)
 
 /* Its first word, or a path after it, such as a script after its interpreter. */
@@ -137,7 +137,7 @@ static int open_node(const struct blocking_config *k, struct blocking **ret, str
          tries++) {
         if (error->error >= CR_MIN_ERROR) /* a connection error */
             break;
-        poll(NULL, 0, LOGIN_PAUSE_MS);
+        wait_pause(LOGIN_PAUSE_NS);
     }
     return r;
 }

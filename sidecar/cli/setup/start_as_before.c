@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <grp.h>
-#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -20,8 +19,9 @@
 #include "util/executable.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/wait.h"
 
-#define POLL_MS 1000
+#define POLL_NS NS_PER_S
 #define LATE_NS (10 * NS_PER_S) /* for a pid file that comes after the script's end */
 
 static int refuse(const char *reason, const char *remedy)
@@ -125,15 +125,16 @@ static void learn_daemon(const struct config *c)
 static int await_daemon(const struct config *c, pid_t script)
 {
     char reason[PROBLEM_TEXT_SIZE];
-    for (uint64_t until_ns = clocks_boot_ns() + c->start_timeout_ns; clocks_boot_ns() < until_ns;) {
-        poll(NULL, 0, POLL_MS);
+    struct wait wait = wait_for(c->start_timeout_ns, POLL_NS);
+
+    while (wait_again(&wait)) {
         if (hook_probe_without_sidecar(c, reason) == CONTROLLER_RUNNING) {
             learn_daemon(c);
             start_context_forget(c->run_dir);
             return CLI_OK;
         }
         if (waitpid(script, NULL, WNOHANG) == script)
-            until_ns = clocks_boot_ns() + LATE_NS;
+            wait.until_ns = clocks_boot_ns() + LATE_NS;
     }
     return output_fail(
         CLI_FAILED,

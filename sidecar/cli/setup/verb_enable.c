@@ -1,5 +1,4 @@
 /* enable: this host competes for the lease from now on, after each boot, too. */
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -26,13 +25,13 @@
 #include "controller/unit.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
-#include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/unreadable.h"
+#include "util/wait.h"
 #include "util/wordlist.h"
 
-#define POLL_MS          100
+#define POLL_NS          (100 * NS_PER_MS)
 #define PROBE_TIMEOUT_NS (3 * LEASE_NS_PER_S)
 
 struct enable {
@@ -264,12 +263,13 @@ static int revive_when_controlled(void *context)
 {
     const struct enable *e = context;
     const struct config *c = &e->config;
-    uint64_t until = clocks_boot_ns() + c->stop_timeout_ns + c->timing.ttl_ns;
+    const struct wait wait = wait_within(c->stop_timeout_ns + c->timing.ttl_ns, POLL_NS);
     char role[ROWS_WORD_MAX + 1];
 
-    for (; clocks_boot_ns() < until; poll(NULL, 0, POLL_MS))
+    do {
         if (wordlist_has("follower promoting leader", service_read_role(c, role)))
             return revive_for_all(context);
+    } while (wait_again(&wait));
     return output_fail(
         CLI_TIMEOUT,
         "the sidecar has neither taken over nor stopped the controller, so no other member "
