@@ -43,7 +43,7 @@ static bool is_denied(const struct blocking_error *e)
 }
 
 /* The usual remedies are for the account of the configuration. */
-static int report_denied(const struct cli_options *o, const struct blocking_error *e)
+static int print_denied(const struct cli_options *o, const struct blocking_error *e)
 {
     output_error("cannot use the database: %s: %s\n"
                  "      do: check --user and --password-file. The account may not exist, or may need another "
@@ -100,7 +100,7 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
         r = blocking_open(&k, ret, &error);
     }
     if (r != BLOCKING_OK)
-        return is_denied(&error) ? report_denied(o, &error) : session_report_connect_error(r, &error);
+        return is_denied(&error) ? print_denied(o, &error) : session_print_connect_error(r, &error);
     blocking_wait_for_locks(*ret);
     return CLI_OK;
 }

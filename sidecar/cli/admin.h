@@ -15,8 +15,8 @@ const char *admin_password(void);
 /* Says on stderr how to hand the work to a DBA. */
 void admin_advise_dba(const struct cli_options *options);
 
-/* Reports that the leases belong to the cluster @accepted, and what to do. Returns CLI_FAILED. */
+/* Prints that the leases belong to the cluster @accepted, and what to do. Returns CLI_FAILED. */
 int admin_refuse_cluster(const struct blocking *db, const char *accepted);
 
-/* Reports that this node may not replicate new roles, and what to do. Returns CLI_FAILED. */
+/* Prints that this node may not replicate new roles, and what to do. Returns CLI_FAILED. */
 int admin_refuse_roles(const struct blocking *db);

@@ -67,7 +67,7 @@ static void await_run(const struct cli_verb *v, struct run *run)
     lseek(run->error_fd, 0, SEEK_SET);
 }
 
-/* A check that could not run must not hide one that has failed. */
+/* A `check` that could not run must not hide one that has failed. */
 static int worse_code(const struct cli_verb *v, int a, int b)
 {
     if (is_check(v) && (a == CHECK_FAIL || b == CHECK_FAIL))

@@ -159,13 +159,13 @@ int session_read_members(struct blocking *db, bool causal, const char *lease, st
 __attribute__((format(printf, 4, 5))) int session_query(struct blocking *db, const char *what,
                                                         struct table **ret, const char *format, ...);
 
-/* Reports blocking_failed_read(), in the same way. */
+/* Prints blocking_failed_read(), in the same way. */
 int session_require_reads(struct blocking *db, const char *what);
 
 /* Reads password_file into a static buffer. *@ret is NULL if there is no such option. */
 int session_read_password(const struct cli_options *options, const struct config *config, const char **ret);
 
 /* Prints the error of a blocking_*() call on stderr, and returns the exit code. */
-int session_report_error(const char *what, int result, const struct blocking_error *error);
+int session_print_error(const char *what, int result, const struct blocking_error *error);
 /* The same for an endpoint that is unreachable, or that answers but is unusable. */
-int session_report_connect_error(int result, const struct blocking_error *error);
+int session_print_connect_error(int result, const struct blocking_error *error);

@@ -62,7 +62,7 @@ int handovers_print(const struct cli_options *o, struct blocking *db, const char
                            "cannot read the view handovers, which came with 0.4.0: %s\n      do: {init}",
                            error.text);
     if (r != BLOCKING_OK)
-        return session_report_error("cannot read the changes of leader", r, &error);
+        return session_print_error("cannot read the changes of leader", r, &error);
     size_t rows = min_u64(t->rows, (size_t)limit);
 
     if (o->json)

@@ -26,7 +26,7 @@ struct hook_check {
     char last_line[512]; /* the last line of output: the error */
 };
 
-static bool supports_check(const char *path)
+static bool supports_config_test(const char *path)
 {
     char head[HEAD_SIZE + 1];
     struct stat st;
@@ -75,7 +75,7 @@ static void run_hook(struct hook_check *check, const char *path)
 }
 
 /* A hook, or a directory of them. */
-static void check_path(struct hook_check *check, const char *path)
+static void verify_path(struct hook_check *check, const char *path)
 {
     char original[NAME_MAX + 1];
     struct stat st;
@@ -86,7 +86,7 @@ static void check_path(struct hook_check *check, const char *path)
     if (fsio_glob(path, S_ISDIR(st.st_mode) ? "/*" : "", 0, &parts) == 0)
         for (size_t i = 0; i < parts.gl_pathc; i++)
             if (!backup_parse_name(strrchr(parts.gl_pathv[i], '/') + 1, original) &&
-                supports_check(parts.gl_pathv[i]))
+                supports_config_test(parts.gl_pathv[i]))
                 run_hook(check, parts.gl_pathv[i]);
     globfree(&parts);
 }
@@ -97,7 +97,7 @@ static const char *hook_path(const struct config *c, size_t row)
     return option_rows[row].flags & OPTION_HOOK ? (const char *)c + option_rows[row].offset : "";
 }
 
-void hook_conf_check(const struct config *c, struct config_errors *errors)
+void hook_conf_verify(const struct config *c, struct config_errors *errors)
 {
     struct hook_check check = {.config = c, .errors = errors};
 
@@ -108,6 +108,6 @@ void hook_conf_check(const struct config *c, struct config_errors *errors)
         for (size_t j = 0; j < i; j++)
             seen = seen || strcmp(path, hook_path(c, j)) == 0;
         if (!seen)
-            check_path(&check, path);
+            verify_path(&check, path);
     }
 }

@@ -109,7 +109,7 @@ static bool has_syntax_error(const char *text, const char *path, void *userdata)
            problem_set(&check->problem, "%s\ncorrect that line: the shell stops there", output);
 }
 
-static void check_hook(const struct config *c, enum script_option hook, struct hook_lint *lint)
+static void lint_hook(const struct config *c, enum script_option hook, struct hook_lint *lint)
 {
     struct syntax_check check = {script_options[hook].name};
     char reason[PROBLEM_TEXT_SIZE];
@@ -126,7 +126,7 @@ static void check_hook(const struct config *c, enum script_option hook, struct h
 }
 
 /* While the daemon runs, no try can show that. Its stop would never be confirmed. */
-static void check_exit_code(const char *command, struct hook_lint *lint)
+static void lint_exit_code(const char *command, struct hook_lint *lint)
 {
     struct wordlist_cursor first = {.rest = command};
     struct problem problem = {0};
@@ -141,7 +141,7 @@ static void check_exit_code(const char *command, struct hook_lint *lint)
         add_error(lint, &problem);
 }
 
-static void check_pid_directory(const struct hook_scripts *s, struct hook_lint *lint)
+static void lint_pid_directory(const struct hook_scripts *s, struct hook_lint *lint)
 {
     const char *directory = FORMAT(PATH_MAX, "%.*s", (int)(basename(s->pid_file) - s->pid_file), s->pid_file);
     struct problem problem = {0};
@@ -198,9 +198,9 @@ void hook_lint_run(const struct config *c, struct hook_lint *ret)
     if (scripts_find_problem(&c->scripts, &problem))
         add_error(ret, &problem);
     for (enum script_option hook = 0; hook < SCRIPT_COMMANDS; hook++)
-        check_hook(c, hook, ret);
-    check_exit_code(c->scripts.check_command, ret);
-    check_pid_directory(&c->scripts, ret);
+        lint_hook(c, hook, ret);
+    lint_exit_code(c->scripts.check_command, ret);
+    lint_pid_directory(&c->scripts, ret);
     if (hook_lint_search(c, SCRIPT_PROMOTE, hands_work_over, &escape))
         return;
     escape.hook = "the fence";

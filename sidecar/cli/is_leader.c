@@ -27,7 +27,7 @@ static int find_run_dir(const struct cli_options *o, struct config *c)
     return session_load_config(o, false, c); /* prints why */
 }
 
-static bool reports_leader(const struct config *c)
+static bool status_says_leader(const struct config *c)
 {
     long long age_s;
     bool fresh;
@@ -41,7 +41,7 @@ static int ask_sidecar(const struct config *c)
     static struct view view;
     const char *path = FSIO_PATH(c->run_dir, CONTROLLER_LEADER_FILE);
     struct leader_times times = {0};
-    bool needs_file = reports_leader(c); /* a silent "no" would then stop the job on all hosts */
+    bool needs_file = status_says_leader(c); /* a silent "no" would then stop the job on all hosts */
     int r = leader_file_read(path, &times);
 
     if (r < 0 && r != -ENOENT)

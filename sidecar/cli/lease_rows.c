@@ -59,7 +59,7 @@ int lease_rows_read(const struct cli_options *o, const struct config *c, struct 
         return r;
     r = read_members(c, s, &error);
     if (r != BLOCKING_OK)
-        return session_report_error("cannot read the members", r, &error);
+        return session_print_error("cannot read the members", r, &error);
 
     opts.timeout_ns = sub_u64(end_ns, clocks_boot_ns()) / 2 / c->endpoint_count;
     for (size_t i = 0; i < c->endpoint_count && freshness_leader_unknown(&s->freshness); i++)

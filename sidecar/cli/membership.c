@@ -36,7 +36,7 @@ static int read_lease(struct blocking *db, const struct config *c, struct member
     if (r == BLOCKING_FAILED && answer_table_missing(error.error))
         return CLI_OK;
     if (r != BLOCKING_OK)
-        return session_report_error("cannot read the lease", r, &error);
+        return session_print_error("cannot read the lease", r, &error);
     if (t->rows == 0)
         return CLI_OK;
     *m = (struct membership){.exists = true,
@@ -154,7 +154,7 @@ static enum liveness watch_members(struct blocking *db, const struct cli_options
     int r = blocking_check_replication(db, COMMIT_LIMIT_NS, &error);
 
     if (r != BLOCKING_OK) {
-        session_report_error("a test write failed. " ASSUMED_ALIVE_TEXT, r, &error);
+        session_print_error("a test write failed. " ASSUMED_ALIVE_TEXT, r, &error);
         return LIVENESS_UNKNOWN;
     }
     membership_rows_deinit(silent);
@@ -223,7 +223,7 @@ int membership_retire(const struct cli_options *o, const struct config *c, bool 
     /* Galera also answers OK to a write that it does not replicate (R3). */
     if (*ret_retired)
         r = blocking_check_replication(db, COMMIT_LIMIT_NS, &error);
-    return r == BLOCKING_OK ? CLI_OK : session_report_error("cannot retire the lease", r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_print_error("cannot retire the lease", r, &error);
 }
 
 int membership_revive(const struct cli_options *o, const struct config *c, bool for_all)
@@ -242,5 +242,5 @@ int membership_revive(const struct cli_options *o, const struct config *c, bool 
     do /* a renewal through another node may conflict */
         r = blocking_exec(db, sql, NULL, &error);
     while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CONFLICT_TRIES);
-    return r == BLOCKING_OK ? CLI_OK : session_report_error("cannot revive the lease", r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_print_error("cannot revive the lease", r, &error);
 }

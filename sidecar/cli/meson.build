@@ -1,5 +1,5 @@
 # The program: one verb table, one file per group of verbs. A library, so that tests can call all of it.
-cli_deps = [daemon_dep, doctor_dep, selftest_dep, dep_smartcols, dep_jansson]
+cli_deps = [daemon_dep, check_dep, selftest_dep, dep_smartcols, dep_jansson]
 libcli = static_library('cli',
   'admin.c', 'all_leases.c', 'arguments.c', 'handovers.c', 'hook_conf.c', 'hook_lint.c', 'is_leader.c',
   'lease_rows.c', 'listing.c', 'membership.c', 'other_nodes.c', 'outcome.c', 'output.c', 'print_config.c',

@@ -23,28 +23,28 @@ static bool needs_repair(const struct finding *one)
 }
 
 /* False: a node needs a repair, or has refused the login. */
-static bool examine(const struct doctor_login *login, const struct worker_facts *own,
-                    struct doctor_facts *facts, struct findings *f)
+static bool examine(const struct collect_login *login, const struct worker_facts *own,
+                    struct check_facts *facts, struct findings *f)
 {
     bool has_own = false, well = true;
 
     memset(facts, 0, sizeof *facts);
     memset(f, 0, sizeof *f);
     facts->config = login->config;
-    doctor_collect_catalogs(login, facts);
-    for (struct doctor_node *n = facts->nodes; n < facts->nodes + facts->node_count; n++) {
+    collect_catalogs(login, facts);
+    for (struct node_facts *n = facts->nodes; n < facts->nodes + facts->node_count; n++) {
         n->catalog.read &= strcmp(n->server.cluster, own->cluster) == 0;
         has_own |= n->catalog.read && n->server.instance == own->instance;
         well &= !answer_login_refused(n->error);
     }
-    doctor_check_catalogs(facts, has_own, f);
+    check_catalogs(facts, has_own, f);
     for (size_t i = 0; i < f->count; i++)
         well &= !needs_repair(&f->list[i]);
     return well;
 }
 
 /* NULL: it was checked. */
-static const char *why_unchecked(const struct doctor_node *n)
+static const char *why_unchecked(const struct node_facts *n)
 {
     const char *errors[] = {n->error_text, n->unknown.text, n->catalog.schema_failure.text,
                             n->catalog.grants_failure.text};
@@ -55,20 +55,20 @@ static const char *why_unchecked(const struct doctor_node *n)
     return n->catalog.read ? NULL : "it is not a synced node of this cluster";
 }
 
-static bool is_checked_before(const struct doctor_facts *facts, const struct doctor_node *n)
+static bool is_checked_before(const struct check_facts *facts, const struct node_facts *n)
 {
-    for (const struct doctor_node *other = facts->nodes; other < n; other++)
+    for (const struct node_facts *other = facts->nodes; other < n; other++)
         if (other->server.instance == n->server.instance && !why_unchecked(other))
             return true;
     return false;
 }
 
-static void describe_unchecked(const struct doctor_facts *facts, uint64_t own_instance, uint64_t nodes,
+static void describe_unchecked(const struct check_facts *facts, uint64_t own_instance, uint64_t nodes,
                                char *buf, size_t size)
 {
     uint64_t checked = 1;
 
-    DOCTOR_FOREACH_NODE (n, facts)
+    FACTS_FOREACH_NODE (n, facts)
         checked += !why_unchecked(n) && n->server.instance != own_instance && !is_checked_before(facts, n);
     if (checked < nodes)
         strbuf_append_or_cut(buf, size,
@@ -76,13 +76,13 @@ static void describe_unchecked(const struct doctor_facts *facts, uint64_t own_in
                                     " nodes. Each keeps "
                                     "its own routines and grants: run {check} on the other hosts\n"),
                              checked, nodes);
-    DOCTOR_FOREACH_NODE (n, facts)
+    FACTS_FOREACH_NODE (n, facts)
         if (why_unchecked(n))
             strbuf_append_or_cut(buf, size, "Note: the sidecars' account could not check %s: %s\n",
                                  n->endpoint, why_unchecked(n));
 }
 
-static int report_repairs(const struct findings *f, const char *own_name)
+static int print_repairs(const struct findings *f, const char *own_name)
 {
     int r = CLI_OK;
 
@@ -99,12 +99,12 @@ static int report_repairs(const struct findings *f, const char *own_name)
     return r;
 }
 
-int other_nodes_check(const struct config *c, const char *password, struct blocking *admin, char *ret_note,
-                      size_t size)
+int other_nodes_verify(const struct config *c, const char *password, struct blocking *admin, char *ret_note,
+                       size_t size)
 {
-    static struct doctor_facts facts;
+    static struct check_facts facts;
     static struct findings findings;
-    const struct doctor_login login = {.config = c, .password = password, .limit_ns = LIMIT_NS};
+    const struct collect_login login = {.config = c, .password = password, .limit_ns = LIMIT_NS};
     const struct worker_facts own = *blocking_facts(admin);
     uint64_t nodes = 0;
 
@@ -122,5 +122,5 @@ int other_nodes_check(const struct config *c, const char *password, struct block
         examine(&login, &own, &facts, &findings);
     }
     describe_unchecked(&facts, own.instance, nodes, ret_note, size);
-    return report_repairs(&findings, own.node_name);
+    return print_repairs(&findings, own.node_name);
 }

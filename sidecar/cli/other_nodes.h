@@ -6,5 +6,5 @@
  * @admin is init's connection. CLI_FAILED: a node needs a repair, and this has printed where to run it.
  * @ret_note names the nodes that could not be checked, or is empty.
  */
-int other_nodes_check(const struct config *config, const char *password, struct blocking *admin,
-                      char *ret_note, size_t size);
+int other_nodes_verify(const struct config *config, const char *password, struct blocking *admin,
+                       char *ret_note, size_t size);

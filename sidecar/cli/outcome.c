@@ -128,11 +128,11 @@ static void read_downtime(const struct outcome_wait *w, const char *previous, st
         blocking_read_downtime(*w->db, w->config->name, &outage, query_limit_ns(w), &s->downtime_ms, &error);
 
     if (r != BLOCKING_OK)
-        session_report_error("warning: cannot read the downtime", r, &error);
+        session_print_error("warning: cannot read the downtime", r, &error);
 }
 
-static void report_successor(const struct outcome_wait *w, const char *previous,
-                             struct blocking_successor *ret)
+static void await_and_print_successor(const struct outcome_wait *w, const char *previous,
+                                      struct blocking_successor *ret)
 {
     const char *stopped =
         previous[0] ? "the old controller is stopped, but " : ""; /* else the lease was free */
@@ -179,7 +179,7 @@ static int restart_exit_code(const char *previous, const struct blocking_success
                        previous, s->member);
 }
 
-static int report_outcome(const struct outcome_wait *w, const char *claimed_by, const char *outcome)
+static int print_outcome(const struct outcome_wait *w, const char *claimed_by, const char *outcome)
 {
     bool done = is_done(outcome);
     struct blocking_successor successor = {0};
@@ -192,7 +192,7 @@ static int report_outcome(const struct outcome_wait *w, const char *claimed_by, 
     if (!done && strstr(outcome, ACTION_UNREHEARSED_TEXT))
         output_error("{list} shows the remedy. To try anyway, add --ignore-rehearsal");
     if (done && w->action->stops_controller)
-        report_successor(w, claimed_by, &successor);
+        await_and_print_successor(w, claimed_by, &successor);
     if (w->options->json)
         r = print_json(w->request_id, claimed_by, outcome,
                        done && w->action->stops_controller ? &successor : NULL);
@@ -224,13 +224,13 @@ int outcome_await(const struct outcome_wait *w)
             /* This node may not have applied the request yet. In that case, stay on it and retry. */
             if (r == BLOCKING_MALFORMED ? !wait_is_over(&wait) : reconnect(w, error.endpoint))
                 continue;
-            session_report_error(advise("the request is written and stays; {history} will show its outcome. "
-                                        "Cannot read the outcome now"),
-                                 r, &error);
+            session_print_error(advise("the request is written and stays; {history} will show its outcome. "
+                                       "Cannot read the outcome now"),
+                                r, &error);
             return CLI_TIMEOUT; /* not a failure: it may happen yet */
         }
         if (outcome[0])
-            return report_outcome(w, claimed_by, outcome);
+            return print_outcome(w, claimed_by, outcome);
         return output_fail(CLI_TIMEOUT, "%s within the time limit; the request stays",
                            claimed_by[0] ? "the leader has started but not finished"
                                          : "no leader took the request");

@@ -37,7 +37,7 @@ static int read_row(struct blocking *db, const char *lease, bool told, struct re
     if (r == BLOCKING_FAILED && !told && error.error == ER_TABLEACCESS_DENIED_ERROR)
         return CLI_OK; /* this administrator only manages accounts, and cannot have restored a table */
     if (r != BLOCKING_OK)
-        return session_report_error("cannot tell whether the lease was restored", r, &error);
+        return session_print_error("cannot tell whether the lease was restored", r, &error);
     ret->found = t->rows == 1 && table_u64(t, 0, 0, &ret->epoch_table) && table_u64(t, 0, 1, &ret->counter) &&
                  table_u64(t, 0, 2, &ret->held) && table_u64(t, 0, 3, &ret->looks_restored) &&
                  table_u64(t, 0, 4, &ret->age_s) && table_u64(t, 0, 5, &ret->lease_age_s) &&
@@ -66,8 +66,8 @@ static int raise_epoch(struct blocking *db, const char *lease, uint64_t epoch)
         r = write_epoch(db, FORMAT(256, RAISE_EPOCH_OLD_SQL, epoch, lease, epoch), &error);
     if (r == BLOCKING_OK)
         return CLI_OK;
-    return session_report_error("cannot raise the epoch. Run init --restored before you start a sidecar", r,
-                                &error);
+    return session_print_error("cannot raise the epoch. Run init --restored before you start a sidecar", r,
+                               &error);
 }
 
 int raise_epoch_after_restore(struct blocking *db, const struct config *c, bool told, uint64_t *ret_epoch)

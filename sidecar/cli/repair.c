@@ -36,7 +36,7 @@ static int read_damaged_as_held(struct blocking *db, const char *lease, struct l
                                        "version that cannot repair it. No request was written\n"
                                        "      do: {init}, then repeat this");
     if (r != BLOCKING_OK)
-        return session_report_error("cannot read the lease", r, &error);
+        return session_print_error("cannot read the lease", r, &error);
     *ret = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX};
     if (!table_u64(t, 0, 0, &ret->version.epoch) || !table_u64(t, 0, 1, &ret->version.counter))
         return output_fail(CLI_FAILED, "the lease row has changed just now. No request was written\n"
@@ -58,6 +58,6 @@ int repair_read_lease_leniently(struct blocking *db, bool causal, const char *le
     if (r == BLOCKING_MALFORMED)
         return read_damaged_as_held(db, lease, ret);
     if (r != BLOCKING_OK)
-        return session_report_error("cannot read the lease", r, &error);
+        return session_print_error("cannot read the lease", r, &error);
     return found ? CLI_OK : session_read_lease(db, false, lease, ret); /* for its message */
 }

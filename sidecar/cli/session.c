@@ -164,9 +164,9 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
     if (only_index)
         return r == 0 ? CLI_OK : CLI_UNREACHABLE;
     if (r != BLOCKING_UNREACHABLE)
-        return r == 0 ? CLI_OK : session_report_connect_error(r, &error);
+        return r == 0 ? CLI_OK : session_print_connect_error(r, &error);
     for (size_t i = 0; i < c->endpoint_count; i++)
-        session_report_connect_error(r, &errors[i]);
+        session_print_connect_error(r, &errors[i]);
     return CLI_UNREACHABLE;
 }
 
@@ -203,7 +203,7 @@ int session_open(const struct cli_options *o, const struct config *c, bool write
     if (r == BLOCKING_OK)
         return CLI_OK;
     *ret = blocking_close(*ret);
-    return session_report_connect_error(r, &error);
+    return session_print_connect_error(r, &error);
 }
 
 /* Moves the used endpoint to the end. If it is silent, trying it first would waste time again. */
@@ -239,7 +239,7 @@ int session_require_reads(struct blocking *db, const char *what)
     struct blocking_error error;
     int r = blocking_take_failed_read(db, &error);
 
-    return r == BLOCKING_OK ? CLI_OK : session_report_error(what, r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_print_error(what, r, &error);
 }
 
 int session_require_fresh(struct blocking *db, const struct config *c, const char *consequence)
@@ -252,7 +252,7 @@ int session_require_fresh(struct blocking *db, const struct config *c, const cha
 
     if (!found) /* without a row, the caller's next statement reports that */
         return r == BLOCKING_OK ? CLI_OK
-                                : session_report_error("cannot tell whether writes are stalled", r, &error);
+                                : session_print_error("cannot tell whether writes are stalled", r, &error);
     if (r == BLOCKING_MALFORMED) /* its holder may still lead by pulses */
         row = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX, .holder = "the holder"};
     struct freshness freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
@@ -270,7 +270,7 @@ int session_read_lease(struct blocking *db, bool causal, const char *lease, stru
     int r = blocking_read_lease(db, causal, lease, ret, &found, &error);
 
     if (r != 0)
-        return session_report_error("cannot read the lease", r, &error);
+        return session_print_error("cannot read the lease", r, &error);
     if (found)
         return CLI_OK;
     return output_fail(CLI_NO_LEADER,
@@ -294,7 +294,7 @@ int session_read_members(struct blocking *db, bool causal, const char *lease, st
     struct blocking_error error = {0};
     int r = blocking_read_members(db, causal, lease, ret, ret_count, &error);
 
-    return r == BLOCKING_OK ? CLI_OK : session_report_error("cannot read the members", r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_print_error("cannot read the members", r, &error);
 }
 
 int session_query(struct blocking *db, const char *what, struct table **ret, const char *format, ...)
@@ -309,7 +309,7 @@ int session_query(struct blocking *db, const char *what, struct table **ret, con
     va_end(arguments);
     int r = fits ? blocking_query(db, false, sql, ret, &error) : -E2BIG;
 
-    return r == BLOCKING_OK ? CLI_OK : session_report_error(what, r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_print_error(what, r, &error);
 }
 
 static const char *result_text(int result)
@@ -333,7 +333,7 @@ static const char *schema_hint(const struct blocking_error *e)
     }
 }
 
-int session_report_error(const char *what, int result, const struct blocking_error *e)
+int session_print_error(const char *what, int result, const struct blocking_error *e)
 {
     if (result < 0)
         return output_fail(CLI_FAILED, "%s: %s", what, strerror(-result));
@@ -353,9 +353,9 @@ int session_report_error(const char *what, int result, const struct blocking_err
 }
 
 /* Client error codes (CR_*) mean that no server answered. */
-int session_report_connect_error(int result, const struct blocking_error *e)
+int session_print_connect_error(int result, const struct blocking_error *e)
 {
     bool silent = e->error == 0 || (e->error >= CR_MIN_ERROR && e->error <= CR_MAX_ERROR);
 
-    return session_report_error(silent ? "cannot reach the database" : "cannot use the database", result, e);
+    return session_print_error(silent ? "cannot reach the database" : "cannot use the database", result, e);
 }

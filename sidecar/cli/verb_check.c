@@ -1,6 +1,6 @@
 /*
- * check: the doctor. Its output and exit codes are those of a monitoring plug-in: a summary first, then each
- * verdict with its reason and what to do.
+ * check: finds current and future problems. Its output and exit codes are those of a monitoring plug-in: a
+ * summary first, then each verdict with its reason and what to do.
  */
 #include <errno.h>
 #include <jansson.h>
@@ -156,7 +156,7 @@ static int print_result(const struct cli_options *o, const char *lease, const st
 
 /* ---- checks ---- */
 
-/* Reports errors in the file itself. Any such error makes the whole configuration unusable. */
+/* Finds errors in the file itself. Any such error makes the whole configuration unusable. */
 static bool read_config(const struct cli_options *o, struct config *c, struct findings *f)
 {
     static struct config_errors errors;
@@ -175,7 +175,7 @@ static void check_hook_configs(const struct config *c, struct findings *f)
     static const char unreadable[] = "Permission denied";
     static struct config_errors errors;
 
-    hook_conf_check(c, &errors);
+    hook_conf_verify(c, &errors);
     for (size_t i = 0; i < errors.nonfatal_count; i++)
         if (geteuid() != 0 && strstr(errors.nonfatal[i], unreadable))
             findings_add(f, FINDING_SKIP, "hooks", NULL, NULL, "%s: run check as the sidecar's user",
@@ -258,26 +258,26 @@ static void check_floating_ips(const struct config *c, struct findings *f)
 }
 
 static void collect_facts(const struct cli_options *o, const struct config *c, const char *password,
-                          struct doctor_facts *facts)
+                          struct check_facts *facts)
 {
-    struct doctor_login login = {.config = c, .password = password, .limit_ns = o->timeout_ns / 2};
+    struct collect_login login = {.config = c, .password = password, .limit_ns = o->timeout_ns / 2};
 
     facts->config = c;
-    doctor_collect_host(facts);
-    doctor_collect_certificates(facts);
-    doctor_collect_nodes(&login, facts);
+    collect_host(facts);
+    collect_certificates(facts);
+    collect_nodes(&login, facts);
     login.limit_ns = o->timeout_ns / 4;
     login.watch_ns = o->timeout_ns / 2;
-    doctor_collect_database(&login, facts);
-    doctor_collect_http(facts);
+    collect_database(&login, facts);
+    collect_http(facts);
     if (o->run_check_hook)
-        doctor_collect_check_hook(facts);
+        collect_check_hook(facts);
     facts->unreadable = unreadable_take();
 }
 
 int verb_check(const struct cli_options *o)
 {
-    static struct doctor_facts facts;
+    static struct check_facts facts;
     static struct config config;
     static struct findings f;
     static char password[ENDPOINT_PASSWORD_MAX + 1];
@@ -303,7 +303,7 @@ int verb_check(const struct cli_options *o)
         config.password_file[0] && endpoint_password_read(config.password_file, password) != ENDPOINT_OK;
     collect_facts(o, &config, password, &facts);
     explicit_bzero(password, sizeof password);
-    doctor_check_all(&facts, &f);
-    doctor_facts_deinit(&facts);
+    check_all(&facts, &f);
+    facts_deinit(&facts);
     return print_result(o, config.name, &f, false);
 }

@@ -4,7 +4,7 @@
 #include "cli/cli.h"
 #include "util/cleanup.h"
 
-static int report_refusal(const struct cli_options *o, int r, const struct blocking_error *error)
+static int print_refusal(const struct cli_options *o, int r, const struct blocking_error *error)
 {
     if (r == BLOCKING_FAILED && answer_procedure_missing(error->error))
         return output_verb_fail(CLI_FAILED, "forget",
@@ -13,7 +13,7 @@ static int report_refusal(const struct cli_options *o, int r, const struct block
     if (error->outcome == LEASE_RESULT_UNKNOWN)
         return output_verb_fail(CLI_TIMEOUT, "forget", "%s: %s: {list} shows whether %s is still there",
                                 error->endpoint, error->text, o->member);
-    return session_report_error("nothing was changed", r, error);
+    return session_print_error("nothing was changed", r, error);
 }
 
 int verb_forget(const struct cli_options *o)
@@ -35,7 +35,7 @@ int verb_forget(const struct cli_options *o)
         return r;
     r = blocking_forget_member(db, config.name, o->member, o->reason ? o->reason : "", &error);
     if (r != BLOCKING_OK)
-        return report_refusal(o, r, &error);
+        return print_refusal(o, r, &error);
     if (o->json)
         return output_json(stdout, json_pack("{s:s, s:s}", "lease", config.name, "forgotten", o->member));
     printf("%s is forgotten; if its sidecar starts again, it is back in the list\n", o->member);

@@ -78,7 +78,7 @@ static int find_tcp_host(const struct cli_options *o, const struct config *c, st
     return CLI_OK;
 }
 
-static int check_socket_login(const struct config *c, struct blocking *db)
+static int verify_socket_login(const struct config *c, struct blocking *db)
 {
     bool hidden = count_sockets(c) > 0 && login_is_hidden_on_socket(db, c->user);
     int r = session_require_reads(db, "all is installed, but it is unknown whether the sidecars can log in");
@@ -106,8 +106,8 @@ static void set_account_hosts(const struct cli_options *o, const struct config *
     }
 }
 
-/* Reports a repair of an existing schema. @context: the list for --json, or NULL. */
-static void report_repair(void *context, const char *what)
+/* Prints a repair of an existing schema. @context: the list for --json, or NULL. */
+static void print_repair(void *context, const char *what)
 {
     if (context)
         json_array_append_new(context, json_string(what));
@@ -139,7 +139,7 @@ static int print_result(const struct cli_options *o, const struct schema_plan *p
 }
 
 /* A schema on a server outside the cluster would look fine but be useless. */
-static int check_server(const struct config *c, struct blocking *db)
+static int verify_server(const struct config *c, struct blocking *db)
 {
     const struct worker_facts *facts = blocking_facts(db);
     const char *wanted = VERSION_MINIMUM;
@@ -162,7 +162,7 @@ static bool is_called_by_enable(const struct cli_options *o)
 }
 
 /* It advises no GRANT: from the wrong account, that would change only the other nodes. */
-static int report_role_refusal(const struct cli_options *o, int r, const char *role)
+static int print_role_refusal(const struct cli_options *o, int r, const char *role)
 {
     if (r == SCHEMA_ROLE_ORPHANED)
         return output_fail(CLI_FAILED,
@@ -178,8 +178,8 @@ static int report_role_refusal(const struct cli_options *o, int r, const char *r
         role, o->user ?: "root");
 }
 
-static int report_failure(const struct cli_options *o, int r, bool timed_out, bool password, const char *step,
-                          const struct blocking_error *error)
+static int print_failure(const struct cli_options *o, int r, bool timed_out, bool password, const char *step,
+                         const struct blocking_error *error)
 {
     switch (r) {
     case SCHEMA_TOO_NEW:
@@ -215,7 +215,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
         admin_advise_dba(o);
         return CLI_FAILED;
     case SCHEMA_ROLE_DENIED:
-    case SCHEMA_ROLE_ORPHANED: return report_role_refusal(o, r, step);
+    case SCHEMA_ROLE_ORPHANED: return print_role_refusal(o, r, step);
     case SCHEMA_NOT_REPLICATED:
         return output_fail(CLI_FAILED, "%s: %s. No lease and no account was changed", error->endpoint,
                            error->text);
@@ -234,7 +234,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
     return timed_out ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
-static int report_guard_failure(const struct cli_options *o, const struct blocking_error *error)
+static int print_guard_failure(const struct cli_options *o, const struct blocking_error *error)
 {
     output_error("the schema is installed, but galera_lease.guard() does not "
                  "work: %s. Do not rely on it or on protect_table. A takeover uses the same tables, and may "
@@ -248,7 +248,7 @@ static int report_guard_failure(const struct cli_options *o, const struct blocki
     return CLI_FAILED;
 }
 
-static int report_layout_refusal(int r, const char *names)
+static int print_layout_refusal(int r, const char *names)
 {
     if (r == SCHEMA_OLD_MEMBERS)
         return output_fail(CLI_FAILED,
@@ -274,9 +274,9 @@ static int report_layout_refusal(int r, const char *names)
 }
 
 /* @r: of schema_preview() or schema_apply(). */
-static int report_result(const struct cli_options *o, const struct schema_plan *plan,
-                         const struct blocking *db, int r, const char *step,
-                         const struct blocking_error *error)
+static int explain_result(const struct cli_options *o, const struct schema_plan *plan,
+                          const struct blocking *db, int r, const char *step,
+                          const struct blocking_error *error)
 {
     /* A connection that was given up on has no endpoint any more. */
     bool timed_out = r == SCHEMA_FAILED && blocking_endpoint(db)[0] == '\0';
@@ -286,9 +286,9 @@ static int report_result(const struct cli_options *o, const struct schema_plan *
     case SCHEMA_ROLES_UNSAFE: return admin_refuse_roles(db);
     case SCHEMA_OLD_MEMBERS:
     case SCHEMA_CLAIMING_MEMBERS:
-    case SCHEMA_LEASES_BUSY: return report_layout_refusal(r, step);
-    case SCHEMA_GUARD_BROKEN: return report_guard_failure(o, error);
-    default: return report_failure(o, r, timed_out, plan->sidecar.password != NULL, step, error);
+    case SCHEMA_LEASES_BUSY: return print_layout_refusal(r, step);
+    case SCHEMA_GUARD_BROKEN: return print_guard_failure(o, error);
+    default: return print_failure(o, r, timed_out, plan->sidecar.password != NULL, step, error);
     }
 }
 
@@ -314,7 +314,7 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
         step[SCHEMA_STEP_SIZE] = "", note[NOTE_SIZE] = "";
     struct blocking_error error = {0};
 
-    plan->on_change = report_repair;
+    plan->on_change = print_repair;
     plan->context = repairs;
     plan->warn = print_warning;
     cluster_read_accepted(db, old_cluster);
@@ -322,16 +322,16 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
     int r = schema_apply(db, plan, step, &error);
 
     if (r != SCHEMA_OK)
-        return report_result(o, plan, db, r, step, &error);
+        return explain_result(o, plan, db, r, step, &error);
     if (old_cluster[0] && new_cluster[0] && strcmp(old_cluster, new_cluster) != 0)
         output_error(
             "the leases belonged to cluster %s. This cluster, %s, is accepted now: members lead through it",
             old_cluster, new_cluster);
     r = raise_epoch_if_restored(c, db, o->restored);
     if (r == CLI_OK)
-        r = check_socket_login(c, db);
+        r = verify_socket_login(c, db);
     if (r == CLI_OK && with_other_nodes)
-        r = other_nodes_check(c, plan->sidecar.password, db, note, sizeof note);
+        r = other_nodes_verify(c, plan->sidecar.password, db, note, sizeof note);
     if (r == CLI_OK)
         fputs(note, o->json ? stderr : stdout);
     return r == CLI_OK ? print_result(o, plan) : r;
@@ -348,7 +348,7 @@ static int print_sql(const struct cli_options *o, const struct config *c, const 
         int r = schema_print(plan, server, true, stdout);
 
         return r == 0 ? CLI_OK
-                      : report_failure(o, r, false, plan->sidecar.password != NULL, "printing", &error);
+                      : print_failure(o, r, false, plan->sidecar.password != NULL, "printing", &error);
     }
     return output_verb_fail(CLI_USAGE, "init", "--dialect: \"%s\" is not mariadb, mysql or pxc", name);
 }
@@ -405,7 +405,7 @@ static int preview(const struct cli_options *o, const struct schema_plan *plan, 
     int r = schema_preview(db, plan, &change, step, &error);
 
     if (r != SCHEMA_OK)
-        return report_result(o, plan, db, r, step, &error);
+        return explain_result(o, plan, db, r, step, &error);
     if (change == SCHEMA_CHANGE_PROTECTION)
         print_warning("init replaces procedures that the triggers of protected tables call. Beside a write "
                       "to such a table, that can hang the cluster\n"
@@ -463,7 +463,7 @@ static int run(const struct cli_options *o, bool previewed)
     }
     r = admin_open(o, &config, &db);
     if (r == CLI_OK)
-        r = check_server(&config, db);
+        r = verify_server(&config, db);
     if (r != CLI_OK)
         return r;
     char host[LOGIN_HOST_SIZE];

@@ -43,8 +43,8 @@ static int refuse_if_renewed(struct blocking *db, const char *lease, struct leas
  * A forced release is for a holder that is gone or cannot stop its controller, not for a working leader.
  * Every read is causal: on a lagging node, a leader that renews through another node looks gone.
  */
-static int check_release(struct blocking *db, struct blocking_request_args *request, struct lease_row *row,
-                         const struct lease_timing *timing, bool malformed)
+static int verify_release(struct blocking *db, struct blocking_request_args *request, struct lease_row *row,
+                          const struct lease_timing *timing, bool malformed)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
     size_t count = 0;
@@ -79,15 +79,15 @@ static int check_release(struct blocking *db, struct blocking_request_args *requ
 }
 
 /* Reads the lease. For a release, also checks that it is allowed. */
-static int read_and_check_lease(struct blocking *db, struct blocking_request_args *request,
-                                const struct lease_timing *timing, struct lease_row *row)
+static int read_and_verify_lease(struct blocking *db, struct blocking_request_args *request,
+                                 const struct lease_timing *timing, struct lease_row *row)
 {
     bool release = request->action == ACTION_RELEASE, malformed = false;
     int r = release ? repair_read_lease_leniently(db, true, request->lease, row, &malformed)
                     : session_read_lease(db, false, request->lease, row);
 
     if (r == CLI_OK && release)
-        r = check_release(db, request, row, timing, malformed);
+        r = verify_release(db, request, row, timing, malformed);
     if (!release || (r != CLI_TIMEOUT && r != CLI_UNREACHABLE))
         return r;
     output_error("refused: this node did not catch up with the others in time, so it is unknown whether the "
@@ -106,7 +106,7 @@ static int rule_out_stall(struct blocking *db, struct blocking_request_args *req
         r = repair_read_lease_leniently(db, false, request->lease, row, NULL);
     /* The stall may have ended just now. */
     return r == CLI_OK && row->version.counter != counter
-               ? read_and_check_lease(db, request, &config->timing, row)
+               ? read_and_verify_lease(db, request, &config->timing, row)
                : r;
 }
 
@@ -116,7 +116,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
 {
     struct blocking_error error = {0};
     struct lease_row row;
-    int r = read_and_check_lease(db, request, &config->timing, &row);
+    int r = read_and_verify_lease(db, request, &config->timing, &row);
 
     if (r == CLI_OK && request->action == ACTION_RELEASE)
         r = rule_out_stall(db, request, config, &row);
@@ -145,14 +145,14 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
             CLI_TIMEOUT,
             "%s: %s: it is unknown whether the request was written: check {history} before you ask again",
             error.endpoint, error.text);
-    int code = session_report_error("the request was refused", r, &error);
+    int code = session_print_error("the request was refused", r, &error);
 
     /* The lease was released after our read: the procedure reports that it has no holder. */
     return blocking_request_found_no_holder(r, &error) ? CLI_NO_LEADER : code;
 }
 
 /* Refuses a --timeout that is too short to be sure that the holder is gone. */
-static int check_release_timeout(const struct cli_options *o, const struct lease_timing *timing)
+static int verify_release_timeout(const struct cli_options *o, const struct lease_timing *timing)
 {
     uint64_t min_ns = RELEASE_MISSED_RENEWALS * timing->renew_ns + RELEASE_SLACK_NS;
 
@@ -177,7 +177,7 @@ static const char *make_reason(const struct cli_options *o, char buf[ROWS_TEXT_M
     return buf;
 }
 
-static int send_request_and_report(const struct cli_options *o, enum action action)
+static int send_request_and_await(const struct cli_options *o, enum action action)
 {
     static struct config config;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -192,7 +192,7 @@ static int send_request_and_report(const struct cli_options *o, enum action acti
     int r = session_load_config(o, false, &config);
 
     if (r == CLI_OK && action == ACTION_RELEASE)
-        r = check_release_timeout(o, &config.timing);
+        r = verify_release_timeout(o, &config.timing);
     if (r == CLI_OK)
         r = session_open(o, &config, true, &db);
     if (r != CLI_OK)
@@ -215,7 +215,7 @@ static int send_request_and_report(const struct cli_options *o, enum action acti
     return o->wait ? outcome_await(&wait) : outcome_print_pending(o, wait.request_id);
 }
 
-static int report_missing_option(const char *verb, const char *option, const char *reason)
+static int print_missing_option(const char *verb, const char *option, const char *reason)
 {
     return output_verb_fail(CLI_USAGE, verb, "give %s: %s", option, reason);
 }
@@ -225,15 +225,15 @@ int verb_request(const struct cli_options *o)
     const struct action_spec *a = &action_specs[o->action];
 
     if (a->duration && o->hold_ns == 0)
-        return report_missing_option(a->verb, "--for TIME", "how long the database may be down, such as 10m");
+        return print_missing_option(a->verb, "--for TIME", "how long the database may be down, such as 10m");
     if (o->action == ACTION_RELEASE && !o->stopped_it)
-        return report_missing_option(
+        return print_missing_option(
             a->verb, "--i-stopped-it",
             "another member starts its controller as soon as the lease is free; give this option only after "
             "you have stopped the old one yourself (host off, network off, process gone)");
     if (a->why_reason_required && (!o->reason || !o->reason[0]))
-        return report_missing_option(a->verb, "--reason TEXT", a->why_reason_required);
+        return print_missing_option(a->verb, "--reason TEXT", a->why_reason_required);
     /* A switchover without a name is a step-down. */
-    return send_request_and_report(o, o->action == ACTION_SWITCHOVER && !o->to_member ? ACTION_STEP_DOWN
-                                                                                      : o->action);
+    return send_request_and_await(o, o->action == ACTION_SWITCHOVER && !o->to_member ? ACTION_STEP_DOWN
+                                                                                     : o->action);
 }

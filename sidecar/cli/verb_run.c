@@ -63,8 +63,8 @@ static void lint_hooks(const struct config *c, struct config_errors *errors)
                           lint.escape.remedy);
 }
 
-static void check_directory(const struct config *c, const char *option, const char *path,
-                            struct config_errors *errors)
+static void verify_directory(const struct config *c, const char *option, const char *path,
+                             struct config_errors *errors)
 {
     int r = fsio_check_writable(FSIO_PATH(path, "probe"));
 
@@ -77,14 +77,14 @@ static void check_directory(const struct config *c, const char *option, const ch
 }
 
 /* The checks that depend on this host. */
-static void check_host(const struct config *c, struct config_errors *errors)
+static void verify_host(const struct config *c, struct config_errors *errors)
 {
     size_t nonfatal = errors->nonfatal_count, warnings = errors->warning_count;
     struct problem problem;
 
-    check_directory(c, "state_dir", c->state_dir, errors);
-    check_directory(c, "run_dir", c->run_dir, errors);
-    hook_conf_check(c, errors);
+    verify_directory(c, "state_dir", c->state_dir, errors);
+    verify_directory(c, "run_dir", c->run_dir, errors);
+    hook_conf_verify(c, errors);
     lint_hooks(c, errors);
     if (sandbox_is_outdated(c))
         config_errors_add(
@@ -102,7 +102,7 @@ static void check_host(const struct config *c, struct config_errors *errors)
         fprintf(stderr, "%s\n", errors->warnings[i]);
 }
 
-static int require_whole_check(void)
+static int require_all_verified(void)
 {
     return session_require_readable_files("it is unknown whether the configuration has mistakes");
 }
@@ -122,7 +122,7 @@ static void announce_restart(const struct config *c)
                 changes.need_restart, c->name);
 }
 
-static int check_config(const struct cli_options *o)
+static int verify_config(const struct cli_options *o)
 {
     static struct config_errors errors;
     static struct config config;
@@ -130,13 +130,13 @@ static int check_config(const struct cli_options *o)
     int r = session_load_config_with_errors(o, true, &config, &errors);
 
     if (r == CLI_OK)
-        check_host(c, &errors);
+        verify_host(c, &errors);
     if (o->json && o->config_path[0])
-        return print_errors_json(o->config_path, c, &errors) ?: require_whole_check();
+        return print_errors_json(o->config_path, c, &errors) ?: require_all_verified();
     if (r != CLI_OK || errors.nonfatal_count > 0)
         return CLI_USAGE;
     announce_restart(c);
-    if (require_whole_check() != CLI_OK)
+    if (require_all_verified() != CLI_OK)
         return CLI_FAILED;
     printf("%s: no mistakes found; the database may be silent for %llu ms without harm\n", c->file,
            (unsigned long long)(lease_timing_silence_ns(&c->timing) / LEASE_NS_PER_MS));
@@ -185,7 +185,7 @@ int verb_run(const struct cli_options *o)
     if (o->print_config)
         return print_config(o);
     if (o->check_config)
-        return check_config(o);
+        return verify_config(o);
     int r = session_load_config(o, true, &config);
 
     if (r != CLI_OK)

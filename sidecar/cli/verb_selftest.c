@@ -1,4 +1,4 @@
-/* selftest: progress goes to stderr, and the report, which names no host, to stdout. */
+/* selftest: progress goes to stderr, and the result, which names no host, to stdout. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -69,7 +69,7 @@ static int print_json(const struct selftest_result *r)
 int verb_selftest(const struct cli_options *o)
 {
     static struct config config;
-    struct selftest_result report;
+    struct selftest_result result;
     struct blocking_config connection;
     int r = session_load_config(o, false, &config);
 
@@ -79,12 +79,12 @@ int verb_selftest(const struct cli_options *o)
     connection.limit_ns = o->timeout_ns;
     if (session_read_password(o, &config, &connection.password) != CLI_OK)
         return CLI_USAGE;
-    selftest_run(&connection, print_progress, &report);
+    selftest_run(&connection, print_progress, &result);
     if (o->json)
-        r = print_json(&report);
+        r = print_json(&result);
     else
-        print_text(&report);
-    if (report.verdict == SELFTEST_PASSED)
+        print_text(&result);
+    if (result.verdict == SELFTEST_PASSED)
         return r;
-    return report.verdict == SELFTEST_FAILED ? CLI_FAILED : CLI_INCONCLUSIVE;
+    return result.verdict == SELFTEST_FAILED ? CLI_FAILED : CLI_INCONCLUSIVE;
 }

@@ -39,7 +39,7 @@ static void job_deinit(struct block_job *job)
     lease_rows_deinit(&job->latest);
 }
 
-static int report_refusal(const struct block_job *job, int r, const struct blocking_error *error)
+static int print_refusal(const struct block_job *job, int r, const struct blocking_error *error)
 {
     if (r == BLOCKING_FAILED && answer_procedure_missing(error->error))
         return output_verb_fail(CLI_FAILED, job->verb,
@@ -49,7 +49,7 @@ static int report_refusal(const struct block_job *job, int r, const struct block
         return output_verb_fail(CLI_TIMEOUT, job->verb,
                                 "%s: %s: it is unknown whether that took effect: repeat it", error->endpoint,
                                 error->text);
-    return session_report_error("nothing was changed", r, error);
+    return session_print_error("nothing was changed", r, error);
 }
 
 /* Calls the procedure that has the verb's name. @reason NULL: it takes none. */
@@ -64,7 +64,7 @@ static int call_procedure(struct block_job *job, const char *reason)
         return r;
     r = blocking_call_on_lease(job->latest.db, job->verb, job->config->name, reason, &changed, &error);
     job->block_changed = changed != 0;
-    return r == BLOCKING_OK ? CLI_OK : report_refusal(job, r, &error);
+    return r == BLOCKING_OK ? CLI_OK : print_refusal(job, r, &error);
 }
 
 /* Reads causally: a lagging node may show a free row that is held by now. */
@@ -136,7 +136,7 @@ static int print_json(const struct block_job *job, bool done, int code)
     return output_json(stdout, j) == CLI_OK ? code : CLI_FAILED;
 }
 
-static int report_unreadable(const struct block_job *job)
+static int print_unreadable(const struct block_job *job)
 {
     if (job->read_error.text[0])
         output_error("%s: %s", job->read_error.endpoint, job->read_error.text);
@@ -175,13 +175,13 @@ static bool await_release(struct block_job *job)
     return true;
 }
 
-static int check_stopped(const struct block_job *job, bool holder_alive)
+static int verify_stopped(const struct block_job *job, bool holder_alive)
 {
     const struct lease_row *row = &job->latest.row;
     char text[STOP_TEXT_SIZE];
 
     if (!job->latest_valid)
-        return report_unreadable(job);
+        return print_unreadable(job);
     if (!row->stopped)
         return output_verb_fail(
             CLI_FAILED, "stop",
@@ -234,8 +234,8 @@ static int require_files_known(const struct block_job *job)
                                  "the files are stored. Repeat this before you start it on another host");
 }
 
-/* R18. @was_held: this command has seen the controller stop. Else the owner's own report counts. */
-static int check_files_stored(const struct block_job *job, bool was_held)
+/* R18. @was_held: this command has seen the controller stop. Else the owner's own row counts. */
+static int verify_files_stored(const struct block_job *job, bool was_held)
 {
     char owner[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1];
 
@@ -262,7 +262,7 @@ static int check_files_stored(const struct block_job *job, bool was_held)
         owner, why[0] ? ": " : "", why, owner);
 }
 
-/* Earlier versions repeat their rejected claim, which interrupts the check for a rogue controller (R13). */
+/* Earlier versions repeat their rejected claim, which interrupts the search for a rogue controller (R13). */
 static void warn_about_legacy_members(const struct block_job *job)
 {
     const struct listing listing = lease_rows_listing(&job->latest, job->config);
@@ -304,14 +304,14 @@ int verb_stop(const struct cli_options *o)
     read_first_state(&job);
     warn_about_legacy_members(&job);
     if (o->wait || !job.latest_valid || job.latest.row.retired)
-        r = check_stopped(&job, !o->wait || await_release(&job));
+        r = verify_stopped(&job, !o->wait || await_release(&job));
     bool done =
         r == CLI_OK && job.latest_valid && job.latest.row.stopped && job.latest.row.state == LEASE_ROW_FREE;
 
     if (done && was_held)
         read_outcome(&job);
     if (done)
-        r = check_files_stored(&job, was_held);
+        r = verify_files_stored(&job, was_held);
     if (o->json)
         return print_json(&job, done, r);
     if (job.force)
@@ -332,13 +332,13 @@ static bool stays_blocked(const struct block_job *job)
     return job->latest_valid && (row->stopped || (row->retired && !row->reviving));
 }
 
-static int check_started(const struct block_job *job)
+static int verify_started(const struct block_job *job)
 {
     const struct listing listing = lease_rows_listing(&job->latest, job->config);
     char text[2 * ROWS_TEXT_MAX + 128], remedy[STOP_TEXT_SIZE];
 
     if (!job->latest_valid)
-        return report_unreadable(job);
+        return print_unreadable(job);
     if (listing.row->stopped)
         return output_verb_fail(CLI_FAILED, "start",
                                 "the lease was stopped again meanwhile: {list} shows who did that");
@@ -377,7 +377,7 @@ static int start_with_hold(struct block_job *job, struct config *config)
         return r;
     r = blocking_submit_request(job->latest.db, &request, &wait.request_id, &error);
     if (r != BLOCKING_OK)
-        return report_refusal(job, r, &error);
+        return print_refusal(job, r, &error);
     if (!o->json) {
         printf("the lease %s is started\n", config->name);
         fflush(stdout);
@@ -419,7 +419,7 @@ int verb_start(const struct cli_options *o)
     while (o->wait && !has_leader(&job) && !stays_blocked(&job) && wait_and_read_state(&job)) {
     }
     if (o->wait || !job.latest_valid || stays_blocked(&job))
-        r = check_started(&job);
+        r = verify_started(&job);
     if (o->json)
         return print_json(&job, r == CLI_OK && has_leader(&job), r);
     if (r == CLI_OK && has_leader(&job))

@@ -14,7 +14,7 @@
 #define COMMAND_STARTED_FILE "process.started"
 /* Names the command's log, until a hook stops the command or reports its end. */
 #define COMMAND_UNREPORTED_LOG_FILE "process.output"
-/* Names the log for as long as run_dir lasts, for the doctor. */
+/* Names the log for as long as run_dir lasts, for `check`. */
 #define COMMAND_LOG_PATH_FILE "process.log"
 
 struct command {

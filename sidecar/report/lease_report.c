@@ -11,7 +11,7 @@
 #include "util/strbuf.h"
 
 /* Without pulses the controller stops when the lease runs out. */
-static void check_stall(const struct lease_facts *f, struct lease_report *report)
+static void judge_stall(const struct lease_facts *f, struct lease_report *report)
 {
     const struct lease_row *row = f->context.row;
     struct freshness freshness = f->context.freshness;
@@ -28,7 +28,7 @@ static void check_stall(const struct lease_facts *f, struct lease_report *report
                f->stall_cause ? f->stall_cause : "");
 }
 
-static void check_stop(const struct lease_facts *f, struct lease_report *report)
+static void judge_stop(const struct lease_facts *f, struct lease_report *report)
 {
     const struct lease_row *row = f->context.row;
     const struct lease_summary *s = f->summary;
@@ -46,7 +46,7 @@ static void check_stop(const struct lease_facts *f, struct lease_report *report)
                    "%s has not confirmed the stop: its controller may still run", row->holder);
 }
 
-static void check_retirement(const struct lease_facts *f, struct lease_report *report)
+static void judge_retirement(const struct lease_facts *f, struct lease_report *report)
 {
     char text[STOP_TEXT_SIZE], remedy[STOP_TEXT_SIZE];
 
@@ -61,7 +61,7 @@ static void check_retirement(const struct lease_facts *f, struct lease_report *r
 }
 
 /* A stop and a retirement have no leader on purpose. Stale rows do not show who is alive. */
-static void check_leadership(const struct lease_facts *f, struct lease_report *report)
+static void judge_leadership(const struct lease_facts *f, struct lease_report *report)
 {
     if (member_status_blocked_by_mark(&f->context, f->members, f->member_count))
         report_add(report, REPORT_BLOCKED_BY_MARK, NULL, advise(MEMBER_STATUS_MARK_REMEDY),
@@ -76,7 +76,7 @@ static void check_leadership(const struct lease_facts *f, struct lease_report *r
 }
 
 /* In a write stall no push can end, and the stall has its own finding. */
-static void check_unstored_files(const struct lease_facts *f, const struct sync_member *m,
+static void judge_unstored_files(const struct lease_facts *f, const struct sync_member *m,
                                  struct lease_report *report)
 {
     char age[FORMAT_AGE_SIZE];
@@ -95,14 +95,14 @@ static void check_unstored_files(const struct lease_facts *f, const struct sync_
 }
 
 /* R18: would the next leader get the current files? */
-static void check_sync(const struct lease_facts *f, struct lease_report *report)
+static void judge_sync(const struct lease_facts *f, struct lease_report *report)
 {
     if (!f->files || f->files->mode == SYNC_MODE_UNKNOWN)
         return;
     const struct sync_member *unstored = sync_summary_unstored(f->files, f->context.row);
 
     if (unstored)
-        check_unstored_files(f, unstored, report);
+        judge_unstored_files(f, unstored, report);
     else if (f->files->mode == SYNC_MODE_UNSEEDED)
         report_add(
             report, REPORT_SYNC_UNSEEDED, NULL, advise(SYNC_SUMMARY_SEED_REMEDY),
@@ -118,7 +118,7 @@ static void check_sync(const struct lease_facts *f, struct lease_report *report)
                    "journal or WAL. A controller without a cgroup cannot be paused",
                    "the newest snapshot is torn: the files kept changing while they were read, so they may "
                    "not fit together");
-    sync_cost_check_limits(f->files, report);
+    sync_cost_judge_limits(f->files, report);
 }
 
 static bool has_run_since(const struct lease_facts *f, uint64_t epoch)
@@ -129,7 +129,7 @@ static bool has_run_since(const struct lease_facts *f, uint64_t epoch)
     return rules_controller_runs(f) && f->context.row->version.epoch > epoch;
 }
 
-static void check_crash_loop(const struct lease_facts *f, struct lease_report *report)
+static void judge_crash_loop(const struct lease_facts *f, struct lease_report *report)
 {
     const struct crash_loop *loop = &f->summary->crash_loop;
     char text[CRASH_LOOP_TEXT_SIZE];
@@ -142,7 +142,7 @@ static void check_crash_loop(const struct lease_facts *f, struct lease_report *r
                advise("read the controller's log on that member; {history} lists each crash"), "%s", text);
 }
 
-static void check_alarms(const struct lease_facts *f, struct lease_report *report)
+static void judge_alarms(const struct lease_facts *f, struct lease_report *report)
 {
     const struct open_alarms *alarms = &f->summary->alarms;
     char kinds[FINDING_TEXT_SIZE / 2] = "";
@@ -157,7 +157,7 @@ static void check_alarms(const struct lease_facts *f, struct lease_report *repor
         report_add(report, REPORT_UNREAD, NULL, NULL, "it is unknown whether alarms are open");
 }
 
-static void check_hold(const struct lease_facts *f, struct lease_report *report)
+static void judge_hold(const struct lease_facts *f, struct lease_report *report)
 {
     const struct rows_hold *hold = &f->summary->hold;
 
@@ -175,20 +175,20 @@ void lease_report_make(const struct lease_facts *f, struct lease_report *ret)
                    "the state of the lease is unknown: its row cannot be read");
         return;
     }
-    check_stall(f, ret);
-    check_stop(f, ret);
-    check_retirement(f, ret);
+    judge_stall(f, ret);
+    judge_stop(f, ret);
+    judge_retirement(f, ret);
     if (f->members_unknown)
         report_add(ret, REPORT_UNREAD, NULL, NULL,
                    "it is unknown whether a failover would work: the state of the members is not known");
     else
-        check_leadership(f, ret);
-    check_sync(f, ret);
-    check_crash_loop(f, ret);
+        judge_leadership(f, ret);
+    judge_sync(f, ret);
+    judge_crash_loop(f, ret);
     if (!f->members_unknown)
         rules_edits(f, ret);
-    check_alarms(f, ret);
-    check_hold(f, ret);
+    judge_alarms(f, ret);
+    judge_hold(f, ret);
     if (f->members_unknown)
         return;
     rules_network(f, ret);

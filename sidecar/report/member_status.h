@@ -18,7 +18,8 @@ char member_status_state_char(const struct member_context *member_context, const
 /* The member leads, and its controller has given no healthy answer since its start. */
 bool member_status_starting(const struct member_context *member_context, const struct rows_member *member);
 
-/* Its controller has not passed a check since its start. Unlike the above, none needs to have failed. */
+/* Its controller has not passed the check hook since its start. Unlike the above, none needs to have failed.
+ */
 bool member_status_unproven(const struct rows_member *member);
 
 /* Its last start has failed, and no operator has acknowledged that (R22). */

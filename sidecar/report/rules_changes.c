@@ -5,7 +5,7 @@
 
 #define REMEDY(...) FORMAT(FINDING_TEXT_SIZE, __VA_ARGS__)
 
-static void check_program(const struct lease_facts *f, const struct rows_member *m,
+static void judge_program(const struct lease_facts *f, const struct rows_member *m,
                           struct lease_report *report)
 {
     if (m->detail.old_program[0] && member_status_is_holder(&f->context, m))
@@ -91,7 +91,7 @@ static void add_gap(const struct lease_facts *f, const struct rows_member *m, co
                    "%s: the next leader gets only the link", what);
 }
 
-static void check_pending(const struct lease_facts *f, const struct rows_member *m, const struct condition *c,
+static void judge_pending(const struct lease_facts *f, const struct rows_member *m, const struct condition *c,
                           struct lease_report *report)
 {
     const char *name = m->member.name, *what = c->text;
@@ -146,9 +146,9 @@ void rules_changes(const struct lease_facts *f, const struct rows_member *m, str
 {
     struct conditions all;
 
-    check_program(f, m, report);
+    judge_program(f, m, report);
     compare_version(f, m, report);
     member_detail_conditions(&m->detail, &all);
     CONDITIONS_FOREACH (c, &all)
-        check_pending(f, m, c, report);
+        judge_pending(f, m, c, report);
 }

@@ -34,7 +34,7 @@ static bool next_host_may_succeed(const struct lease_facts *f, const struct rows
     return false;
 }
 
-static void check_suspects(const struct lease_facts *f, struct lease_report *report)
+static void judge_suspects(const struct lease_facts *f, struct lease_report *report)
 {
     const struct rows_member *m = find_witness(f);
     char paths[2 * DETAIL_TEXT_SIZE] = "";
@@ -60,7 +60,7 @@ static void check_suspects(const struct lease_facts *f, struct lease_report *rep
                files->suspects_since, files->suspects);
 }
 
-static void check_access(const struct lease_facts *f, struct lease_report *report)
+static void judge_access(const struct lease_facts *f, struct lease_report *report)
 {
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.files.access[0] && facts_member_is_alive(f, m))
@@ -73,8 +73,8 @@ static void check_access(const struct lease_facts *f, struct lease_report *repor
 
 void rules_edits(const struct lease_facts *f, struct lease_report *report)
 {
-    check_suspects(f, report);
-    check_access(f, report);
+    judge_suspects(f, report);
+    judge_access(f, report);
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.files.edited[0] && facts_member_is_alive(f, m))
             report_add(report, REPORT_SYNC_EDITED, m->member.name,

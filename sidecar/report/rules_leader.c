@@ -117,7 +117,7 @@ static void add_outage_without_start(const struct lease_facts *f, struct lease_r
 }
 
 /* R25. True: the holder waits for a package. */
-static bool check_upgrade(const struct lease_facts *f, struct lease_report *report)
+static bool judge_upgrade(const struct lease_facts *f, struct lease_report *report)
 {
     const struct rows_member *m = find_holder(f);
     enum rows_reason reason = m && facts_member_is_alive(f, m) ? rows_member_reason(m) : ROWS_REASON_OTHER;
@@ -139,7 +139,7 @@ static bool check_upgrade(const struct lease_facts *f, struct lease_report *repo
 }
 
 /* R26: the leader would have handed over, unless no member is ready or the lease is in a hold. */
-static void check_tracked_units(const struct lease_facts *f, const struct rows_member *leader,
+static void judge_tracked_units(const struct lease_facts *f, const struct rows_member *leader,
                                 struct lease_report *report)
 {
     const char *remedy = f->summary->hold.until[0] ? advise("start that unit, or end the hold: {unhold}")
@@ -237,8 +237,8 @@ void rules_leader(const struct lease_facts *f, struct lease_report *report)
         return;
     }
     if (leader)
-        check_tracked_units(f, leader, report);
-    if (!rules_controller_runs(f) && !check_upgrade(f, report)) {
+        judge_tracked_units(f, leader, report);
+    if (!rules_controller_runs(f) && !judge_upgrade(f, report)) {
         find_outage(f, report);
         find_change_in_time(f, report);
     }

@@ -15,7 +15,7 @@ static void add_cut_off(const struct lease_facts *f, const struct rows_member *m
                holds ? "clients may not reach the floating IP" : "it ranks last");
 }
 
-static void check_holder(const struct lease_facts *f, const struct rows_member *m,
+static void judge_holder(const struct lease_facts *f, const struct rows_member *m,
                          struct lease_report *report)
 {
     const struct member_network *network = &m->detail.network;
@@ -61,6 +61,6 @@ void rules_network(const struct lease_facts *f, struct lease_report *report)
                 "%s gets no answer from %s. No other member reports one, so nothing moves", m->member.name,
                 m->detail.network.neighbours);
         if (member_status_is_holder(&f->context, m))
-            check_holder(f, m, report);
+            judge_holder(f, m, report);
     }
 }

@@ -102,7 +102,7 @@ static void note_unproven_starts(const struct lease_facts *f, struct lease_repor
 
 /* ---------------------------------------------------------------- one member */
 
-static void check_seen(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
+static void judge_seen(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
 {
     bool may_be_gone = f->all_nodes_current && m->seen_ms > LEASE_REPORT_FORGET_AFTER_MS &&
                        !(f->local.runs && facts_member_is_local(f, m));
@@ -119,7 +119,7 @@ static void check_seen(const struct lease_facts *f, const struct rows_member *m,
                "not seen since %s (UTC)", m->seen_at);
 }
 
-static void check_last_start(const struct lease_facts *f, const struct rows_member *m,
+static void judge_last_start(const struct lease_facts *f, const struct rows_member *m,
                              struct lease_report *report)
 {
     const struct member_start *start = &m->detail.start;
@@ -140,7 +140,7 @@ static void check_last_start(const struct lease_facts *f, const struct rows_memb
  * True: the member's files explain why it is not eligible. A failing push, and a lease without a seed, have
  * one finding for all members.
  */
-static bool check_sync(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
+static bool judge_sync(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
 {
     const struct sync_member *files = f->files ? sync_summary_find(f->files, m->member.name) : NULL;
     bool unseeded = f->files && f->files->mode == SYNC_MODE_UNSEEDED, unfit = m->member.priority == 0;
@@ -165,7 +165,7 @@ static bool check_sync(const struct lease_facts *f, const struct rows_member *m,
 }
 
 /* Most reasons pass by themselves, or are meant. They matter only while no member leads. */
-static void check_electable(const struct lease_facts *f, const struct rows_member *m,
+static void judge_electable(const struct lease_facts *f, const struct rows_member *m,
                             struct lease_report *report)
 {
     enum rows_reason reason = rows_member_reason(m);
@@ -224,7 +224,7 @@ static bool rogue_is_acknowledged(const struct lease_facts *f)
     return !f->alarms_unknown;
 }
 
-static void check_conditions(const struct lease_facts *f, const struct rows_member *m,
+static void judge_conditions(const struct lease_facts *f, const struct rows_member *m,
                              struct lease_report *report)
 {
     char sentence[FINDING_TEXT_SIZE];
@@ -291,17 +291,17 @@ static void compare_with_others(const struct lease_facts *f, const struct rows_m
 void rules_members(const struct lease_facts *f, struct lease_report *report)
 {
     FACTS_FOREACH_MEMBER (m, f) {
-        check_seen(f, m, report);
-        check_last_start(f, m, report);
+        judge_seen(f, m, report);
+        judge_last_start(f, m, report);
         if (m->member.drifted)
             report_add(report, REPORT_DRIFT, m->member.name,
                        "make the controller's files the same on every host",
                        "its controller's files differ from the leader's");
         if (!facts_member_is_alive(f, m))
             continue;
-        if (!check_sync(f, m, report))
-            check_electable(f, m, report);
-        check_conditions(f, m, report);
+        if (!judge_sync(f, m, report))
+            judge_electable(f, m, report);
+        judge_conditions(f, m, report);
         compare_with_others(f, m, report);
         rules_changes(f, m, report);
     }

@@ -28,4 +28,4 @@ const char *sync_cost_describe(const struct sync_summary *summary, const struct 
                                uint64_t stall_ms, char ret[SYNC_SUMMARY_TEXT_SIZE]);
 
 /* The rule: a warning for each limit that is near. */
-void sync_cost_check_limits(const struct sync_summary *summary, struct lease_report *report);
+void sync_cost_judge_limits(const struct sync_summary *summary, struct lease_report *report);

@@ -95,7 +95,7 @@ def test_check_reports_hung_or_missing_sidecar(healthy_group):
     member = next(m for m in healthy_group.members if m is not healthy_group.leader())
     member.signal(19)  # SIGSTOP
     wait_for(
-        "the doctor to notice",
+        "check to notice",
         lambda: CheckReport(member).has_finding("FAIL", "sidecar", "it hangs, is stopped"),
         10,
     )
@@ -180,16 +180,16 @@ def test_check_reports_blocked_http_port(group):
         [
             *where,
             "nft",
-            "add table inet doctor; "
-            "add chain inet doctor incoming { type filter hook input priority 0; }; "
-            "add rule inet doctor incoming tcp dport 8002 drop",
+            "add table inet no_http; "
+            "add chain inet no_http incoming { type filter hook input priority 0; }; "
+            "add rule inet no_http incoming tcp dport 8002 drop",
         ],
         check=True,
     )
     try:
         (finding,) = http_findings()
     finally:
-        subprocess.run([*where, "nft", "delete table inet doctor"], check=True)
+        subprocess.run([*where, "nft", "delete table inet no_http"], check=True)
     assert (
         finding["where"] == other.name and f"{other.node.address}:8002 cannot be reached" in finding["text"]
     )

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/listing.h"
-#include "doctor/fixture.h"
+#include "check/fixture.h"
 #include "optional/web/http/metrics.h"
 #include "report/view_json.h"
 #include "util/cleanup.h"
@@ -44,7 +44,7 @@ static bool reaches_check(const struct report_kind_info *info)
     const struct finding *f = &findings.list[0];
 
     reports_made = 0;
-    doctor_check_all(&facts, &findings);
+    check_all(&facts, &findings);
     assert_int_equal(reports_made, 1);
     assert_true(info->check_level != FINDING_STATE && info->level != FINDING_WARN_EXIT_0);
     assert_true(info->check_level > info->level ||

@@ -34,9 +34,9 @@ static void check_paths(const struct config *c, struct findings *f)
 }
 
 /* R10.4 */
-static void check_name(const struct doctor_facts *facts, struct findings *f)
+static void check_name(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
     bool renamed = strcmp(h->running_member, facts->config->member) != 0;
     const char *next = renamed ? facts->config->member : h->boot_member;
 
@@ -69,15 +69,15 @@ static void check_proxy(const struct proxy *p, struct findings *f)
             "cannot release the lease, or store its last changes of synced files");
 }
 
-void doctor_check_boot(const struct doctor_facts *facts, struct findings *f)
+void check_boot(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
     const char *service = FORMAT(UNIT_NAME_SIZE, "galera-lease@%s", facts->config->name);
 
     for (const struct trackable *t = h->tracked; t < h->tracked + h->tracked_count; t++)
         if (t->boot.reason[0])
             findings_add(f, FINDING_WARN, TOPIC, NULL, t->boot.remedy, "%s", t->boot.reason);
-    for (const struct doctor_unit *u = h->units; u < h->units + h->unit_count; u++)
+    for (const struct unit_facts *u = h->units; u < h->units + h->unit_count; u++)
         if (u->is_volatile)
             findings_add(f, FINDING_WARN, TOPIC, u->name, "put its file into /etc/systemd/system",
                          "the controller's unit exists only until the next boot");

@@ -12,15 +12,15 @@
 
 #define NAMES_SIZE 400
 
-static const char *node_name(const struct doctor_node *n)
+static const char *node_name(const struct node_facts *n)
 {
     return n->server.node_name[0] ? n->server.node_name : n->endpoint;
 }
 
 /* init sees only the node that it logs in to, and an administrator can seldom log in from another host. */
-static void format_init_remedy(const struct doctor_node *n, char buf[FINDING_TEXT_SIZE])
+static void format_init_remedy(const struct node_facts *n, char buf[FINDING_TEXT_SIZE])
 {
-    const char *socket = doctor_node_value(n, "socket");
+    const char *socket = facts_node_value(n, "socket");
 
     if (starts_with(n->endpoint, "unix:"))
         snprintf(buf, FINDING_TEXT_SIZE, advise("run {init} --socket %s"), n->endpoint + strlen("unix:"));
@@ -35,36 +35,36 @@ static void format_init_remedy(const struct doctor_node *n, char buf[FINDING_TEX
 static void check_objects(const struct schema_inventory *r, struct findings *f)
 {
     if (r->lacks_list)
-        findings_add(f, FINDING_FAIL, "schema", NULL, advise(DOCTOR_INIT_REMEDY),
+        findings_add(f, FINDING_FAIL, "schema", NULL, advise(CHECK_INIT_REMEDY),
                      "routines or their grants are missing, even list_objects, which would name them");
     else if (!r->known)
-        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL, advise(DOCTOR_INIT_REMEDY),
+        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL, advise(CHECK_INIT_REMEDY),
                      "the schema is from an earlier version of galera-lease, or parts of it are missing");
     if (r->missing_count > 0)
-        findings_add(f, FINDING_FAIL, "schema", NULL, advise(DOCTOR_INIT_REMEDY),
-                     "%u part(s) are missing: %s", r->missing_count, r->missing);
+        findings_add(f, FINDING_FAIL, "schema", NULL, advise(CHECK_INIT_REMEDY), "%u part(s) are missing: %s",
+                     r->missing_count, r->missing);
     if (r->outdated_count > 0)
         findings_add(f, r->older_revision ? FINDING_WARN_EXIT_0 : FINDING_WARN, "schema", NULL,
-                     advise(DOCTOR_INIT_REMEDY), "%u part(s) are from an earlier version of galera-lease: %s",
+                     advise(CHECK_INIT_REMEDY), "%u part(s) are from an earlier version of galera-lease: %s",
                      r->outdated_count, r->outdated);
 }
 
-/* doctor_check_unknown() reports the other failures. */
-static void check_routines_run(const struct doctor_failure *failure, struct findings *f)
+/* check_unknown() reports the other failures. */
+static void check_routines_run(const struct read_failure *failure, struct findings *f)
 {
-    if (doctor_failure_stops_routines(failure))
+    if (facts_failure_stops_routines(failure))
         findings_add(f, FINDING_FAIL, "schema", NULL,
-                     remedy_for_server_fault(failure->error) ?: advise(DOCTOR_INIT_REMEDY),
+                     remedy_for_server_fault(failure->error) ?: advise(CHECK_INIT_REMEDY),
                      "our routines cannot run, and a takeover and guard() need them: %s (error %u)",
                      failure->text, failure->error);
 }
 
-static void check_catalog(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
+static void check_catalog(const struct check_facts *facts, const struct node_facts *n, struct findings *f)
 {
-    const struct doctor_catalog *c = &n->catalog;
+    const struct catalog_facts *c = &n->catalog;
 
     if (n->server.schema == WORKER_SCHEMA_NONE) {
-        findings_add(f, FINDING_FAIL, "schema", NULL, advise(DOCTOR_INIT_REMEDY),
+        findings_add(f, FINDING_FAIL, "schema", NULL, advise(CHECK_INIT_REMEDY),
                      "there is no schema galera_lease, or the account may not see it");
         return;
     }
@@ -73,13 +73,13 @@ static void check_catalog(const struct doctor_facts *facts, const struct doctor_
     else
         check_objects(&c->schema, f);
     if (!c->grants_failure.text[0])
-        doctor_check_grants(facts, n, f);
+        check_grants(facts, n, f);
 }
 
 /* ---- all nodes ---- */
 
 /* Only init knows the right text, so both nodes are suspects. */
-static void compare_texts(const struct doctor_node *first, const struct doctor_node *n, struct findings *f)
+static void compare_texts(const struct node_facts *first, const struct node_facts *n, struct findings *f)
 {
     const struct schema_part *parts = schema_texts[n->server.server].parts;
     const uint32_t *ours = n->catalog.schema.checksums, *theirs = first->catalog.schema.checksums;
@@ -101,11 +101,11 @@ static void compare_texts(const struct doctor_node *first, const struct doctor_n
                  names);
 }
 
-static void compare_with_first(const struct doctor_facts *facts, const struct doctor_node *n,
+static void compare_with_first(const struct check_facts *facts, const struct node_facts *n,
                                struct findings *f)
 {
-    for (const struct doctor_node *first = facts->nodes; first < n; first++)
-        if (doctor_nodes_are_comparable(first, n) && first->catalog.schema.known) {
+    for (const struct node_facts *first = facts->nodes; first < n; first++)
+        if (facts_nodes_are_comparable(first, n) && first->catalog.schema.known) {
             compare_texts(first, n, f);
             return;
         }
@@ -119,7 +119,7 @@ static bool has_finding(const struct findings *f, const struct finding *wanted)
     return false;
 }
 
-static bool all_nodes_have(const struct doctor_facts *facts, const struct findings *by_node,
+static bool all_nodes_have(const struct check_facts *facts, const struct findings *by_node,
                            const struct finding *wanted)
 {
     for (size_t i = 0; i < facts->node_count; i++)
@@ -129,16 +129,16 @@ static bool all_nodes_have(const struct doctor_facts *facts, const struct findin
 }
 
 /* init would create it without the rows that the other nodes have. */
-static bool has_lost_table(const struct doctor_facts *facts, const struct doctor_node *n)
+static bool has_lost_table(const struct check_facts *facts, const struct node_facts *n)
 {
-    DOCTOR_FOREACH_NODE (other, facts)
-        if (doctor_nodes_are_comparable(n, other) &&
+    FACTS_FOREACH_NODE (other, facts)
+        if (facts_nodes_are_comparable(n, other) &&
             other->catalog.schema.missing_tables < n->catalog.schema.missing_tables)
             return true;
     return false;
 }
 
-static void add_for_node(const struct doctor_facts *facts, const struct doctor_node *n,
+static void add_for_node(const struct check_facts *facts, const struct node_facts *n,
                          const struct finding *one, struct findings *f)
 {
     char remedy[FINDING_TEXT_SIZE];
@@ -147,12 +147,12 @@ static void add_for_node(const struct doctor_facts *facts, const struct doctor_n
     if (one->level == FINDING_FAIL && has_lost_table(facts, n))
         strcpy(remedy, "if this stays, that node has lost data, and needs a full state transfer: stop it, "
                        "remove its grastate.dat and start it again");
-    else if (starts_with(remedy, advise(DOCTOR_INIT_REMEDY)))
+    else if (starts_with(remedy, advise(CHECK_INIT_REMEDY)))
         format_init_remedy(n, remedy);
     findings_add(f, one->level, one->topic, n->endpoint, remedy, "%s", one->text);
 }
 
-void doctor_check_catalogs(const struct doctor_facts *facts, bool merge, struct findings *f)
+void check_catalogs(const struct check_facts *facts, bool merge, struct findings *f)
 {
     static struct findings by_node[CONFIG_ENDPOINTS_MAX];
 

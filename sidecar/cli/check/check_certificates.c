@@ -27,7 +27,7 @@ static const struct {
                             "from that CA, then remove the old one from this file"},
 };
 
-static void check_expiry(const struct doctor_certificate *c, int64_t now, struct findings *f)
+static void check_expiry(const struct certificate_facts *c, int64_t now, struct findings *f)
 {
     char date[FORMAT_TIME_SIZE];
 
@@ -40,14 +40,14 @@ static void check_expiry(const struct doctor_certificate *c, int64_t now, struct
                  texts_by_use[c->use].effect);
 }
 
-void doctor_check_certificates(const struct doctor_facts *facts, struct findings *f)
+void check_certificates(const struct check_facts *facts, struct findings *f)
 {
-    DOCTOR_FOREACH_NODE (n, facts) {
-        struct doctor_certificate server = {.use = CERTIFICATE_SERVER, .path = n->endpoint};
+    FACTS_FOREACH_NODE (n, facts) {
+        struct certificate_facts server = {.use = CERTIFICATE_SERVER, .path = n->endpoint};
         struct tm tm = {0};
 
         /* Only a session with TLS has this value. */
-        if (!strptime(doctor_node_value(n, "Ssl_server_not_after"), "%b %d %T %Y", &tm))
+        if (!strptime(facts_node_value(n, "Ssl_server_not_after"), "%b %d %T %Y", &tm))
             continue;
         server.expires_s = timegm(&tm);
         check_expiry(&server, facts->now_s, f);

@@ -9,33 +9,33 @@
 #include "util/parse.h"
 #include "util/strbuf.h"
 
-static bool same_cluster_uuid(const struct doctor_node *a, const struct doctor_node *b)
+static bool same_cluster_uuid(const struct node_facts *a, const struct node_facts *b)
 {
-    return doctor_node_value_is(a, "wsrep_cluster_state_uuid",
-                                doctor_node_value(b, "wsrep_cluster_state_uuid"));
+    return facts_node_value_is(a, "wsrep_cluster_state_uuid",
+                               facts_node_value(b, "wsrep_cluster_state_uuid"));
 }
 
 /* Both views must be steady together for this long: nodes learn of a change at different times. */
 #define STEADY_OVERLAP_MIN_NS (LEASE_NS_PER_S / 4)
 
-static bool both_steady(const struct doctor_component_view *v, const struct doctor_component_view *w)
+static bool both_steady(const struct component_view *v, const struct component_view *w)
 {
     return v->steady && w->steady &&
            max_u64(v->from_ns, w->from_ns) + STEADY_OVERLAP_MIN_NS <= min_u64(v->to_ns, w->to_ns);
 }
 
-static bool same_view(const struct doctor_component_view *v, const struct doctor_component_view *w)
+static bool same_view(const struct component_view *v, const struct component_view *w)
 {
     return v->conf_id == w->conf_id && v->size == w->size;
 }
 
 /* Two halves of a split cluster may have the same size and conf_id. Only counting the servers shows that. */
-static bool more_servers_than_view_size(const struct doctor_facts *facts, const struct doctor_node *first)
+static bool more_servers_than_view_size(const struct check_facts *facts, const struct node_facts *first)
 {
     size_t servers = 0;
 
     for (size_t i = 0; i < facts->node_count; i++) {
-        const struct doctor_node *n = &facts->nodes[i];
+        const struct node_facts *n = &facts->nodes[i];
         bool duplicate = false;
 
         for (size_t j = 0; j < i; j++)
@@ -48,7 +48,7 @@ static bool more_servers_than_view_size(const struct doctor_facts *facts, const 
 }
 
 /* Compares the nodes of one cluster. False: there are two components, and each may have a leader. */
-static bool check_single_component(const struct doctor_facts *facts, const struct doctor_node *first,
+static bool check_single_component(const struct check_facts *facts, const struct node_facts *first,
                                    struct findings *f)
 {
     static const char remedy[] =
@@ -61,7 +61,7 @@ static bool check_single_component(const struct doctor_facts *facts, const struc
     for (size_t i = 0; i < facts->node_count && !first->view.steady; i++)
         if (same_cluster_uuid(first, &facts->nodes[i]) && facts->nodes[i].view.steady)
             first = &facts->nodes[i];
-    DOCTOR_FOREACH_NODE (n, facts) {
+    FACTS_FOREACH_NODE (n, facts) {
         if (!same_cluster_uuid(first, n) || !both_steady(&first->view, &n->view) ||
             same_view(&first->view, &n->view))
             continue;
@@ -83,10 +83,10 @@ static bool check_single_component(const struct doctor_facts *facts, const struc
 
 /* False: the nodes disagree, but one of them was changing or lagging. That proves neither one component nor
  * two. */
-static bool check_views_agree(const struct doctor_facts *facts, const struct doctor_node *first,
+static bool check_views_agree(const struct check_facts *facts, const struct node_facts *first,
                               struct findings *f)
 {
-    DOCTOR_FOREACH_NODE (n, facts) {
+    FACTS_FOREACH_NODE (n, facts) {
         if (!n->server.primary || !same_cluster_uuid(first, n) || n->view.size == 0 ||
             first->view.size == 0 || same_view(&first->view, &n->view))
             continue;
@@ -100,7 +100,7 @@ static bool check_views_agree(const struct doctor_facts *facts, const struct doc
 }
 
 /* False: unknown. */
-static bool node_weight(const struct doctor_node *n, uint64_t *ret)
+static bool node_weight(const struct node_facts *n, uint64_t *ret)
 {
     char text[32];
 
@@ -108,28 +108,27 @@ static bool node_weight(const struct doctor_node *n, uint64_t *ret)
            parse_u64(text, ret) == 0;
 }
 
-static bool is_listed_before(const struct doctor_facts *facts, const struct doctor_node *n)
+static bool is_listed_before(const struct check_facts *facts, const struct node_facts *n)
 {
-    for (const struct doctor_node *other = facts->nodes; other < n; other++)
+    for (const struct node_facts *other = facts->nodes; other < n; other++)
         if (other->reached && other->server.instance == n->server.instance)
             return true;
     return false;
 }
 
 /* The nodes that remain after a failure need more than half of the weight. */
-static void check_weights(const struct doctor_facts *facts, const struct doctor_node *first,
-                          struct findings *f)
+static void check_weights(const struct check_facts *facts, const struct node_facts *first, struct findings *f)
 {
     static const char remedy[] =
         "set pc.weight in wsrep_provider_options so that each node has less than half of "
         "the sum, for example 1 on every node";
     uint64_t total, weight, unseen_nodes = first->view.size;
 
-    if (parse_u64(doctor_node_value(first, "wsrep_cluster_weight"), &total) < 0 || first->view.size < 3)
+    if (parse_u64(facts_node_value(first, "wsrep_cluster_weight"), &total) < 0 || first->view.size < 3)
         return;
     uint64_t unseen_weight = total;
 
-    DOCTOR_FOREACH_NODE (n, facts) {
+    FACTS_FOREACH_NODE (n, facts) {
         if (!n->reached || !n->server.primary || !same_cluster_uuid(first, n) || is_listed_before(facts, n) ||
             !node_weight(n, &weight))
             continue;
@@ -158,14 +157,14 @@ static void check_weights(const struct doctor_facts *facts, const struct doctor_
 }
 
 /* Galera counts only the nodes that are up. An endpoint that is down shows that there are more. */
-static void check_size(const struct doctor_facts *facts, const struct doctor_node *first, struct findings *f)
+static void check_size(const struct check_facts *facts, const struct node_facts *first, struct findings *f)
 {
-    bool one = doctor_node_value_is(first, "wsrep_cluster_size", "1");
-    char absent[DOCTOR_TEXT_MAX] = "", remedy[FINDING_TEXT_SIZE];
+    bool one = facts_node_value_is(first, "wsrep_cluster_size", "1");
+    char absent[FACTS_TEXT_MAX] = "", remedy[FINDING_TEXT_SIZE];
 
-    if (!one && !doctor_node_value_is(first, "wsrep_cluster_size", "2"))
+    if (!one && !facts_node_value_is(first, "wsrep_cluster_size", "2"))
         return;
-    for (const struct doctor_node *n = facts->nodes; n < facts->nodes + facts->node_count; n++)
+    for (const struct node_facts *n = facts->nodes; n < facts->nodes + facts->node_count; n++)
         if (!n->reached || !n->server.primary)
             strbuf_append_item(absent, sizeof absent, n->endpoint);
     if (absent[0] && facts->node_count >= 3)
@@ -178,14 +177,14 @@ static void check_size(const struct doctor_facts *facts, const struct doctor_nod
                      : "the cluster has two nodes: the loss of either can leave the other without a quorum");
 }
 
-static void check_same_cluster(const struct doctor_facts *facts, struct findings *f)
+static void check_same_cluster(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_node *first = NULL;
+    const struct node_facts *first = NULL;
     bool differ = false;
 
     for (size_t i = 0; i < facts->node_count; i++) {
-        const struct doctor_node *n = &facts->nodes[i];
-        const char *uuid = doctor_node_value(n, "wsrep_cluster_state_uuid");
+        const struct node_facts *n = &facts->nodes[i];
+        const char *uuid = facts_node_value(n, "wsrep_cluster_state_uuid");
 
         if (!n->reached || !n->server.galera || uuid[0] == '\0' || !n->server.primary ||
             n->unusable_error ==
@@ -201,10 +200,10 @@ static void check_same_cluster(const struct doctor_facts *facts, struct findings
                              facts->nodes[j].endpoint);
         if (!first) {
             first = n;
-        } else if (!doctor_node_value_is(first, "wsrep_cluster_state_uuid", uuid)) {
+        } else if (!facts_node_value_is(first, "wsrep_cluster_state_uuid", uuid)) {
             findings_add(f, FINDING_FAIL, "cluster", n->endpoint, "remove the endpoints of the wrong cluster",
                          "it belongs to another cluster (%s) than %s (%s): each would have a leader", uuid,
-                         first->endpoint, doctor_node_value(first, "wsrep_cluster_state_uuid"));
+                         first->endpoint, facts_node_value(first, "wsrep_cluster_state_uuid"));
             differ = true;
         }
     }
@@ -213,7 +212,7 @@ static void check_same_cluster(const struct doctor_facts *facts, struct findings
     if (first && !differ)
         findings_add(f, FINDING_OK, "cluster", NULL, NULL,
                      "all endpoints that answer belong to one cluster of %s node(s)",
-                     doctor_node_value(first, "wsrep_cluster_size"));
+                     facts_node_value(first, "wsrep_cluster_size"));
     if (first)
         check_size(facts, first, f);
     if (first)
@@ -228,30 +227,30 @@ static bool same_version(const char *a, const char *b)
     return length == strcspn(b, "-") && strncmp(a, b, length) == 0;
 }
 
-static void check_versions_agree(const struct doctor_facts *facts, struct findings *f)
+static void check_versions_agree(const struct check_facts *facts, struct findings *f)
 {
     static const char *const names[] = {"version", "wsrep_provider_version"};
-    const struct doctor_node *first = NULL;
+    const struct node_facts *first = NULL;
 
-    DOCTOR_FOREACH_NODE (n, facts) {
+    FACTS_FOREACH_NODE (n, facts) {
         if (!n->reached || !n->server.galera)
             continue;
         for (size_t k = 0; first && k < 2; k++)
-            if (!same_version(doctor_node_value(first, names[k]), doctor_node_value(n, names[k])))
+            if (!same_version(facts_node_value(first, names[k]), facts_node_value(n, names[k])))
                 findings_add(f, FINDING_WARN, "version", n->endpoint,
                              "finish the upgrade: run the same version on every node", "%s %s here, %s at %s",
                              k == 0 ? (n->server.server == SERVER_MARIADB ? "MariaDB" : "the server is")
                                     : "the Galera provider is",
-                             doctor_node_value(n, names[k]), doctor_node_value(first, names[k]),
+                             facts_node_value(n, names[k]), facts_node_value(first, names[k]),
                              first->endpoint);
         first = first ? first : n;
     }
     if (first)
         findings_add(f, FINDING_OK, "version", NULL, NULL, "the Galera provider is %s",
-                     doctor_node_value(first, "wsrep_provider_version"));
+                     facts_node_value(first, "wsrep_provider_version"));
 }
 
-void doctor_check_cluster(const struct doctor_facts *facts, struct findings *f)
+void check_cluster(const struct check_facts *facts, struct findings *f)
 {
     check_same_cluster(facts, f);
     check_versions_agree(facts, f);

@@ -11,19 +11,19 @@
 #include "util/format.h"
 
 /* A problem with one endpoint is a failure only if no usable endpoint is left. */
-static enum finding_level endpoint_problem_level(const struct doctor_facts *facts)
+static enum finding_level endpoint_problem_level(const struct check_facts *facts)
 {
-    return doctor_any_node_usable(facts) ? FINDING_WARN : FINDING_FAIL;
+    return facts_any_node_usable(facts) ? FINDING_WARN : FINDING_FAIL;
 }
 
-static const char *connect_remedy(const struct doctor_facts *facts, const struct doctor_node *n)
+static const char *connect_remedy(const struct check_facts *facts, const struct node_facts *n)
 {
     const char *remedy = remedy_for_connect(n->error);
 
     if (facts->password_unknown && n->error == ER_ACCESS_DENIED_ERROR)
         return "repair password_file first: this login had no password";
     if ((n->error == ER_ACCESS_DENIED_ERROR || n->error == ER_ACCESS_DENIED_NO_PASSWORD_ERROR) &&
-        doctor_any_node_usable(facts))
+        facts_any_node_usable(facts))
         return advise(
             "another node accepts this login, so run {init} on this node. Add --change-password if it "
             "asks for that. Other causes: the account's host; tls = false while the server has "
@@ -31,7 +31,7 @@ static const char *connect_remedy(const struct doctor_facts *facts, const struct
     return remedy ?: REMEDY_UNREACHABLE;
 }
 
-static void check_version(const struct doctor_node *n, struct findings *f)
+static void check_version(const struct node_facts *n, struct findings *f)
 {
     const char *wanted = VERSION_MINIMUM;
     enum version_result result = version_check(n->server.version, &wanted);
@@ -51,8 +51,7 @@ static void check_version(const struct doctor_node *n, struct findings *f)
     }
 }
 
-static void check_node_state(const struct doctor_facts *facts, const struct doctor_node *n,
-                             struct findings *f)
+static void check_node_state(const struct check_facts *facts, const struct node_facts *n, struct findings *f)
 {
     size_t problems_before = f->level_counts[FINDING_WARN] + f->level_counts[FINDING_FAIL];
 
@@ -91,17 +90,16 @@ static void check_node_state(const struct doctor_facts *facts, const struct doct
         findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
                      "wait until it has caught up (a donor, too), or remove it from endpoints",
                      "it is %s, not Synced: its data may be stale",
-                     doctor_node_value(n, "wsrep_local_state_comment"));
+                     facts_node_value(n, "wsrep_local_state_comment"));
     if (!n->server.writable)
         findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
                      "SET GLOBAL read_only = 0, once it may be written to",
                      "read_only is on: a lease cannot be written through it");
-    if (n->server.galera && !doctor_node_value_is(n, "wsrep_reject_queries", "NONE") &&
-        doctor_node_value(n, "wsrep_reject_queries")[0])
-        findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
-                     "SET GLOBAL wsrep_reject_queries = NONE",
-                     "wsrep_reject_queries is %s: it rejects statements",
-                     doctor_node_value(n, "wsrep_reject_queries"));
+    if (n->server.galera && !facts_node_value_is(n, "wsrep_reject_queries", "NONE") &&
+        facts_node_value(n, "wsrep_reject_queries")[0])
+        findings_add(
+            f, endpoint_problem_level(facts), "quorum", n->endpoint, "SET GLOBAL wsrep_reject_queries = NONE",
+            "wsrep_reject_queries is %s: it rejects statements", facts_node_value(n, "wsrep_reject_queries"));
     if (f->level_counts[FINDING_WARN] + f->level_counts[FINDING_FAIL] == problems_before)
         findings_add(f, FINDING_OK, "endpoint", n->endpoint, NULL, "%s%s%s, version %s", n->server.node_name,
                      n->server.node_name[0] ? " is " : "",
@@ -116,11 +114,11 @@ static bool refuses_login(unsigned error)
 }
 
 /* R9: if the epoch cannot be read on the controller's node, the controller never starts on this host. */
-static void check_controller_endpoint(const struct doctor_facts *facts, struct findings *f)
+static void check_controller_endpoint(const struct check_facts *facts, struct findings *f)
 {
     const char *endpoint = config_controller_endpoint(facts->config);
 
-    DOCTOR_FOREACH_NODE (n, facts) {
+    FACTS_FOREACH_NODE (n, facts) {
         if (strcmp(n->endpoint, endpoint) != 0)
             continue;
         if (!n->reached && refuses_login(n->error))
@@ -140,9 +138,9 @@ static void check_controller_endpoint(const struct doctor_facts *facts, struct f
     }
 }
 
-void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f)
+void check_endpoints(const struct check_facts *facts, struct findings *f)
 {
-    DOCTOR_FOREACH_NODE (n, facts) {
+    FACTS_FOREACH_NODE (n, facts) {
         if (!n->reached && n->error == CR_UNKNOWN_HOST) {
             findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_remedy(facts, n),
                          "its name cannot be resolved, so the server was not asked: %s (error %u)",
@@ -171,20 +169,20 @@ void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f
 
 /* ---- replication of writes ---- */
 
-/* A wrong table engine is not included: the schema check reports it. */
-static bool is_not_replicated(const struct doctor_node *n)
+/* A wrong table engine is not included: check_schema() names it. */
+static bool is_not_replicated(const struct node_facts *n)
 {
     return n->unusable_error == WORKER_ERROR_NOT_REPLICATED;
 }
 
 /* The node answers reads, but does not accept a write of the lease. */
-static bool refuses_writes(const struct doctor_node *n)
+static bool refuses_writes(const struct node_facts *n)
 {
     return n->unusable_error && !is_not_replicated(n) && n->unusable_error != WORKER_ERROR_ENGINE &&
            n->unusable_error != WORKER_ERROR_OTHER_CLUSTER;
 }
 
-static void report_write_failure(const struct doctor_node *n, bool writable, struct findings *f)
+static void add_write_failure(const struct node_facts *n, bool writable, struct findings *f)
 {
     if (n->unusable_error == CR_SERVER_LOST)
         findings_add(f, writable ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
@@ -200,16 +198,16 @@ static void report_write_failure(const struct doctor_node *n, bool writable, str
                      n->unusable_error);
 }
 
-void doctor_check_replication(const struct doctor_facts *facts, struct findings *f)
+void check_replication(const struct check_facts *facts, struct findings *f)
 {
     bool writable = false;
 
     for (size_t i = 0; i < facts->node_count; i++)
-        writable = writable || (doctor_node_usable(facts, &facts->nodes[i]) &&
+        writable = writable || (facts_node_usable(facts, &facts->nodes[i]) &&
                                 !is_not_replicated(&facts->nodes[i]) && !refuses_writes(&facts->nodes[i]));
     for (size_t i = 0; i < facts->node_count; i++)
         if (refuses_writes(&facts->nodes[i]) && facts->database.freshness.evidence != EVIDENCE_PULSE)
-            report_write_failure(&facts->nodes[i], writable, f);
+            add_write_failure(&facts->nodes[i], writable, f);
     for (size_t i = 0; i < facts->node_count; i++)
         if (is_not_replicated(&facts->nodes[i]))
             findings_add(

@@ -71,7 +71,7 @@ static const struct need sync_grants[] = {
 
 static const struct need claim_grant = {"EXECUTE", "write_lease", NULL};
 
-static bool is_granted(const struct doctor_catalog *c, const struct need *need)
+static bool is_granted(const struct catalog_facts *c, const struct need *need)
 {
     char object[GRANT_OBJECT_SIZE];
 
@@ -83,7 +83,7 @@ static bool is_granted(const struct doctor_catalog *c, const struct need *need)
     return false;
 }
 
-static bool has_sidecar_role(const struct doctor_catalog *c)
+static bool has_sidecar_role(const struct catalog_facts *c)
 {
     for (size_t i = 0; i < c->grant_count; i++)
         if (starts_with(c->grants[i], "GRANT `galera_lease_sidecar`"))
@@ -93,11 +93,11 @@ static bool has_sidecar_role(const struct doctor_catalog *c)
 
 #define MISSING_SIZE 500
 #define GRANT_REMEDY                                                                                         \
-    advise(DOCTOR_INIT_REMEDY ": it grants the role galera_lease_sidecar, and adds the role's missing "      \
-                              "rights")
+    advise(CHECK_INIT_REMEDY ": it grants the role galera_lease_sidecar, and adds the role's missing "       \
+                             "rights")
 
 /* Returns true if it has added @need to the list. */
-static bool add_if_missing(const struct doctor_catalog *c, const struct need *need, char list[MISSING_SIZE])
+static bool add_if_missing(const struct catalog_facts *c, const struct need *need, char list[MISSING_SIZE])
 {
     if (is_granted(c, need))
         return false;
@@ -109,7 +109,7 @@ static bool add_if_missing(const struct doctor_catalog *c, const struct need *ne
 }
 
 /* The checks of the schema and of sync report an older revision, which lacks some of the objects. */
-static size_t check_missing_grants(const struct doctor_facts *facts, const struct doctor_catalog *c,
+static size_t check_missing_grants(const struct check_facts *facts, const struct catalog_facts *c,
                                    struct findings *f)
 {
     bool syncs = facts->config->sync.count > 0 && c->schema.revision >= SCHEMA_REVISION_FOR_SYNC;
@@ -135,7 +135,7 @@ static size_t check_missing_grants(const struct doctor_facts *facts, const struc
 }
 
 /* Galera gives each GRANT to all nodes, so a node that lacks one has lost it. */
-static size_t check_lost_grants(const struct doctor_facts *facts, const struct doctor_node *n,
+static size_t check_lost_grants(const struct check_facts *facts, const struct node_facts *n,
                                 struct findings *f)
 {
     const struct schema_part *parts = schema_texts[n->server.server].parts;
@@ -144,20 +144,20 @@ static size_t check_lost_grants(const struct doctor_facts *facts, const struct d
     for (size_t i = 0; parts[i].sql; i++) {
         bool elsewhere = false;
 
-        DOCTOR_FOREACH_NODE (other, facts)
-            elsewhere |= doctor_nodes_are_comparable(n, other) &&
+        FACTS_FOREACH_NODE (other, facts)
+            elsewhere |= facts_nodes_are_comparable(n, other) &&
                          strcmp(n->catalog.role, other->catalog.role) == 0 && other->catalog.granted.has[i];
         if (elsewhere && !n->catalog.granted.has[i])
             strbuf_append_item(names, sizeof names, parts[i].name);
     }
     if (names[0])
-        findings_add(f, FINDING_FAIL, "rights", NULL, advise(DOCTOR_INIT_REMEDY),
+        findings_add(f, FINDING_FAIL, "rights", NULL, advise(CHECK_INIT_REMEDY),
                      "it lacks grants that another node has: %s", names);
     return names[0] != '\0';
 }
 
 /* R31: the operator must learn this before the layout changes. */
-static size_t check_grant_for_plain_layout(const struct doctor_catalog *c, struct findings *f)
+static size_t check_grant_for_plain_layout(const struct catalog_facts *c, struct findings *f)
 {
     if (c->schema.revision < SCHEMA_REVISION_FOR_PLAIN || c->schema.layout != SCHEMA_LAYOUT_TRIGGERS ||
         is_granted(c, &claim_grant))
@@ -173,7 +173,7 @@ static bool grant_writes(const char *grant)
            schema_grant_includes(grant, "DELETE", NULL);
 }
 
-static size_t check_excess_grants(const struct doctor_catalog *c, struct findings *f)
+static size_t check_excess_grants(const struct catalog_facts *c, struct findings *f)
 {
     char object[GRANT_OBJECT_SIZE];
     size_t count = 0;
@@ -206,7 +206,7 @@ static size_t check_excess_grants(const struct doctor_catalog *c, struct finding
 }
 
 /* "... WITH MAX_UPDATES_PER_HOUR 100": a sidecar writes several times a second. */
-static void check_hourly_limits(const struct doctor_catalog *c, struct findings *f)
+static void check_hourly_limits(const struct catalog_facts *c, struct findings *f)
 {
     static const char *const limits[] = {"MAX_QUERIES_PER_HOUR ", "MAX_UPDATES_PER_HOUR ",
                                          "MAX_CONNECTIONS_PER_HOUR "};
@@ -223,9 +223,9 @@ static void check_hourly_limits(const struct doctor_catalog *c, struct findings 
         }
 }
 
-void doctor_check_grants(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
+void check_grants(const struct check_facts *facts, const struct node_facts *n, struct findings *f)
 {
-    const struct doctor_catalog *c = &n->catalog;
+    const struct catalog_facts *c = &n->catalog;
 
     if (c->grant_count == 0) {
         findings_add(f, FINDING_SKIP, "rights", NULL, NULL,
@@ -237,8 +237,8 @@ void doctor_check_grants(const struct doctor_facts *facts, const struct doctor_n
         findings_add(
             f, FINDING_FAIL, "rights", NULL,
             n->server.server == SERVER_MARIADB
-                ? advise(DOCTOR_INIT_REMEDY ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account")
-                : advise(DOCTOR_INIT_REMEDY),
+                ? advise(CHECK_INIT_REMEDY ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account")
+                : advise(CHECK_INIT_REMEDY),
             "the account has the role galera_lease_sidecar, but not as its default: the role's "
             "rights do not apply");
         return;

@@ -8,9 +8,9 @@
 
 #define RESTART_REMEDY "restart it: on a follower at once, on the leader after {switchover}"
 
-static void check_executables(const struct doctor_facts *facts, struct findings *f)
+static void check_executables(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
 
     if (!h->guardian_executable || !h->launcher_executable)
         findings_add(f, FINDING_FAIL, "guardian", h->libexec_dir, "reinstall it, or fix libexec_dir",
@@ -19,9 +19,9 @@ static void check_executables(const struct doctor_facts *facts, struct findings 
 }
 
 /* R7: the sidecar writes its state before a start, and erases it before it releases the lease. */
-static void check_state_dir(const struct doctor_facts *facts, struct findings *f)
+static void check_state_dir(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
 
     if (!h->state_dir_full && !h->state_dir_read_only)
         return;
@@ -34,9 +34,9 @@ static void check_state_dir(const struct doctor_facts *facts, struct findings *f
 }
 
 /* The status file is stale. Do not advise a restart of a leader that only could not write the file. */
-static void report_unresponsive(const struct doctor_facts *facts, struct findings *f)
+static void add_unresponsive(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
 
     if (h->run_dir_full)
         findings_add(f, FINDING_FAIL, "sidecar", facts->config->run_dir,
@@ -54,9 +54,9 @@ static void report_unresponsive(const struct doctor_facts *facts, struct finding
                      h->pid, h->status_age_s);
 }
 
-static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
+static void check_sidecar(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
     bool reason_reported = facts->database.connected || !h->reason[0]; /* the lease's report has it */
 
     if (h->status_unknown)
@@ -72,7 +72,7 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
         return;
     }
     if (!h->status_fresh) {
-        report_unresponsive(facts, f);
+        add_unresponsive(facts, f);
         return;
     }
     if (h->regression)
@@ -104,21 +104,21 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
 }
 
 /* Is the sidecar between leader and follower? Then the controller may or may not run. */
-static bool role_is_changing(const struct doctor_host *h)
+static bool role_is_changing(const struct host_facts *h)
 {
-    return doctor_sidecar_responds(h) && strcmp(h->role, "leader") != 0 && strcmp(h->role, "follower") != 0;
+    return facts_sidecar_responds(h) && strcmp(h->role, "leader") != 0 && strcmp(h->role, "follower") != 0;
 }
 
 /* Does the result of the check hook match the sidecar's role? */
-static void check_hook_result(const struct doctor_facts *facts, struct findings *f)
+static void check_hook_result(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
     const char *hook = facts->config->check;
     bool changing = role_is_changing(h);
 
     if (!h->check_hook_ran)
         return;
-    if (doctor_role_is_unknown(h) && h->check_hook.state != CONTROLLER_UNKNOWN) {
+    if (facts_role_is_unknown(h) && h->check_hook.state != CONTROLLER_UNKNOWN) {
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
                      "this member's role is unknown: the check hook's result is not compared with it");
         return;
@@ -137,7 +137,7 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
             findings_add(f, FINDING_WARN, "hooks", hook,
                          "note that the sidecar will stop this controller when the sidecar starts",
                          "the check hook says that a controller runs here, but no sidecar runs");
-        else if (!doctor_sidecar_leads(h))
+        else if (!facts_sidecar_leads(h))
             findings_add(f, FINDING_FAIL, "hooks", hook, "stop that controller; if none runs, fix the hook",
                          "the check hook says that the controller runs, but this member is %s", h->role);
         else
@@ -147,7 +147,7 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
     case CONTROLLER_STOPPED:
         if (changing)
             break;
-        if (doctor_sidecar_leads(h))
+        if (facts_sidecar_leads(h))
             findings_add(f, FINDING_FAIL, "hooks", hook,
                          "check the controller's own log; if the controller does run, fix the hook",
                          "the check hook says that nothing runs, but this member leads");
@@ -168,7 +168,7 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
 }
 
 /* R33: a switchover uses no fence, so a broken one shows only when it is needed. */
-static void note_unproven_fences(const struct doctor_facts *facts, struct findings *f)
+static void note_unproven_fences(const struct check_facts *facts, struct findings *f)
 {
     if (facts->database.unproven_fences[0])
         findings_add(f, FINDING_NOTE, "hooks", NULL,
@@ -180,14 +180,14 @@ static void note_unproven_fences(const struct doctor_facts *facts, struct findin
                      facts->database.unproven_fences);
 }
 
-static void check_health_url(const struct doctor_facts *facts, struct findings *f)
+static void check_health_url(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
 
     if (h->health_error[0] && facts->database.freshness.evidence == EVIDENCE_PULSE)
         findings_add(f, FINDING_SKIP, "health_url", facts->config->health_url, NULL,
                      "its failure does not count while writes are stalled: %s", h->health_error);
-    else if (doctor_sidecar_responds(h) && h->health_error[0])
+    else if (facts_sidecar_responds(h) && h->health_error[0])
         findings_add(f, h->controller_starting ? FINDING_WARN : FINDING_FAIL, "health_url",
                      facts->config->health_url,
                      "check the controller's own log; if the controller is healthy, fix health_url, "
@@ -196,39 +196,39 @@ static void check_health_url(const struct doctor_facts *facts, struct findings *
                      h->controller_starting ? " (it has just started)" : "", h->health_error);
 }
 
-void doctor_check_host(const struct doctor_facts *facts, struct findings *f)
+void check_host(const struct check_facts *facts, struct findings *f)
 {
     check_executables(facts, f);
     check_state_dir(facts, f);
-    doctor_check_watchdog(facts, f);
+    check_watchdog(facts, f);
     check_sidecar(facts, f);
-    doctor_check_units(facts, f);
-    doctor_check_boot(facts, f);
+    check_units(facts, f);
+    check_boot(facts, f);
     check_hook_result(facts, f);
     check_health_url(facts, f);
     note_unproven_fences(facts, f);
 }
 
-void doctor_check_all(const struct doctor_facts *facts, struct findings *f)
+void check_all(const struct check_facts *facts, struct findings *f)
 {
     static struct lease_report report;
 
-    doctor_make_report(facts, &report);
-    doctor_add_report(&report, f);
-    doctor_check_current_stall(facts, f);
-    doctor_check_unknown(facts, f);
-    doctor_check_endpoints(facts, f);
-    doctor_check_replication(facts, f);
-    doctor_check_cluster(facts, f);
-    doctor_check_settings(facts, f);
-    doctor_check_times(facts, f);
-    doctor_check_clocks(facts, f);
-    doctor_check_certificates(facts, f);
-    doctor_check_schema(facts, f);
-    doctor_check_protection(facts, f);
-    doctor_check_selftest(facts, f);
-    doctor_check_sync(facts, &report, f);
-    doctor_check_members(facts, &report, f);
-    doctor_check_host(facts, f);
-    doctor_check_stall_protection(facts, f);
+    check_make_report(facts, &report);
+    check_add_report(&report, f);
+    check_current_stall(facts, f);
+    check_unknown(facts, f);
+    check_endpoints(facts, f);
+    check_replication(facts, f);
+    check_cluster(facts, f);
+    check_settings(facts, f);
+    check_times(facts, f);
+    check_clocks(facts, f);
+    check_certificates(facts, f);
+    check_schema(facts, f);
+    check_protection(facts, f);
+    check_selftest(facts, f);
+    check_sync(facts, &report, f);
+    check_members(facts, &report, f);
+    check_host(facts, f);
+    check_stall_protection(facts, f);
 }

@@ -5,15 +5,15 @@
 #include "util/advice.h"
 #include "util/format.h"
 
-static bool is_alive(const struct doctor_facts *facts, const struct rows_member *m)
+static bool is_alive(const struct check_facts *facts, const struct rows_member *m)
 {
-    return !rows_member_silent(m, doctor_ttl_ms(facts), &facts->database.row);
+    return !rows_member_silent(m, facts_ttl_ms(facts), &facts->database.row);
 }
 
 /* The sidecar here may still publish an earlier address. */
-static bool own_address_is_unknown(const struct doctor_facts *facts)
+static bool own_address_is_unknown(const struct check_facts *facts)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
 
     return h->sidecar_running &&
            (!h->running_member[0] || strcmp(h->running_member, facts->config->member) == 0) &&
@@ -21,7 +21,7 @@ static bool own_address_is_unknown(const struct doctor_facts *facts)
 }
 
 /* Two live sidecars with the same name share one row. A foreign address in the row shows the duplicate. */
-static void check_own_name_is_unique(const struct doctor_facts *facts, const struct rows_member *m,
+static void check_own_name_is_unique(const struct check_facts *facts, const struct rows_member *m,
                                      struct findings *f)
 {
     static const char remedy[] = "give each host its own name: member = \"...\"";
@@ -41,9 +41,9 @@ static void check_own_name_is_unique(const struct doctor_facts *facts, const str
                      (double)m->seen_ms / 1e3);
 }
 
-static void check_member(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
+static void check_member(const struct check_facts *facts, const struct rows_member *m, struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
+    const struct database_facts *d = &facts->database;
 
     if (strcmp(m->member.name, facts->config->member) == 0)
         check_own_name_is_unique(facts, m, f);
@@ -57,9 +57,9 @@ static void check_member(const struct doctor_facts *facts, const struct rows_mem
 }
 
 /* It may have secrets, so it stays on this host. */
-static void show_last_output(const struct doctor_host *h, struct findings *f)
+static void show_last_output(const struct host_facts *h, struct findings *f)
 {
-    if (doctor_sidecar_responds(h) && h->reason[0] && h->last_output[0])
+    if (facts_sidecar_responds(h) && h->reason[0] && h->last_output[0])
         findings_add(
             f, FINDING_WARN, "members", NULL,
             FORMAT(sizeof h->log_path + 64, "read %s if the controller should run here", h->log_path),
@@ -67,9 +67,9 @@ static void show_last_output(const struct doctor_host *h, struct findings *f)
 }
 
 /* A name with a typo ranks no host, and nothing else would show that. */
-static void check_prefer(const struct doctor_facts *facts, struct findings *f)
+static void check_prefer(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
+    const struct database_facts *d = &facts->database;
     const struct config_list *prefer = &facts->config->prefer;
 
     for (size_t i = 0; i < prefer->count; i++) {
@@ -89,12 +89,11 @@ static void check_prefer(const struct doctor_facts *facts, struct findings *f)
     }
 }
 
-void doctor_check_members(const struct doctor_facts *facts, const struct lease_report *report,
-                          struct findings *f)
+void check_members(const struct check_facts *facts, const struct lease_report *report, struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
+    const struct database_facts *d = &facts->database;
 
-    if (!d->connected || !d->lease_found || !doctor_knows(facts, DOCTOR_PART_MEMBERS))
+    if (!d->connected || !d->lease_found || !facts_know(facts, FACTS_PART_MEMBERS))
         return;
     if (report_has(report, REPORT_NO_LEADER) || report_has(report, REPORT_NO_LEADER_FOR_GOOD))
         show_last_output(&facts->host, f);

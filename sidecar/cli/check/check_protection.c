@@ -8,11 +8,11 @@
 #define RISKS                                                                                                \
     "Protected tables are deprecated: DDL beside their writers can hang the cluster, or lose a commit"
 
-void doctor_check_protection(const struct doctor_facts *facts, struct findings *f)
+void check_protection(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_protection *p = &facts->database.protection;
+    const struct protection_facts *p = &facts->database.protection;
 
-    if (!doctor_knows(facts, DOCTOR_PART_PROTECTION) || !p->has_writers)
+    if (!facts_know(facts, FACTS_PART_PROTECTION) || !p->has_writers)
         return;
     if (!p->counted)
         findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL,

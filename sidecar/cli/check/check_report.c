@@ -5,16 +5,16 @@
 #include "cli/check/lease_facts.h"
 #include "util/advice.h"
 
-static bool all_nodes_current(const struct doctor_facts *facts)
+static bool all_nodes_current(const struct check_facts *facts)
 {
-    DOCTOR_FOREACH_NODE (n, facts)
+    FACTS_FOREACH_NODE (n, facts)
         if (n->freshness.stale_ms > 0 || (n->server.galera && !n->server.synced) || n->unknown.text[0])
             return false;
     return true;
 }
 
 /* R13.5 */
-static void add_unreported_copy(const struct doctor_facts *facts, struct lease_report *report)
+static void add_unreported_copy(const struct check_facts *facts, struct lease_report *report)
 {
     const struct condition_kind *kind = condition_kind(CONDITION_ROGUE);
 
@@ -27,25 +27,25 @@ static void add_unreported_copy(const struct doctor_facts *facts, struct lease_r
                    facts->host.copies.list[0].text);
 }
 
-void doctor_make_report(const struct doctor_facts *facts, struct lease_report *ret)
+void check_make_report(const struct check_facts *facts, struct lease_report *ret)
 {
-    const struct doctor_database *d = &facts->database;
-    const struct doctor_host *h = &facts->host;
-    bool responds = doctor_sidecar_responds(h);
-    char cause[2 * DOCTOR_TEXT_MAX];
-    struct lease_facts lease = {.context = doctor_member_context(facts),
+    const struct database_facts *d = &facts->database;
+    const struct host_facts *h = &facts->host;
+    bool responds = facts_sidecar_responds(h);
+    char cause[2 * FACTS_TEXT_MAX];
+    struct lease_facts lease = {.context = facts_member_context(facts),
                                 .members = d->members,
                                 .member_count = d->member_count,
                                 .summary = &d->summary,
                                 .files = &d->files,
-                                .members_unknown = !doctor_knows(facts, DOCTOR_PART_MEMBERS),
+                                .members_unknown = !facts_know(facts, FACTS_PART_MEMBERS),
                                 .stall_cause = cause,
                                 .all_nodes_current = all_nodes_current(facts)};
 
     ret->count = 0;
-    if (!d->connected || !d->lease_found) /* doctor_check_schema() says why */
+    if (!d->connected || !d->lease_found) /* check_schema() says why */
         return;
-    doctor_describe_stall_cause(facts, cause, sizeof cause);
+    check_describe_stall_cause(facts, cause, sizeof cause);
     lease_facts_add_host(&lease, facts->config,
                          (struct local_sidecar){h->sidecar_running || h->status_unknown,
                                                 responds ? h->role : "", responds ? h->reason : "",
@@ -54,7 +54,7 @@ void doctor_make_report(const struct doctor_facts *facts, struct lease_report *r
     add_unreported_copy(facts, ret);
 }
 
-void doctor_add_report(const struct lease_report *report, struct findings *f)
+void check_add_report(const struct lease_report *report, struct findings *f)
 {
     REPORT_FOREACH (finding, report) {
         const struct report_kind_info *info = report_info(finding);

@@ -10,7 +10,7 @@
 #include "util/macro.h"
 #include "util/parse.h"
 
-static void check_schema_version(const struct doctor_node *n, struct findings *f)
+static void check_schema_version(const struct node_facts *n, struct findings *f)
 {
     if (n->server.schema > SCHEMA_VERSION)
         findings_add(
@@ -22,7 +22,7 @@ static void check_schema_version(const struct doctor_node *n, struct findings *f
  * Fallback if the schema cannot report its parts: checks the tables that the account may see. The lease query
  * finds a missing view, and the check of the rights finds a missing procedure.
  */
-static size_t check_tables_exist(const struct doctor_database *d, struct findings *f)
+static size_t check_tables_exist(const struct database_facts *d, struct findings *f)
 {
     static const char *const names[] = {"lease", "member", "request", "event", "writer", "schema_version"};
     size_t missing = 0;
@@ -39,14 +39,14 @@ static size_t check_tables_exist(const struct doctor_database *d, struct finding
         if (exists)
             continue;
         missing++;
-        findings_add(f, FINDING_FAIL, "schema", names[i], advise(DOCTOR_INIT_REMEDY),
+        findings_add(f, FINDING_FAIL, "schema", names[i], advise(CHECK_INIT_REMEDY),
                      "the table is missing, or the account may not see it");
     }
     return missing;
 }
 
 /* Sidecars before 0.5.0 call that function. If it fails, they cannot read the member table. */
-static void check_schema_parses(const struct doctor_facts *facts, struct findings *f)
+static void check_schema_parses(const struct check_facts *facts, struct findings *f)
 {
     const struct schema_inventory *r = facts->database.schema;
 
@@ -54,7 +54,7 @@ static void check_schema_parses(const struct doctor_facts *facts, struct finding
         return;
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].reached && version_has_set_path(facts->nodes[i].server.version)) {
-            findings_add(f, FINDING_FAIL, "schema", facts->nodes[i].endpoint, advise(DOCTOR_INIT_REMEDY),
+            findings_add(f, FINDING_FAIL, "schema", facts->nodes[i].endpoint, advise(CHECK_INIT_REMEDY),
                          "MariaDB %s cannot parse the function file_drift of an earlier version of "
                          "galera-lease: a sidecar before 0.5.0 never takes the lease through this server",
                          facts->nodes[i].server.version);
@@ -77,7 +77,7 @@ static void check_dumps(const struct schema_inventory *r, struct findings *f)
 }
 
 /* R31. The change needs a stop of the service, so the operator chooses its time. */
-static void check_layout(const struct doctor_facts *facts, struct findings *f)
+static void check_layout(const struct check_facts *facts, struct findings *f)
 {
     const char *remedy = advise("once all sidecars run 0.5.0 or later: {init --lease-table plain}. It says "
                                 "what must be stopped for that");
@@ -94,7 +94,7 @@ static void check_layout(const struct doctor_facts *facts, struct findings *f)
 }
 
 /* No warning: a schema of an earlier version has no such row, and all works. */
-static void check_cluster_recorded(const struct doctor_facts *facts, struct findings *f)
+static void check_cluster_recorded(const struct check_facts *facts, struct findings *f)
 {
     if (!facts->database.cluster_recorded && !facts->config->standalone)
         findings_add(f, FINDING_SKIP, "cluster", NULL, NULL,
@@ -102,7 +102,7 @@ static void check_cluster_recorded(const struct doctor_facts *facts, struct find
                             "may not read it), so a member could lead on a restored copy: {init} adds it"));
 }
 
-static void check_tables(const struct doctor_database *d, size_t problems, struct findings *f)
+static void check_tables(const struct database_facts *d, size_t problems, struct findings *f)
 {
     size_t good = 0;
 
@@ -127,30 +127,30 @@ static void check_tables(const struct doctor_database *d, size_t problems, struc
                      (unsigned)SCHEMA_VERSION, d->schema->revision, good);
 }
 
-static void check_lease(const struct doctor_facts *facts, struct findings *f)
+static void check_lease(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
-    uint64_t ttl_ms = doctor_ttl_ms(facts);
+    const struct database_facts *d = &facts->database;
+    uint64_t ttl_ms = facts_ttl_ms(facts);
 
     if (d->lease_error) {
         const char *remedy =
-            advise(DOCTOR_INIT_REMEDY " if a part of the schema was dropped (a view, or its owner "
-                                      "galera_lease_owner@localhost): init creates it again");
+            advise(CHECK_INIT_REMEDY " if a part of the schema was dropped (a view, or its owner "
+                                     "galera_lease_owner@localhost): init creates it again");
 
         findings_add(f, FINDING_FAIL, "lease", NULL,
                      d->lease_error == WORKER_ERROR_MALFORMED ? remedy_for(d->lease_error) : remedy,
                      "the lease cannot be read: %s (error %u)", d->lease_error_text, d->lease_error);
         return;
     }
-    if (!doctor_knows(facts, DOCTOR_PART_LEASE))
+    if (!facts_know(facts, FACTS_PART_LEASE))
         return;
     if (!d->lease_found) {
-        findings_add(f, FINDING_FAIL, "lease", NULL, advise(DOCTOR_INIT_REMEDY),
+        findings_add(f, FINDING_FAIL, "lease", NULL, advise(CHECK_INIT_REMEDY),
                      "there is no row for the lease %s", facts->config->name);
         return;
     }
     if (d->row.epoch_table == 0 && d->row.version.epoch != 0)
-        findings_add(f, FINDING_FAIL, "lease", NULL, advise(DOCTOR_INIT_REMEDY),
+        findings_add(f, FINDING_FAIL, "lease", NULL, advise(CHECK_INIT_REMEDY),
                      "the epoch table has no epoch for this lease: guarded work is refused, and a claim may "
                      "be, too");
     else if (d->row.epoch_table != d->row.version.epoch)
@@ -160,7 +160,7 @@ static void check_lease(const struct doctor_facts *facts, struct findings *f)
             "the lease row has epoch %" PRIu64 ", the epoch table %" PRIu64
             ": guarded work is refused until the next start",
             d->row.version.epoch, d->row.epoch_table);
-    if (d->row.state != LEASE_ROW_FREE && doctor_knows(facts, DOCTOR_PART_SUMMARY) &&
+    if (d->row.state != LEASE_ROW_FREE && facts_know(facts, FACTS_PART_SUMMARY) &&
         !d->summary.hold.until[0] && d->row.ttl_ms != ttl_ms)
         findings_add(f, FINDING_WARN, "lease", NULL, "set the same ttl on every host",
                      "the leader's ttl is %" PRIu32 " ms, this configuration's %" PRIu64 " ms", d->row.ttl_ms,
@@ -177,12 +177,12 @@ static size_t count_schema_findings(const struct findings *f)
 }
 
 /* An endpoint that does not answer has its own finding. */
-static void note_unseen_nodes(const struct doctor_facts *facts, struct findings *f)
+static void note_unseen_nodes(const struct check_facts *facts, struct findings *f)
 {
     uint64_t nodes = 0, size;
 
-    DOCTOR_FOREACH_NODE (n, facts)
-        if (parse_u64(doctor_node_value(n, "wsrep_cluster_size"), &size) == 0)
+    FACTS_FOREACH_NODE (n, facts)
+        if (parse_u64(facts_node_value(n, "wsrep_cluster_size"), &size) == 0)
             nodes = max_u64(nodes, size);
     if (nodes > facts->node_count)
         findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
@@ -192,24 +192,24 @@ static void note_unseen_nodes(const struct doctor_facts *facts, struct findings 
                      facts->node_count, nodes);
 }
 
-void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)
+void check_schema(const struct check_facts *facts, struct findings *f)
 {
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].reached && (!facts->nodes[i].server.galera || facts->nodes[i].server.primary))
             check_schema_version(&facts->nodes[i], f);
-    doctor_check_catalogs(facts, true, f);
+    check_catalogs(facts, true, f);
     if (!facts->database.connected) {
         findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
                      "no endpoint is usable: tables, lease, rights and members are not checked");
         return;
     }
-    if (doctor_knows(facts, DOCTOR_PART_SCHEMA)) {
+    if (facts_know(facts, FACTS_PART_SCHEMA)) {
         check_tables(&facts->database, count_schema_findings(f), f);
         check_schema_parses(facts, f);
         check_dumps(facts->database.schema, f);
         check_layout(facts, f);
     }
-    if (doctor_knows(facts, DOCTOR_PART_CLUSTER))
+    if (facts_know(facts, FACTS_PART_CLUSTER))
         check_cluster_recorded(facts, f);
     note_unseen_nodes(facts, f);
     check_lease(facts, f);

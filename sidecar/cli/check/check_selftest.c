@@ -7,7 +7,7 @@
 
 #define RUN_IT "run {selftest}"
 
-static void report_pass(const struct doctor_database *d, struct findings *f)
+static void add_pass(const struct database_facts *d, struct findings *f)
 {
     const struct selftest_row *pass = &d->selftest.decided;
     bool changed =
@@ -23,7 +23,7 @@ static void report_pass(const struct doctor_database *d, struct findings *f)
 }
 
 /* On MariaDB this changes no exit code: an upgrade must not alarm monitoring. */
-static void report_no_pass(const struct doctor_database *d, struct findings *f)
+static void add_no_pass(const struct database_facts *d, struct findings *f)
 {
     if (dialect_of(d->server.server)->needs_proof)
         findings_add(f, FINDING_FAIL, "selftest", NULL, advise(RUN_IT),
@@ -35,13 +35,13 @@ static void report_no_pass(const struct doctor_database *d, struct findings *f)
             d->server.version);
 }
 
-void doctor_check_selftest(const struct doctor_facts *facts, struct findings *f)
+void check_selftest(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
+    const struct database_facts *d = &facts->database;
     const struct selftest_row *last = &d->selftest.decided, *later = &d->selftest.inconclusive;
     bool needed = dialect_of(d->server.server)->needs_proof;
 
-    if (!doctor_knows(facts, DOCTOR_PART_SELFTEST) || !d->server.galera)
+    if (!facts_know(facts, FACTS_PART_SELFTEST) || !d->server.galera)
         return;
     if (needed)
         findings_add(f, FINDING_NOTE, "version", NULL,
@@ -54,9 +54,9 @@ void doctor_check_selftest(const struct doctor_facts *facts, struct findings *f)
                      needed ? "No member is eligible"
                             : "Members still lead, but the lease may not protect you");
     else if (last->verdict == SELFTEST_PASSED)
-        report_pass(d, f);
+        add_pass(d, f);
     else
-        report_no_pass(d, f);
+        add_no_pass(d, f);
     if (later->verdict != SELFTEST_NOT_RUN)
         findings_add(f, FINDING_NOTE, "selftest", NULL, advise("remove the cause, and " RUN_IT " again"),
                      "the last run, at %s UTC, was inconclusive: %s", later->tested_at, later->detail);

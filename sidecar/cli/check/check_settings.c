@@ -43,14 +43,14 @@ static const struct {
 
 /* Where the provider is a plugin (MariaDB 11.8), each option has a variable of its own, and the old way is
  * refused. */
-static void format_provider_remedy(const struct doctor_node *n, const char *name, const char *value,
-                                   char *buf, size_t size)
+static void format_provider_remedy(const struct node_facts *n, const char *name, const char *value, char *buf,
+                                   size_t size)
 {
     char variable[64];
 
     snprintf(variable, sizeof variable, "%s", name);
     variable[strcspn(variable, ".")] = '_';
-    if (doctor_node_value(n, "wsrep_provider_pc_weight")[0])
+    if (facts_node_value(n, "wsrep_provider_pc_weight")[0])
         snprintf(buf, size, "SET GLOBAL wsrep_provider_%s = %s", variable, value);
     else
         snprintf(buf, size, "SET GLOBAL wsrep_provider_options = '%s=%s'", name, value);
@@ -59,7 +59,7 @@ static void format_provider_remedy(const struct doctor_node *n, const char *name
                          name, value);
 }
 
-static void check_setting(const struct doctor_node *n, size_t i, struct findings *f)
+static void check_setting(const struct node_facts *n, size_t i, struct findings *f)
 {
     char value[96] = "", remedy[FINDING_TEXT_SIZE];
 
@@ -68,7 +68,7 @@ static void check_setting(const struct doctor_node *n, size_t i, struct findings
     if (strchr(wanted_settings[i].name, '.'))
         provider_get_value(n->provider_options, wanted_settings[i].name, value, sizeof value);
     else
-        snprintf(value, sizeof value, "%s", doctor_node_value(n, wanted_settings[i].name));
+        snprintf(value, sizeof value, "%s", facts_node_value(n, wanted_settings[i].name));
     if (value[0] == '\0')
         findings_add(f, FINDING_SKIP, "setting", n->endpoint, NULL, "%s could not be read",
                      wanted_settings[i].name);
@@ -81,14 +81,14 @@ static void check_setting(const struct doctor_node *n, size_t i, struct findings
 }
 
 /* The server must not close a connection between two uses. */
-static void check_wait_timeout(const struct doctor_facts *facts, const struct doctor_node *n,
+static void check_wait_timeout(const struct check_facts *facts, const struct node_facts *n,
                                struct findings *f)
 {
     const struct lease_timing *t = &facts->config->timing;
     uint64_t idle_ns = max_u64(CLIENT_PING_INTERVAL_NS, max_u64(lease_timing_heartbeat_ns(t), t->poll_ns));
     uint64_t seconds, wanted = idle_ns / LEASE_NS_PER_S + IDLE_MARGIN_S;
 
-    if (parse_u64(doctor_node_value(n, "wait_timeout"), &seconds) == 0 && seconds < wanted)
+    if (parse_u64(facts_node_value(n, "wait_timeout"), &seconds) == 0 && seconds < wanted)
         findings_add(f, FINDING_WARN, "setting", n->endpoint,
                      "SET GLOBAL wait_timeout = 28800, and in the server's configuration",
                      "wait_timeout is %" PRIu64 " s: below %" PRIu64 " s the server can close a sidecar's "
@@ -127,10 +127,9 @@ static bool find_assignment(const char *sql, const char *name, char ret_value[st
     return found && strcasecmp(ret_value, "DEFAULT") != 0;
 }
 
-static void check_guard_setting(const struct doctor_node *n, const struct guard_setting *s,
-                                struct findings *f)
+static void check_guard_setting(const struct node_facts *n, const struct guard_setting *s, struct findings *f)
 {
-    const char *global = doctor_node_value(n, s->name);
+    const char *global = facts_node_value(n, s->name);
     char value[32];
 
     if (s->pxc_only && n->server.server != SERVER_PXC)
@@ -151,7 +150,7 @@ static void check_guard_setting(const struct doctor_node *n, const struct guard_
                      "%s is %s, not %s: " GUARD_FAILS, s->name, global, s->wanted);
 }
 
-void doctor_check_settings(const struct doctor_facts *facts, struct findings *f)
+void check_settings(const struct check_facts *facts, struct findings *f)
 {
     size_t before = f->count, checked = 0;
 
@@ -176,7 +175,7 @@ void doctor_check_settings(const struct doctor_facts *facts, struct findings *f)
 
 #define CLOCK_OFFSET_MAX_US 2000000 /* matters only for the times in the history */
 
-static void check_clock_offset(const struct doctor_node *n, int64_t offset_us, int64_t error_us,
+static void check_clock_offset(const struct node_facts *n, int64_t offset_us, int64_t error_us,
                                struct findings *f)
 {
     if (llabs(offset_us) - error_us > CLOCK_OFFSET_MAX_US)
@@ -192,9 +191,9 @@ static void check_clock_offset(const struct doctor_node *n, int64_t offset_us, i
 }
 
 /* Uses two readings, 0.6 s apart. Reports a wrong rate only if it is certain. */
-static void check_clock_rate(const struct doctor_node *n, struct findings *f)
+static void check_clock_rate(const struct node_facts *n, struct findings *f)
 {
-    const struct doctor_clock_sample *a = &n->samples[0], *b = &n->samples[1];
+    const struct clock_sample *a = &n->samples[0], *b = &n->samples[1];
     double server_elapsed_ns = (double)(b->server_us - a->server_us) * 1e3, max_rate, min_rate;
 
     if (b->before_ns <= a->after_ns)
@@ -209,10 +208,10 @@ static void check_clock_rate(const struct doctor_node *n, struct findings *f)
                      min_rate, max_rate);
 }
 
-void doctor_check_clocks(const struct doctor_facts *facts, struct findings *f)
+void check_clocks(const struct check_facts *facts, struct findings *f)
 {
-    DOCTOR_FOREACH_NODE (n, facts) {
-        const struct doctor_clock_sample *s = &n->samples[0];
+    FACTS_FOREACH_NODE (n, facts) {
+        const struct clock_sample *s = &n->samples[0];
 
         if (!n->reached || n->sample_count == 0)
             continue;

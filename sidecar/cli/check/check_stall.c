@@ -8,9 +8,9 @@
 #include "util/macro.h"
 #include "util/parse.h"
 
-static void check_pulse(const struct doctor_facts *facts, struct findings *f)
+static void check_pulse(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
+    const struct database_facts *d = &facts->database;
 
     if (d->row.marked && d->row.pulse == 0)
         findings_add(f, FINDING_FAIL, "stall", d->endpoint,
@@ -19,29 +19,29 @@ static void check_pulse(const struct doctor_facts *facts, struct findings *f)
 }
 
 /* A node that is not synced asks for no flow control, so it holds nobody up. */
-static bool read_position(const struct doctor_node *n, uint64_t *ret)
+static bool read_position(const struct node_facts *n, uint64_t *ret)
 {
     return n->reached && n->server.primary && n->server.synced &&
-           parse_u64(doctor_node_value(n, "wsrep_last_committed"), ret) == 0;
+           parse_u64(facts_node_value(n, "wsrep_last_committed"), ret) == 0;
 }
 
-static bool asks_for_pause(const struct doctor_node *n)
+static bool asks_for_pause(const struct node_facts *n)
 {
-    return doctor_node_value_is(n, "wsrep_flow_control_requested", "true");
+    return facts_node_value_is(n, "wsrep_flow_control_requested", "true");
 }
 
 /*
  * The cluster waits for the node that has committed least. A schema change blocks all nodes at one position,
  * and each of them may ask for a pause.
  */
-void doctor_describe_stall_cause(const struct doctor_facts *facts, char *buf, size_t size)
+void check_describe_stall_cause(const struct check_facts *facts, char *buf, size_t size)
 {
-    const struct doctor_node *slowest = NULL;
+    const struct node_facts *slowest = NULL;
     uint64_t position, lowest = UINT64_MAX, highest = 0;
     bool paused_by_other = false, all_ask = true;
 
     buf[0] = '\0';
-    DOCTOR_FOREACH_NODE (n, facts) {
+    FACTS_FOREACH_NODE (n, facts) {
         if (!read_position(n, &position))
             continue;
         if (!slowest || position < lowest ||
@@ -50,7 +50,7 @@ void doctor_describe_stall_cause(const struct doctor_facts *facts, char *buf, si
         lowest = min_u64(lowest, position);
         highest = max_u64(highest, position);
         all_ask = all_ask && asks_for_pause(n);
-        paused_by_other = paused_by_other || doctor_node_value_is(n, "wsrep_flow_control_active", "true");
+        paused_by_other = paused_by_other || facts_node_value_is(n, "wsrep_flow_control_active", "true");
     }
     if (!slowest)
         return;
@@ -72,7 +72,7 @@ void doctor_describe_stall_cause(const struct doctor_facts *facts, char *buf, si
         snprintf(buf, size, "; no node that answers is behind the others, as in a schema change");
 }
 
-void doctor_check_current_stall(const struct doctor_facts *facts, struct findings *f)
+void check_current_stall(const struct check_facts *facts, struct findings *f)
 {
     check_pulse(facts, f);
     if (facts->database.freshness.stale_ms > 0)

@@ -15,8 +15,8 @@
 #include "util/macro.h"
 
 /* Returns 1, for counting. */
-static size_t report_at(enum finding_level level, struct findings *f, const char *where, const char *cause,
-                        const char *remedy)
+static size_t add_at_level(enum finding_level level, struct findings *f, const char *where, const char *cause,
+                           const char *remedy)
 {
     const char *full_remedy = FORMAT(
         FINDING_TEXT_SIZE,
@@ -26,18 +26,18 @@ static size_t report_at(enum finding_level level, struct findings *f, const char
     return 1;
 }
 
-static size_t report_unprotected(struct findings *f, const char *where, const char *cause, const char *remedy)
+static size_t add_unprotected(struct findings *f, const char *where, const char *cause, const char *remedy)
 {
-    return report_at(FINDING_WARN_EXIT_0, f, where, cause, remedy);
+    return add_at_level(FINDING_WARN_EXIT_0, f, where, cause, remedy);
 }
 
-static size_t check_members_read_pulse(const struct doctor_database *d, struct findings *f)
+static size_t check_members_read_pulse(const struct database_facts *d, struct findings *f)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < d->member_count; i++) {
         const struct rows_member *m = &d->members[i];
-        char remedy[DOCTOR_REMEDY_MAX] = "upgrade galera-lease there, and restart its sidecar";
+        char remedy[FACTS_REMEDY_MAX] = "upgrade galera-lease there, and restart its sidecar";
 
         if (m->member.reads_pulse)
             continue;
@@ -47,49 +47,47 @@ static size_t check_members_read_pulse(const struct doctor_database *d, struct f
                 remedy, sizeof remedy,
                 advise("start an upgraded sidecar there; if it will not come back: {forget --member %s}"),
                 m->member.name);
-        count += report_unprotected(
-            f, m->member.name, "this member's last heartbeat is from an earlier version or schema", remedy);
+        count += add_unprotected(f, m->member.name,
+                                 "this member's last heartbeat is from an earlier version or schema", remedy);
     }
     return count;
 }
 
-static size_t check_node_accepts_pulse(const struct doctor_node *n, struct findings *f)
+static size_t check_node_accepts_pulse(const struct node_facts *n, struct findings *f)
 {
-    char cause[2 * DOCTOR_TEXT_MAX];
+    char cause[2 * FACTS_TEXT_MAX];
 
     if (!n->pulse_refused)
         return 0;
     if (!n->server.writable)
-        return report_unprotected(f, n->endpoint, "read_only is on, so this node refuses pulses",
-                                  "SET GLOBAL read_only = 0");
+        return add_unprotected(f, n->endpoint, "read_only is on, so this node refuses pulses",
+                               "SET GLOBAL read_only = 0");
     if (n->pulse_error == 0)
-        return report_unprotected(f, n->endpoint,
-                                  "check_constraint_checks is off, so this node refuses pulses",
-                                  "SET GLOBAL check_constraint_checks = 1");
+        return add_unprotected(f, n->endpoint, "check_constraint_checks is off, so this node refuses pulses",
+                               "SET GLOBAL check_constraint_checks = 1");
     snprintf(cause, sizeof cause, "this node refuses pulses: %s (error %u)", n->pulse_error_text,
              n->pulse_error);
     bool missing = n->pulse_error == ER_TABLEACCESS_DENIED_ERROR || n->pulse_error == ER_NO_SUCH_TABLE ||
                    n->pulse_error == ER_BAD_FIELD_ERROR;
 
-    return report_unprotected(f, n->endpoint, cause,
-                              missing
-                                  ? advise(DOCTOR_INIT_REMEDY)
-                                  : "wait for the end of its backup or state transfer, or fix that error");
+    return add_unprotected(f, n->endpoint, cause,
+                           missing ? advise(CHECK_INIT_REMEDY)
+                                   : "wait for the end of its backup or state transfer, or fix that error");
 }
 
-static bool in_primary_component(const struct doctor_node *n)
+static bool in_primary_component(const struct node_facts *n)
 {
     return n->reached && n->server.galera && n->server.primary;
 }
 
-static size_t check_node_list(const struct doctor_facts *facts, struct findings *f)
+static size_t check_node_list(const struct check_facts *facts, struct findings *f)
 {
     size_t reachable = 0, nodes = 0;
     uint64_t size = 0;
-    char cause[DOCTOR_TEXT_MAX];
+    char cause[FACTS_TEXT_MAX];
 
     for (size_t i = 0; i < facts->node_count; i++) {
-        const struct doctor_node *n = &facts->nodes[i];
+        const struct node_facts *n = &facts->nodes[i];
         bool duplicate = false;
 
         if (!in_primary_component(n))
@@ -105,26 +103,27 @@ static size_t check_node_list(const struct doctor_facts *facts, struct findings 
         return 0;
     snprintf(cause, sizeof cause, "this host reaches %zu of the cluster's %" PRIu64 " nodes", nodes, size);
     if (reachable < facts->node_count && facts->node_count - reachable + nodes >= size)
-        return report_unprotected(f, NULL, cause, "make all endpoints reachable from this host");
+        return add_unprotected(f, NULL, cause, "make all endpoints reachable from this host");
     if (facts->node_count == 1 && starts_with(facts->nodes[0].endpoint, "unix:"))
-        return report_at(FINDING_NOTE, f, NULL, cause,
-                         advise("the local socket is not enough: list every node in endpoints, set tls_ca, "
-                                "run {init} with --account-host, and restart the sidecar"));
-    return report_at(FINDING_NOTE, f, NULL, cause,
-                     "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
-                     "arbitrator (garbd) takes no pulses: replace it with a database node");
+        return add_at_level(
+            FINDING_NOTE, f, NULL, cause,
+            advise("the local socket is not enough: list every node in endpoints, set tls_ca, "
+                   "run {init} with --account-host, and restart the sidecar"));
+    return add_at_level(FINDING_NOTE, f, NULL, cause,
+                        "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
+                        "arbitrator (garbd) takes no pulses: replace it with a database node");
 }
 
-static bool protection_enabled(const struct doctor_facts *facts)
+static bool protection_enabled(const struct check_facts *facts)
 {
     return !facts->config->standalone && facts->config->stall_timeout_ns != 0 &&
-           facts->database.lease_found && doctor_knows(facts, DOCTOR_PART_SCHEMA) &&
-           doctor_knows(facts, DOCTOR_PART_PULSE);
+           facts->database.lease_found && facts_know(facts, FACTS_PART_SCHEMA) &&
+           facts_know(facts, FACTS_PART_PULSE);
 }
 
-size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct findings *f)
+size_t check_stall_setup(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
+    const struct database_facts *d = &facts->database;
 
     if (!protection_enabled(facts))
         return 0;
@@ -137,34 +136,35 @@ size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct finding
     size_t count = facts->config->priority > 0 ? check_node_list(facts, f) : 0;
 
     if (schema_inventory_is_before(d->schema, SCHEMA_REVISION_FOR_PULSES))
-        return count + report_unprotected(f, NULL, "the schema is from an earlier version",
-                                          advise(DOCTOR_INIT_REMEDY));
+        return count +
+               add_unprotected(f, NULL, "the schema is from an earlier version", advise(CHECK_INIT_REMEDY));
     if (!d->pulse_readable)
-        return count + report_unprotected(f, NULL, "the pulse table of this lease is missing or unreadable",
-                                          advise(DOCTOR_INIT_REMEDY));
+        return count + add_unprotected(f, NULL, "the pulse table of this lease is missing or unreadable",
+                                       advise(CHECK_INIT_REMEDY));
     for (size_t i = 0; i < facts->node_count; i++)
         count += check_node_accepts_pulse(&facts->nodes[i], f);
     return count + check_members_read_pulse(d, f);
 }
 
-void doctor_check_stall_protection(const struct doctor_facts *facts, struct findings *f)
+void check_stall_protection(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
+    const struct database_facts *d = &facts->database;
 
     if (!facts->config->standalone && facts->config->stall_timeout_ns == 0)
         findings_add(
             f, FINDING_SKIP, "stall", NULL, NULL,
             advise("stall_timeout is 0: run {hold --for 1h} --reason TEXT before each long schema change"));
-    if (!protection_enabled(facts) || doctor_check_stall_setup(facts, f) > 0 ||
+    if (!protection_enabled(facts) || check_stall_setup(facts, f) > 0 ||
         d->freshness.evidence != EVIDENCE_RENEWAL)
         return;
     if (d->row.marked)
         findings_add(f, FINDING_OK, "stall", NULL, NULL, "%s would keep leading through a write stall",
                      d->row.holder);
     else
-        report_at(/* only the leader's host can tell a fault from the limit of its set-up */
-                  doctor_sidecar_leads(&facts->host) ? FINDING_WARN_EXIT_0 : FINDING_NOTE, f, d->row.holder,
-                  "the leader is not ready to pulse",
-                  advise("after a change, wait one ttl. Then run {check} on the leader's host. If that finds "
+        add_at_level(/* only the leader's host can tell a fault from the limit of its set-up */
+                     facts_sidecar_leads(&facts->host) ? FINDING_WARN_EXIT_0 : FINDING_NOTE, f, d->row.holder,
+                     "the leader is not ready to pulse",
+                     advise(
+                         "after a change, wait one ttl. Then run {check} on the leader's host. If that finds "
                          "no cause, run {init}, and restart the leader's sidecar"));
 }

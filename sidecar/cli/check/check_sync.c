@@ -11,10 +11,10 @@
 #define TOPIC      "sync"
 #define PACKET_MIN (1 << 20)
 
-static void check_packet_size(const struct doctor_facts *facts, struct findings *f)
+static void check_packet_size(const struct check_facts *facts, struct findings *f)
 {
-    DOCTOR_FOREACH_NODE (n, facts) {
-        const char *size = doctor_node_value(n, "max_allowed_packet");
+    FACTS_FOREACH_NODE (n, facts) {
+        const char *size = facts_node_value(n, "max_allowed_packet");
 
         if (size[0] && strtoull(size, NULL, 10) < PACKET_MIN)
             findings_add(f, FINDING_FAIL, TOPIC, n->endpoint, "set max_allowed_packet to at least 1M",
@@ -23,9 +23,9 @@ static void check_packet_size(const struct doctor_facts *facts, struct findings 
 }
 
 /* Then the report has it. A sidecar that is stopped, or was not reloaded, does not know the path. */
-static bool publishes_unstored_path(const struct doctor_facts *facts)
+static bool publishes_unstored_path(const struct check_facts *facts)
 {
-    const struct doctor_database *d = &facts->database;
+    const struct database_facts *d = &facts->database;
 
     for (size_t i = 0; facts->host.status_fresh && i < d->member_count; i++)
         if (strcmp(d->members[i].member.name, facts->config->member) == 0)
@@ -33,14 +33,14 @@ static bool publishes_unstored_path(const struct doctor_facts *facts)
     return false;
 }
 
-static void check_this_host(const struct doctor_facts *facts, struct findings *f)
+static void check_this_host(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
-    const struct doctor_sync *s = &facts->sync;
+    const struct database_facts *d = &facts->database;
+    const struct sync_facts *s = &facts->sync;
 
-    if (d->lease_found && d->files.mode == SYNC_MODE_UNKNOWN && doctor_knows(facts, DOCTOR_PART_SCHEMA) &&
+    if (d->lease_found && d->files.mode == SYNC_MODE_UNKNOWN && facts_know(facts, FACTS_PART_SCHEMA) &&
         d->schema->revision < SCHEMA_REVISION_FOR_SYNC)
-        findings_add(f, FINDING_FAIL, TOPIC, NULL, advise(DOCTOR_INIT_REMEDY),
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, advise(CHECK_INIT_REMEDY),
                      "the schema is too old for the option sync, so this member is not eligible");
     else if (d->files.mode == SYNC_MODE_UNKNOWN)
         findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the state of the stored files cannot be read");
@@ -68,16 +68,16 @@ static void check_this_host(const struct doctor_facts *facts, struct findings *f
                      s->unstored_paths);
 }
 
-static void check_disk(const struct doctor_facts *facts, struct findings *f)
+static void check_disk(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_sync *s = &facts->sync;
+    const struct sync_facts *s = &facts->sync;
     const struct config *c = facts->config;
 
     if (s->seed_problem.reason[0])
         findings_add(f, FINDING_FAIL, TOPIC, NULL, s->seed_problem.remedy, "%s", s->seed_problem.reason);
     if (facts->database.files.mode == SYNC_MODE_OFF)
         return;
-    for (const struct doctor_hazard *h = s->hazards; h < s->hazards + s->hazard_count; h++)
+    for (const struct hazard_facts *h = s->hazards; h < s->hazards + s->hazard_count; h++)
         findings_add(
             f, FINDING_FAIL, TOPIC, NULL,
             h->adds_path
@@ -111,16 +111,16 @@ static void check_access(const struct review *review, struct findings *f)
     }
 }
 
-static void describe_head(const struct doctor_facts *facts, const struct lease_report *report,
+static void describe_head(const struct check_facts *facts, const struct lease_report *report,
                           struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
+    const struct database_facts *d = &facts->database;
     char text[SYNC_SUMMARY_TEXT_SIZE], cost[2 * SYNC_SUMMARY_TEXT_SIZE];
 
     if (d->files.mode != SYNC_MODE_ON)
         return;
     sync_summary_describe(&d->files, text);
-    sync_cost_describe(&d->files, &d->row, doctor_member_context(facts).freshness.stale_ms, cost);
+    sync_cost_describe(&d->files, &d->row, facts_member_context(facts).freshness.stale_ms, cost);
     if (d->files.busiest[0])
         strbuf_append_or_cut(cost, sizeof cost, "; the busiest file is %s", d->files.busiest);
     bool healthy = !d->files.torn && !report_has(report, REPORT_SYNC_UNSTORED);
@@ -131,10 +131,9 @@ static void describe_head(const struct doctor_facts *facts, const struct lease_r
         findings_add(f, FINDING_NOTE, TOPIC, NULL, NULL, "%s", cost);
 }
 
-void doctor_check_sync(const struct doctor_facts *facts, const struct lease_report *report,
-                       struct findings *f)
+void check_sync(const struct check_facts *facts, const struct lease_report *report, struct findings *f)
 {
-    const struct doctor_database *d = &facts->database;
+    const struct database_facts *d = &facts->database;
 
     if (facts->config->sync.count > 0)
         check_this_host(facts, f);

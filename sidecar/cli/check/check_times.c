@@ -36,7 +36,7 @@ static uint64_t node_death_stall_ns(const struct galera_timeouts *e)
     return e->ns[SUSPECT] + e->ns[INACTIVE_CHECK] + e->ns[RETRANS];
 }
 
-bool doctor_node_death_stall_ns(const char *provider, uint64_t *ret_ns)
+bool check_node_death_stall_ns(const char *provider, uint64_t *ret_ns)
 {
     struct galera_timeouts e;
 
@@ -47,7 +47,7 @@ bool doctor_node_death_stall_ns(const char *provider, uint64_t *ret_ns)
 }
 
 /* Adds 10 %, because a renewal must still succeed after the stall. */
-uint64_t doctor_ttl_needed_s(const struct config *c, uint64_t stall_ns)
+uint64_t check_ttl_needed_s(const struct config *c, uint64_t stall_ns)
 {
     struct lease_timing t;
 
@@ -61,7 +61,7 @@ uint64_t doctor_ttl_needed_s(const struct config *c, uint64_t stall_ns)
 }
 
 /* Scales measured values: with 1s, 0.25s, 0.25s, 3s, 3s and 0.3s, a ttl of 6s survives a node's death. */
-bool doctor_suggest_evs(uint64_t silent_ns, char *buf, size_t size)
+bool check_suggest_evs(uint64_t silent_ns, char *buf, size_t size)
 {
     const uint64_t tenth = LEASE_NS_PER_S / 10;
     uint64_t suspect = (silent_ns / 3 + tenth / 2) / tenth * tenth; /* writes stop for half of the silence */
@@ -83,7 +83,7 @@ bool doctor_suggest_evs(uint64_t silent_ns, char *buf, size_t size)
 
 /* ---- problems that no ttl can fix ---- */
 
-static void check_retransmission(const struct doctor_node *n, const struct galera_timeouts *e,
+static void check_retransmission(const struct node_facts *n, const struct galera_timeouts *e,
                                  struct findings *f)
 {
     if (e->ns[INSTALL] < 3 * e->ns[RETRANS])
@@ -101,7 +101,7 @@ static void check_retransmission(const struct doctor_node *n, const struct galer
                      FORMAT_DURATION(e->ns[RETRANS]), FORMAT_DURATION(e->ns[SUSPECT]));
 }
 
-static void check_timeout_ratios(const struct doctor_node *n, const struct galera_timeouts *e,
+static void check_timeout_ratios(const struct node_facts *n, const struct galera_timeouts *e,
                                  struct findings *f)
 {
     static const struct {
@@ -130,14 +130,14 @@ static void check_timeout_ratios(const struct doctor_node *n, const struct galer
 static void format_ttl_remedy(const struct config *c, uint64_t stall_ns, uint64_t silent_ns, char *buf,
                               size_t size)
 {
-    uint64_t ttl_s = doctor_ttl_needed_s(c, stall_ns);
+    uint64_t ttl_s = check_ttl_needed_s(c, stall_ns);
     char galera_timeouts[400];
 
     if (ttl_s > 0)
         snprintf(buf, size, "set ttl = \"%" PRIu64 "s\" or more on every host", ttl_s);
     else
         snprintf(buf, size, "shorten the budgets: no ttl is long enough for them");
-    if (doctor_suggest_evs(silent_ns, galera_timeouts, sizeof galera_timeouts))
+    if (check_suggest_evs(silent_ns, galera_timeouts, sizeof galera_timeouts))
         strbuf_append_or_cut(
             buf, size,
             "; or, for ttl %s, set wsrep_provider_options=\"%s\" in every node's configuration and "
@@ -168,7 +168,7 @@ static void check_ttl_survives_stall(const struct config *c, const char *endpoin
                      stall_text, FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(silent_ns));
         return;
     }
-    uint64_t ttl_s = doctor_ttl_needed_s(c, stall_ns);
+    uint64_t ttl_s = check_ttl_needed_s(c, stall_ns);
 
     findings_add(f, FINDING_OK, TOPIC, endpoint, NULL,
                  "%s, and ttl %s tolerates a silence of %s; these values allow a ttl of %" PRIu64 "s",
@@ -196,8 +196,8 @@ static void check_peer_and_causal_timeouts(const struct config *c, const char *e
     }
 }
 
-static void check_timeouts_agree(const struct doctor_node *a, const struct galera_timeouts *ea,
-                                 const struct doctor_node *b, const struct galera_timeouts *eb,
+static void check_timeouts_agree(const struct node_facts *a, const struct galera_timeouts *ea,
+                                 const struct node_facts *b, const struct galera_timeouts *eb,
                                  struct findings *f)
 {
     char text[400] = "";
@@ -215,12 +215,12 @@ static void check_timeouts_agree(const struct doctor_node *a, const struct galer
             "its times differ from those of %s: %s", a->endpoint, text);
 }
 
-void doctor_check_times(const struct doctor_facts *facts, struct findings *f)
+void check_times(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_node *first = NULL, *slowest = NULL;
+    const struct node_facts *first = NULL, *slowest = NULL;
     struct galera_timeouts e, first_timeouts, slowest_timeouts;
 
-    DOCTOR_FOREACH_NODE (n, facts) {
+    FACTS_FOREACH_NODE (n, facts) {
         if (!n->reached || !n->server.galera)
             continue;
         if (!parse_timeouts(n->provider_options, &e)) {

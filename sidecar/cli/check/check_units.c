@@ -9,13 +9,13 @@
 #define REMEDY_SIZE (UNIT_NAME_SIZE + 128)
 
 /* A disabled unit runs until it is stopped. Hooks that check only their own processes do not see it. */
-static void check_active_without_lease(const struct doctor_host *h, const struct doctor_unit *u,
+static void check_active_without_lease(const struct host_facts *h, const struct unit_facts *u,
                                        struct findings *f)
 {
     if (!wordlist_has("active activating reloading", u->active_state) ||
-        (doctor_sidecar_responds(h) && strcmp(h->role, "follower") != 0))
+        (facts_sidecar_responds(h) && strcmp(h->role, "follower") != 0))
         return;
-    if (doctor_role_is_unknown(h))
+    if (facts_role_is_unknown(h))
         findings_add(f, FINDING_SKIP, "unit", u->name, NULL,
                      "the controller's unit is %s, and this member's role is unknown", u->active_state);
     else
@@ -24,7 +24,7 @@ static void check_active_without_lease(const struct doctor_host *h, const struct
 }
 
 /* With the drop-in of `galera-lease enable`, systemd starts the unit only for the lease. */
-static void check_gate(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+static void check_gate(const struct check_facts *facts, const struct unit_facts *u, struct findings *f)
 {
     const char *remedy =
         FORMAT(REMEDY_SIZE, "%sgalera-lease enable --lease %s",
@@ -57,13 +57,13 @@ static void check_gate(const struct doctor_facts *facts, const struct doctor_uni
 }
 
 /* The systemd hook relies on the gate. */
-static bool needs_gate(const struct doctor_facts *facts)
+static bool needs_gate(const struct check_facts *facts)
 {
     return config_driver(facts->config)->needs_drop_ins;
 }
 
 /* R11. Only a notice with a custom promote hook, which may fix the problem. */
-static void check_startable(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+static void check_startable(const struct check_facts *facts, const struct unit_facts *u, struct findings *f)
 {
     const struct problem *problem = &u->start_problem;
 
@@ -76,7 +76,7 @@ static void check_startable(const struct doctor_facts *facts, const struct docto
 }
 
 /* systemd starts an enabled unit at boot, even without the lease. */
-static void check_autostart(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+static void check_autostart(const struct check_facts *facts, const struct unit_facts *u, struct findings *f)
 {
     if (u->file_state[0] == '\0')
         findings_add(f, FINDING_SKIP, "unit", u->name, NULL, "cannot query systemctl: not checked");
@@ -98,9 +98,9 @@ static void check_autostart(const struct doctor_facts *facts, const struct docto
                      "the controller's unit is %s: it does not start by itself", u->file_state);
 }
 
-static void check_shape(const struct doctor_facts *facts, struct findings *f)
+static void check_shape(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
 
     for (const struct shape_problem *p = h->shape.list; p < h->shape.list + h->shape.count; p++) {
         if (p->is_advice)
@@ -130,12 +130,12 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
             "controller_unit has changed since the sidecar started: it would not stop the new units");
 }
 
-void doctor_check_units(const struct doctor_facts *facts, struct findings *f)
+void check_units(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
 
     for (size_t i = 0; i < h->unit_count; i++) {
-        const struct doctor_unit *u = &h->units[i];
+        const struct unit_facts *u = &h->units[i];
 
         check_active_without_lease(h, u, f);
         if (needs_gate(facts) || !u->unloaded)

@@ -1,8 +1,7 @@
 /* The watchdog: for the sidecar that runs, and for the one that starts next. */
 #include "cli/check/check.h"
 
-static void report_fault(const struct config *c, const struct problem *w, const char *when,
-                         struct findings *f)
+static void add_fault(const struct config *c, const struct problem *w, const char *when, struct findings *f)
 {
     bool needed = config_requires_watchdog(c);
 
@@ -13,18 +12,18 @@ static void report_fault(const struct config *c, const struct problem *w, const 
         needed ? "This member does not lead" : "This host is not reset if its controller cannot be stopped");
 }
 
-void doctor_check_watchdog(const struct doctor_facts *facts, struct findings *f)
+void check_watchdog(const struct check_facts *facts, struct findings *f)
 {
-    const struct doctor_host *h = &facts->host;
+    const struct host_facts *h = &facts->host;
     const struct problem *now = &h->watchdog, *next = &h->next_watchdog;
 
-    if (!doctor_sidecar_responds(h)) {
+    if (!facts_sidecar_responds(h)) {
         if (next->reason[0])
-            report_fault(facts->config, next, "", f);
+            add_fault(facts->config, next, "", f);
     } else if (next->remedy[0]) {
         /* The running sidecar may have an earlier build or other times. */
-        report_fault(facts->config, next, now->reason[0] ? "" : " after a restart of the sidecar", f);
+        add_fault(facts->config, next, now->reason[0] ? "" : " after a restart of the sidecar", f);
     } else if (now->reason[0]) {
-        report_fault(facts->config, now, "", f);
+        add_fault(facts->config, now, "", f);
     }
 }

@@ -36,14 +36,14 @@ static bool is_superseded(const STACK_OF(X509_INFO) * all, const X509 *ca, int64
 }
 
 /* Finds the certificate that expires first. config_load() reports a file that cannot be read. */
-static void add_earliest_expiry(struct doctor_facts *facts, enum doctor_certificate_use use, const char *path)
+static void add_earliest_expiry(struct check_facts *facts, enum certificate_use use, const char *path)
 {
     BIO *file = path[0] ? BIO_new_file(path, "rb") : NULL;
 
     if (path[0] && !file)
         unreadable_note(path, errno);
     STACK_OF(X509_INFO) *all = file ? PEM_X509_INFO_read_bio(file, NULL, NULL, (void *)"") : NULL;
-    struct doctor_certificate earliest = {.use = use, .path = path, .expires_s = INT64_MAX};
+    struct certificate_facts earliest = {.use = use, .path = path, .expires_s = INT64_MAX};
     bool bundle = use == CERTIFICATE_DATABASE_CA || use == CERTIFICATE_WEB_CA;
 
     for (int i = 0; i < sk_X509_INFO_num(all); i++) {
@@ -62,7 +62,7 @@ static void add_earliest_expiry(struct doctor_facts *facts, enum doctor_certific
     ERR_clear_error();
 }
 
-void doctor_collect_certificates(struct doctor_facts *facts)
+void collect_certificates(struct check_facts *facts)
 {
     const struct config *c = facts->config;
     struct endpoint_tls tls;

@@ -17,12 +17,12 @@
 #include "util/utf8.h"
 
 /* A node that hangs in DDL on our tables shows nothing. The others show the stall that it causes. */
-static const struct doctor_node *choose_node(const struct doctor_facts *facts)
+static const struct node_facts *choose_node(const struct check_facts *facts)
 {
-    const struct doctor_node *impaired = NULL, *blocked = NULL;
+    const struct node_facts *impaired = NULL, *blocked = NULL;
 
-    DOCTOR_FOREACH_NODE (n, facts) {
-        if (!doctor_node_usable(facts, n))
+    FACTS_FOREACH_NODE (n, facts) {
+        if (!facts_node_usable(facts, n))
             continue;
         if (n->blocked)
             blocked = blocked ?: n;
@@ -34,36 +34,36 @@ static const struct doctor_node *choose_node(const struct doctor_facts *facts)
     return impaired ?: blocked;
 }
 
-static bool shows_schema(const struct doctor_catalog *c)
+static bool shows_schema(const struct catalog_facts *c)
 {
     return c->read && !c->schema_failure.text[0] && !c->schema.lacks_list;
 }
 
-static const struct schema_inventory *choose_schema(const struct doctor_facts *facts,
-                                                    const struct doctor_node *chosen)
+static const struct schema_inventory *choose_schema(const struct check_facts *facts,
+                                                    const struct node_facts *chosen)
 {
     if (shows_schema(&chosen->catalog))
         return &chosen->catalog.schema;
-    DOCTOR_FOREACH_NODE (n, facts)
-        if (doctor_node_usable(facts, n) && shows_schema(&n->catalog))
+    FACTS_FOREACH_NODE (n, facts)
+        if (facts_node_usable(facts, n) && shows_schema(&n->catalog))
             return &n->catalog.schema;
     return NULL;
 }
 
 /* Call this after the reads of @part. */
-static void finish_part(struct blocking *db, struct doctor_database *d, enum doctor_part part)
+static void finish_part(struct blocking *db, struct database_facts *d, enum facts_part part)
 {
-    doctor_take_failure(db, &d->unknown[part]);
+    collect_take_failure(db, &d->unknown[part]);
 }
 
-static void query_tables(struct blocking *db, struct doctor_database *d)
+static void query_tables(struct blocking *db, struct database_facts *d)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, TABLES_SQL);
 
     if (!t)
         return;
     d->tables_read = true;
-    for (size_t i = 0; i < t->rows && d->table_count < DOCTOR_TABLES_MAX; i++) {
+    for (size_t i = 0; i < t->rows && d->table_count < FACTS_TABLES_MAX; i++) {
         utf8_copy(d->tables[d->table_count].name, sizeof d->tables[0].name, table_text(t, i, 0));
         utf8_copy(d->tables[d->table_count].engine, sizeof d->tables[0].engine, table_text(t, i, 1));
         d->tables[d->table_count++].primary_key = strcmp(table_text(t, i, 2), "1") == 0;
@@ -77,7 +77,7 @@ static bool pulse_readable(struct blocking *db, const char *lease)
     return t && table_cell(t, 0, 0);
 }
 
-static void query_protection(struct blocking *db, const char *lease, struct doctor_database *d)
+static void query_protection(struct blocking *db, const char *lease, struct database_facts *d)
 {
     _cleanup_(table_freep) struct table *writers = NULL, *count = NULL;
 
@@ -87,26 +87,26 @@ static void query_protection(struct blocking *db, const char *lease, struct doct
     if (d->protection.has_writers)
         count = blocking_query_or_null(db, UNACKED_TABLES_SQL, lease);
     d->protection.counted = count && table_u64(count, 0, 0, &d->protection.unacked_tables);
-    finish_part(db, d, DOCTOR_PART_PROTECTION);
+    finish_part(db, d, FACTS_PART_PROTECTION);
 }
 
-static void query_setup(struct blocking *db, const char *lease, struct doctor_database *d)
+static void query_setup(struct blocking *db, const char *lease, struct database_facts *d)
 {
     char accepted[WORKER_CLUSTER_UUID_SIZE];
 
     selftest_record_read(db, &d->selftest);
-    finish_part(db, d, DOCTOR_PART_SELFTEST);
+    finish_part(db, d, FACTS_PART_SELFTEST);
     query_tables(db, d);
-    finish_part(db, d, DOCTOR_PART_SCHEMA);
+    finish_part(db, d, FACTS_PART_SCHEMA);
     cluster_read_accepted(db, accepted);
     d->cluster_recorded = accepted[0] != '\0';
-    finish_part(db, d, DOCTOR_PART_CLUSTER);
+    finish_part(db, d, FACTS_PART_CLUSTER);
     d->pulse_readable = pulse_readable(db, lease);
-    finish_part(db, d, DOCTOR_PART_PULSE);
+    finish_part(db, d, FACTS_PART_PULSE);
 }
 
 /* The watch has a time limit of its own, because it needs more than all the queries together. */
-static void watch_members(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
+static void watch_members(struct blocking *db, const struct collect_login *l, struct database_facts *d)
 {
     const struct config *c = l->config;
     uint64_t left_ns = blocking_time_left_ns(db);
@@ -118,7 +118,7 @@ static void watch_members(struct blocking *db, const struct doctor_login *l, str
 }
 
 /* Only this host's options are known, so another member's pass counts with any hooks. */
-static void query_fences(struct blocking *db, const struct config *c, struct doctor_database *d)
+static void query_fences(struct blocking *db, const struct config *c, struct database_facts *d)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
@@ -132,7 +132,7 @@ static void query_fences(struct blocking *db, const struct config *c, struct doc
         strbuf_append_item(d->unproven_fences, sizeof d->unproven_fences, table_text(t, i, 0));
 }
 
-static void query_lease(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
+static void query_lease(struct blocking *db, const struct collect_login *l, struct database_facts *d)
 {
     const char *lease = l->config->name;
     struct blocking_error error = {0};
@@ -142,7 +142,7 @@ static void query_lease(struct blocking *db, const struct doctor_login *l, struc
         d->lease_error = error.error ? error.error : WORKER_ERROR_MALFORMED;
         utf8_copy(d->lease_error_text, sizeof d->lease_error_text, error.text);
     }
-    finish_part(db, d, DOCTOR_PART_LEASE);
+    finish_part(db, d, FACTS_PART_LEASE);
     d->lease_found = d->lease_found && r == BLOCKING_OK;
     if (!d->lease_found)
         return;
@@ -151,14 +151,14 @@ static void query_lease(struct blocking *db, const struct doctor_login *l, struc
     blocking_read_members(db, false, lease, &d->members, &d->member_count, &error);
     blocking_require_objects(db, false);
     query_fences(db, l->config, d);
-    finish_part(db, d, DOCTOR_PART_MEMBERS);
+    finish_part(db, d, FACTS_PART_MEMBERS);
     lease_facts_read(db, l->config, &d->row, &d->summary, &d->files);
-    finish_part(db, d, DOCTOR_PART_SUMMARY);
+    finish_part(db, d, FACTS_PART_SUMMARY);
 }
 
 /* NULL: no endpoint is usable. */
-static struct blocking *connect_to(const struct doctor_node *n, const struct doctor_login *l,
-                                   struct doctor_failure *ret_failure)
+static struct blocking *connect_to(const struct node_facts *n, const struct collect_login *l,
+                                   struct read_failure *ret_failure)
 {
     struct blocking *db = NULL;
     struct blocking_config k;
@@ -176,11 +176,11 @@ static struct blocking *connect_to(const struct doctor_node *n, const struct doc
 
     ret_failure->error = error.error;
     if (r != BLOCKING_OK)
-        utf8_copy(ret_failure->text, DOCTOR_TEXT_MAX, r < 0 ? strerror(-r) : error.text);
+        utf8_copy(ret_failure->text, FACTS_TEXT_MAX, r < 0 ? strerror(-r) : error.text);
     return db;
 }
 
-static void query_database(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
+static void query_database(struct blocking *db, const struct collect_login *l, struct database_facts *d)
 {
     d->server = *blocking_facts(db);
     query_setup(db, l->config->name, d);
@@ -190,11 +190,11 @@ static void query_database(struct blocking *db, const struct doctor_login *l, st
     query_protection(db, l->config->name, d);
 }
 
-void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *facts)
+void collect_database(const struct collect_login *l, struct check_facts *facts)
 {
-    const struct doctor_node *n = choose_node(facts);
+    const struct node_facts *n = choose_node(facts);
     _cleanup_(blocking_closep) struct blocking *db =
-        connect_to(n, l, &facts->database.unknown[DOCTOR_PART_CONNECTION]);
+        connect_to(n, l, &facts->database.unknown[FACTS_PART_CONNECTION]);
 
     if (db) {
         facts->database.endpoint = n->endpoint;
@@ -202,10 +202,10 @@ void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *
         facts->database.schema = choose_schema(facts, n);
         query_database(db, l, &facts->database);
     }
-    doctor_collect_sync(db, facts);
+    collect_sync(db, facts);
 }
 
-void doctor_facts_deinit(struct doctor_facts *facts)
+void facts_deinit(struct check_facts *facts)
 {
     free(facts->database.members);
     free(facts->database.http_unreachable);

@@ -17,11 +17,11 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-static void read_status(struct doctor_facts *facts)
+static void read_status(struct check_facts *facts)
 {
     const struct config *c = facts->config;
     const struct local_status s = local_status_running(c);
-    struct doctor_host *h = &facts->host;
+    struct host_facts *h = &facts->host;
 
     h->sidecar_running = s.exists;
     h->status_fresh = s.fresh;
@@ -49,7 +49,7 @@ static void read_status(struct doctor_facts *facts)
 
 /* R13.5: the sidecar reports a copy only after some seconds. In other roles, a stop or an adoption is under
  * way. */
-static void search_copies(struct doctor_facts *facts)
+static void search_copies(struct check_facts *facts)
 {
     const struct config *c = facts->config;
     bool leads = strcmp(facts->host.role, "leader") == 0;
@@ -80,7 +80,7 @@ static void find_controller_log(const char *run_dir, char *buf, size_t size)
 }
 
 /* Reads the last line of the controller's log (process hook only). */
-static void read_last_output(struct doctor_facts *facts)
+static void read_last_output(struct check_facts *facts)
 {
     char text[4096];
 
@@ -102,14 +102,14 @@ static void read_last_output(struct doctor_facts *facts)
     utf8_sanitise(facts->host.last_output);
 }
 
-static void format_libexec_path(const struct doctor_facts *facts, const char *name, char *buf, size_t size)
+static void format_libexec_path(const struct check_facts *facts, const char *name, char *buf, size_t size)
 {
     snprintf(buf, size, "%s/%s", config_libexec_dir(facts->config), name);
 }
 
-static void probe_executables(struct doctor_facts *facts)
+static void probe_executables(struct check_facts *facts)
 {
-    struct doctor_host *h = &facts->host;
+    struct host_facts *h = &facts->host;
     char path[CONFIG_PATH_MAX + 32];
 
     snprintf(h->libexec_dir, sizeof h->libexec_dir, "%s", config_libexec_dir(facts->config));
@@ -120,7 +120,7 @@ static void probe_executables(struct doctor_facts *facts)
 }
 
 /* The sidecar writes to state_dir before each start of the controller, and creates it if it is missing. */
-static void probe_state_dir(struct doctor_facts *facts)
+static void probe_state_dir(struct check_facts *facts)
 {
     struct statvfs v;
 
@@ -130,7 +130,7 @@ static void probe_state_dir(struct doctor_facts *facts)
 }
 
 /* systemd sets this name at boot. Without one, or with localhost, the network may name the host. */
-static void read_boot_name(struct doctor_host *h)
+static void read_boot_name(struct host_facts *h)
 {
     char text[4096], *rest = text;
 
@@ -145,7 +145,7 @@ static void read_boot_name(struct doctor_host *h)
     }
 }
 
-void doctor_collect_host(struct doctor_facts *facts)
+void collect_host(struct check_facts *facts)
 {
     read_status(facts);
     search_copies(facts);
@@ -153,13 +153,13 @@ void doctor_collect_host(struct doctor_facts *facts)
     read_last_output(facts);
     probe_executables(facts);
     probe_state_dir(facts);
-    doctor_collect_units(facts);
-    doctor_collect_other_units(facts);
+    collect_units(facts);
+    collect_other_units(facts);
     read_boot_name(&facts->host);
     config_watchdog_probe(facts->config, &facts->host.next_watchdog);
 }
 
-void doctor_collect_check_hook(struct doctor_facts *facts)
+void collect_check_hook(struct check_facts *facts)
 {
     facts->host.check_hook = hook_probe_run(facts->config, facts->host.role);
     facts->host.check_hook_ran = true;

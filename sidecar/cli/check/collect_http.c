@@ -73,9 +73,9 @@ static void wait_for_connects(struct pollfd *fds, bool *unreachable, size_t coun
             close(fds[i].fd);
 }
 
-void doctor_collect_http(struct doctor_facts *facts)
+void collect_http(struct check_facts *facts)
 {
-    struct doctor_database *d = &facts->database;
+    struct database_facts *d = &facts->database;
     const char *listen = facts->config->http_listen;
 
     /* If this member listens only on loopback, assume that the others do too. */

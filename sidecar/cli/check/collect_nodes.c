@@ -32,8 +32,8 @@ struct server_mutex {
 
 struct node_probe {
     struct server_mutex *mutexes; /* shared; as many as there are endpoints */
-    const struct doctor_login *login;
-    struct doctor_node *node;
+    const struct collect_login *login;
+    struct node_facts *node;
     struct thread thread;
     bool thread_started;
 };
@@ -46,7 +46,7 @@ static const char *find_lookup_error(const char *text)
     return resolver_is_waiting(endpoint.host, true) ? RESOLVER_SILENT_TEXT : resolver_failure(endpoint.host);
 }
 
-static void keep_first_failure(struct doctor_failure *failure, const struct blocking_error *error)
+static void keep_first_failure(struct read_failure *failure, const struct blocking_error *error)
 {
     if (failure->text[0])
         return;
@@ -54,7 +54,7 @@ static void keep_first_failure(struct doctor_failure *failure, const struct bloc
     utf8_copy(failure->text, sizeof failure->text, error->text);
 }
 
-void doctor_take_failure(struct blocking *db, struct doctor_failure *ret)
+void collect_take_failure(struct blocking *db, struct read_failure *ret)
 {
     struct blocking_error error;
 
@@ -69,20 +69,20 @@ static void query_text(struct blocking *db, const char *sql, char *buf, size_t s
     utf8_copy(buf, size, table_text(t, 0, 0));
 }
 
-static void query_values(struct blocking *db, struct doctor_node *n, const char *sql)
+static void query_values(struct blocking *db, struct node_facts *n, const char *sql)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "%s", sql);
 
     if (!t || t->columns != 2)
         return;
-    for (size_t i = 0; i < t->rows && n->value_count < DOCTOR_VALUES_MAX; i++) {
+    for (size_t i = 0; i < t->rows && n->value_count < FACTS_VALUES_MAX; i++) {
         utf8_copy(n->values[n->value_count].name, sizeof n->values[0].name, table_text(t, i, 0));
         utf8_copy(n->values[n->value_count].text, sizeof n->values[0].text, table_text(t, i, 1));
         n->value_count++;
     }
 }
 
-static void query_provider_options(struct blocking *db, struct doctor_node *n)
+static void query_provider_options(struct blocking *db, struct node_facts *n)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, NODE_PROVIDER_OPTIONS_SQL);
 
@@ -94,9 +94,9 @@ static void query_provider_options(struct blocking *db, struct doctor_node *n)
 }
 
 /* Reads the view once. It is not steady if a condition is not met or the query fails. */
-static struct doctor_component_view query_view(struct blocking *db)
+static struct component_view query_view(struct blocking *db)
 {
-    struct doctor_component_view v = {.from_ns = clocks_boot_ns()};
+    struct component_view v = {.from_ns = clocks_boot_ns()};
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, NODE_VIEW_SQL);
     bool primary = false, synced = false, empty = false;
 
@@ -119,21 +119,20 @@ static struct doctor_component_view query_view(struct blocking *db)
     return v;
 }
 
-static struct doctor_component_view merge_views(const struct doctor_component_view *first,
-                                                const struct doctor_component_view *second)
+static struct component_view merge_views(const struct component_view *first,
+                                         const struct component_view *second)
 {
-    return (struct doctor_component_view){.steady = first->steady && second->steady &&
-                                                    first->conf_id == second->conf_id &&
-                                                    first->size == second->size,
-                                          .conf_id = first->conf_id,
-                                          .size = first->size,
-                                          .from_ns = first->to_ns,
-                                          .to_ns = second->from_ns};
+    return (struct component_view){.steady = first->steady && second->steady &&
+                                             first->conf_id == second->conf_id && first->size == second->size,
+                                   .conf_id = first->conf_id,
+                                   .size = first->size,
+                                   .from_ns = first->to_ns,
+                                   .to_ns = second->from_ns};
 }
 
-static void query_clock(struct blocking *db, struct doctor_node *n)
+static void query_clock(struct blocking *db, struct node_facts *n)
 {
-    struct doctor_clock_sample s = {.before_ns = clocks_boot_ns(), .wall_us = (int64_t)clocks_wall_us()};
+    struct clock_sample s = {.before_ns = clocks_boot_ns(), .wall_us = (int64_t)clocks_wall_us()};
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, NODE_CLOCK_SQL);
     uint64_t us;
 
@@ -146,7 +145,7 @@ static void query_clock(struct blocking *db, struct doctor_node *n)
 }
 
 /* Unless @as_sidecar, accepts any node that allows a login, even without a quorum. */
-static int open_node(const struct doctor_login *l, const struct doctor_node *n, bool as_sidecar,
+static int open_node(const struct collect_login *l, const struct node_facts *n, bool as_sidecar,
                      struct blocking **ret, struct blocking_error *ret_error)
 {
     struct blocking_config k;
@@ -160,7 +159,7 @@ static int open_node(const struct doctor_login *l, const struct doctor_node *n, 
 }
 
 /* Tests only writable nodes: a node without a quorum would block. */
-static void probe_replication(const struct doctor_login *l, struct doctor_node *n)
+static void probe_replication(const struct collect_login *l, struct node_facts *n)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct blocking_error error = {0};
@@ -192,7 +191,7 @@ static pthread_mutex_t *find_or_assign_mutex(struct server_mutex *mutex, uint64_
 }
 
 /* The leader's survey. It changes nothing. */
-static void probe_pulse(struct blocking *db, const char *lease, struct doctor_node *n)
+static void probe_pulse(struct blocking *db, const char *lease, struct node_facts *n)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
@@ -210,7 +209,7 @@ static void probe_pulse(struct blocking *db, const char *lease, struct doctor_no
     snprintf(n->pulse_error_text, sizeof n->pulse_error_text, "%s", error.text);
 }
 
-static void read_stall_facts(struct blocking *db, const struct config *c, struct doctor_node *n)
+static void read_stall_facts(struct blocking *db, const struct config *c, struct node_facts *n)
 {
     struct blocking_error error;
     struct lease_row row;
@@ -224,35 +223,35 @@ static void read_stall_facts(struct blocking *db, const struct config *c, struct
         probe_pulse(db, c->name, n);
 }
 
-static void read_grants(struct blocking *db, struct doctor_catalog *c)
+static void read_grants(struct blocking *db, struct catalog_facts *c)
 {
     _cleanup_(table_freep) struct table *grants = blocking_query_or_null(db, NODE_GRANTS_SQL);
 
     c->granted = schema_granted_parts(blocking_facts(db)->server, grants);
     query_text(db, NODE_ROLE_SQL, c->role, sizeof c->role);
-    for (size_t i = 0; grants && i < grants->rows && c->grant_count < DOCTOR_GRANTS_MAX; i++)
+    for (size_t i = 0; grants && i < grants->rows && c->grant_count < FACTS_GRANTS_MAX; i++)
         if (!strstr(table_text(grants, i, 0), "`galera_lease`.`pulse_"))
-            utf8_copy(c->grants[c->grant_count++], DOCTOR_GRANT_TEXT_MAX, table_text(grants, i, 0));
+            utf8_copy(c->grants[c->grant_count++], FACTS_GRANT_TEXT_MAX, table_text(grants, i, 0));
 }
 
-static void read_catalog(struct blocking *db, struct doctor_node *n)
+static void read_catalog(struct blocking *db, struct node_facts *n)
 {
-    struct doctor_catalog *c = &n->catalog;
+    struct catalog_facts *c = &n->catalog;
 
     c->read =
         n->server.schema <= SCHEMA_VERSION && (!n->server.galera || (n->server.primary && n->server.synced));
     if (!c->read || n->server.schema == WORKER_SCHEMA_NONE)
         return;
     read_grants(db, c);
-    doctor_take_failure(db, &c->grants_failure);
+    collect_take_failure(db, &c->grants_failure);
     schema_inventory_read(db, &c->schema);
-    doctor_take_failure(db, &c->schema_failure);
+    collect_take_failure(db, &c->schema_failure);
 }
 
 static void probe_catalog(void *userdata)
 {
     const struct node_probe *p = userdata;
-    struct doctor_node *n = p->node;
+    struct node_facts *n = p->node;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
@@ -271,14 +270,14 @@ static void probe_catalog(void *userdata)
         return;
     n->server = *blocking_facts(db);
     query_values(db, n, NODE_SETTINGS_SQL);
-    doctor_take_failure(db, &n->unknown);
+    collect_take_failure(db, &n->unknown);
     read_catalog(db, n);
 }
 
 static void probe_node(void *userdata)
 {
     struct node_probe *p = userdata;
-    struct doctor_node *n = p->node;
+    struct node_facts *n = p->node;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     uint64_t pause_ns =
         p->login->limit_ns / 4 < CLOCK_SAMPLE_GAP_NS ? p->login->limit_ns / 4 : CLOCK_SAMPLE_GAP_NS;
@@ -293,7 +292,7 @@ static void probe_node(void *userdata)
     n->reached = true;
     n->server = *blocking_facts(db);
     query_clock(db, n);
-    struct doctor_component_view first = query_view(db);
+    struct component_view first = query_view(db);
 
     query_values(db, n, NODE_SETTINGS_SQL);
     query_text(db, NODE_INIT_CONNECT_SQL, n->init_connect, sizeof n->init_connect);
@@ -304,7 +303,7 @@ static void probe_node(void *userdata)
     wait_pause(pause_ns);
     if (n->sample_count == 1)
         query_clock(db, n);
-    struct doctor_component_view second = query_view(db);
+    struct component_view second = query_view(db);
 
     n->view = merge_views(&first, &second);
     if (n->server.primary)
@@ -326,7 +325,7 @@ static void probe_node(void *userdata)
     pthread_mutex_unlock(lock);
 }
 
-static void probe_all(const struct doctor_login *l, struct doctor_facts *facts, void (*probe)(void *))
+static void probe_all(const struct collect_login *l, struct check_facts *facts, void (*probe)(void *))
 {
     struct node_probe node_probe[CONFIG_ENDPOINTS_MAX];
     struct server_mutex mutexes[CONFIG_ENDPOINTS_MAX];
@@ -347,12 +346,12 @@ static void probe_all(const struct doctor_login *l, struct doctor_facts *facts, 
             thread_stop_and_join(&node_probe[i].thread, THREAD_FOREVER);
 }
 
-void doctor_collect_nodes(const struct doctor_login *l, struct doctor_facts *facts)
+void collect_nodes(const struct collect_login *l, struct check_facts *facts)
 {
     probe_all(l, facts, probe_node);
 }
 
-void doctor_collect_catalogs(const struct doctor_login *l, struct doctor_facts *facts)
+void collect_catalogs(const struct collect_login *l, struct check_facts *facts)
 {
     probe_all(l, facts, probe_catalog);
 }

@@ -21,9 +21,9 @@ static bool is_configured(const struct config *c, const char *path)
     return false;
 }
 
-static void append_path(char list[DOCTOR_TEXT_MAX], const char *path)
+static void append_path(char list[FACTS_TEXT_MAX], const char *path)
 {
-    strbuf_append_item(list, DOCTOR_TEXT_MAX, path);
+    strbuf_append_item(list, FACTS_TEXT_MAX, path);
 }
 
 static enum sync_result collect_access(struct store *store, const struct config *c,
@@ -40,7 +40,7 @@ static enum sync_result collect_access(struct store *store, const struct config 
 }
 
 /* Reads the list of the files, and none of their contents. The workers report a damaged list. */
-static enum sync_result compare_paths(struct store *store, const struct config *c, struct doctor_sync *s,
+static enum sync_result compare_paths(struct store *store, const struct config *c, struct sync_facts *s,
                                       struct problem *problem)
 {
     const struct chunk_source source = store_source(store);
@@ -58,7 +58,7 @@ static enum sync_result compare_paths(struct store *store, const struct config *
     return collect_access(store, c, &head, &s->access, problem);
 }
 
-static void read_head(struct store *store, struct doctor_facts *facts)
+static void read_head(struct store *store, struct check_facts *facts)
 {
     struct problem problem;
     enum sync_result r = store_read(store, false, &problem);
@@ -68,7 +68,7 @@ static void read_head(struct store *store, struct doctor_facts *facts)
     if (facts->sync.head == SYNC_HEAD_VALID)
         r = compare_paths(store, facts->config, &facts->sync, &problem);
     if (r != SYNC_OK)
-        utf8_copy(facts->database.unknown[DOCTOR_PART_HEAD].text, DOCTOR_TEXT_MAX, problem.reason);
+        utf8_copy(facts->database.unknown[FACTS_PART_HEAD].text, FACTS_TEXT_MAX, problem.reason);
 }
 
 /* One database may need several changes. */
@@ -78,9 +78,9 @@ static void add_hazard(void *userdata, const struct disk_hazard *h)
                                           [DISK_REMOVE_PATH] = "remove \"%s\" from sync",
                                           [DISK_ADD_EXCLUDE] = "add \"%s\" to sync_exclude",
                                           [DISK_REMOVE_EXCLUDE] = "remove \"%s\" from sync_exclude"};
-    struct doctor_sync *s = userdata;
-    struct doctor_hazard found = {.adds_path = h->remedy == DISK_ADD_PATH};
-    struct doctor_hazard *last = s->hazard_count > 0 ? &s->hazards[s->hazard_count - 1] : NULL;
+    struct sync_facts *s = userdata;
+    struct hazard_facts found = {.adds_path = h->remedy == DISK_ADD_PATH};
+    struct hazard_facts *last = s->hazard_count > 0 ? &s->hazards[s->hazard_count - 1] : NULL;
 
     if (h->is_link) /* only the owner's links count, and the report has those */
         return;
@@ -89,7 +89,7 @@ static void add_hazard(void *userdata, const struct disk_hazard *h)
              found.adds_path ? SHELL_PATH(h->value) : h->value);
     utf8_sanitise(found.changes);
     if (!last || strcmp(last->reason, found.reason) != 0) {
-        if (s->hazard_count < DOCTOR_HAZARDS_MAX)
+        if (s->hazard_count < FACTS_HAZARDS_MAX)
             s->hazards[s->hazard_count++] = found;
     } else if (!strstr(last->changes, found.changes)) {
         strbuf_append_or_cut(last->changes, sizeof last->changes, "%s%s", found.adds_path ? " " : ", and ",
@@ -97,7 +97,7 @@ static void add_hazard(void *userdata, const struct disk_hazard *h)
     }
 }
 
-static void read_disk(const struct config *c, struct doctor_sync *s)
+static void read_disk(const struct config *c, struct sync_facts *s)
 {
     static struct config_sync settings;
     struct sync_seed seed;
@@ -108,10 +108,10 @@ static void read_disk(const struct config *c, struct doctor_sync *s)
         local_load_seed(c->state_dir, &seed, &s->seed_problem);
 }
 
-static void read_stored(struct blocking *db, struct doctor_facts *facts)
+static void read_stored(struct blocking *db, struct check_facts *facts)
 {
     const struct config *c = facts->config;
-    struct doctor_sync *s = &facts->sync;
+    struct sync_facts *s = &facts->sync;
     struct seal_key key;
     struct store store = {.db = db, .lease = c->name, .member = c->member, .key = &key};
 
@@ -126,7 +126,7 @@ static void read_stored(struct blocking *db, struct doctor_facts *facts)
     explicit_bzero(&key, sizeof key);
 }
 
-void doctor_collect_sync(struct blocking *db, struct doctor_facts *facts)
+void collect_sync(struct blocking *db, struct check_facts *facts)
 {
     if (facts->config->sync.count == 0)
         return;

@@ -50,7 +50,7 @@ static void read_file_state(const char *unit, char *state, size_t size)
 }
 
 static void collect_unit_facts(const struct config *c, struct manager *m, const struct unit_set *set,
-                               struct doctor_host *h)
+                               struct host_facts *h)
 {
     const struct drop_in_settings settings = {c->name, c->run_dir, c->controller_accept_risk,
                                               c->sync.count > 0 ? config_libexec_dir(c) : NULL};
@@ -64,12 +64,12 @@ static void collect_unit_facts(const struct config *c, struct manager *m, const 
     UNIT_SET_FOREACH (u, set) {
         if (unit_set_role(set, u) == UNIT_SLICE)
             continue;
-        struct doctor_unit *d = &h->units[h->unit_count++];
+        struct unit_facts *d = &h->units[h->unit_count++];
 
-        *d = (struct doctor_unit){.gated = drop_in_state(u) != DROP_IN_NONE,
-                                  .is_volatile = unit_info_is_volatile(u),
-                                  .needs_reload = u->need_daemon_reload,
-                                  .outdated = !drop_in_up_to_date(&settings, set, u)};
+        *d = (struct unit_facts){.gated = drop_in_state(u) != DROP_IN_NONE,
+                                 .is_volatile = unit_info_is_volatile(u),
+                                 .needs_reload = u->need_daemon_reload,
+                                 .outdated = !drop_in_up_to_date(&settings, set, u)};
         d->unsafe_hold = geteuid() == 0 && drop_in_has_unsafe_hold(c->run_dir, u);
         d->lacks_spare = !drop_in_has_spare(u->id);
         d->lacks_hold = d->outdated && drop_in_up_to_date(&without_hold, set, u);
@@ -82,10 +82,10 @@ static void collect_unit_facts(const struct config *c, struct manager *m, const 
     }
 }
 
-void doctor_collect_units(struct doctor_facts *facts)
+void collect_units(struct check_facts *facts)
 {
     const struct config *c = facts->config;
-    struct doctor_host *h = &facts->host;
+    struct host_facts *h = &facts->host;
     _cleanup_(manager_close) struct manager m = {.deadline_ns =
                                                      clocks_boot_ns() + SYSTEMD_TIMEOUT_MS * LEASE_NS_PER_MS};
     _cleanup_(unit_set_deinit) struct unit_set set = {0};
@@ -97,7 +97,7 @@ void doctor_collect_units(struct doctor_facts *facts)
             unreadable_note(c->controller_unit, -r);
         for (struct wordlist_cursor name = {.rest = c->controller_unit};
              h->unit_count < UNIT_SET_MAX && wordlist_next(&name);) {
-            struct doctor_unit *d = &h->units[h->unit_count++];
+            struct unit_facts *d = &h->units[h->unit_count++];
 
             if (!unit_name_complete(name.word, d->name))
                 strcpy(d->file_state, "not-found");
@@ -122,7 +122,7 @@ static bool read_units(struct unit_set *set, struct manager *m, const char *name
     return r == 0;
 }
 
-static void collect_service(const struct config *c, struct manager *m, struct doctor_host *h)
+static void collect_service(const struct config *c, struct manager *m, struct host_facts *h)
 {
     _cleanup_(unit_set_deinit) struct unit_set set = {0};
     bool known = read_units(&set, m, FORMAT(UNIT_NAME_SIZE, "galera-lease@%s.service", c->name));
@@ -137,10 +137,10 @@ static void collect_service(const struct config *c, struct manager *m, struct do
     h->service_enabled = u && strcmp(u->unit_file_state, "enabled") == 0;
 }
 
-void doctor_collect_other_units(struct doctor_facts *facts)
+void collect_other_units(struct check_facts *facts)
 {
     const struct config *c = facts->config;
-    struct doctor_host *h = &facts->host;
+    struct host_facts *h = &facts->host;
     _cleanup_(manager_close) struct manager m = {.deadline_ns =
                                                      clocks_boot_ns() + SYSTEMD_TIMEOUT_MS * LEASE_NS_PER_MS};
     _cleanup_(unit_set_deinit) struct unit_set set = {0};

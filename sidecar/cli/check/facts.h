@@ -1,5 +1,5 @@
 #pragma once
-/* What the doctor collects (collect.h) and checks (check.h). Text from the database is sanitised. */
+/* What `check` collects (collect.h) and judges (check.h). Text from the database is sanitised. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -24,33 +24,33 @@
 #include "report/member_status.h"
 #include "util/unreadable.h"
 
-#define DOCTOR_VALUES_MAX           48
-#define DOCTOR_PROVIDER_OPTIONS_MAX 8192
-#define DOCTOR_GRANTS_MAX           128
-#define DOCTOR_GRANT_TEXT_MAX       1024
-#define DOCTOR_TABLES_MAX           64
-#define DOCTOR_TEXT_MAX             256
-#define DOCTOR_REMEDY_MAX           512
+#define FACTS_VALUES_MAX           48
+#define FACTS_PROVIDER_OPTIONS_MAX 8192
+#define FACTS_GRANTS_MAX           128
+#define FACTS_GRANT_TEXT_MAX       1024
+#define FACTS_TABLES_MAX           64
+#define FACTS_TEXT_MAX             256
+#define FACTS_REMEDY_MAX           512
 
-#define DOCTOR_CERTIFICATES_MAX (4 + CONFIG_WEBHOOKS_MAX) /* options that name a certificate */
+#define FACTS_CERTIFICATES_MAX (4 + CONFIG_WEBHOOKS_MAX) /* options that name a certificate */
 
-/* The parts of struct doctor_database whose read can fail. No check judges a part that is unknown. */
-enum doctor_part {
-    DOCTOR_PART_CONNECTION,
-    DOCTOR_PART_SELFTEST,
-    DOCTOR_PART_SCHEMA,
-    DOCTOR_PART_CLUSTER,
-    DOCTOR_PART_PULSE,
-    DOCTOR_PART_PROTECTION,
-    DOCTOR_PART_LEASE,
-    DOCTOR_PART_MEMBERS,
-    DOCTOR_PART_SUMMARY,
-    DOCTOR_PART_HEAD,
-    DOCTOR_PARTS,
+/* The parts of struct database_facts whose read can fail. No check judges a part that is unknown. */
+enum facts_part {
+    FACTS_PART_CONNECTION,
+    FACTS_PART_SELFTEST,
+    FACTS_PART_SCHEMA,
+    FACTS_PART_CLUSTER,
+    FACTS_PART_PULSE,
+    FACTS_PART_PROTECTION,
+    FACTS_PART_LEASE,
+    FACTS_PART_MEMBERS,
+    FACTS_PART_SUMMARY,
+    FACTS_PART_HEAD,
+    FACTS_PARTS,
 };
 
 /* A reading of a server's clock, between two readings of our clock. */
-struct doctor_clock_sample {
+struct clock_sample {
     uint64_t before_ns, after_ns; /* clocks_boot_ns() */
     int64_t wall_us;              /* our wall clock, half way */
     int64_t server_us;            /* the server's wall clock, some time in between */
@@ -60,77 +60,77 @@ struct doctor_clock_sample {
  * The Galera component of a server between two readings. All nodes of a component agree on conf_id and size.
  * But a node sees a change only when it reaches that change in its apply queue.
  */
-struct doctor_component_view {
+struct component_view {
     bool steady;             /* Primary, Synced, empty queue, and equal in both readings */
     uint64_t conf_id, size;  /* wsrep_cluster_conf_id (counts membership changes); node count */
     uint64_t from_ns, to_ns; /* clocks_boot_ns() */
 };
 
 /* A read that has failed. */
-struct doctor_failure {
+struct read_failure {
     unsigned error;
-    char text[DOCTOR_TEXT_MAX]; /* empty: none has */
+    char text[FACTS_TEXT_MAX]; /* empty: none has */
 };
 
 /* Routines and grants. Galera replicates the statements that change them, but each node keeps its own. */
-struct doctor_catalog {
+struct catalog_facts {
     bool read; /* false: the node's state did not allow it */
-    struct doctor_failure schema_failure, grants_failure;
+    struct read_failure schema_failure, grants_failure;
     struct schema_inventory schema; /* compared with this program's schema */
     char role[64];                  /* the active role; empty: none */
     size_t grant_count;
-    char grants[DOCTOR_GRANTS_MAX][DOCTOR_GRANT_TEXT_MAX];
+    char grants[FACTS_GRANTS_MAX][FACTS_GRANT_TEXT_MAX];
     struct schema_part_set granted;
 };
 
-struct doctor_node {
+struct node_facts {
     const char *endpoint;
     bool reached; /* connected, and the session set up */
     unsigned error;
-    char error_text[DOCTOR_TEXT_MAX];
+    char error_text[FACTS_TEXT_MAX];
     const char *lookup_error; /* it was reached at the last addresses of its name; else NULL */
     struct worker_facts server;
-    struct doctor_failure unknown; /* the first query that failed */
-    struct doctor_catalog catalog;
+    struct read_failure unknown; /* the first query that failed */
+    struct catalog_facts catalog;
     size_t value_count; /* global variables and status */
     struct {
         char name[48], text[112];
-    } values[DOCTOR_VALUES_MAX];
-    char provider_options[DOCTOR_PROVIDER_OPTIONS_MAX]; /* wsrep_provider_options */
+    } values[FACTS_VALUES_MAX];
+    char provider_options[FACTS_PROVIDER_OPTIONS_MAX]; /* wsrep_provider_options */
     char init_connect[1024];
     size_t sample_count;
-    struct doctor_clock_sample samples[2];
-    struct doctor_component_view view;
+    struct clock_sample samples[2];
+    struct component_view view;
     struct freshness freshness;
     bool blocked; /* a read has waited in vain, so @freshness says nothing */
     bool pulse_refused;
     unsigned pulse_error; /* 0: the survey ran without error, but reported a refusal */
-    char pulse_error_text[DOCTOR_TEXT_MAX];
+    char pulse_error_text[FACTS_TEXT_MAX];
     /*
      * Why no member can lead through this node although it answers: a lease write is not replicated, is
      * refused or gets no answer (2013), or the node is in another cluster. 0: no such problem, or not tested.
      */
     unsigned unusable_error;
-    char unusable_reason[DOCTOR_TEXT_MAX];
+    char unusable_reason[FACTS_TEXT_MAX];
 };
 
-struct doctor_protection {
+struct protection_facts {
     bool has_writers;
     bool counted; /* false: the schema is too old for that */
     uint64_t unacked_tables;
 };
 
 /* Read through one usable endpoint: the first whose rows are current, if there is one. */
-struct doctor_database {
+struct database_facts {
     bool connected;
     const char *endpoint;
     struct worker_facts server;
-    struct doctor_failure unknown[DOCTOR_PARTS];
+    struct read_failure unknown[FACTS_PARTS];
     struct selftest_record selftest;
-    struct doctor_protection protection;
+    struct protection_facts protection;
     bool lease_found;
     unsigned lease_error; /* error of the lease query; 0: none */
-    char lease_error_text[DOCTOR_TEXT_MAX];
+    char lease_error_text[FACTS_TEXT_MAX];
     struct lease_row row;
     bool pulse_readable;
     struct freshness freshness;
@@ -139,7 +139,7 @@ struct doctor_database {
     bool *http_unreachable; /* malloc'ed, per member: its HTTP port is unreachable */
     struct lease_summary summary;
     struct sync_summary files;
-    char unproven_fences[DOCTOR_TEXT_MAX]; /* the members that have passed no forced stop (R33) */
+    char unproven_fences[FACTS_TEXT_MAX];  /* the members that have passed no forced stop (R33) */
     bool cluster_recorded;                 /* the database says which cluster the leases belong to */
     const struct schema_inventory *schema; /* of one node's catalog; NULL: none has it */
     bool tables_read;
@@ -147,10 +147,10 @@ struct doctor_database {
     struct {
         char name[64], engine[32];
         bool primary_key;
-    } tables[DOCTOR_TABLES_MAX];
+    } tables[FACTS_TABLES_MAX];
 };
 
-struct doctor_unit {
+struct unit_facts {
     char name[UNIT_NAME_SIZE];
     char file_state[64], active_state[64]; /* as systemctl is-enabled and is-active say; empty: not known */
     bool gated;                            /* its drop-in lets only the lease start it */
@@ -166,18 +166,18 @@ struct doctor_unit {
 };
 
 /* This host. */
-struct doctor_host {
+struct host_facts {
     bool status_unknown;                      /* the status file cannot be read, so a sidecar may run */
     bool sidecar_running;                     /* a sidecar of this lease runs here, going by its pid */
     bool status_fresh;                        /* ... and has written its status lately */
     bool run_dir_full;                        /* run_dir is too full for the status file */
     bool state_dir_full, state_dir_read_only; /* state_dir, if it is there */
     char role[64];                            /* from the status file */
-    char reason[DOCTOR_TEXT_MAX], remedy[DOCTOR_REMEDY_MAX]; /* why it does not lead, and what to do */
-    char health_error[DOCTOR_TEXT_MAX];  /* the leader's health_url error; empty: healthy, or not asked */
+    char reason[FACTS_TEXT_MAX], remedy[FACTS_REMEDY_MAX]; /* why it does not lead, and what to do */
+    char health_error[FACTS_TEXT_MAX];   /* the leader's health_url error; empty: healthy, or not asked */
     bool controller_starting;            /* the controller has given no good answer yet */
     char log_path[CONFIG_PATH_MAX + 16]; /* the controller's log, with the process hook */
-    char last_output[DOCTOR_TEXT_MAX];   /* ... and its last line; empty: none */
+    char last_output[FACTS_TEXT_MAX];    /* ... and its last line; empty: none */
     long long status_age_s, pid;         /* from the status file */
     bool guardian_up, regression;
     struct config_changes changes;
@@ -187,7 +187,7 @@ struct doctor_host {
     char libexec_dir[CONFIG_PATH_MAX];
     bool old_build; /* the sidecar's program has been replaced since it started */
     size_t unit_count;
-    struct doctor_unit units[UNIT_SET_MAX];
+    struct unit_facts units[UNIT_SET_MAX];
     struct shape_problems shape;
     bool legacy_drop_in;                      /* 0.1.0 has enabled the unit */
     struct copies copies;                     /* of a daemon with scripts */
@@ -207,7 +207,7 @@ struct doctor_host {
     struct hook_probe check_hook;
 };
 
-enum doctor_certificate_use {
+enum certificate_use {
     CERTIFICATE_SERVER,
     CERTIFICATE_DATABASE_CA,
     CERTIFICATE_CLIENT,
@@ -216,76 +216,76 @@ enum doctor_certificate_use {
 };
 
 /* The certificate in a file that expires first. */
-struct doctor_certificate {
-    enum doctor_certificate_use use;
+struct certificate_facts {
+    enum certificate_use use;
     const char *path;
-    char subject[DOCTOR_TEXT_MAX];
+    char subject[FACTS_TEXT_MAX];
     int64_t expires_s; /* Unix time */
 };
 
 /* Only with the option sync. */
-#define DOCTOR_HAZARDS_MAX 8
+#define FACTS_HAZARDS_MAX 8
 
 /* A database that file sync would damage. */
-struct doctor_hazard {
-    char reason[2 * DOCTOR_TEXT_MAX], changes[2 * DOCTOR_TEXT_MAX];
+struct hazard_facts {
+    char reason[2 * FACTS_TEXT_MAX], changes[2 * FACTS_TEXT_MAX];
     bool adds_path;
 };
 
-struct doctor_sync {
+struct sync_facts {
     char key_file[2 * CONFIG_PATH_MAX];
-    bool key_forbidden;                   /* to this user */
-    struct problem key_problem;           /* empty: none */
-    enum sync_head_state head;            /* with this host's key; also SYNC_HEAD_NONE if it was not read */
-    char unstored_paths[DOCTOR_TEXT_MAX]; /* in the option, but not in the head; empty: none known */
-    char unconfigured_paths[DOCTOR_TEXT_MAX]; /* the reverse */
+    bool key_forbidden;                  /* to this user */
+    struct problem key_problem;          /* empty: none */
+    enum sync_head_state head;           /* with this host's key; also SYNC_HEAD_NONE if it was not read */
+    char unstored_paths[FACTS_TEXT_MAX]; /* in the option, but not in the head; empty: none known */
+    char unconfigured_paths[FACTS_TEXT_MAX]; /* the reverse */
 
     struct problem seed_problem, search_problem; /* empty: none */
-    struct doctor_hazard hazards[DOCTOR_HAZARDS_MAX];
+    struct hazard_facts hazards[FACTS_HAZARDS_MAX];
     size_t hazard_count;
     struct review access;
 };
 
-struct doctor_facts {
+struct check_facts {
     const struct config *config;
     size_t node_count;
-    struct doctor_node nodes[CONFIG_ENDPOINTS_MAX];
-    struct doctor_database database;
-    struct doctor_host host;
-    struct doctor_sync sync;
+    struct node_facts nodes[CONFIG_ENDPOINTS_MAX];
+    struct database_facts database;
+    struct host_facts host;
+    struct sync_facts sync;
     struct unreadable_list unreadable;
     bool password_unknown; /* password_file cannot be used, so the logins had no password */
     int64_t now_s;         /* Unix time */
     size_t certificate_count;
-    struct doctor_certificate certificates[DOCTOR_CERTIFICATES_MAX];
+    struct certificate_facts certificates[FACTS_CERTIFICATES_MAX];
 };
 
-#define DOCTOR_FOREACH_NODE(n, facts)                                                                        \
-    for (const struct doctor_node *n = (facts)->nodes; (n) < (facts)->nodes + (facts)->node_count; (n)++)
+#define FACTS_FOREACH_NODE(n, facts)                                                                         \
+    for (const struct node_facts *n = (facts)->nodes; (n) < (facts)->nodes + (facts)->node_count; (n)++)
 
 /* A variable or status value of the server; "" if it is unknown. */
-const char *doctor_node_value(const struct doctor_node *node, const char *name);
-bool doctor_node_value_is(const struct doctor_node *node, const char *name, const char *text);
+const char *facts_node_value(const struct node_facts *node, const char *name);
+bool facts_node_value_is(const struct node_facts *node, const char *name, const char *text);
 
 /*
  * Can a sidecar use the node? It must be reached, Primary, synced and writable, accept statements, and have a
  * known schema.
  */
-bool doctor_node_usable(const struct doctor_facts *facts, const struct doctor_node *node);
+bool facts_node_usable(const struct check_facts *facts, const struct node_facts *node);
 
 /* A finding about one endpoint is a failure only when no endpoint is left. */
-bool doctor_any_node_usable(const struct doctor_facts *facts);
+bool facts_any_node_usable(const struct check_facts *facts);
 
 /* Both catalogs were read, and should be equal. */
-bool doctor_nodes_are_comparable(const struct doctor_node *a, const struct doctor_node *b);
+bool facts_nodes_are_comparable(const struct node_facts *a, const struct node_facts *b);
 
 /* The error shows that none of our routines can run on that node. */
-bool doctor_failure_stops_routines(const struct doctor_failure *failure);
+bool facts_failure_stops_routines(const struct read_failure *failure);
 
-bool doctor_knows(const struct doctor_facts *facts, enum doctor_part part);
+bool facts_know(const struct check_facts *facts, enum facts_part part);
 
-uint64_t doctor_ttl_ms(const struct doctor_facts *facts);
-struct member_context doctor_member_context(const struct doctor_facts *facts);
-bool doctor_sidecar_responds(const struct doctor_host *host);
-bool doctor_sidecar_leads(const struct doctor_host *host);
-bool doctor_role_is_unknown(const struct doctor_host *host); /* its status is stale, or cannot be read */
+uint64_t facts_ttl_ms(const struct check_facts *facts);
+struct member_context facts_member_context(const struct check_facts *facts);
+bool facts_sidecar_responds(const struct host_facts *host);
+bool facts_sidecar_leads(const struct host_facts *host);
+bool facts_role_is_unknown(const struct host_facts *host); /* its status is stale, or cannot be read */

@@ -1,5 +1,5 @@
-# The doctor collects facts (collect_*) and checks them (check_*, pure). The verb `check` prints the findings.
-libdoctor = static_library('doctor',
+# The parts of `check`: collect_* reads the facts, and the pure check_* turns them into findings.
+libcheck = static_library('check',
   'check_boot.c', 'check_catalogs.c', 'check_certificates.c', 'check_cluster.c', 'check_endpoints.c',
   'check_grants.c', 'check_host.c', 'check_members.c', 'check_protection.c', 'check_report.c',
   'check_schema.c', 'check_selftest.c', 'check_settings.c', 'check_stall.c', 'check_stall_protection.c',
@@ -10,5 +10,5 @@ libdoctor = static_library('doctor',
   include_directories: inc_sidecar,
   dependencies: [conf_dep, schema_dep, hook_dep, sync_dep, report_dep, dep_crypto, dep_threads],
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir)])
-doctor_dep = declare_dependency(link_with: libdoctor, include_directories: inc_sidecar,
+check_dep = declare_dependency(link_with: libcheck, include_directories: inc_sidecar,
   dependencies: [conf_dep, schema_dep, hook_dep, sync_dep, report_dep, dep_threads])

@@ -118,7 +118,7 @@ struct drill_times drill_times(const struct config *c, uint64_t stop_ns, uint64_
     uint64_t answer_ns = max_u64(t->check_budget_ns, c->health_url[0] ? c->health_timeout_ns : 0);
     /* The files have a promote_budget of their own. */
     uint64_t start_ns = (c->sync.count > 0 ? 2 : 1) * t->promote_budget_ns + c->start_timeout_ns;
-    /* A leader shows nothing until that many checks have failed. */
+    /* A leader shows nothing until its check hook has failed that many times. */
     uint64_t watch_ns = EARLY_DEATH_NS + c->max_check_failures * (t->check_interval_ns + answer_ns);
 
     return (struct drill_times){.ttl_ns = t->ttl_ns,
@@ -136,7 +136,7 @@ static int refuse(struct drill *d, int code, const char *reason)
     return code;
 }
 
-static int check_lease(struct drill *d, const struct drill_view *v)
+static int verify_lease(struct drill *d, const struct drill_view *v)
 {
     const char *name = v->row->holder;
     const struct rows_member *leader = find_member(v, name);
@@ -170,7 +170,7 @@ static int check_lease(struct drill *d, const struct drill_view *v)
     return CLI_OK;
 }
 
-static int check_sync(struct drill *d, const struct drill_view *v, const struct sync_summary *files)
+static int verify_sync(struct drill *d, const struct drill_view *v, const struct sync_summary *files)
 {
     if (v->row->syncs && files->mode == SYNC_MODE_UNKNOWN)
         return refuse(d, CLI_FAILED, advise("the snapshots cannot be read. See {check}"));
@@ -221,7 +221,7 @@ static int plan_standby(struct drill *d, const struct drill_view *v, const struc
 }
 
 /* R33: an older sidecar takes the request for a graceful restart. */
-static int check_sidecars(struct drill *d, const struct drill_view *v)
+static int verify_sidecars(struct drill *d, const struct drill_view *v)
 {
     for (const struct rows_member *m = v->members; m < v->members + v->count; m++)
         if (strverscmp(m->sidecar, "0.5") < 0 && rows_member_reason(m) != ROWS_REASON_NEVER_LEADS)
@@ -241,12 +241,12 @@ int drill_plan(const struct drill_times *times, bool force_stop, const struct dr
     d->start =
         (struct drill_start){.host = get_host(d, v->row->holder), .epoch = d->first_epoch, .proven = true};
     utf8_copy(d->leader, sizeof d->leader, v->row->holder);
-    int r = check_lease(d, v);
+    int r = verify_lease(d, v);
 
     if (r == CLI_OK)
-        r = check_sync(d, v, files);
+        r = verify_sync(d, v, files);
     if (r == CLI_OK && force_stop)
-        r = check_sidecars(d, v);
+        r = verify_sidecars(d, v);
     for (size_t i = 0; r == CLI_OK && i < v->count; i++)
         if (strcmp(v->members[i].member.name, v->row->holder) != 0)
             r = plan_standby(d, v, &v->members[i]);
@@ -293,7 +293,8 @@ uint64_t drill_worst_outage_ns(const struct drill *d)
 
 /* ---- what the drill sees ---- */
 
-/* The first failed start counts. Its member may learn the exit status only after the first report. */
+/* The first failed start counts. Its member may learn the exit status only after it has published the
+ * failure. */
 static void record_failed_start(struct drill *d, struct drill_host *h, const struct member_start *s)
 {
     const char *reason = TEXT("%s%s%s", s->cause, s->log[0] ? ". Log: " : "", s->log);

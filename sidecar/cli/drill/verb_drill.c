@@ -129,7 +129,7 @@ static int plan(struct job *j, struct drill *ret)
         return r;
     r = read_view(j, j->row.version.epoch);
     if (r != BLOCKING_OK)
-        return session_report_error("cannot plan the drill", r, &j->error);
+        return session_print_error("cannot plan the drill", r, &j->error);
     r = drill_plan(&j->times, j->options.force_stop, &j->view, &files, ret);
     if (j->config.track_unit[0] && !j->config.health_url[0])
         ret->unprobed_units = j->config.track_unit;
@@ -162,7 +162,7 @@ static int confirm(struct job *j)
 
 static void disconnect(struct job *j, const char *what, int result)
 {
-    session_report_error(what, result, &j->error);
+    session_print_error(what, result, &j->error);
     j->db = blocking_close(j->db);
 }
 

@@ -12,7 +12,7 @@ int files_warn_of_access(struct files *f, struct blocking *db, const struct mani
     enum sync_result r = db ? store_find_old_reader(&store, old_reader, &problem) : SYNC_OK;
 
     if (r != SYNC_OK)
-        return files_report(r, &problem, "Nothing was changed");
+        return files_print_problem(r, &problem, "Nothing was changed");
     review_access(&f->settings.disk, manifest, old_reader, &review);
     for (const struct problem *p = review.topics; p < review.topics + REVIEW_TOPICS; p++)
         if (p->reason[0])

@@ -20,7 +20,7 @@ const char *files_find_overlap(const struct config *c, const char *path)
     return NULL;
 }
 
-static int check_other_leases(const struct config *c)
+static int verify_other_leases(const struct config *c)
 {
     static struct config other;
     static struct config_errors errors;
@@ -44,7 +44,7 @@ static int check_other_leases(const struct config *c)
     return CLI_OK;
 }
 
-static int check_data_directory(const struct config *c, struct blocking *db)
+static int verify_data_directory(const struct config *c, struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     int r = session_query(db, "cannot query the database", &t, NODE_DATA_DIRECTORY_SQL);
@@ -59,11 +59,11 @@ static int check_data_directory(const struct config *c, struct blocking *db)
     return r;
 }
 
-int files_check_overlaps(const struct config *c, struct blocking *db)
+int files_verify_overlaps(const struct config *c, struct blocking *db)
 {
-    int r = check_other_leases(c);
+    int r = verify_other_leases(c);
 
-    return r == CLI_OK ? check_data_directory(c, db) : r;
+    return r == CLI_OK ? verify_data_directory(c, db) : r;
 }
 
 static bool is_older(const char *version, unsigned first_minor)
@@ -74,8 +74,8 @@ static bool is_older(const char *version, unsigned first_minor)
 }
 
 /* Each member needs version 0.@first_minor to do @what. */
-static int check_versions(const struct config *c, struct blocking *db, bool sidecar_runs,
-                          unsigned first_minor, const char *what)
+static int verify_versions(const struct config *c, struct blocking *db, bool sidecar_runs,
+                           unsigned first_minor, const char *what)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
     size_t count = 0;
@@ -94,12 +94,12 @@ static int check_versions(const struct config *c, struct blocking *db, bool side
     return r;
 }
 
-int files_check_versions(const struct config *c, struct blocking *db, bool sidecar_runs)
+int files_verify_versions(const struct config *c, struct blocking *db, bool sidecar_runs)
 {
-    return check_versions(c, db, sidecar_runs, 3, "sync files");
+    return verify_versions(c, db, sidecar_runs, 3, "sync files");
 }
 
-int files_check_partial_restore(const struct config *c, struct blocking *db)
+int files_verify_partial_restore(const struct config *c, struct blocking *db)
 {
-    return check_versions(c, db, true, 4, "restore with --path, only a whole snapshot");
+    return verify_versions(c, db, true, 4, "restore with --path, only a whole snapshot");
 }

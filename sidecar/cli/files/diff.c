@@ -95,7 +95,7 @@ static int load_disk(struct files_job *job, struct side *ret)
     if (r == SYNC_OK)
         r = disk_scan(disk, list, &(struct chunks){0}, DISK_FINAL | DISK_ANY_MOUNT, &ret->files, &problem);
     disk_free(disk);
-    return files_report(r, &problem, "Nothing was compared");
+    return files_print_problem(r, &problem, "Nothing was compared");
 }
 
 /* A misspelt path must not look like an unchanged file. */
@@ -134,7 +134,7 @@ static int load_content(struct diff *d, const struct side *side, const struct ma
 
     for (size_t i = 0; r == CLI_OK && e && i < e->chunk_count && !*binary; i++) {
         if (side->number != 0 && i <= 1) /* of a binary file, the first chunk is usually enough */
-            r = files_report(
+            r = files_print_problem(
                 source.fetch(source.userdata, e->chunks, i == 0 ? 1 : e->chunk_count, &fetched, &problem),
                 &problem, NULL);
         const struct chunk *c =
@@ -252,7 +252,7 @@ static void print_change(const struct change *c, const json_t *from, const json_
         fputs(c->lines, stdout);
 }
 
-static int report_change(const struct diff *d, const struct change *c)
+static int output_change(const struct diff *d, const struct change *c)
 {
     json_auto_t *from = c->from ? files_entry_json(c->from) : json_null();
     json_auto_t *to = c->to ? files_entry_json(c->to) : json_null();
@@ -283,7 +283,7 @@ static void on_change(void *userdata, enum manifest_change change, const struct 
         return;
     }
     d->count++;
-    d->result = compare_contents(d, &c) ?: report_change(d, &c);
+    d->result = compare_contents(d, &c) ?: output_change(d, &c);
     free(c.lines);
 }
 

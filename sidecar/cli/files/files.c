@@ -55,7 +55,7 @@ void files_deinit(struct files *f)
     explicit_bzero(&f->key, sizeof f->key);
 }
 
-int files_report(enum sync_result result, const struct problem *p, const char *effect)
+int files_print_problem(enum sync_result result, const struct problem *p, const char *effect)
 {
     if (result == SYNC_OK)
         return CLI_OK;
@@ -76,7 +76,7 @@ int files_require_schema(struct blocking *db)
     if (r == BLOCKING_OK)
         return CLI_OK;
     if (!answer_table_missing(error.error) && error.error != ER_TABLEACCESS_DENIED_ERROR)
-        return session_report_error("cannot read the files", r, &error);
+        return session_print_error("cannot read the files", r, &error);
     return output_fail(CLI_FAILED, "the schema is too old for file sync, or this account may not read the "
                                    "view galera_lease.files. " UNCHANGED "\n"
                                    "      do: {init} upgrades the schema");
@@ -106,7 +106,7 @@ int files_read_through(struct files *f, struct blocking *db)
     enum sync_result r = store_read(&f->store, true, &problem);
 
     f->store.db = own_db;
-    return files_report(r, &problem, NULL);
+    return files_print_problem(r, &problem, NULL);
 }
 
 int files_read(struct files *f)
@@ -127,7 +127,7 @@ int files_load_head(struct files *f)
         return r;
     enum sync_result result = manifest_load(&f->store.stored.head.root, &source, NULL, &f->head, &problem);
 
-    return result == SYNC_DAMAGED ? CLI_OK : files_report(result, &problem, NULL);
+    return result == SYNC_DAMAGED ? CLI_OK : files_print_problem(result, &problem, NULL);
 }
 
 bool files_are_on(const struct files *f)
@@ -184,7 +184,7 @@ enum sync_result files_scan(struct files *f, bool of_head, unsigned flags, struc
 int files_require_key(const struct files *f)
 {
     if (!f->has_key)
-        return files_report(SYNC_FAILED, &f->key_problem, UNCHANGED);
+        return files_print_problem(SYNC_FAILED, &f->key_problem, UNCHANGED);
     if (f->store.stored.state != SYNC_HEAD_WRONG_KEY)
         return CLI_OK;
     return output_fail(
@@ -207,7 +207,7 @@ int files_require_valid_head(const struct files *f)
 int files_require_whole(const struct files *f)
 {
     if (f->record_problem.reason[0])
-        return files_report(SYNC_FAILED, &f->record_problem, UNCHANGED);
+        return files_print_problem(SYNC_FAILED, &f->record_problem, UNCHANGED);
     if (!f->record.applying)
         return CLI_OK;
     return output_fail(CLI_FAILED,
@@ -244,10 +244,10 @@ int files_load_seed(const struct config *c, struct sync_seed *ret, const char *e
 {
     struct problem problem;
 
-    return files_report(local_load_seed(c->state_dir, ret, &problem), &problem, effect);
+    return files_print_problem(local_load_seed(c->state_dir, ret, &problem), &problem, effect);
 }
 
-/* The epoch is read first. So a member that takes the lease after our check makes the seed void. */
+/* The epoch is read first. So a member that takes the lease after our read makes the seed void. */
 int files_write_seed(struct files *f, bool replace)
 {
     struct membership lease;
@@ -263,7 +263,7 @@ int files_write_seed(struct files *f, bool replace)
                            lease.holder);
     const struct sync_seed seed = {.present = true, .replace = replace, .epoch = f->store.stored.epoch};
 
-    return files_report(local_save_seed(f->config->state_dir, &seed, &problem), &problem, NULL);
+    return files_print_problem(local_save_seed(f->config->state_dir, &seed, &problem), &problem, NULL);
 }
 
 /* The host of the last start may still write under its epoch. */

@@ -60,7 +60,7 @@ enum sync_result files_scan(struct files *files, bool of_head, unsigned flags, s
                             struct problem *ret_problem);
 
 /* Prints @problem with its remedy. @effect may be NULL. */
-int files_report(enum sync_result result, const struct problem *problem, const char *effect);
+int files_print_problem(enum sync_result result, const struct problem *problem, const char *effect);
 
 /* Refuses a missing key, and one that does not open the head. */
 int files_require_key(const struct files *files);
@@ -90,13 +90,13 @@ bool files_seed_is_due(const struct files *files, const struct membership *lease
 const char *files_find_overlap(const struct config *config, const char *path);
 
 /* Refuses paths that another lease syncs, or that hold the database. */
-int files_check_overlaps(const struct config *config, struct blocking *db);
+int files_verify_overlaps(const struct config *config, struct blocking *db);
 
 /* Refuses while a listed member cannot sync files. This member counts only if @sidecar_runs. */
-int files_check_versions(const struct config *config, struct blocking *db, bool sidecar_runs);
+int files_verify_versions(const struct config *config, struct blocking *db, bool sidecar_runs);
 
 /* Refuses while a listed member would ignore a partial restore. */
-int files_check_partial_restore(const struct config *config, struct blocking *db);
+int files_verify_partial_restore(const struct config *config, struct blocking *db);
 
 /* For long work: prints at most a line a second on stderr. @what is a text. */
 void files_show_progress(void *what, uint64_t done_bytes, uint64_t total_bytes);

@@ -89,7 +89,7 @@ static int classify(struct files *f, const struct manifest_entry *entry, enum co
         const struct chunk *c = chunks_find(&chunks, entry->chunks);
 
         if (r != SYNC_OK)
-            return files_report(r, &problem, UNCHANGED);
+            return files_print_problem(r, &problem, UNCHANGED);
         if (c && sqlite_has_magic(c->data, c->size))
             found = CONTENT_SQLITE;
         else if (!c || memchr(c->data, 0, c->size))
@@ -191,7 +191,7 @@ int files_paths_select(struct files_job *job, struct manifest *older, struct syn
 {
     struct files *f = &job->files;
     struct problem problem;
-    int r = files_check_partial_restore(f->config, f->store.db) ?: files_load_head(f);
+    int r = files_verify_partial_restore(f->config, f->store.db) ?: files_load_head(f);
 
     if (r == CLI_OK && f->head.path_count == 0)
         return output_fail(
@@ -202,7 +202,7 @@ int files_paths_select(struct files_job *job, struct manifest *older, struct syn
     if (r == CLI_OK)
         r = refuse_parted(job, older, ret);
     if (r == CLI_OK)
-        r = files_report(selection_merge(ret, &f->head, older, &problem), &problem, UNCHANGED);
+        r = files_print_problem(selection_merge(ret, &f->head, older, &problem), &problem, UNCHANGED);
     if (r == CLI_OK && manifest_compare(&f->head, older, NULL, NULL) == 0)
         output_error(
             "warning: these paths are the same in the newest snapshot. Only unstored changes go back");
@@ -211,7 +211,7 @@ int files_paths_select(struct files_job *job, struct manifest *older, struct syn
 
 /* ------------------------------------------------------------------ a whole restore */
 
-int files_paths_check_journals(struct files_job *job, const struct manifest *older)
+int files_paths_verify_journals(struct files_job *job, const struct manifest *older)
 {
     struct files *f = &job->files;
     int r = files_load_head(f);

@@ -37,7 +37,8 @@ static int verify_snapshot(struct files_job *job, const struct manifest *manifes
     _cleanup_(chunks_deinit) struct chunks damaged = {0};
     struct problem problem;
     char path[PATH_MAX];
-    int r = files_report(store_verify(&job->files.store, manifest, &damaged, &problem), &problem, NULL);
+    int r =
+        files_print_problem(store_verify(&job->files.store, manifest, &damaged, &problem), &problem, NULL);
 
     if (r != CLI_OK || damaged.count == 0)
         return r;
@@ -61,11 +62,11 @@ static int read_last_event(struct restore *t)
     return r;
 }
 
-static int check_request(struct restore *t, const struct sync_snapshot *snapshot, struct manifest *manifest)
+static int verify_request(struct restore *t, const struct sync_snapshot *snapshot, struct manifest *manifest)
 {
     const struct sync_stored *stored = &t->job->files.store.stored;
     int r = t->job->path_count > 0 ? files_paths_select(t->job, manifest, &t->only)
-                                   : files_paths_check_journals(t->job, manifest);
+                                   : files_paths_verify_journals(t->job, manifest);
 
     if (r == CLI_OK)
         r = verify_snapshot(t->job, manifest);
@@ -94,15 +95,15 @@ static int ask(struct restore *t)
         if (r == CLI_OK)
             r = files_are_on(f) ? files_require_valid_head(f) : files_refuse_as_off(f);
         if (r == CLI_OK && tries == 0)
-            r = check_request(t, &snapshot, &manifest);
+            r = verify_request(t, &snapshot, &manifest);
         if (r != CLI_OK)
             return r;
-        if (tries == 0) /* that check has read a newer token: find the snapshot again */
+        if (tries == 0) /* that call has read a newer token: find the snapshot again */
             continue;
         t->epoch = f->store.stored.epoch;
         result = store_ask_restore(&f->store, &snapshot, &t->only, &problem);
     }
-    return files_report(result, &problem, advise("{files} shows whether the restore is requested"));
+    return files_print_problem(result, &problem, advise("{files} shows whether the restore is requested"));
 }
 
 /* The history is not encrypted, so it gets no path. */
@@ -124,7 +125,7 @@ static int submit(struct restore *t, enum action action, const char *target, uin
         return CLI_OK;
     if (r == BLOCKING_OK || blocking_request_found_no_holder(r, &error))
         return CLI_OK;
-    return session_report_error("the next start applies the snapshot, but the restart failed", r, &error);
+    return session_print_error("the next start applies the snapshot, but the restart failed", r, &error);
 }
 
 /*

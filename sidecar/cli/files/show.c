@@ -86,7 +86,8 @@ static int read_rows(struct blocking *db, const struct column *columns, const ch
 }
 
 /* The loss, the cost and the near limits, as `list` has them. */
-static int read_cost(struct blocking *db, const struct config *c, const struct lease_row *row, json_t *report)
+static int read_cost(struct blocking *db, const struct config *c, const struct lease_row *row,
+                     json_t *overview)
 {
     static struct sync_summary summary;
     static struct lease_report findings;
@@ -95,12 +96,12 @@ static int read_cost(struct blocking *db, const struct config *c, const struct l
 
     lease_facts_read_sync(db, c, &summary);
     findings.count = 0;
-    sync_cost_check_limits(&summary, &findings);
-    view_json_add_sync_cost(report, &summary, row, stall_ms);
-    view_json_add_report(report, &findings, REPORT_FINDINGS_MAX);
+    sync_cost_judge_limits(&summary, &findings);
+    view_json_add_sync_cost(overview, &summary, row, stall_ms);
+    view_json_add_report(overview, &findings, REPORT_FINDINGS_MAX);
     sync_cost_describe(&summary, row, stall_ms, text);
     text[0] = (char)toupper((unsigned char)text[0]);
-    json_object_set_new(report, "cost", text_json(summary.mode == SYNC_MODE_ON ? text : NULL));
+    json_object_set_new(overview, "cost", text_json(summary.mode == SYNC_MODE_ON ? text : NULL));
     return session_require_reads(db, "cannot read the files");
 }
 
@@ -122,7 +123,7 @@ static int flag_started(struct blocking *db, const char *lease, json_t *snapshot
     return session_require_reads(db, "cannot read the files");
 }
 
-static int read_views(const struct files *f, json_t *report, struct lease_row *ret_row)
+static int read_views(const struct files *f, json_t *overview, struct lease_row *ret_row)
 {
     const char *lease = f->config->name;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -140,11 +141,11 @@ static int read_views(const struct files *f, json_t *report, struct lease_row *r
     if (r == CLI_OK)
         r = read_rows(db, member_columns, FORMAT(1024, SYNC_SHOW_MEMBERS_SQL, lease, lease), members);
     if (r == CLI_OK)
-        r = read_cost(db, f->config, ret_row, report);
+        r = read_cost(db, f->config, ret_row, overview);
     json_array_append_new(heads, row_json(NULL, 0, head_columns));
-    json_object_update(report, json_array_get(heads, 0));
-    json_object_set(report, "snapshots", snapshots);
-    json_object_set(report, "members", members);
+    json_object_update(overview, json_array_get(heads, 0));
+    json_object_set(overview, "snapshots", snapshots);
+    json_object_set(overview, "members", members);
     return r;
 }
 
@@ -173,7 +174,7 @@ static void add_new_paths(const struct files *f, json_t *list)
 }
 
 /* Only the files of the owner or the holder count. Returns why they cannot be compared; NULL: no obstacle. */
-static const char *compare_with_head(struct files *f, bool holds, json_t *report, struct problem *problem)
+static const char *compare_with_head(struct files *f, bool holds, json_t *overview, struct problem *problem)
 {
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
 
@@ -185,11 +186,12 @@ static const char *compare_with_head(struct files *f, bool holds, json_t *report
         return f->store.stored.state == SYNC_HEAD_WRONG_KEY
                    ? "This host has another key. Copy the key file from the leader"
                    : advise("The head is damaged. Run {files seed} on the host that led last");
-    json_object_set_new(report, "restore_asked", json_boolean(sync_restore_pending(&f->store.stored)));
+    json_object_set_new(overview, "restore_asked", json_boolean(sync_restore_pending(&f->store.stored)));
     if (sync_restore_pending(&f->store.stored)) {
-        json_object_set_new(report, "restore_snapshot",
+        json_object_set_new(overview, "restore_snapshot",
                             json_integer((json_int_t)f->store.stored.restore.number));
-        json_object_set_new(report, "restore_partial", json_boolean(f->store.stored.restore.only.count > 0));
+        json_object_set_new(overview, "restore_partial",
+                            json_boolean(f->store.stored.restore.only.count > 0));
     }
     if (f->record_problem.reason[0])
         return f->record_problem.reason;
@@ -199,13 +201,13 @@ static const char *compare_with_head(struct files *f, bool holds, json_t *report
         return NULL;
     if (files_load_head(f) != CLI_OK || f->head.path_count == 0)
         return advise("The newest snapshot cannot be read. Run {files push} on the owner");
-    add_new_paths(f, json_object_get(report, "new_paths"));
+    add_new_paths(f, json_object_get(overview, "new_paths"));
     if (files_scan(f, true, DISK_FINAL, &scan, problem) != SYNC_OK)
         return problem->reason;
     json_t *changes = json_array();
 
     manifest_compare(&f->head, &scan.manifest, add_change, changes);
-    json_object_set_new(report, "unstored", changes);
+    json_object_set_new(overview, "unstored", changes);
     return NULL;
 }
 
@@ -292,32 +294,32 @@ static void print_member(const json_t *m)
         printf("      do: %s\n", remedy);
 }
 
-static void print_cost(const json_t *report)
+static void print_cost(const json_t *overview)
 {
-    const json_t *warnings = json_object_get(report, "warnings");
+    const json_t *warnings = json_object_get(overview, "warnings");
 
-    if (status_file_text(report, "cost")[0])
-        puts(status_file_text(report, "cost"));
-    if (status_file_text(report, "busiest_file")[0])
-        printf("The busiest file is %s\n", status_file_text(report, "busiest_file"));
+    if (status_file_text(overview, "cost")[0])
+        puts(status_file_text(overview, "cost"));
+    if (status_file_text(overview, "busiest_file")[0])
+        printf("The busiest file is %s\n", status_file_text(overview, "busiest_file"));
     for (size_t i = 0; i < json_array_size(warnings); i++)
         printf("WARN  %s\n      do: %s\n", status_file_text(json_array_get(warnings, i), "text"),
                status_file_text(json_array_get(warnings, i), "action"));
 }
 
-static int print_report(const json_t *report, const struct config *c)
+static int print_overview(const json_t *overview, const struct config *c)
 {
-    const json_t *snapshots = json_object_get(report, "snapshots"),
-                 *members = json_object_get(report, "members"),
-                 *new_paths = json_object_get(report, "new_paths");
-    const char *sync = status_file_text(report, "sync"),
-               *obstacle = status_file_text(report, "local_problem");
+    const json_t *snapshots = json_object_get(overview, "snapshots"),
+                 *members = json_object_get(overview, "members"),
+                 *new_paths = json_object_get(overview, "new_paths");
+    const char *sync = status_file_text(overview, "sync"),
+               *obstacle = status_file_text(overview, "local_problem");
     char size[FORMAT_BYTES_SIZE];
 
     if (strcmp(sync, "on") == 0)
         printf("%s owns the files of the lease %s. The snapshots take %s in the database\n",
-               status_file_text(report, "owner"), c->name,
-               format_bytes(number_of(report, "table_bytes"), size));
+               status_file_text(overview, "owner"), c->name,
+               format_bytes(number_of(overview, "table_bytes"), size));
     else if (sync[0])
         printf(advise("File sync is off: each member leads with its own files. {files seed} turns it on\n"));
     else
@@ -325,14 +327,15 @@ static int print_report(const json_t *report, const struct config *c)
                c->sync.count > 0 ? advise("{files seed}") : advise("{enable --sync PATH}"));
     if (json_array_size(snapshots) > 0 && !print_snapshots(snapshots))
         return output_fail(CLI_FAILED, "the table cannot be printed");
-    print_cost(report);
-    if (number_of(report, "restore_snapshot") != 0)
+    print_cost(overview);
+    if (number_of(overview, "restore_snapshot") != 0)
         printf("A restore is requested: the next start applies %ssnapshot %" PRIu64 "\n",
-               is_set(report, "restore_partial") ? "a part of " : "", number_of(report, "restore_snapshot"));
-    else if (is_set(report, "restore_asked"))
+               is_set(overview, "restore_partial") ? "a part of " : "",
+               number_of(overview, "restore_snapshot"));
+    else if (is_set(overview, "restore_asked"))
         printf("A restore is requested: the next start applies it\n");
-    if (json_is_array(json_object_get(report, "unstored")))
-        print_changes(json_object_get(report, "unstored"), json_array_size(new_paths) > 0);
+    if (json_is_array(json_object_get(overview, "unstored")))
+        print_changes(json_object_get(overview, "unstored"), json_array_size(new_paths) > 0);
     for (size_t i = 0; i < json_array_size(new_paths); i++) {
         const char *path = json_string_value(json_array_get(new_paths, i));
 
@@ -403,17 +406,17 @@ int files_show(struct files_job *job)
 
     if (job->number != 0)
         return show_snapshot(job);
-    json_auto_t *report = json_pack("{s:s, s:n, s:[], s:n, s:n}", "lease", f->config->name, "unstored",
-                                    "new_paths", "restore_snapshot", "restore_partial");
+    json_auto_t *overview = json_pack("{s:s, s:n, s:[], s:n, s:n}", "lease", f->config->name, "unstored",
+                                      "new_paths", "restore_snapshot", "restore_partial");
     struct lease_row row;
-    int r = read_views(f, report, &row);
+    int r = read_views(f, overview, &row);
 
     if (r != CLI_OK)
         return r;
-    if (f->config->sync.count > 0 && strcmp(status_file_text(report, "sync"), "on") == 0)
+    if (f->config->sync.count > 0 && strcmp(status_file_text(overview, "sync"), "on") == 0)
         obstacle = compare_with_head(
-            f, row.state != LEASE_ROW_FREE && strcmp(row.holder, f->config->member) == 0, report, &problem);
-    json_object_set_new(report, "local_problem", text_json(obstacle));
-    r = f->options->json ? output_json(stdout, json_incref(report)) : print_report(report, f->config);
-    return r == CLI_OK && !status_file_text(report, "sync")[0] ? CLI_NO_LEADER : r;
+            f, row.state != LEASE_ROW_FREE && strcmp(row.holder, f->config->member) == 0, overview, &problem);
+    json_object_set_new(overview, "local_problem", text_json(obstacle));
+    r = f->options->json ? output_json(stdout, json_incref(overview)) : print_overview(overview, f->config);
+    return r == CLI_OK && !status_file_text(overview, "sync")[0] ? CLI_NO_LEADER : r;
 }

@@ -45,7 +45,7 @@ int files_job_load_snapshot(struct files_job *job, struct sync_snapshot *ret, st
     int r = files_read(f);
 
     if (r == CLI_OK)
-        r = files_report(store_list_snapshots(&f->store, snapshots, &count, &problem), &problem, NULL);
+        r = files_print_problem(store_list_snapshots(&f->store, snapshots, &count, &problem), &problem, NULL);
     if (r != CLI_OK)
         return r;
     if (count == 0 && f->store.stored.state == SYNC_HEAD_NONE)
@@ -63,14 +63,14 @@ int files_job_load_snapshot(struct files_job *job, struct sync_snapshot *ret, st
         return refuse_invalid_snapshot(job);
     *ret = snapshots[i];
     manifest_deinit(ret_manifest);
-    return files_report(manifest_load(&ret->head.root, &source, NULL, ret_manifest, &problem), &problem,
-                        NULL);
+    return files_print_problem(manifest_load(&ret->head.root, &source, NULL, ret_manifest, &problem),
+                               &problem, NULL);
 }
 
 /* ------------------------------------------------------------------ export */
 
 /* The owner would store the copy, and the controller may read it. */
-static int check_export_directory(const struct files_job *job)
+static int verify_export_directory(const struct files_job *job)
 {
     char cwd[PATH_MAX] = "", path[2 * PATH_MAX];
     bool relative = job->directory[0] != '/' && getcwd(cwd, sizeof cwd);
@@ -96,14 +96,14 @@ static int export_snapshot(struct files_job *job)
     struct sync_snapshot snapshot;
     struct problem problem;
     char size[FORMAT_BYTES_SIZE], directory[PATH_MAX];
-    int r = check_export_directory(job);
+    int r = verify_export_directory(job);
 
     if (r == CLI_OK)
         r = files_job_load_snapshot(job, &snapshot, &manifest);
     if (r == CLI_OK && manifest.files >= MANY_FILES)
         fprintf(stderr, "exporting %" PRIu64 " files\n", manifest.files);
     if (r == CLI_OK)
-        r = files_report(disk_export(&manifest, &source, job->directory, &problem), &problem, NULL);
+        r = files_print_problem(disk_export(&manifest, &source, job->directory, &problem), &problem, NULL);
     if (r != CLI_OK)
         return r;
     utf8_copy(directory, sizeof directory, job->directory);
@@ -182,7 +182,7 @@ static void warn_of_replaced_files(const struct files *f, const struct manifest 
 }
 
 /* Another key than the stored files have is allowed: that is how the key is changed. */
-static int check_seed(struct files *f, struct membership *ret_lease, bool sidecar_runs)
+static int verify_seed(struct files *f, struct membership *ret_lease, bool sidecar_runs)
 {
     const struct config *c = f->config;
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
@@ -209,11 +209,11 @@ static int check_seed(struct files *f, struct membership *ret_lease, bool sideca
     }
     r = files_require_whole(f);
     if (r == CLI_OK)
-        r = files_check_overlaps(c, f->store.db);
+        r = files_verify_overlaps(c, f->store.db);
     if (r == CLI_OK)
-        r = files_check_versions(c, f->store.db, sidecar_runs);
+        r = files_verify_versions(c, f->store.db, sidecar_runs);
     if (r == CLI_OK)
-        r = files_report(files_scan(f, false, DISK_ANY_MOUNT, &scan, &problem), &problem, UNCHANGED);
+        r = files_print_problem(files_scan(f, false, DISK_ANY_MOUNT, &scan, &problem), &problem, UNCHANGED);
     if (r == CLI_OK)
         r = session_require_readable_files("nothing was changed");
     if (r == CLI_OK && sidecar_runs)
@@ -235,7 +235,7 @@ static int accept_mounts(const struct disk_settings *disk)
         if (r == SYNC_OK && mount.changed)
             r = disk_accept_mount(disk, &mount, true, &problem);
     }
-    return files_report(r, &problem, NULL);
+    return files_print_problem(r, &problem, NULL);
 }
 
 static int seed(struct files_job *job)
@@ -247,7 +247,7 @@ static int seed(struct files_job *job)
 
     if (c->sync.count == 0)
         return output_fail(CLI_USAGE, "%s has no option sync: {enable --sync PATH} adds it", c->file);
-    int r = check_seed(f, &lease, status.exists);
+    int r = verify_seed(f, &lease, status.exists);
     bool new_key = f->store.stored.state == SYNC_HEAD_WRONG_KEY || !f->has_key;
 
     if (r == CLI_OK && !f->has_key)
@@ -313,7 +313,7 @@ static int turn_off(struct files_job *job)
         return output_fail(CLI_TIMEOUT, "%s: %s: it is unknown whether that took effect: repeat it",
                            error.endpoint, error.text);
     if (r != BLOCKING_OK)
-        return session_report_error("nothing was changed", r, &error);
+        return session_print_error("nothing was changed", r, &error);
     if (o->json)
         return output_json(stdout, json_pack("{s:s, s:b}", "lease", c->name, "changed", changed != 0));
     printf(advise("file sync %s: each member leads with its own files. The snapshots stay. {files seed} "

@@ -34,4 +34,4 @@ int files_paths_require_scope(const struct manifest *manifest, const char *path,
 int files_paths_select(struct files_job *job, struct manifest *older, struct sync_selection *ret);
 
 /* Refuses a whole restore that would leave a newer journal beside an @older database. */
-int files_paths_check_journals(struct files_job *job, const struct manifest *older);
+int files_paths_verify_journals(struct files_job *job, const struct manifest *older);

@@ -66,7 +66,7 @@ static bool keep_waiting(struct store_wait *w, const struct local_sync *v)
     return wait_again(&w->wait);
 }
 
-static int report_timeout(const struct local_sync *v)
+static int print_timeout(const struct local_sync *v)
 {
     return output_fail(CLI_TIMEOUT,
                        "the files are not stored within the time limit%s%s. The sidecar keeps trying: "
@@ -74,7 +74,7 @@ static int report_timeout(const struct local_sync *v)
                        v->problem.reason[0] ? ": " : "", v->problem.reason);
 }
 
-static int report_no_worker(void)
+static int print_no_worker(void)
 {
     if (session_require_readable_files("it is unknown whether the files are stored") != CLI_OK)
         return CLI_FAILED;
@@ -109,16 +109,16 @@ int files_await_seed(struct files *f)
             well_ns = clocks_boot_ns();
         if (clocks_boot_ns() - well_ns < PROBLEM_LASTS_NS) {
             if (!keep_waiting(&wait, &v))
-                return report_timeout(&v);
+                return print_timeout(&v);
         } else if (other_holds) {
             return output_fail(CLI_FAILED,
                                "%s has taken the lease, so this host's files are not stored. Repeat this on "
                                "the leader",
                                status.holder);
         } else {
-            return v.runs ? files_report(SYNC_FAILED, &v.problem,
-                                         "The files are not stored. The sidecar keeps trying")
-                          : report_no_worker();
+            return v.runs ? files_print_problem(SYNC_FAILED, &v.problem,
+                                                "The files are not stored. The sidecar keeps trying")
+                          : print_no_worker();
         }
     }
     return files_read(f);
@@ -137,13 +137,13 @@ int files_push(const struct config *c, uint64_t timeout_ns, bool fixed)
         if (!told[0] && session_require_readable_files("the sidecar got no order") != CLI_OK)
             return CLI_FAILED;
         if (!keep_waiting(&wait, &v))
-            return report_timeout(&v);
+            return print_timeout(&v);
     }
     if (!v.runs)
-        return report_no_worker();
+        return print_no_worker();
     if (!v.problem.reason[0])
         problem_set(&v.problem, advise("This host may not store files now\nRun {files}"));
-    return files_report(v.push_ok ? SYNC_OK : SYNC_FAILED, &v.problem, "The files are not stored");
+    return files_print_problem(v.push_ok ? SYNC_OK : SYNC_FAILED, &v.problem, "The files are not stored");
 }
 
 bool files_flush_was_missed(const struct config *c)

@@ -15,7 +15,7 @@ bool dba_has_prepared(const struct cli_options *o)
     return o->user && strcmp(o->user, SETUP_USER) == 0;
 }
 
-static int check_schema_and_lease(const struct cli_options *o, struct blocking *db, const char *lease)
+static int verify_schema_and_lease(const struct cli_options *o, struct blocking *db, const char *lease)
 {
     struct schema_inventory schema;
     struct blocking_error error;
@@ -51,7 +51,7 @@ static int store_password(void *context)
 }
 
 /* Another lease may use the file, so it is never replaced. */
-static int check_stored_password(const struct cli_options *o)
+static int verify_stored_password(const struct cli_options *o)
 {
     char stored[ENDPOINT_PASSWORD_MAX + 1];
     int r = endpoint_password_read(SETUP_PASSWORD_FILE, stored);
@@ -75,12 +75,12 @@ int dba_plan(struct plan *plan, const struct cli_options *o, struct blocking *db
     if (!admin_password()[0])
         return output_verb_fail(CLI_USAGE, "enable",
                                 "the account " SETUP_USER " needs a password: give it with --password-file");
-    int r = check_schema_and_lease(o, db, lease);
+    int r = verify_schema_and_lease(o, db, lease);
 
     if (r != CLI_OK)
         return r;
     if (fsio_exists(SETUP_PASSWORD_FILE))
-        return check_stored_password(o);
+        return verify_stored_password(o);
     plan_call(plan, store_password, NULL, "write %s", SETUP_PASSWORD_FILE);
     return CLI_OK;
 }

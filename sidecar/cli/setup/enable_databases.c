@@ -111,7 +111,7 @@ static void print_remedy(const struct verdict *v)
     setup_print_command(s->options, &v->paths, v->paths.count + s->old_paths > 0 ? &v->excludes : NULL);
 }
 
-int enable_sync_check_databases(struct enable_sync *s)
+int enable_sync_verify_databases(struct enable_sync *s)
 {
     static struct verdict v;
     struct files *f = &s->files;
@@ -127,7 +127,7 @@ int enable_sync_check_databases(struct enable_sync *s)
     enum sync_result result = disk_find_hazards(&f->settings.disk, on_hazard, &v, &problem);
 
     if (v.refusals == 0)
-        return adds ? files_report(result, &problem, "Nothing was changed") : CLI_OK;
+        return adds ? files_print_problem(result, &problem, "Nothing was changed") : CLI_OK;
     print_remedy(&v);
     return CLI_FAILED;
 }

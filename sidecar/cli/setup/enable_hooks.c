@@ -28,7 +28,7 @@ static bool uses_scripts(const struct config *c)
 }
 
 /* hooks/process finds only what it has started, and systemd knows the units. */
-static bool can_ask_check(const struct config *c)
+static bool can_ask_check_hook(const struct config *c)
 {
     return !c->controller_unit[0] && !config_is_address_only(c) &&
            (config_has_own_check(c) || config_driver(c)->has_start_script);
@@ -43,7 +43,7 @@ static int refuse(const struct problem *problem, const char *more)
 /* ---------------------------------------------------------------- mistakes */
 
 /* Earlier releases have accepted such hooks, and a reload must not fail for them. */
-static int check_mistakes(const struct enable_hooks *h)
+static int verify_mistakes(const struct enable_hooks *h)
 {
     const struct config *c = h->config;
     bool refuses = !h->service->running && (uses_scripts(c) || c->scripts.run_as[0]);
@@ -74,11 +74,11 @@ static const char *find_adoption_obstacle(const struct config *c)
     return lint.error_count > 0 ? "hooks without the mistakes above" : NULL;
 }
 
-int enable_hooks_check_host(struct enable_hooks *h)
+int enable_hooks_verify_host(struct enable_hooks *h)
 {
     const struct config *c = h->config;
     bool unknown = true; /* the command is in process.conf */
-    int r = check_mistakes(h);
+    int r = verify_mistakes(h);
 
     if (r != CLI_OK || h->service->running)
         return r;
@@ -137,7 +137,7 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
 }
 
 /* Otherwise the restart would stop the controller, and no check would confirm that. */
-static int compare_check_with_pid_file(const struct enable_hooks *h)
+static int compare_check_hook_with_pid_file(const struct enable_hooks *h)
 {
     static struct config without_pid_file;
     char reason[PROBLEM_TEXT_SIZE];
@@ -160,7 +160,7 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
     _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
     const struct config *c = h->config;
 
-    if (h->service->running || !can_ask_check(c))
+    if (h->service->running || !can_ask_check_hook(c))
         return CLI_OK;
     int r =
         h->lease->exists ? session_read_members(db, false, c->name, &members.list, &members.count) : CLI_OK;
@@ -172,7 +172,7 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
     if (r != CLI_OK)
         return r;
     if (c->scripts.check_command[0] && h->state == CONTROLLER_RUNNING)
-        return compare_check_with_pid_file(h);
+        return compare_check_hook_with_pid_file(h);
     if (!c->scripts.pid_file[0] || c->scripts.check_command[0])
         h->state = hook_probe_without_sidecar(c, h->unknown_reason);
     if (!uses_scripts(c) || h->state == CONTROLLER_RUNNING)
@@ -198,7 +198,7 @@ static bool can_adopt(const struct enable_hooks *h)
 
 unsigned enable_hooks_adoption_flags(const struct enable_hooks *h)
 {
-    if (h->state == CONTROLLER_STOPPED || !can_ask_check(h->config))
+    if (h->state == CONTROLLER_STOPPED || !can_ask_check_hook(h->config))
         return 0;
     if (!uses_scripts(h->config) && fsio_exists(FSIO_PATH(h->config->run_dir, COMMAND_STARTED_FILE)))
         return 0; /* the hooks call hooks/process, which searches for a copy only in an ordinary boot */
@@ -257,7 +257,7 @@ void enable_hooks_announce(const struct enable_hooks *h)
     if (h->state == CONTROLLER_UNKNOWN)
         output_error("warning: cannot tell whether the controller runs here: %s. If it does, %s",
                      h->unknown_reason,
-                     can_ask_check(c) ? "it will be stopped" : "stop it first, or two will run");
+                     can_ask_check_hook(c) ? "it will be stopped" : "stop it first, or two will run");
     printf("Note: only galera-lease may start the controller from now on\n"
            "      do: turn its old start off on each host: a unit, an init script, rc.local or a cron job\n");
     fflush(stdout);
@@ -328,7 +328,7 @@ static void print_way_back(const struct enable_hooks *h)
         fputs(advise("          Before you start the daemon by hand: {disable}\n"), stderr);
 }
 
-static int report_failure(const struct enable_hooks *h, enum hook_kind hook, const char *cause)
+static int print_failure(const struct enable_hooks *h, enum hook_kind hook, const char *cause)
 {
     const struct config *c = h->config;
     bool is_start = hook == HOOK_PROMOTE;
@@ -358,13 +358,13 @@ static int judge_start(const struct enable_hooks *h, const struct rows_member *s
     if (start->epoch <= h->last_start_epoch)
         return -1;
     if (start->result == START_FAILED)
-        return report_failure(h, HOOK_PROMOTE, start->cause);
+        return print_failure(h, HOOK_PROMOTE, start->cause);
     if (*good_ns == 0) {
         *good_epoch = start->epoch;
         *good_ns = clocks_boot_ns();
     }
     if (start->epoch != *good_epoch)
-        return report_failure(h, HOOK_PROMOTE, "it ended just after its start");
+        return print_failure(h, HOOK_PROMOTE, "it ended just after its start");
     if (h->state == CONTROLLER_RUNNING && clocks_boot_ns() < *good_ns + SETTLE_NS)
         return -1;
     if (member_detail_has(&self->detail, CONDITION_DECLARATION) ||
@@ -403,7 +403,7 @@ static int await_first_start(void *context)
         const struct rows_member *self = find_self(c, &members);
 
         if (self && is_stuck)
-            return report_failure(h, HOOK_DEMOTE, self->why_not);
+            return print_failure(h, HOOK_DEMOTE, self->why_not);
         int verdict = self ? judge_start(h, self, &good_epoch, &good_ns) : -1;
 
         if (verdict >= 0)

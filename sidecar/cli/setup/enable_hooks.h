@@ -25,7 +25,7 @@ struct enable_hooks {
 };
 
 /* These return CLI_OK, or an exit code after a line on stderr. They change nothing. */
-int enable_hooks_check_host(struct enable_hooks *hooks);
+int enable_hooks_verify_host(struct enable_hooks *hooks);
 int enable_hooks_find_controller(struct enable_hooks *hooks, struct blocking *db); /* once lease is read */
 
 /* For adopt_and_start(). 0: there is nothing to adopt or to stop. */

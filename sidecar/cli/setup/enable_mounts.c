@@ -46,7 +46,8 @@ static int refuse_deletion(struct enable_sync *s, const struct disk_mount *mount
 
     if (!files_are_on(f))
         return CLI_OK;
-    int r = files_read(f) ?: files_report(store_read_starts(&f->store, true, &problem), &problem, UNCHANGED);
+    int r = files_read(f)
+                ?: files_print_problem(store_read_starts(&f->store, true, &problem), &problem, UNCHANGED);
 
     s->keeps_files = f->record_problem.reason[0] || protocol_may_keep(&f->record, &s->seed, &f->store.stored);
     if (r != CLI_OK || !s->keeps_files || !mount->missing[0])
@@ -57,10 +58,10 @@ static int refuse_deletion(struct enable_sync *s, const struct disk_mount *mount
                "delete them on all hosts: {files seed}"),
         "%s is on another mount than before, which lacks %s. This host would store that as a deletion",
         mount->path, mount->missing);
-    return files_report(SYNC_FAILED, &problem, UNCHANGED);
+    return files_print_problem(SYNC_FAILED, &problem, UNCHANGED);
 }
 
-int enable_sync_check_mounts(struct enable_sync *s)
+int enable_sync_verify_mounts(struct enable_sync *s)
 {
     const struct disk_settings *disk = &s->files.settings.disk;
     int r = CLI_OK;
@@ -88,8 +89,8 @@ static int accept_next(void *context)
     const struct disk_mount *mount = &s->mounts[s->accepted_mounts++];
     struct problem problem;
 
-    return files_report(disk_accept_mount(&s->files.settings.disk, mount, s->keeps_files, &problem), &problem,
-                        NULL);
+    return files_print_problem(disk_accept_mount(&s->files.settings.disk, mount, s->keeps_files, &problem),
+                               &problem, NULL);
 }
 
 void enable_sync_plan_mounts(struct plan *plan, struct enable_sync *s)

@@ -88,7 +88,7 @@ static bool has_unfit_text(const struct cli_options *o, char ret[CONFIG_MESSAGE_
            is_unfit_text("extra-hooks", "extra_hooks", o->extra_hooks, ret);
 }
 
-int enable_options_check_usage(const struct cli_options *o)
+int enable_options_verify_usage(const struct cli_options *o)
 {
     const char *problem = NULL;
     char reason[CONFIG_MESSAGE_SIZE];

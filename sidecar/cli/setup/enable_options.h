@@ -6,7 +6,7 @@
 #include "cli/setup/units.h"
 
 /* Refuses options that contradict each other. */
-int enable_options_check_usage(const struct cli_options *options);
+int enable_options_verify_usage(const struct cli_options *options);
 
 /* Refuses options that differ from an existing configuration. enable adds only those of file sync. */
 int enable_options_match_config(const struct cli_options *options, const struct config *config,

@@ -36,7 +36,7 @@ static unsigned mount_flag(const struct enable_sync *s)
     return s->mount_count > 0 ? DISK_ANY_MOUNT : 0;
 }
 
-static int check_paths(struct enable_sync *s, struct blocking *db)
+static int verify_paths(struct enable_sync *s, struct blocking *db)
 {
     const struct config_list *given = paths_to_seed(s);
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
@@ -53,10 +53,10 @@ static int check_paths(struct enable_sync *s, struct blocking *db)
                          given->text[i]);
     if (r == SYNC_OK && s->seeds)
         return files_warn_of_access(&s->files, s->lease->exists ? db : NULL, &scan.manifest);
-    return files_report(r, &problem, UNCHANGED);
+    return files_print_problem(r, &problem, UNCHANGED);
 }
 
-static int check_seed(struct enable_sync *s, struct blocking *db)
+static int verify_seed(struct enable_sync *s, struct blocking *db)
 {
     if (membership_other_holds(s->lease, s->config))
         return output_fail(CLI_FAILED,
@@ -66,11 +66,11 @@ static int check_seed(struct enable_sync *s, struct blocking *db)
                            s->lease->holder, s->lease->holder, s->config->name);
     int r = files_require_whole(&s->files);
 
-    return r == CLI_OK && s->lease->exists ? files_check_versions(s->config, db, s->service->running) : r;
+    return r == CLI_OK && s->lease->exists ? files_verify_versions(s->config, db, s->service->running) : r;
 }
 
 /* An adopted controller gets no files. So it must have the right ones already. */
-static int check_adoption(struct enable_sync *s)
+static int verify_adoption(struct enable_sync *s)
 {
     struct files *f = &s->files;
     struct sync_seed seed = s->seed;
@@ -89,8 +89,8 @@ static int check_adoption(struct enable_sync *s)
                            SHELL_PATH(s->config->sync.text[0]));
     if (r != CLI_OK || plan != SYNC_PLAN_APPLY || (r = files_load_head(f)) != CLI_OK)
         return r;
-    r = files_report(files_scan(f, !seed.present, DISK_FINAL | mount_flag(s), &scan, &problem), &problem,
-                     UNCHANGED);
+    r = files_print_problem(files_scan(f, !seed.present, DISK_FINAL | mount_flag(s), &scan, &problem),
+                            &problem, UNCHANGED);
     if (r != CLI_OK || manifest_same_files(&scan.manifest, &f->head))
         return r;
     return output_fail(CLI_FAILED,
@@ -142,7 +142,7 @@ static int decide_seed(struct enable_sync *s)
     return CLI_OK;
 }
 
-int enable_sync_check(struct enable_sync *s, struct blocking *db, bool adopts)
+int enable_sync_verify(struct enable_sync *s, struct blocking *db, bool adopts)
 {
     const struct config *c = s->config;
 
@@ -150,7 +150,7 @@ int enable_sync_check(struct enable_sync *s, struct blocking *db, bool adopts)
         return CLI_OK;
     files_init(&s->files, s->options, c);
     blocking_set_timeout(db, s->options->timeout_ns);
-    int r = files_check_overlaps(c, db);
+    int r = files_verify_overlaps(c, db);
 
     if (r == CLI_OK && !files_is_forbidden(s->files.settings.directory, X_OK)) /* a dry run needs no root */
         r = files_load_seed(c, &s->seed, UNCHANGED);
@@ -159,17 +159,17 @@ int enable_sync_check(struct enable_sync *s, struct blocking *db, bool adopts)
     if (r == CLI_OK)
         r = decide_seed(s);
     if (r == CLI_OK && s->seeds)
-        r = check_seed(s, db);
+        r = verify_seed(s, db);
     if (r == CLI_OK)
-        r = enable_sync_check_mounts(s);
+        r = enable_sync_verify_mounts(s);
     if (r == CLI_OK)
-        r = enable_sync_check_databases(s);
+        r = enable_sync_verify_databases(s);
     if (r == CLI_OK && !s->seeds && files_are_on(&s->files))
         r = files_load_head(&s->files) ?: files_warn_of_access(&s->files, db, &s->files.head);
     if (r == CLI_OK && (s->seeds || s->edited))
-        r = check_paths(s, db);
+        r = verify_paths(s, db);
     if (r == CLI_OK && adopts && !membership_other_holds(s->lease, c))
-        r = check_adoption(s);
+        r = verify_adoption(s);
     s->files.store.db = blocking_close(s->files.store.db); /* init may follow */
     return r;
 }

@@ -39,7 +39,7 @@ static int refuse_unloaded(const struct unit_info *u)
         u->id, misspelt ? FORMAT(UNIT_NAME_SIZE + 32, ". Did you mean %s?", similar) : ", or is masked.");
 }
 
-int enable_tracking_check(const struct cli_options *o, const struct config *c, bool is_first_host)
+int enable_tracking_verify(const struct cli_options *o, const struct config *c, bool is_first_host)
 {
     _cleanup_(units_deinit) struct units units = {0};
 

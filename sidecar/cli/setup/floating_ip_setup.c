@@ -169,7 +169,7 @@ static bool sidecar_has_them(const struct floating_ip_setup *s)
            !wordlist_has(changes.need_setup, "floating_ip");
 }
 
-int floating_ip_setup_check(struct floating_ip_setup *s, struct blocking *db, bool is_new)
+int floating_ip_setup_verify(struct floating_ip_setup *s, struct blocking *db, bool is_new)
 {
     const struct floating_ip_list ips = config_floating_ips(&s->config->floating_ip);
     _cleanup_(interfaces_deinit) struct interfaces host = {0};

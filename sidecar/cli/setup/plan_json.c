@@ -8,7 +8,7 @@
 #include "util/cleanup.h"
 #include "util/wordlist.h"
 
-static json_t *make_report(const struct cli_options *o, const struct config *c, json_t *lines, int code)
+static json_t *make_json(const struct cli_options *o, const struct config *c, json_t *lines, int code)
 {
     char role[ROWS_WORD_MAX + 1] = "";
     struct config_changes changes;
@@ -59,7 +59,7 @@ int plan_json_run_verb(const struct cli_options *o, plan_verb_fn verb)
 
     fflush(stdout);
     dup2(out, STDOUT_FILENO);
-    int r = output_json(stdout, make_report(o, config, lines, code));
+    int r = output_json(stdout, make_json(o, config, lines, code));
 
     return code != CLI_OK ? code : r;
 }

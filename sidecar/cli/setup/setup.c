@@ -112,7 +112,7 @@ static int make_password(void *context)
     return service_write_file(SETUP_PASSWORD_FILE, text, 0600);
 }
 
-static bool format_config_or_report(const struct setup *s, const char *path, char ret[TEXT_MAX])
+static bool format_config_or_fail(const struct setup *s, const char *path, char ret[TEXT_MAX])
 {
     bool fits = setup_format_config(s, ret, TEXT_MAX);
 
@@ -125,7 +125,7 @@ static int write_config(const struct setup *s, const char *path)
 {
     char text[TEXT_MAX];
 
-    return format_config_or_report(s, path, text) ? service_write_file(path, text, 0644) : CLI_FAILED;
+    return format_config_or_fail(s, path, text) ? service_write_file(path, text, 0644) : CLI_FAILED;
 }
 
 /* Connects as the sidecar would. Retries, because the changes of init may not have reached this node yet. */
@@ -278,7 +278,7 @@ static int plan_database_and_config(struct plan *plan, struct first_host *f)
     const struct cli_options *o = f->options;
     char text[TEXT_MAX];
 
-    if (!format_config_or_report(&f->setup, o->config_path, text))
+    if (!format_config_or_fail(&f->setup, o->config_path, text))
         return CLI_FAILED;
     if (dba_has_prepared(o))
         plan_call_quietly(plan, prepare_database, f);

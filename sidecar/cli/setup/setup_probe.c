@@ -166,7 +166,7 @@ int setup_refuse_second_host(const struct cli_options *o, struct blocking *db)
 }
 
 /* Checks whether another host was enabled already. Then the sidecars' password exists and must be reused. */
-static int check_is_first_host(const struct cli_options *o, struct blocking *db)
+static int verify_is_first_host(const struct cli_options *o, struct blocking *db)
 {
     struct setup_logins logins = setup_compare_logins(db, SETUP_USER, SETUP_PASSWORD_FILE);
     int r = session_require_reads(db, "cannot tell whether another host is enabled, so nothing was changed");
@@ -181,7 +181,7 @@ static int check_is_first_host(const struct cli_options *o, struct blocking *db)
 }
 
 /* Refuses a node that was bootstrapped as a new cluster, or a restored copy. */
-static int check_cluster(const struct cli_options *o, struct blocking *db)
+static int verify_cluster(const struct cli_options *o, struct blocking *db)
 {
     char accepted[WORKER_CLUSTER_UUID_SIZE];
 
@@ -281,7 +281,7 @@ static int find_ttl(struct blocking *db, struct setup *s)
     if (r == CLI_OK)
         r = query_text(db, NODE_PROVIDER_OPTIONS_SQL, 1, options + strlen(options), TABLE_CELL_MAX);
 
-    s->ttl_s = doctor_node_death_stall_ns(options, &stall_ns) ? doctor_ttl_needed_s(&defaults, stall_ns) : 0;
+    s->ttl_s = check_node_death_stall_ns(options, &stall_ns) ? check_ttl_needed_s(&defaults, stall_ns) : 0;
     s->ttl_s = s->ttl_s == 0 ? SETUP_DEFAULT_TTL_S : max_u64(s->ttl_s, TTL_MIN_S);
     return r;
 }
@@ -314,9 +314,9 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
         return output_fail(
             CLI_USAGE, "%s is not Percona XtraDB Cluster: leave out --experimental-pxc. Nothing was changed",
             blocking_endpoint(db));
-    r = check_cluster(o, db);
+    r = verify_cluster(o, db);
     if (r == CLI_OK && !dba_has_prepared(o))
-        r = check_is_first_host(o, db);
+        r = verify_is_first_host(o, db);
     if (r == CLI_OK)
         r = find_endpoints(o, db, s, ca, size);
     if (lists_all_nodes(o))

@@ -29,7 +29,7 @@ static int refuse(const char *reason, const char *remedy)
     return output_fail(CLI_FAILED, "%s. Nothing was changed\n      do: %s", reason, remedy);
 }
 
-int start_as_before_check(const struct cli_options *o, const struct config *c, const struct service *service)
+int start_as_before_verify(const struct cli_options *o, const struct config *c, const struct service *service)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct problem problem = {0};

@@ -6,8 +6,8 @@
 #include "cli/service.h"
 
 /* These return CLI_OK, or an exit code after a line on stderr. The first one changes nothing. */
-int start_as_before_check(const struct cli_options *options, const struct config *config,
-                          const struct service *service);
+int start_as_before_verify(const struct cli_options *options, const struct config *config,
+                           const struct service *service);
 int start_as_before_retire(const struct cli_options *options, const struct config *config);
 
 /* A step of a plan, after the sidecar's end. */

@@ -94,7 +94,7 @@ static int refuse_problems(const struct shape_problems *problems, bool accept_ri
     return CLI_FAILED;
 }
 
-int units_expand_and_check(const struct cli_options *o, struct units *units)
+int units_expand_and_verify(const struct cli_options *o, struct units *units)
 {
     _cleanup_(manager_close) struct manager m = new_manager();
     char named[UNIT_SET_NAMES_SIZE];
@@ -115,7 +115,7 @@ int units_expand_and_check(const struct cli_options *o, struct units *units)
     return r;
 }
 
-int units_check_configured(const struct config *c, struct units *units, bool quiet)
+int units_verify_configured(const struct config *c, struct units *units, bool quiet)
 {
     struct shape shape = {.set = &units->set, .excluded = c->controller_exclude};
     struct shape_problems problems;

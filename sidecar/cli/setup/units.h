@@ -23,11 +23,12 @@ void units_deinit(struct units *units);
 int units_read(const struct cli_options *options, const char *names, struct units *ret);
 
 /* On the first host: adds the units that belong to the named ones, and refuses what we cannot control. */
-int units_expand_and_check(const struct cli_options *options, struct units *units);
+int units_expand_and_verify(const struct cli_options *options, struct units *units);
 
-/* Refuses configured units that we cannot control. @quiet: units_expand_and_check() has printed the warnings.
+/* Refuses configured units that we cannot control. @quiet: units_expand_and_verify() has printed the
+ * warnings.
  */
-int units_check_configured(const struct config *config, struct units *units, bool quiet);
+int units_verify_configured(const struct config *config, struct units *units, bool quiet);
 
 /* Finds a configuration, other than the file @except, that has one of the units. */
 const struct unit_info *units_find_in_configs(const struct units *units, const char *except,

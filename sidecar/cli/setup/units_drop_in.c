@@ -134,7 +134,7 @@ static bool plan_gate_files(struct plan *plan, const struct config *c, const str
 }
 
 /* Only the administrator knows whether a former unit may run on every host. */
-static void report_former_units(const struct config *c, const struct unit_set *set)
+static void print_former_units(const struct config *c, const struct unit_set *set)
 {
     char names[UNIT_SET_NAMES_SIZE] = "", path[PATH_MAX];
 
@@ -180,7 +180,7 @@ void units_plan_gate(struct plan *plan, const struct config *c, struct units *un
         return;
     if (sidecar_units)
         plan_call_with_path(plan, unit_gate_resume, c->run_dir);
-    report_former_units(c, &units->set);
+    print_former_units(c, &units->set);
     if (status.exists && (!sidecar_units || strcmp(sidecar_units, c->controller_unit) != 0))
         printf(
             "the running sidecar does not control these units yet. Type: systemctl restart galera-lease@%s\n",

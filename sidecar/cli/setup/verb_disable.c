@@ -218,7 +218,7 @@ static void plan_push_if_failing(struct plan *plan, struct disable *d)
 }
 
 /* The controller is going to run on this host's files. */
-static int check_files_of_last_member(const struct disable *d)
+static int verify_files_of_last_member(const struct disable *d)
 {
     static struct files f;
 
@@ -237,7 +237,7 @@ static int check_files_of_last_member(const struct disable *d)
     return r;
 }
 
-static int report_unstored_files(const struct disable *d)
+static int print_unstored_files(const struct disable *d)
 {
     if (!d->had_files || d->options->dry_run || d->departure == DEPARTURE_LAST_MEMBER)
         return CLI_OK;
@@ -435,7 +435,7 @@ static void warn_of_forced_stop(const struct config *c)
 }
 
 /* The administrator is needed only for an old schema. An error in these options is refused in any case. */
-static int check_admin_login(const struct cli_options *o, const struct config *c)
+static int verify_admin_login(const struct cli_options *o, const struct config *c)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     int r = o->socket || o->user || o->password_file ? admin_open(o, c, &db) : CLI_OK;
@@ -457,11 +457,11 @@ static int leave_and_start_as_before(struct disable *d, json_t *lines)
 {
     _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
     struct config *c = &d->config;
-    int r = read_host(d) ?: start_as_before_check(d->options, c, &d->service);
+    int r = read_host(d) ?: start_as_before_verify(d->options, c, &d->service);
 
     units_deinit(&d->units);
     d->facts.db_answered = r == CLI_OK;
-    if (r != CLI_OK || (r = check_files_of_last_member(d)) != CLI_OK)
+    if (r != CLI_OK || (r = verify_files_of_last_member(d)) != CLI_OK)
         return r;
     plan_call(&plan, retire_before_start, d, "retire the lease %s: it has no other member", c->name);
     plan_disable_sidecar(&plan, d);
@@ -493,14 +493,14 @@ static int disable(const struct cli_options *o, json_t *lines, const struct conf
     int r = service_load_config(o, false, &d.config);
 
     if (r == CLI_OK)
-        r = check_admin_login(o, &d.config);
+        r = verify_admin_login(o, &d.config);
     if (r == CLI_OK && o->start_as_before)
         return leave_and_start_as_before(&d, lines);
     /* This ends: the sidecar stops only once, and a refused retirement is not tried again. */
     while (r == CLI_OK && (r = read_state_and_decide(&d)) == CLI_OK) {
         _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
 
-        r = d.departure == DEPARTURE_LAST_MEMBER ? check_files_of_last_member(&d) : confirm_loss(&d);
+        r = d.departure == DEPARTURE_LAST_MEMBER ? verify_files_of_last_member(&d) : confirm_loss(&d);
         if (r != CLI_OK)
             break;
         if (d.departure == DEPARTURE_LAST_MEMBER)
@@ -522,7 +522,7 @@ static int disable(const struct cli_options *o, json_t *lines, const struct conf
         fflush(stdout);
         if (led && !o->dry_run)
             warn_of_forced_stop(&d.config);
-        r = report_unstored_files(&d);
+        r = print_unstored_files(&d);
     }
     units_deinit(&d.units);
     membership_rows_deinit(&d.silent_members);

@@ -53,7 +53,7 @@ struct enable {
     bool is_alone;                /* the database has just shown that the lease has no other member */
 };
 
-static int check_other_leases(const struct cli_options *o, const struct units *units)
+static int verify_other_leases(const struct cli_options *o, const struct units *units)
 {
     char other[CONFIG_PATH_MAX];
     const struct unit_info *unit = units_find_in_configs(units, o->config_path, other);
@@ -71,7 +71,7 @@ static int choose_config(struct enable *e)
 {
     struct cli_options *o = &e->options;
     char name[CONFIG_TEXT_MAX];
-    int r = enable_options_check_usage(o);
+    int r = enable_options_verify_usage(o);
 
     if (r == CLI_OK && o->units[0])
         r = units_read(o, o->units, &e->requested_units);
@@ -86,8 +86,8 @@ static int choose_config(struct enable *e)
                        starts_with(o->config_path, SERVICE_CONFIG_DIR);
     r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
     if (r == CLI_OK && e->is_first_host && o->units[0])
-        r = units_expand_and_check(o, &e->requested_units);
-    return r == CLI_OK ? check_other_leases(o, &e->requested_units) : r;
+        r = units_expand_and_verify(o, &e->requested_units);
+    return r == CLI_OK ? verify_other_leases(o, &e->requested_units) : r;
 }
 
 /* R28: an edit counts as the flag does. */
@@ -96,7 +96,7 @@ static bool is_changed(const struct enable *e, const char *option)
     return wordlist_has(e->edit.added, option) || wordlist_has(e->edited.need_setup, option);
 }
 
-static int read_and_check_host(struct enable *e)
+static int read_and_verify_host(struct enable *e)
 {
     const struct cli_options *o = &e->options;
     const struct config *c = &e->config;
@@ -114,17 +114,17 @@ static int read_and_check_host(struct enable *e)
         r = enable_config_edit(&e->edit);
     e->sync.edited = is_changed(e, "sync") || is_changed(e, "sync_exclude");
     if (r == CLI_OK)
-        r = check_other_leases(o, &e->units);
+        r = verify_other_leases(o, &e->units);
     if (r == CLI_OK && c->controller_unit[0])
-        r = units_check_configured(c, &e->units, e->is_first_host);
+        r = units_verify_configured(c, &e->units, e->is_first_host);
     if (r == CLI_OK)
-        r = enable_tracking_check(o, c, e->is_first_host);
+        r = enable_tracking_verify(o, c, e->is_first_host);
     if (r == CLI_OK)
         r = service_refuse_other_sidecar(c, &e->service);
     if (r == CLI_OK)
         r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
     if (r == CLI_OK)
-        r = enable_hooks_check_host(&e->hooks);
+        r = enable_hooks_verify_host(&e->hooks);
     return r;
 }
 
@@ -133,7 +133,7 @@ static bool retired_here(const struct enable *e)
     return membership_retired_here(&e->lease, &e->config);
 }
 
-static int check_retirement(const struct enable *e)
+static int verify_retirement(const struct enable *e)
 {
     if (!e->lease.retired || retired_here(e) || e->options.stopped_it)
         return CLI_OK;
@@ -148,7 +148,7 @@ static int check_retirement(const struct enable *e)
 }
 
 /* The sidecar would exit (R10), but only after it has stopped a controller that runs here. */
-static int check_duplicate_name(const struct enable *e, struct blocking *db)
+static int verify_duplicate_name(const struct enable *e, struct blocking *db)
 {
     const struct config *c = &e->config;
 
@@ -186,7 +186,7 @@ static int run_init(void *context)
 }
 
 /* If the sidecar cannot read the lease, it stops a running controller, and no member starts it. */
-static int read_and_check_lease(struct enable *e, struct plan *plan)
+static int read_and_verify_lease(struct enable *e, struct plan *plan)
 {
     _cleanup_(blocking_closep) struct blocking *own_db = NULL;
     struct lease_row row;
@@ -202,13 +202,13 @@ static int read_and_check_lease(struct enable *e, struct plan *plan)
     if (r == CLI_OK)
         r = enable_hooks_find_controller(&e->hooks, db);
     if (r == CLI_OK)
-        r = check_retirement(e);
+        r = verify_retirement(e);
     if (r == CLI_OK)
-        r = check_duplicate_name(e, db);
+        r = verify_duplicate_name(e, db);
     if (r == CLI_OK)
-        r = floating_ip_setup_check(&e->floating_ips, db, e->is_first_host || is_changed(e, "floating_ip"));
+        r = floating_ip_setup_verify(&e->floating_ips, db, e->is_first_host || is_changed(e, "floating_ip"));
     if (r == CLI_OK)
-        r = enable_sync_check(&e->sync, db, will_adopt(e));
+        r = enable_sync_verify(&e->sync, db, will_adopt(e));
     if (r == CLI_OK && e->sync.needs_init && !plan_has_changes(plan)) { /* else the plan has init already */
         plan_init_schema(plan, run_init, &e->options);
         r = verb_init_preview(&e->options, &e->config, NULL);
@@ -422,22 +422,22 @@ static void warn_about_two_controllers(const struct enable *e, const struct unit
 /* Prints what `check` would report about write stalls. */
 static void warn_about_stalls(const struct config *c)
 {
-    static struct doctor_facts facts;
+    static struct check_facts facts;
     static struct findings findings;
     char password[ENDPOINT_PASSWORD_MAX + 1] = "";
-    const struct doctor_login login = {.config = c, .password = password, .limit_ns = PROBE_TIMEOUT_NS};
+    const struct collect_login login = {.config = c, .password = password, .limit_ns = PROBE_TIMEOUT_NS};
 
     if (c->password_file[0] && endpoint_password_read(c->password_file, password) != ENDPOINT_OK)
         return;
     facts.config = c;
-    doctor_collect_nodes(&login, &facts);
-    doctor_collect_database(&login, &facts);
+    collect_nodes(&login, &facts);
+    collect_database(&login, &facts);
     explicit_bzero(password, sizeof password);
-    if (!doctor_any_node_usable(&facts))
-        doctor_check_endpoints(&facts, &findings);
-    doctor_check_unknown(&facts, &findings);
-    doctor_check_stall_setup(&facts, &findings);
-    doctor_facts_deinit(&facts);
+    if (!facts_any_node_usable(&facts))
+        check_endpoints(&facts, &findings);
+    check_unknown(&facts, &findings);
+    check_stall_setup(&facts, &findings);
+    facts_deinit(&facts);
     for (size_t i = 0; i < findings.count; i++) {
         const struct finding *one = &findings.list[i];
 
@@ -478,9 +478,9 @@ static int plan_and_run(struct enable *e, json_t *lines)
                              : service_load_config(o, true, &e->config);
 
     if (r == CLI_OK)
-        r = read_and_check_host(e);
+        r = read_and_verify_host(e);
     if (r == CLI_OK)
-        r = read_and_check_lease(e, &plan);
+        r = read_and_verify_lease(e, &plan);
     if (r != CLI_OK)
         return r;
     plan_host(&plan, e);

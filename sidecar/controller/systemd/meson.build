@@ -1,4 +1,4 @@
-# Queries systemd about the controller's units, for galera-lease-unit, the daemon, the doctor and the verbs.
+# Queries systemd about the controller's units, for galera-lease-unit, the daemon and the verbs.
 libunits = static_library('units',
   'command_line.c', 'dependencies.c', 'drop_in.c', 'environment.c', 'health.c', 'inspect.c', 'job_watch.c',
   'manager.c', 'package.c', 'package_stop.c', 'shape.c', 'start_watch.c', 'startable.c', 'stop_request.c',

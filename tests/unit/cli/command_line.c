@@ -130,7 +130,7 @@ static void test_database_errors_map_to_exit_codes(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct blocking_error error = {.non_primary = cases[i].non_primary};
 
-        assert_int_equal(session_report_error("test, ignoring", cases[i].result, &error), cases[i].code);
+        assert_int_equal(session_print_error("test, ignoring", cases[i].result, &error), cases[i].code);
     }
 }
 
@@ -145,7 +145,7 @@ static void test_missing_schema_suggests_init(void **state)
         int fd = open_temporary(), saved_stderr = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
-        session_report_error("cannot read the lease", BLOCKING_FAILED, &error);
+        session_print_error("cannot read the lease", BLOCKING_FAILED, &error);
         dup2(saved_stderr, STDERR_FILENO);
         close(saved_stderr);
         read_and_close(fd, err, sizeof err);
@@ -176,7 +176,7 @@ static void test_unreachable_and_refusing_servers_get_different_messages(void **
         int fd = open_temporary(), saved_stderr = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
-        assert_int_equal(session_report_connect_error(BLOCKING_UNREACHABLE, &error), CLI_UNREACHABLE);
+        assert_int_equal(session_print_connect_error(BLOCKING_UNREACHABLE, &error), CLI_UNREACHABLE);
         dup2(saved_stderr, STDERR_FILENO);
         close(saved_stderr);
         read_and_close(fd, err, sizeof err);

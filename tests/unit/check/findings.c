@@ -1,6 +1,6 @@
 /*
- * Tests the doctor's findings for given facts. A healthy lease gives no warning. Each case injects one fault,
- * and names the expected finding.
+ * Tests the findings of `check` for given facts. A healthy lease gives no warning. Each case injects one
+ * fault, and names the expected finding.
  */
 #include <string.h>
 
@@ -286,7 +286,7 @@ static void test_healthy_lease_has_no_warning(void **state)
 {
     (void)state;
     fixture_reset();
-    doctor_check_all(&facts, &findings);
+    check_all(&facts, &findings);
     if (findings_worst_level(&findings) != FINDING_OK)
         print_findings();
     assert_int_equal(findings_worst_level(&findings), FINDING_OK);
@@ -295,7 +295,7 @@ static void test_healthy_lease_has_no_warning(void **state)
     for (size_t i = 0; i < sizeof harmless_changes / sizeof harmless_changes[0]; i++) {
         fixture_reset();
         harmless_changes[i].change();
-        doctor_check_all(&facts, &findings);
+        check_all(&facts, &findings);
         if (findings_worst_level(&findings) != FINDING_OK) {
             print_findings();
             fail_msg("%s is no reason to warn", harmless_changes[i].name);
@@ -308,11 +308,11 @@ static void test_each_fault_has_its_finding_and_remedy(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         fixture_reset();
-        doctor_check_all(&facts, &findings);
+        check_all(&facts, &findings);
         assert_false(has_expected_finding(i)); /* a healthy lease must not have this finding */
         fixture_reset();
         cases[i].inject();
-        doctor_check_all(&facts, &findings);
+        check_all(&facts, &findings);
         if (!has_expected_finding(i)) {
             print_findings();
             fail_msg("%s: finding is missing: %s %s: %s", cases[i].name, finding_level_name(cases[i].level),
@@ -333,7 +333,7 @@ static void test_older_schema_is_only_a_notice(void **state)
     catalog->schema.revision = SCHEMA_REVISION_FOR_DUMPS;
     add_grant("GRANT SELECT, INSERT, UPDATE ON `galera_lease`.`member_detail` TO `galera_lease_sidecar`");
     findings = (struct findings){0};
-    doctor_check_schema(&facts, &findings);
+    check_schema(&facts, &findings);
     assert_int_equal(findings_worst_level(&findings), FINDING_WARN_EXIT_0);
     assert_string_equal(findings_first_worst(&findings)->topic, "schema");
     assert_string_equal(finding_level_name(FINDING_WARN_EXIT_0), "WARN");
@@ -366,7 +366,7 @@ static void test_failure_is_listed_when_the_list_is_full(void **state)
     assert_string_equal(findings.list[FINDINGS_MAX - 1].topic, "last");
 }
 
-int doctor_findings_tests(void)
+int check_findings_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_healthy_lease_has_no_warning),

@@ -2,8 +2,8 @@
  * Each function breaks one thing in the healthy lease. Only findings.c includes this file; it has the
  * expected verdict for each.
  */
-#ifndef TEST_DOCTOR_FAULTS_H
-#define TEST_DOCTOR_FAULTS_H
+#ifndef TEST_CHECK_FAULTS_H
+#define TEST_CHECK_FAULTS_H
 
 #include <stdio.h>
 #include <string.h>
@@ -24,7 +24,7 @@ static void revoke_grants(const char *text)
 static void replace_provider_option(int i, const char *from, const char *to)
 {
     for (size_t n = 0; n < facts.node_count; n++) {
-        char rest[DOCTOR_PROVIDER_OPTIONS_MAX], *at = strstr(facts.nodes[n].provider_options, from);
+        char rest[FACTS_PROVIDER_OPTIONS_MAX], *at = strstr(facts.nodes[n].provider_options, from);
 
         if (i >= 0 && n != (size_t)i)
             continue;
@@ -47,7 +47,7 @@ static void make_node_unreachable(size_t i, unsigned error, const char *text)
 {
     const char *endpoint = facts.nodes[i].endpoint;
 
-    facts.nodes[i] = (struct doctor_node){.endpoint = endpoint, .error = error};
+    facts.nodes[i] = (struct node_facts){.endpoint = endpoint, .error = error};
     snprintf(facts.nodes[i].error_text, sizeof facts.nodes[i].error_text, "%s", text);
 }
 
@@ -55,7 +55,7 @@ static void make_unreachable(unsigned error, const char *text)
 {
     for (size_t i = 0; i < facts.node_count; i++)
         make_node_unreachable(i, error, text);
-    facts.database = (struct doctor_database){0};
+    facts.database = (struct database_facts){0};
 }
 
 static void make_non_primary(size_t i)

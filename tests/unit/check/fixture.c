@@ -12,13 +12,13 @@
     "gmcast.peer_timeout = PT3S; pc.ignore_quorum = false; pc.ignore_sb = false; pc.weight = 1; "            \
     "repl.causal_read_timeout = PT30S; repl.commit_order = 3; "
 
-struct doctor_facts facts;
+struct check_facts facts;
 struct config config;
 struct findings findings;
 struct rows_member members[3];
-struct doctor_catalog *const catalog = &facts.nodes[0].catalog;
+struct catalog_facts *const catalog = &facts.nodes[0].catalog;
 
-void set_value(struct doctor_node *n, const char *name, const char *text)
+void set_value(struct node_facts *n, const char *name, const char *text)
 {
     size_t i = 0;
 
@@ -46,9 +46,9 @@ static void healthy_node(size_t i)
                                             {"binlog_format", "ROW"},
                                             {"slave_run_triggers_for_rbr", "NO"},
                                             {"innodb_flush_log_at_trx_commit", "1"}};
-    struct doctor_node *n = &facts.nodes[i];
+    struct node_facts *n = &facts.nodes[i];
 
-    *n = (struct doctor_node){
+    *n = (struct node_facts){
         .endpoint = endpoints[i],
         .reached = true,
         .server = {.instance = 7 + i,
@@ -108,34 +108,34 @@ static const char *const grants[] = {
 
 void add_grant(const char *text)
 {
-    snprintf(catalog->grants[catalog->grant_count++], DOCTOR_GRANT_TEXT_MAX, "%s", text);
+    snprintf(catalog->grants[catalog->grant_count++], FACTS_GRANT_TEXT_MAX, "%s", text);
 }
 
 static void healthy_database(void)
 {
-    facts.database = (struct doctor_database){.connected = true,
-                                              .endpoint = "unix:/s",
-                                              .lease_found = true,
-                                              .row = {.version = {.epoch = 42},
-                                                      .epoch_table = 42,
-                                                      .ttl_ms = 20000,
-                                                      .state = LEASE_ROW_HELD,
-                                                      .holder = "node1"},
-                                              .members = members,
-                                              .member_count = 3,
-                                              .cluster_recorded = true,
-                                              .pulse_readable = true,
-                                              .schema = &catalog->schema,
-                                              .tables_read = true,
-                                              .table_count = 7,
-                                              .tables = {{"lease", "InnoDB", true},
-                                                         {"member", "InnoDB", true},
-                                                         {"request", "InnoDB", true},
-                                                         {"event", "InnoDB", true},
-                                                         {"writer", "InnoDB", true},
-                                                         {"schema_version", "InnoDB", true},
-                                                         {"cluster", "InnoDB", true}}};
-    *catalog = (struct doctor_catalog){.read = true, .schema.known = true, .role = "galera_lease_sidecar"};
+    facts.database = (struct database_facts){.connected = true,
+                                             .endpoint = "unix:/s",
+                                             .lease_found = true,
+                                             .row = {.version = {.epoch = 42},
+                                                     .epoch_table = 42,
+                                                     .ttl_ms = 20000,
+                                                     .state = LEASE_ROW_HELD,
+                                                     .holder = "node1"},
+                                             .members = members,
+                                             .member_count = 3,
+                                             .cluster_recorded = true,
+                                             .pulse_readable = true,
+                                             .schema = &catalog->schema,
+                                             .tables_read = true,
+                                             .table_count = 7,
+                                             .tables = {{"lease", "InnoDB", true},
+                                                        {"member", "InnoDB", true},
+                                                        {"request", "InnoDB", true},
+                                                        {"event", "InnoDB", true},
+                                                        {"writer", "InnoDB", true},
+                                                        {"schema_version", "InnoDB", true},
+                                                        {"cluster", "InnoDB", true}}};
+    *catalog = (struct catalog_facts){.read = true, .schema.known = true, .role = "galera_lease_sidecar"};
     for (size_t i = 0; i < sizeof grants / sizeof grants[0]; i++)
         add_grant(grants[i]);
     for (size_t i = 0; i < 3; i++) {
@@ -169,14 +169,14 @@ void fixture_reset(void)
         strcpy(config.endpoints[config.endpoint_count++], facts.nodes[i].endpoint);
     }
     healthy_database();
-    facts.host = (struct doctor_host){.sidecar_running = true,
-                                      .status_fresh = true,
-                                      .role = "leader",
-                                      .pid = 77,
-                                      .guardian_up = true,
-                                      .guardian_executable = true,
-                                      .launcher_executable = true,
-                                      .libexec_dir = "/libexec"};
+    facts.host = (struct host_facts){.sidecar_running = true,
+                                     .status_fresh = true,
+                                     .role = "leader",
+                                     .pid = 77,
+                                     .guardian_up = true,
+                                     .guardian_executable = true,
+                                     .launcher_executable = true,
+                                     .libexec_dir = "/libexec"};
 }
 
 void set_ttl(unsigned s)

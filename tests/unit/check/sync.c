@@ -21,13 +21,13 @@ static int reset(void **state)
     return 0;
 }
 
-static void check_sync(void)
+static void gather_findings(void)
 {
     static struct findings all;
 
     memset(&all, 0, sizeof all);
     memset(&findings, 0, sizeof findings);
-    doctor_check_all(&facts, &all);
+    check_all(&facts, &all);
     for (const struct finding *f = all.list; f < all.list + all.count; f++)
         if (strcmp(f->topic, "sync") == 0)
             findings_add(&findings, f->level, f->topic, f->where, f->remedy, "%s", f->text)->kind = f->kind;
@@ -35,7 +35,7 @@ static void check_sync(void)
 
 static void assert_only_finding(enum finding_level level, const char *text)
 {
-    check_sync();
+    gather_findings();
     if (findings.count != 1 || findings.list[0].level != level || !strstr(findings.list[0].text, text)) {
         print_findings();
         fail_msg("wanted only: %s", text);
@@ -76,14 +76,14 @@ static void test_only_a_late_push_of_the_holder_or_owner_is_a_warning(void **sta
 /* Such a sidecar publishes that it is a normal follower, but the database refuses its claim. */
 static void test_earlier_version_cannot_take_over(void **state)
 {
-    const struct member_context context = doctor_member_context(&facts);
+    const struct member_context context = facts_member_context(&facts);
     char comment[256];
 
     (void)state;
     strcpy(members[1].sidecar, "0.2.0+git1.abc");
     strcpy(members[1].why_not, LEASE_HELD_TEXT);
     members[1].has_takeover = false;
-    check_sync();
+    gather_findings();
     assert_int_equal(findings.level_counts[FINDING_WARN], 1);
     assert_non_null(strstr(findings.list[0].remedy, "upgrade"));
     assert_false(member_status_can_take_over(&context, &members[1], UINT64_MAX));
@@ -97,12 +97,12 @@ static void test_right_to_write_to_the_stored_files_is_a_warning(void **state)
 {
     (void)state;
     add_grant("GRANT DELETE ON `galera_lease`.`file_chunk` TO `sidecar`@`localhost`");
-    doctor_check_grants(&facts, &facts.nodes[0], &findings);
+    check_grants(&facts, &facts.nodes[0], &findings);
     assert_int_equal(findings.count, 1);
     assert_non_null(strstr(findings.list[0].text, "stored files"));
 }
 
-int doctor_sync_tests(void)
+int check_sync_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_old_snapshot_is_healthy_and_torn_one_is_a_notice, reset),

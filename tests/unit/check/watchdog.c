@@ -10,7 +10,7 @@
 static void load_config(const char *times)
 {
     static struct config_errors errors;
-    char path[] = "/tmp/test_doctor.XXXXXX";
+    char path[] = "/tmp/test_check.XXXXXX";
     FILE *file = fdopen(mkstemp(path), "w");
 
     assert_non_null(file);
@@ -98,7 +98,7 @@ static void test_softdog_is_advised_when_no_times_fit(void **state)
 static void assert_finding(enum finding_level level, const char *text, const char *remedy)
 {
     memset(&findings, 0, sizeof findings);
-    doctor_check_watchdog(&facts, &findings);
+    check_watchdog(&facts, &findings);
     assert_int_equal(findings.count, 1);
     assert_int_equal(findings.list[0].level, level);
     assert_non_null(strstr(findings.list[0].text, text));
@@ -136,12 +136,12 @@ static void test_advised_ttl_counts_the_watchdogs_margin(void **state)
     for (uint64_t stall_ns = LEASE_NS_PER_S; stall_ns <= 10 * LEASE_NS_PER_S;
          stall_ns += LEASE_NS_PER_S / 2) {
         load_config("");
-        load_config(FORMAT(32, "ttl = \"%us\";", (unsigned)doctor_ttl_needed_s(&config, stall_ns)));
+        load_config(FORMAT(32, "ttl = \"%us\";", (unsigned)check_ttl_needed_s(&config, stall_ns)));
         assert_true(lease_timing_silence_ns(&config.timing) >= stall_ns);
     }
 }
 
-int doctor_watchdog_tests(void)
+int check_watchdog_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_advised_times_fit_the_watchdog),

@@ -5,7 +5,7 @@
 #include "cli/check/provider.h"
 #include "fixture.h"
 
-/* For every ttl, the doctor accepts the timeouts that it recommends. */
+/* For every ttl, `check` accepts the timeouts that it recommends. */
 static void test_recommended_times_pass_the_check(void **state)
 {
     char options[512], value[32];
@@ -16,7 +16,7 @@ static void test_recommended_times_pass_the_check(void **state)
 
         fixture_reset();
         set_ttl(s);
-        if (!doctor_suggest_evs(lease_timing_silence_ns(&config.timing), options, sizeof options)) {
+        if (!check_suggest_evs(lease_timing_silence_ns(&config.timing), options, sizeof options)) {
             assert_true(s < 4);
             continue;
         }
@@ -26,12 +26,12 @@ static void test_recommended_times_pass_the_check(void **state)
                  options);
         strcpy(facts.nodes[1].provider_options, facts.nodes[0].provider_options);
         strcpy(facts.nodes[2].provider_options, facts.nodes[0].provider_options);
-        doctor_check_times(&facts, &findings);
+        check_times(&facts, &findings);
         if (findings_worst_level(&findings) != FINDING_OK)
             print_findings();
         assert_int_equal(findings_worst_level(&findings), FINDING_OK);
-        assert_true(doctor_node_death_stall_ns(facts.nodes[0].provider_options, &stall));
-        assert_in_range(doctor_ttl_needed_s(&config, stall), 1, s);
+        assert_true(check_node_death_stall_ns(facts.nodes[0].provider_options, &stall));
+        assert_in_range(check_ttl_needed_s(&config, stall), 1, s);
         assert_true(provider_get_value(options, "evs.suspect_timeout", value, sizeof value));
     }
 }
@@ -100,7 +100,7 @@ static void test_provider_values_are_found_by_key(void **state)
     assert_false(provider_get_value("a = 0123456789012345678901234567890", "a", v, sizeof v));
 }
 
-int doctor_provider_tests(void)
+int check_provider_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_recommended_times_pass_the_check),

@@ -1,6 +1,6 @@
-/* The doctor's facts for a healthy lease with three nodes and three members. faults.h has the faults. */
-#ifndef TEST_DOCTOR_FIXTURE_H
-#define TEST_DOCTOR_FIXTURE_H
+/* The facts of `check` for a healthy lease with three nodes and three members. faults.h has the faults. */
+#ifndef TEST_CHECK_FIXTURE_H
+#define TEST_CHECK_FIXTURE_H
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,8 +11,8 @@
 
 #include "cli/check/check.h"
 
-extern struct doctor_facts facts;
-extern struct doctor_catalog *const catalog; /* of the first node; the others have none */
+extern struct check_facts facts;
+extern struct catalog_facts *const catalog; /* of the first node; the others have none */
 extern struct config config;
 extern struct findings findings;
 extern struct rows_member members[3];
@@ -20,7 +20,7 @@ extern struct rows_member members[3];
 /* Resets all of the above to the healthy state. */
 void fixture_reset(void);
 /* Sets the server variable @name of node @n. */
-void set_value(struct doctor_node *n, const char *name, const char *text);
+void set_value(struct node_facts *n, const char *name, const char *text);
 /* One more line of SHOW GRANTS. */
 void add_grant(const char *text);
 /* The lease's ttl, and the times that follow from it. */
@@ -29,10 +29,10 @@ void set_ttl(unsigned s);
 void print_findings(void);
 
 /* One function per test file. Each returns the number of failed tests. */
-int doctor_findings_tests(void);
-int doctor_provider_tests(void);
-int doctor_stall_tests(void);
-int doctor_sync_tests(void);
-int doctor_watchdog_tests(void);
+int check_findings_tests(void);
+int check_provider_tests(void);
+int check_stall_tests(void);
+int check_sync_tests(void);
+int check_watchdog_tests(void);
 
 #endif

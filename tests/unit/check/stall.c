@@ -7,7 +7,7 @@
 static enum finding_level finding_level_for(const char *text)
 {
     memset(&findings, 0, sizeof findings);
-    doctor_check_all(&facts, &findings);
+    check_all(&facts, &findings);
     for (size_t i = 0; i < findings.count; i++)
         if (strstr(findings.list[i].text, text) || strstr(findings.list[i].remedy, text))
             return findings.list[i].level;
@@ -169,7 +169,7 @@ static void test_mark_that_prevents_a_takeover_fails(void **state)
     assert_int_equal(finding_level_for("--i-stopped-it"), FINDING_LEVELS);
 }
 
-int doctor_stall_tests(void)
+int check_stall_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_stall_with_pulses_is_one_warning),
