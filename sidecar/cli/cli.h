@@ -73,7 +73,6 @@ int verb_list(const struct cli_options *options);
 int verb_check(const struct cli_options *options);
 int verb_selftest(const struct cli_options *options);
 int verb_status(const struct cli_options *options);
-int verb_status_is_leader(const struct cli_options *options);
 int verb_request(const struct cli_options *options);
 int verb_drill(const struct cli_options *options);
 int verb_stop(const struct cli_options *options);

@@ -1,5 +1,5 @@
 #pragma once
-/* Reads the user's hooks and scripts for the mistakes that show without a run (R32). */
+/* Finds the mistakes in the user's hooks and scripts that show without a start of the controller (R32). */
 #include "config/config.h"
 
 #define HOOK_LINT_MAX 8
@@ -16,3 +16,8 @@ void hook_lint_run(const struct config *config, struct hook_lint *ret);
 typedef bool (*hook_lint_text_fn)(const char *text, const char *path, void *userdata); /* @path may be NULL */
 bool hook_lint_search(const struct config *config, enum script_option hook, hook_lint_text_fn fn,
                       void *userdata);
+
+/* ---------------------------------------------------------------- the hooks' own configuration files */
+
+/* Runs each hook that supports this. Adds non-fatal errors, or warnings if a file does not exist yet. */
+void hook_lint_test_configs(const struct config *config, struct config_errors *errors);

@@ -1,5 +1,6 @@
 #pragma once
 /* Waits for the outcome of a request and prints it. Moves to another endpoint if one stops answering. */
+#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -19,3 +20,25 @@ int outcome_await(const struct outcome_wait *wait);
 
 /* For --no-wait: only reports that the request is written. */
 int outcome_print_pending(const struct cli_options *options, uint64_t request);
+
+/* ---------------------------------------------------------------- the next leader */
+
+/*
+ * Before the request. Gives the previous leader a moment to become electable again. Without --to, warns if no
+ * other member can lead. That is no refusal: a step-down is also a way to restart the controller.
+ */
+void successor_await_candidate(struct blocking *db, const struct config *config, const struct lease_row *row,
+                               const struct cli_options *options);
+
+/* One line on stdout. @previous: the previous leader. */
+void successor_print(const struct blocking_successor *successor, const char *previous);
+
+/* Adds leader, epoch, downtime_ms and gap_ms, null where they are not known. 0 or -1. */
+int successor_add_json(const struct blocking_successor *successor, json_t *object);
+
+/* On stderr, with a line for each live member. */
+void successor_explain_none(struct blocking *db, const struct config *config);
+
+/* On stderr: why @successor leads, and not @target. */
+void successor_explain_miss(struct blocking *db, const struct config *config,
+                            const struct blocking_successor *successor, const char *target);

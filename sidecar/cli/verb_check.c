@@ -12,7 +12,6 @@
 #include "cli/check/collect.h"
 #include "cli/check/local_status.h"
 #include "cli/cli.h"
-#include "cli/hook_conf.h"
 #include "cli/hook_lint.h"
 #include "cli/sandbox.h"
 #include "cli/service.h"
@@ -175,7 +174,7 @@ static void check_hook_configs(const struct config *c, struct findings *f)
     static const char unreadable[] = "Permission denied";
     static struct config_errors errors;
 
-    hook_conf_verify(c, &errors);
+    hook_lint_test_configs(c, &errors);
     for (size_t i = 0; i < errors.nonfatal_count; i++)
         if (geteuid() != 0 && strstr(errors.nonfatal[i], unreadable))
             findings_add(f, FINDING_SKIP, "hooks", NULL, NULL, "%s: run check as the sidecar's user",

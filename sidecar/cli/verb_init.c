@@ -9,10 +9,11 @@
 #include "cli/cli.h"
 #include "cli/other_nodes.h"
 #include "cli/raise_epoch.h"
-#include "cli/replica_warning.h"
+#include "cli/terminal.h"
 #include "database/blocking/cluster.h"
 #include "database/link/remedy.h"
 #include "database/schema/login.h"
+#include "database/schema/replicas.h"
 #include "database/schema/schema.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
@@ -22,6 +23,50 @@
 #define UNKNOWN_PASSWORD "unknown" /* for plans that are only printed or previewed */
 #define NOTE_SIZE        4096
 #define LOGIN_LIMIT_NS   (3 * LEASE_NS_PER_S)
+
+/* ---------------------------------------------------------------- replicas */
+
+/* Names the step that filtered replicas need, before init sends its first DDL. */
+
+static const char *const signs[] = {
+    [REPLICA_UNKNOWN] = "this account cannot see whether the database has an asynchronous replica",
+    [REPLICA_BINARY_LOG] = "this server has a binary log, so it may have an asynchronous replica",
+    [REPLICA_ACCOUNT] = "an account has REPLICATION SLAVE, so a node may have an asynchronous replica",
+    [REPLICA_CONNECTED] = "an asynchronous replica is connected to this server",
+};
+
+static int ask(struct blocking *db)
+{
+    uint64_t left_ns = blocking_time_left_ns(db);
+    bool confirmed = terminal_confirm("Are the replicas ready?");
+
+    blocking_set_timeout(db, left_ns);
+    return confirmed ? CLI_OK
+                     : output_fail(CLI_FAILED, "not confirmed. Nothing was changed\n"
+                                               "      do: prepare the replicas, and repeat this command");
+}
+
+/*
+ * Warns if the database may have a replica. A first installation on a terminal also asks, if a replica is
+ * likely. The answer uses up none of @db's time limit. CLI_OK, or an exit code after a line on stderr.
+ */
+static int warn_of_replicas(const struct cli_options *o, struct blocking *db, bool first_installation)
+{
+    enum replica_sign sign = replicas_read_sign(db);
+    int r = session_require_reads(db, "cannot tell whether there are replicas, so nothing was changed");
+
+    if (r != CLI_OK || sign == REPLICA_NO_SIGN)
+        return r;
+    output_error("warning: %s. A replica that filters by table can stop at our schema, and then gets none of "
+                 "your rows (docs/dba.md)\n"
+                 "      do: run this once on each replica that has a filter. If it has stopped, START "
+                 "REPLICA afterwards",
+                 signs[sign]);
+    replicas_print_step(stderr, blocking_facts(db)->server, "          ");
+    return terminal_may_ask(o) && first_installation && sign >= REPLICA_ACCOUNT ? ask(db) : CLI_OK;
+}
+
+/* ---------------------------------------------------------------- the installation */
 
 static size_t count_sockets(const struct config *c)
 {
@@ -411,9 +456,8 @@ static int preview(const struct cli_options *o, const struct schema_plan *plan, 
                       "to such a table, that can hang the cluster\n"
                       "      do: keep their writers stopped until init has ended. If no node commits, see "
                       "docs/troubleshooting.md");
-    return change == SCHEMA_CHANGE_NONE
-               ? CLI_OK
-               : replica_warning_give(o, db, change == SCHEMA_CHANGE_FIRST_INSTALLATION);
+    return change == SCHEMA_CHANGE_NONE ? CLI_OK
+                                        : warn_of_replicas(o, db, change == SCHEMA_CHANGE_FIRST_INSTALLATION);
 }
 
 int verb_init_preview(const struct cli_options *o, const struct config *c, struct blocking *db)

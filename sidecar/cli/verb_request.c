@@ -10,9 +10,9 @@
 #include "cli/cli.h"
 #include "cli/listing.h"
 #include "cli/outcome.h"
-#include "cli/repair.h"
-#include "cli/successor.h"
+#include "database/blocking/blocking.h"
 #include "database/blocking/report_read.h"
+#include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
@@ -22,13 +22,78 @@
 #define RELEASE_MISSED_RENEWALS 2 /* missed renewals before the lease is taken from its holder */
 #define RELEASE_SLACK_NS        (500 * LEASE_NS_PER_MS) /* time for the rest of a release */
 
+/* ---------------------------------------------------------------- a damaged row */
+
+/* Lets `release` read a lease row that a manual UPDATE has damaged. release_stopped() repairs it. */
+
+static int query_damaged_row(struct blocking *db, const char *lease, struct table **ret,
+                             struct blocking_error *ret_error)
+{
+    char sql[sizeof DAMAGED_LEASE_SQL + LEASE_NAME_MAX];
+
+    snprintf(sql, sizeof sql, DAMAGED_LEASE_SQL, lease);
+    return blocking_query(db, false, sql, ret, ret_error);
+}
+
+/* True if the row needs a repair. A row can be free and readable, and still keep members from leading. */
+static bool repair_needed(struct blocking *db, const char *lease)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, DAMAGED_LEASE_SQL, lease);
+
+    return t && t->rows > 0;
+}
+
+static int read_damaged_as_held(struct blocking *db, const char *lease, struct lease_row *ret)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error = {0};
+    int r = query_damaged_row(db, lease, &t, &error);
+
+    /* An account without privileges gets the first error for a missing view, too. */
+    if (error.error == ER_TABLEACCESS_DENIED_ERROR || error.error == ER_NO_SUCH_TABLE)
+        return output_fail(CLI_FAILED, "the lease row is malformed, and the schema is from an earlier "
+                                       "version that cannot repair it. No request was written\n"
+                                       "      do: {init}, then repeat this");
+    if (r != BLOCKING_OK)
+        return session_print_error("cannot read the lease", r, &error);
+    *ret = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX};
+    if (!table_u64(t, 0, 0, &ret->version.epoch) || !table_u64(t, 0, 1, &ret->version.counter))
+        return output_fail(CLI_FAILED, "the lease row has changed just now. No request was written\n"
+                                       "      do: {list} shows whether a member leads again");
+    if (rows_name_ok(table_text(t, 0, 2)))
+        strcpy(ret->holder, table_text(t, 0, 2));
+    return CLI_OK;
+}
+
+/*
+ * Like session_read_lease(). A malformed row is returned as held, with its epoch and counter. Its holder is
+ * the member whose row shows that it leads, if there is one. @ret_malformed may be NULL.
+ */
+static int read_lease_leniently(struct blocking *db, bool causal, const char *lease, struct lease_row *ret,
+                                bool *ret_malformed)
+{
+    struct blocking_error error = {0};
+    bool found = false;
+    int r = blocking_read_lease(db, causal, lease, ret, &found, &error);
+
+    if (ret_malformed)
+        *ret_malformed = r == BLOCKING_MALFORMED;
+    if (r == BLOCKING_MALFORMED)
+        return read_damaged_as_held(db, lease, ret);
+    if (r != BLOCKING_OK)
+        return session_print_error("cannot read the lease", r, &error);
+    return found ? CLI_OK : session_read_lease(db, false, lease, ret); /* for its message */
+}
+
+/* ---------------------------------------------------------------- the request */
+
 /* Heartbeats may fail while renewals work. So watch the lease: if it is renewed, its holder is alive. */
 static int refuse_if_renewed(struct blocking *db, const char *lease, struct lease_row *row, uint64_t renew_ns)
 {
     const struct lease_version seen = row->version;
 
     wait_pause(RELEASE_MISSED_RENEWALS * renew_ns);
-    int r = repair_read_lease_leniently(db, true, lease, row, NULL);
+    int r = read_lease_leniently(db, true, lease, row, NULL);
 
     if (r != CLI_OK || row->state == LEASE_ROW_FREE ||
         (row->version.epoch == seen.epoch && row->version.counter == seen.counter))
@@ -83,7 +148,7 @@ static int read_and_verify_lease(struct blocking *db, struct blocking_request_ar
                                  const struct lease_timing *timing, struct lease_row *row)
 {
     bool release = request->action == ACTION_RELEASE, malformed = false;
-    int r = release ? repair_read_lease_leniently(db, true, request->lease, row, &malformed)
+    int r = release ? read_lease_leniently(db, true, request->lease, row, &malformed)
                     : session_read_lease(db, false, request->lease, row);
 
     if (r == CLI_OK && release)
@@ -103,7 +168,7 @@ static int rule_out_stall(struct blocking *db, struct blocking_request_args *req
     int r = session_require_fresh(db, config, "The release is refused. No request was written");
 
     if (r == CLI_OK)
-        r = repair_read_lease_leniently(db, false, request->lease, row, NULL);
+        r = read_lease_leniently(db, false, request->lease, row, NULL);
     /* The stall may have ended just now. */
     return r == CLI_OK && row->version.counter != counter
                ? read_and_verify_lease(db, request, &config->timing, row)

@@ -5,7 +5,6 @@
 
 #include "cli/check/local_status.h"
 #include "cli/cli.h"
-#include "cli/hook_conf.h"
 #include "cli/hook_lint.h"
 #include "cli/print_config.h"
 #include "cli/sandbox.h"
@@ -84,7 +83,7 @@ static void verify_host(const struct config *c, struct config_errors *errors)
 
     verify_directory(c, "state_dir", c->state_dir, errors);
     verify_directory(c, "run_dir", c->run_dir, errors);
-    hook_conf_verify(c, errors);
+    hook_lint_test_configs(c, errors);
     lint_hooks(c, errors);
     if (sandbox_is_outdated(c))
         config_errors_add(

@@ -9,6 +9,159 @@
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/strbuf.h"
+#include "util/wordlist.h"
+
+/* ---------------------------------------------------------------- edited files */
+
+/* Synced files that people have changed (R24): before the starts began to fail, or on a follower. */
+
+/* The member of the newest failed start that has suspects. NULL: none, or a later start was good. */
+static const struct rows_member *find_witness(const struct lease_facts *f)
+{
+    const struct rows_member *newest = NULL;
+
+    FACTS_FOREACH_MEMBER (m, f) {
+        const struct member_detail *d = &m->detail;
+        bool counts =
+            d->start.result == START_GOOD || (d->files.suspects_since != 0 && facts_member_is_alive(f, m));
+
+        if (counts && (!newest || d->start.epoch > newest->detail.start.epoch))
+            newest = m;
+    }
+    return newest && newest->detail.start.result == START_FAILED && newest->detail.files.suspects[0] ? newest
+                                                                                                     : NULL;
+}
+
+/* One host may have a fault of its own. Then a restore would only take data away. */
+static bool next_host_may_succeed(const struct lease_facts *f, const struct rows_member *failed)
+{
+    FACTS_FOREACH_MEMBER (m, f)
+        if (m != failed && facts_member_is_alive(f, m) && m->member.priority != 0 &&
+            m->detail.start.result != START_FAILED)
+            return true;
+    return false;
+}
+
+static void judge_suspects(const struct lease_facts *f, struct lease_report *report)
+{
+    const struct rows_member *m = find_witness(f);
+    char paths[2 * DETAIL_TEXT_SIZE] = "";
+
+    if (!m || !f->files || f->files->mode != SYNC_MODE_ON || rules_controller_runs(f) ||
+        next_host_may_succeed(f, m))
+        return;
+    const struct member_sync *files = &m->detail.files;
+
+    /* The text comes from the database, and an operator pastes it into a shell. */
+    if (!files->suspect_paths[strspn(files->suspect_paths, FORMAT_SHELL_SAFE " ")])
+        WORDLIST_FOREACH (path, files->suspect_paths)
+            strbuf_append_or_cut(paths, sizeof paths, " --path %s", path.word);
+    report_add(report, REPORT_SYNC_SUSPECT, NULL,
+               FORMAT(FINDING_TEXT_SIZE,
+                      advise("if they are the cause, correct them on a host whose start has failed: it then "
+                             "tries again. To see the changes: {files diff %" PRIu64 " %" PRIu64
+                             "}. To take back %s: {files restore %" PRIu64 "}%s"),
+                      files->suspects_since, f->files->snapshot,
+                      paths[0] ? "the settings" : "all of them, also the controller's own",
+                      files->suspects_since, paths),
+               "these files have changed since the last good start, which had snapshot %" PRIu64 ": %s",
+               files->suspects_since, files->suspects);
+}
+
+static void judge_access(const struct lease_facts *f, struct lease_report *report)
+{
+    FACTS_FOREACH_MEMBER (m, f)
+        if (m->detail.files.access[0] && facts_member_is_alive(f, m))
+            report_add(report, REPORT_SYNC_ACCESS, m->member.name,
+                       FORMAT(FINDING_TEXT_SIZE,
+                              advise("make that directory equal on all hosts. {check} on %s says how"),
+                              m->member.name),
+                       "%s", m->detail.files.access);
+}
+
+static void judge_edits(const struct lease_facts *f, struct lease_report *report)
+{
+    judge_suspects(f, report);
+    judge_access(f, report);
+    FACTS_FOREACH_MEMBER (m, f)
+        if (m->detail.files.edited[0] && facts_member_is_alive(f, m))
+            report_add(report, REPORT_SYNC_EDITED, m->member.name,
+                       FORMAT(FINDING_TEXT_SIZE,
+                              advise("to keep a change, make it on the leader, too, or copy the file there, "
+                                     "unless it is part of a database. To see the changes, run on %s: {files "
+                                     "diff}. If they are not needed: {alarm ack} --reason TEXT"),
+                              m->member.name),
+                       "synced files were changed on this follower, and its next start replaces them: %s",
+                       m->detail.files.edited);
+}
+
+/* ---------------------------------------------------------------- the network */
+
+/* Do clients reach the floating IPs (R27)? */
+
+static void add_cut_off(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
+{
+    bool holds = member_status_is_holder(&f->context, m);
+    const char *move = advise(". It hands over to a ready member, but not in a hold, and only after a pause "
+                              "if it has done so lately. To move now: {switchover}");
+
+    report_add(report, REPORT_NETWORK_CUT_OFF, m->member.name,
+               FORMAT(FINDING_TEXT_SIZE, "check that host's switch and its uplink%s", holds ? move : ""),
+               "it gets no answer from %s, but another member is answered: %s", m->detail.network.neighbours,
+               holds ? "clients may not reach the floating IP" : "it ranks last");
+}
+
+static void judge_holder(const struct lease_facts *f, const struct rows_member *m,
+                         struct lease_report *report)
+{
+    const struct member_network *network = &m->detail.network;
+
+    if (network->conflict[0])
+        report_add(report, REPORT_ADDRESS_CONFLICT, m->member.name,
+                   "remove the address from that machine, and from its keepalived or network configuration",
+                   "another machine answers for its floating IP: %s, too", network->conflict);
+    if (m->detail.settings[SETTING_ADDRESSES].text[0] && !network->neighbours[0])
+        report_add(
+            report, REPORT_NETWORK_UNWATCHED, m->member.name,
+            FORMAT(FINDING_TEXT_SIZE,
+                   "on each host, name a machine in that network: galera-lease enable --lease %s --neighbour "
+                   "ADDRESS",
+                   f->lease),
+            "it has no gateway to ask in the network of the floating IP, so a dead uplink would not be seen");
+}
+
+/* R19 */
+static void add_withheld(const struct rows_member *m, struct lease_report *report)
+{
+    report_add(report, REPORT_ADDRESS_WITHHELD, m->member.name,
+               FORMAT(FINDING_TEXT_SIZE,
+                      advise("free that address, or correct floating_ip. To see the cause, on %s: {status}"),
+                      m->member.name),
+               "it does not add the new floating IP %s, which is in use elsewhere or does not fit its host",
+               m->detail.pending.what);
+}
+
+static void judge_network(const struct lease_facts *f, struct lease_report *report)
+{
+    FACTS_FOREACH_MEMBER (m, f) {
+        if (!facts_member_is_alive(f, m))
+            continue;
+        if (m->detail.pending.step == CONDITION_WITHHELD)
+            add_withheld(m, report);
+        if (m->cut_off)
+            add_cut_off(f, m, report);
+        else if (m->detail.network.silent != 0 && !report_has(report, REPORT_NETWORK_SILENT))
+            report_add(
+                report, REPORT_NETWORK_SILENT, NULL,
+                "check that machine, and the way to it. If it is gone for good, set the option neighbours",
+                "%s gets no answer from %s. No other member reports one, so nothing moves", m->member.name,
+                m->detail.network.neighbours);
+        if (member_status_is_holder(&f->context, m))
+            judge_holder(f, m, report);
+    }
+}
+
+/* ---------------------------------------------------------------- the lease */
 
 /* Without pulses the controller stops when the lease runs out. */
 static void judge_stall(const struct lease_facts *f, struct lease_report *report)
@@ -186,11 +339,11 @@ void lease_report_make(const struct lease_facts *f, struct lease_report *ret)
     judge_sync(f, ret);
     judge_crash_loop(f, ret);
     if (!f->members_unknown)
-        rules_edits(f, ret);
+        judge_edits(f, ret);
     judge_alarms(f, ret);
     judge_hold(f, ret);
     if (f->members_unknown)
         return;
-    rules_network(f, ret);
+    judge_network(f, ret);
     rules_members(f, ret);
 }

@@ -25,12 +25,6 @@ bool rules_controller_runs(const struct lease_facts *facts); /* and has passed t
 void rules_failover(const struct lease_facts *facts, struct lease_report *report);
 void rules_members(const struct lease_facts *facts, struct lease_report *report);
 
-/* rules_edits.c */
-void rules_edits(const struct lease_facts *facts, struct lease_report *report);
-
-/* rules_network.c */
-void rules_network(const struct lease_facts *facts, struct lease_report *report);
-
 /* rules_changes.c: what an upgrade or a reload has left to do on a live member. */
 void rules_changes(const struct lease_facts *facts, const struct rows_member *member,
                    struct lease_report *report);

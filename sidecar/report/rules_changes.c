@@ -138,7 +138,7 @@ static void judge_pending(const struct lease_facts *f, const struct rows_member 
     case CONDITION_DATABASE:
     case CONDITION_EXCLUDE:
     case CONDITION_LINK: add_gap(f, m, c, report); break;
-    default: break; /* CONDITION_WITHHELD: see rules_network.c */
+    default: break; /* CONDITION_WITHHELD: see lease_report.c */
     }
 }
 

@@ -209,26 +209,33 @@ void check_host(const struct check_facts *facts, struct findings *f)
     note_unproven_fences(facts, f);
 }
 
-void check_all(const struct check_facts *facts, struct findings *f)
-{
-    static struct lease_report report;
+/* ---------------------------------------------------------------- the watchdog */
 
-    check_make_report(facts, &report);
-    check_add_report(&report, f);
-    check_current_stall(facts, f);
-    check_unknown(facts, f);
-    check_endpoints(facts, f);
-    check_replication(facts, f);
-    check_cluster(facts, f);
-    check_settings(facts, f);
-    check_times(facts, f);
-    check_clocks(facts, f);
-    check_certificates(facts, f);
-    check_schema(facts, f);
-    check_protection(facts, f);
-    check_selftest(facts, f);
-    check_sync(facts, &report, f);
-    check_members(facts, &report, f);
-    check_host(facts, f);
-    check_stall_protection(facts, f);
+/* The watchdog: for the sidecar that runs, and for the one that starts next. */
+
+static void add_fault(const struct config *c, const struct problem *w, const char *when, struct findings *f)
+{
+    bool needed = config_requires_watchdog(c);
+
+    findings_add(
+        f, needed ? FINDING_FAIL : FINDING_WARN, "watchdog", c->watchdog_device,
+        w->remedy[0] ? w->remedy : "fix that, set another watchdog_device, or set watchdog = \"off\"",
+        "it cannot be used%s: %s. %s", when, w->reason,
+        needed ? "This member does not lead" : "This host is not reset if its controller cannot be stopped");
+}
+
+void check_watchdog(const struct check_facts *facts, struct findings *f)
+{
+    const struct host_facts *h = &facts->host;
+    const struct problem *now = &h->watchdog, *next = &h->next_watchdog;
+
+    if (!facts_sidecar_responds(h)) {
+        if (next->reason[0])
+            add_fault(facts->config, next, "", f);
+    } else if (next->remedy[0]) {
+        /* The running sidecar may have an earlier build or other times. */
+        add_fault(facts->config, next, now->reason[0] ? "" : " after a restart of the sidecar", f);
+    } else if (now->reason[0]) {
+        add_fault(facts->config, now, "", f);
+    }
 }

@@ -1,10 +1,13 @@
-/* The cause of a write stall, a lagging node, and a pulse that cannot be read. */
+/* Write stalls (R15): the cause of a current one, and whether the leader would survive the next. */
 #include <inttypes.h>
+#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/check/check.h"
+#include "database/sql/version.h"
 #include "util/advice.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/parse.h"
 
@@ -82,4 +85,167 @@ void check_current_stall(const struct check_facts *facts, struct findings *f)
             findings_add(f, FINDING_WARN, "stall", facts->nodes[i].endpoint, FRESHNESS_REMEDY,
                          "this node is behind: its last write of the lease is %" PRIu64 " s old",
                          facts->nodes[i].freshness.stale_ms / 1000);
+}
+
+/* ---------------------------------------------------------------- protection */
+
+/*
+ * Would the leader keep leading through a write stall (R15)? If not, the lease still works as it does without
+ * pulses. So these warnings do not change the exit code: an upgrade must not alarm monitoring. An ordinary
+ * set-up (garbd, a proxy, only the local socket) gets a note.
+ */
+
+/* Returns 1, for counting. */
+static size_t add_at_level(enum finding_level level, struct findings *f, const char *where, const char *cause,
+                           const char *remedy)
+{
+    const char *full_remedy = FORMAT(
+        FINDING_TEXT_SIZE,
+        advise("%s. Until then, before each long schema change: {hold --for 1h} --reason TEXT"), remedy);
+
+    findings_add(f, level, "stall", where, full_remedy, "a long write stall stops the controller: %s", cause);
+    return 1;
+}
+
+static size_t add_unprotected(struct findings *f, const char *where, const char *cause, const char *remedy)
+{
+    return add_at_level(FINDING_WARN_EXIT_0, f, where, cause, remedy);
+}
+
+static size_t check_members_read_pulse(const struct database_facts *d, struct findings *f)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < d->member_count; i++) {
+        const struct rows_member *m = &d->members[i];
+        char remedy[FACTS_REMEDY_MAX] = "upgrade galera-lease there, and restart its sidecar";
+
+        if (m->member.reads_pulse)
+            continue;
+        if (strcmp(m->role, "ended") == 0 ||
+            m->seen_ms > d->freshness.stale_ms + LEASE_REPORT_FORGET_AFTER_MS)
+            snprintf(
+                remedy, sizeof remedy,
+                advise("start an upgraded sidecar there; if it will not come back: {forget --member %s}"),
+                m->member.name);
+        count += add_unprotected(f, m->member.name,
+                                 "this member's last heartbeat is from an earlier version or schema", remedy);
+    }
+    return count;
+}
+
+static size_t check_node_accepts_pulse(const struct node_facts *n, struct findings *f)
+{
+    char cause[2 * FACTS_TEXT_MAX];
+
+    if (!n->pulse_refused)
+        return 0;
+    if (!n->server.writable)
+        return add_unprotected(f, n->endpoint, "read_only is on, so this node refuses pulses",
+                               "SET GLOBAL read_only = 0");
+    if (n->pulse_error == 0)
+        return add_unprotected(f, n->endpoint, "check_constraint_checks is off, so this node refuses pulses",
+                               "SET GLOBAL check_constraint_checks = 1");
+    snprintf(cause, sizeof cause, "this node refuses pulses: %s (error %u)", n->pulse_error_text,
+             n->pulse_error);
+    bool missing = n->pulse_error == ER_TABLEACCESS_DENIED_ERROR || n->pulse_error == ER_NO_SUCH_TABLE ||
+                   n->pulse_error == ER_BAD_FIELD_ERROR;
+
+    return add_unprotected(f, n->endpoint, cause,
+                           missing ? advise(CHECK_INIT_REMEDY)
+                                   : "wait for the end of its backup or state transfer, or fix that error");
+}
+
+static bool in_primary_component(const struct node_facts *n)
+{
+    return n->reached && n->server.galera && n->server.primary;
+}
+
+static size_t check_node_list(const struct check_facts *facts, struct findings *f)
+{
+    size_t reachable = 0, nodes = 0;
+    uint64_t size = 0;
+    char cause[FACTS_TEXT_MAX];
+
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct node_facts *n = &facts->nodes[i];
+        bool duplicate = false;
+
+        if (!in_primary_component(n))
+            continue;
+        for (size_t j = 0; j < i; j++)
+            duplicate = duplicate || (in_primary_component(&facts->nodes[j]) &&
+                                      facts->nodes[j].server.instance == n->server.instance);
+        reachable++;
+        nodes += !duplicate;
+        size = max_u64(n->view.size, size);
+    }
+    if (nodes >= size)
+        return 0;
+    snprintf(cause, sizeof cause, "this host reaches %zu of the cluster's %" PRIu64 " nodes", nodes, size);
+    if (reachable < facts->node_count && facts->node_count - reachable + nodes >= size)
+        return add_unprotected(f, NULL, cause, "make all endpoints reachable from this host");
+    if (facts->node_count == 1 && starts_with(facts->nodes[0].endpoint, "unix:"))
+        return add_at_level(
+            FINDING_NOTE, f, NULL, cause,
+            advise("the local socket is not enough: list every node in endpoints, set tls_ca, "
+                   "run {init} with --account-host, and restart the sidecar"));
+    return add_at_level(FINDING_NOTE, f, NULL, cause,
+                        "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
+                        "arbitrator (garbd) takes no pulses: replace it with a database node");
+}
+
+static bool protection_enabled(const struct check_facts *facts)
+{
+    return !facts->config->standalone && facts->config->stall_timeout_ns != 0 &&
+           facts->database.lease_found && facts_know(facts, FACTS_PART_SCHEMA) &&
+           facts_know(facts, FACTS_PART_PULSE);
+}
+
+size_t check_stall_setup(const struct check_facts *facts, struct findings *f)
+{
+    const struct database_facts *d = &facts->database;
+
+    if (!protection_enabled(facts))
+        return 0;
+    if (!dialect_of(d->server.server)->has_pulses) {
+        findings_add(f, FINDING_NOTE, "stall", NULL,
+                     advise("before each long schema change: {hold --for 1h} --reason TEXT"),
+                     "a long write stall stops the controller: pulses are off on Percona XtraDB Cluster");
+        return 1;
+    }
+    size_t count = facts->config->priority > 0 ? check_node_list(facts, f) : 0;
+
+    if (schema_inventory_is_before(d->schema, SCHEMA_REVISION_FOR_PULSES))
+        return count +
+               add_unprotected(f, NULL, "the schema is from an earlier version", advise(CHECK_INIT_REMEDY));
+    if (!d->pulse_readable)
+        return count + add_unprotected(f, NULL, "the pulse table of this lease is missing or unreadable",
+                                       advise(CHECK_INIT_REMEDY));
+    for (size_t i = 0; i < facts->node_count; i++)
+        count += check_node_accepts_pulse(&facts->nodes[i], f);
+    return count + check_members_read_pulse(d, f);
+}
+
+void check_stall_protection(const struct check_facts *facts, struct findings *f)
+{
+    const struct database_facts *d = &facts->database;
+
+    if (!facts->config->standalone && facts->config->stall_timeout_ns == 0)
+        findings_add(
+            f, FINDING_SKIP, "stall", NULL, NULL,
+            advise("stall_timeout is 0: run {hold --for 1h} --reason TEXT before each long schema change"));
+    if (!protection_enabled(facts) || check_stall_setup(facts, f) > 0 ||
+        d->freshness.evidence != EVIDENCE_RENEWAL)
+        return;
+    if (d->row.marked)
+        findings_add(f, FINDING_OK, "stall", NULL, NULL, "%s would keep leading through a write stall",
+                     d->row.holder);
+    else
+        add_at_level(/* only the leader's host can tell a fault from the limit of its set-up */
+                     facts_sidecar_leads(&facts->host) ? FINDING_WARN_EXIT_0 : FINDING_NOTE, f, d->row.holder,
+                     "the leader is not ready to pulse",
+                     advise(
+                         "after a change, wait one ttl. Then run {check} on the leader's host. If that finds "
+                         "no cause, run {init}, and restart the leader's sidecar"));
 }

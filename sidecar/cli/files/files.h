@@ -86,7 +86,7 @@ int files_write_seed(struct files *files, bool replace);
 /* Will a running sidecar store a seed now? Else it waits for a start on this host. */
 bool files_seed_is_due(const struct files *files, const struct membership *lease);
 
-/* The synced path that overlaps the absolute @path, also through links; NULL: none (files_check.c). */
+/* The synced path that overlaps the absolute @path, also through links; NULL: none. */
 const char *files_find_overlap(const struct config *config, const char *path);
 
 /* Refuses paths that another lease syncs, or that hold the database. */
@@ -101,7 +101,7 @@ int files_verify_partial_restore(const struct config *config, struct blocking *d
 /* For long work: prints at most a line a second on stderr. @what is a text. */
 void files_show_progress(void *what, uint64_t done_bytes, uint64_t total_bytes);
 
-/* The rest talks to the worker of the local sidecar (files_worker.c). */
+/* The rest talks to the worker of the local sidecar (worker.c). */
 
 /* Does it run with the options that @config has? */
 bool files_worker_is_current(const struct config *config);
@@ -118,7 +118,7 @@ int files_push(const struct config *config, uint64_t timeout_ns, bool fixed);
 /* Has this host's last sidecar stopped its controller without storing the files? */
 bool files_flush_was_missed(const struct config *config);
 
-/* ------------------------------------------------------------------ access.c */
+/* ------------------------------------------------------------------ access on other hosts */
 
 /* Prints what the next host would not get of the access to these files. @db NULL: there are no members. */
 int files_warn_of_access(struct files *files, struct blocking *db, const struct manifest *manifest);

@@ -4,7 +4,7 @@
 #include <libsmartcols.h>
 
 #include "cli/check/lease_facts.h"
-#include "cli/check/status_file.h"
+#include "cli/check/local_status.h"
 #include "cli/files/verb_files.h"
 #include "cli/listing.h"
 #include "database/blocking/report_read.h"

@@ -21,52 +21,6 @@
 #define UNCHANGED  "Nothing was changed"
 #define MANY_FILES 1000 /* writing them takes a while */
 
-static int refuse_invalid_snapshot(const struct files_job *job)
-{
-    const struct files *f = &job->files;
-
-    if (f->store.stored.state == SYNC_HEAD_WRONG_KEY)
-        return files_require_key(f);
-    return output_fail(CLI_FAILED,
-                       "snapshot %" PRIu64 " is damaged, or was encrypted with another key than that in "
-                       "%s. " UNCHANGED "\n"
-                       "      do: choose another snapshot. If you have its key: export it with a copy of the "
-                       "configuration, in which sync_key_file names that key",
-                       job->number, f->settings.key_file);
-}
-
-int files_job_load_snapshot(struct files_job *job, struct sync_snapshot *ret, struct manifest *ret_manifest)
-{
-    static struct sync_snapshot snapshots[SYNC_SNAPSHOTS_MAX];
-    struct files *f = &job->files;
-    const struct chunk_source source = store_source(&f->store);
-    struct problem problem;
-    size_t count = 0, i = 0;
-    int r = files_read(f);
-
-    if (r == CLI_OK)
-        r = files_print_problem(store_list_snapshots(&f->store, snapshots, &count, &problem), &problem, NULL);
-    if (r != CLI_OK)
-        return r;
-    if (count == 0 && f->store.stored.state == SYNC_HEAD_NONE)
-        return files_refuse_as_off(f);
-    while (i < count && snapshots[i].number != job->number)
-        i++;
-    if (i == count)
-        return output_fail(CLI_NO_LEADER,
-                           "there is no snapshot %" PRIu64 ". " UNCHANGED "\n"
-                           "      do: {files} lists the snapshots that are kept",
-                           job->number);
-    if (!f->has_key)
-        return files_require_key(f);
-    if (!snapshots[i].valid)
-        return refuse_invalid_snapshot(job);
-    *ret = snapshots[i];
-    manifest_deinit(ret_manifest);
-    return files_print_problem(manifest_load(&ret->head.root, &source, NULL, ret_manifest, &problem),
-                               &problem, NULL);
-}
-
 /* ------------------------------------------------------------------ export */
 
 /* The owner would store the copy, and the controller may read it. */

@@ -21,7 +21,7 @@ int files_diff(struct files_job *job);
 const char *files_change_name(enum manifest_change change);
 json_t *files_entry_json(const struct manifest_entry *entry);
 
-/* The rest is for --path (paths.c). This fills job->paths, with the names that a snapshot has. */
+/* The rest is for --path. This fills job->paths, with the names that a snapshot has. */
 int files_paths_parse(struct files_job *job);
 
 /* Is there an entry at or below @path? */

@@ -1,26 +1,107 @@
 #include "cli/setup/enable_hooks.h"
 
+#include <inttypes.h>
+#include <limits.h>
+#include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "cli/check/hook_probe.h"
 #include "cli/check/local_status.h"
 #include "cli/hook_lint.h"
-#include "cli/setup/last_lines.h"
 #include "cli/setup/stray_command.h"
 #include "cli/terminal.h"
 #include "controller/command.h"
+#include "controller/hook/hook.h"
 #include "controller/proc/pidref.h"
 #include "lease/state/adoption.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/subprocess.h"
+#include "util/utf8.h"
 #include "util/wait.h"
 #include "util/wordlist.h"
 
 #define POLL_NS         (250 * NS_PER_MS)
 #define SETTLE_NS       (3 * LEASE_NS_PER_S) /* a daemon that lacks something often ends just after its start */
 #define READ_TIMEOUT_NS (5 * LEASE_NS_PER_S)
+
+#define LINES_MAX   10
+#define ENTRIES_MAX 200
+#define ENTRY_SIZE  2048
+#define TIMEOUT_MS  5000
+#define FIELD       " line=\""
+
+/* ---------------------------------------------------------------- the scripts' output */
+
+/* What the user's scripts have printed. Only this host's journal has it, because it may hold secrets. */
+
+/* Undoes log_quote(), in place. */
+static const char *unquote(char *text)
+{
+    char *to = text;
+
+    for (const char *from = text; *from && *from != '"'; from++) {
+        from += *from == '\\' && from[1];
+        *to++ = *from;
+    }
+    *to = '\0';
+    utf8_sanitise(text);
+    return text;
+}
+
+/* NULL: it is a line of another hook, or one of ours. */
+static const char *extract_line(char *entry, enum hook_kind hook)
+{
+    char *field = strstr(entry, FIELD);
+
+    if (!field)
+        return NULL;
+    *field = '\0';
+    const char *line = unquote(field + strlen(FIELD));
+    bool is_other = strstr(entry, " hook=") && !strstr(entry, FORMAT(32, " hook=%s ", hook_kind_name(hook)));
+
+    return is_other || starts_with(line, SCRIPTS_NOTICE) || strstr(line, " is stale, and was removed") ? NULL
+                                                                                                       : line;
+}
+
+static bool is_listed(const char *const lines[], size_t count, const char *line)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(lines[i], line) == 0)
+            return true;
+    return false;
+}
+
+/* Prints on stderr the last lines of @hook and of the controller, from @since_ms of the wall clock on. */
+static void print_last_lines(const char *lease, enum hook_kind hook, uint64_t since_ms)
+{
+    static char text[ENTRIES_MAX * ENTRY_SIZE];
+    const char *lines[LINES_MAX];
+    size_t count = 0;
+
+    subprocess_capture("journalctl --sync", TIMEOUT_MS, text, sizeof text);
+    subprocess_capture(FORMAT(PATH_MAX,
+                              "journalctl -q -o cat --reverse -n %d --since @%" PRIu64 ".%03" PRIu64
+                              " _SYSTEMD_UNIT=galera-lease@%s.service GALERA_LEASE_EVENT=hook-output "
+                              "GALERA_LEASE_EVENT=controller-output",
+                              ENTRIES_MAX, since_ms / 1000, since_ms % 1000, lease),
+                       TIMEOUT_MS, text, sizeof text);
+    for (char *rest = text, *entry; count < LINES_MAX && (entry = strsep(&rest, "\n"));) {
+        const char *line = extract_line(entry, hook);
+
+        if (line && !is_listed(lines, count, line)) /* each retry repeats them */
+            lines[count++] = line;
+    }
+    fputs(count > 0 ? "      The script's last lines:\n" : "      No output of the script was found.\n",
+          stderr);
+    while (count > 0)
+        fprintf(stderr, "      | %s\n", lines[--count]);
+}
+
+/* ---------------------------------------------------------------- the kind of controller */
 
 static bool uses_scripts(const struct config *c)
 {
@@ -337,7 +418,7 @@ static int print_failure(const struct enable_hooks *h, enum hook_kind hook, cons
                  is_start ? "the controller's start has failed"
                           : "the restart has failed, because the stop is not confirmed",
                  cause);
-    last_lines_print(c->name, hook, h->began_ms);
+    print_last_lines(c->name, hook, h->began_ms);
     fprintf(stderr,
             "      do: %s. Its log has all output: journalctl -u galera-lease@%s\n"
             "          After a change of %s: systemctl restart galera-lease@%s\n",

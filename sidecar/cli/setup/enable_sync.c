@@ -3,16 +3,251 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "cli/sandbox.h"
+#include "cli/setup/config_edit.h"
+#include "cli/setup/setup.h"
+#include "controller/systemd/unit_info.h"
 #include "database/schema/survey.h"
 #include "database/sql/version.h"
+#include "optional/files/disk/database.h"
+#include "optional/files/problem.h"
 #include "optional/files/protocol.h"
 #include "optional/files/sqlite.h"
+#include "util/advice.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/format.h"
 #include "util/fsio.h"
+#include "util/hash.h"
 #include "util/macro.h"
+#include "util/unreadable.h"
+#include "util/wordlist.h"
 
 #define UNCHANGED "Nothing was changed"
+
+#define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
+
+#define REASONS_SHOWN 5
+
+/* ---------------------------------------------------------------- databases among the files */
+
+/* Refuses new paths and excludes that would damage a database, and prints the command that does not. */
+
+struct verdict {
+    const struct enable_sync *sync;
+    struct config_list paths, excludes; /* of the right command */
+    struct config_list unwanted;        /* excludes that only an edit of the configuration removes */
+    bool too_many;                      /* for those lists */
+    size_t refusals, warnings;
+    uint64_t last_reason;
+};
+
+static bool is_among(const struct config_list *list, size_t count, const char *text)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(list->text[i], text) == 0)
+            return true;
+    return false;
+}
+
+/* What the lease syncs already is not new, either: each host must be able to join it. */
+static bool is_new(const struct enable_sync *s, const struct disk_hazard *h)
+{
+    const struct manifest *head = &s->files.head;
+    bool old_exclude = !h->exclude || is_among(&s->config->sync_exclude, s->old_excludes, h->exclude);
+
+    for (size_t i = 0; !old_exclude && i < head->exclude_count; i++)
+        old_exclude = strcmp(head->excludes[i], h->exclude) == 0;
+    return !old_exclude ||
+           !(is_among(&s->config->sync, s->old_paths, h->path) || manifest_has_path(head, h->path));
+}
+
+static void add_entry(struct verdict *v, struct config_list *list, const char *text)
+{
+    if (config_list_has(list, text))
+        return;
+    if (list->count == CONFIG_LIST_MAX || strlen(text) >= CONFIG_TEXT_MAX)
+        v->too_many = true;
+    else
+        utf8_copy(list->text[list->count++], CONFIG_TEXT_MAX, text);
+}
+
+static void remove_entry(struct config_list *list, const char *text)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->text[i], text) != 0)
+            memmove(list->text[kept++], list->text[i], CONFIG_TEXT_MAX);
+    list->count = kept;
+}
+
+static void apply_remedy(struct verdict *v, const struct disk_hazard *h)
+{
+    switch (h->remedy) {
+    case DISK_ADD_PATH: add_entry(v, &v->paths, h->value); break;
+    case DISK_REMOVE_PATH: remove_entry(&v->paths, h->value); break;
+    case DISK_ADD_EXCLUDE: add_entry(v, &v->excludes, h->value); break;
+    case DISK_REMOVE_EXCLUDE:
+        remove_entry(&v->excludes, h->value);
+        if (is_among(&v->sync->config->sync_exclude, v->sync->old_excludes, h->value))
+            add_entry(v, &v->unwanted, h->value);
+        break;
+    }
+}
+
+static void on_hazard(void *userdata, const struct disk_hazard *h)
+{
+    struct verdict *v = userdata;
+    bool refused = !h->is_link && is_new(v->sync, h);
+    uint64_t reason = hash_text(h->reason) + refused;
+
+    if (refused)
+        apply_remedy(v, h);
+    if (reason == v->last_reason)
+        return;
+    v->last_reason = reason;
+    if (refused && v->refusals++ < REASONS_SHOWN)
+        output_error("%s. Nothing was changed", FILES_PRINTABLE(h->reason));
+    else if (!refused && v->warnings++ < REASONS_SHOWN)
+        output_error("warning: %s. To see the remedy: galera-lease check --lease %s",
+                     FILES_PRINTABLE(h->reason), v->sync->config->name);
+}
+
+static void print_remedy(const struct verdict *v)
+{
+    const struct enable_sync *s = v->sync;
+
+    if (v->too_many) {
+        fprintf(
+            stderr,
+            "      do: sync each SQLite database with its whole directory, and no directory of a server\n");
+        return;
+    }
+    if (s->by_hand) {
+        fprintf(stderr, "      do: in %s, write:\n", s->config->file);
+        config_edit_print_list(stderr, "sync", &v->paths);
+        config_edit_print_list(stderr, "sync_exclude", &v->excludes);
+        return;
+    }
+    for (size_t i = 0; i < v->unwanted.count; i++)
+        fprintf(stderr, "      do: first remove \"%s\" from sync_exclude in %s, on each host\n",
+                v->unwanted.text[i], s->config->file);
+    fputs("      do: ", stderr);
+    setup_print_command(s->options, &v->paths, v->paths.count + s->old_paths > 0 ? &v->excludes : NULL);
+}
+
+static int verify_databases(struct enable_sync *s)
+{
+    static struct verdict v;
+    struct files *f = &s->files;
+    struct problem problem;
+    bool adds = s->config->sync.count > s->old_paths || s->config->sync_exclude.count > s->old_excludes;
+    int r = adds && files_are_on(f) && f->head.path_count == 0 ? files_load_head(f) : CLI_OK;
+
+    if (r != CLI_OK)
+        return r;
+    v = (struct verdict){.sync = s,
+                         .paths = s->by_hand ? s->config->sync : s->options->sync,
+                         .excludes = s->by_hand ? s->config->sync_exclude : s->options->sync_exclude};
+    enum sync_result result = disk_find_hazards(&f->settings.disk, on_hazard, &v, &problem);
+
+    if (v.refusals == 0)
+        return adds ? files_print_problem(result, &problem, "Nothing was changed") : CLI_OK;
+    print_remedy(&v);
+    return CLI_FAILED;
+}
+
+/* ---------------------------------------------------------------- mounts */
+
+/* enable accepts a changed mount of a synced path, unless that looks like an accident (R18.23). */
+
+/* A playbook also runs enable while a disk has failed. */
+static int refuse_unmounted(const char *path)
+{
+    _cleanup_(manager_close) struct manager m = {.deadline_ns = clocks_boot_ns() + SYSTEMD_TIMEOUT_NS};
+    _cleanup_(unit_info_deinit) struct unit_info unit = {0};
+    char names[UNIT_MOUNTS_SIZE];
+
+    WORDLIST_FOREACH (name, sandbox_list_mounts(path, names)) {
+        int r = unit_info_read(&m, name.word, &unit);
+
+        if (r < 0 && r != -EHOSTDOWN)
+            unreadable_note(name.word, -r);
+        if (r == 0 && unit_info_loaded(&unit) && unit.fragment_path[0] && !unit_info_active(&unit))
+            return output_fail(
+                CLI_FAILED,
+                "the disk of the synced path %s is not mounted. " UNCHANGED "\n"
+                "      do: systemctl start '%s'. If that disk is gone for good, remove its unit "
+                "or its line in /etc/fstab, and run: systemctl daemon-reload",
+                path, unit.id);
+    }
+    return CLI_OK;
+}
+
+static int refuse_deletion(struct enable_sync *s, const struct disk_mount *mount)
+{
+    struct files *f = &s->files;
+    struct problem problem;
+
+    if (!files_are_on(f))
+        return CLI_OK;
+    int r = files_read(f)
+                ?: files_print_problem(store_read_starts(&f->store, true, &problem), &problem, UNCHANGED);
+
+    s->keeps_files = f->record_problem.reason[0] || protocol_may_keep(&f->record, &s->seed, &f->store.stored);
+    if (r != CLI_OK || !s->keeps_files || !mount->missing[0])
+        return r;
+    sync_describe(
+        &problem,
+        advise("mount it as before, or copy the files there, or first let another host lead. To "
+               "delete them on all hosts: {files seed}"),
+        "%s is on another mount than before, which lacks %s. This host would store that as a deletion",
+        mount->path, mount->missing);
+    return files_print_problem(SYNC_FAILED, &problem, UNCHANGED);
+}
+
+static int verify_mounts(struct enable_sync *s)
+{
+    const struct disk_settings *disk = &s->files.settings.disk;
+    int r = CLI_OK;
+
+    for (size_t i = 0; r == CLI_OK && i < disk->paths.count; i++) {
+        struct disk_mount *mount = &s->mounts[s->mount_count];
+        struct problem ignored; /* nothing is accepted, and the worker reports it */
+
+        if (disk_read_mount(disk, disk->paths.items[i], mount, &ignored) != SYNC_OK)
+            continue;
+        bool accepts = mount->changed && !s->options->reload;
+
+        if ((accepts || !mount->recorded) && geteuid() == 0)
+            r = refuse_unmounted(mount->path);
+        if (r == CLI_OK && accepts)
+            r = refuse_deletion(s, mount);
+        s->mount_count += accepts;
+    }
+    return r;
+}
+
+static int accept_next(void *context)
+{
+    struct enable_sync *s = context;
+    const struct disk_mount *mount = &s->mounts[s->accepted_mounts++];
+    struct problem problem;
+
+    return files_print_problem(disk_accept_mount(&s->files.settings.disk, mount, s->keeps_files, &problem),
+                               &problem, NULL);
+}
+
+static void plan_mounts(struct plan *plan, struct enable_sync *s)
+{
+    for (size_t i = 0; i < s->mount_count; i++) {
+        plan_call(plan, accept_next, s, "accept the changed mount of %s", s->mounts[i].path);
+        plan_set_progress(plan, "accepting the changed mount of a synced path");
+    }
+}
+
+/* ---------------------------------------------------------------- the state */
 
 void enable_sync_deinit(struct enable_sync *s)
 {
@@ -161,9 +396,9 @@ int enable_sync_verify(struct enable_sync *s, struct blocking *db, bool adopts)
     if (r == CLI_OK && s->seeds)
         r = verify_seed(s, db);
     if (r == CLI_OK)
-        r = enable_sync_verify_mounts(s);
+        r = verify_mounts(s);
     if (r == CLI_OK)
-        r = enable_sync_verify_databases(s);
+        r = verify_databases(s);
     if (r == CLI_OK && !s->seeds && files_are_on(&s->files))
         r = files_load_head(&s->files) ?: files_warn_of_access(&s->files, db, &s->files.head);
     if (r == CLI_OK && (s->seeds || s->edited))
@@ -196,7 +431,7 @@ static int write_seed(void *context)
 /* The worker may be about to drop an earlier seed, so that one is written again. */
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *s)
 {
-    enable_sync_plan_mounts(plan, s);
+    plan_mounts(plan, s);
     if (s->needs_key)
         plan_call(plan, create_key, &s->files, "write %s", s->files.settings.key_file);
     if (s->seeds && has_current_seed(s))

@@ -34,13 +34,6 @@ void enable_sync_deinit(struct enable_sync *sync);
  */
 int enable_sync_verify(struct enable_sync *sync, struct blocking *db, bool adopts);
 
-/* A part of that check (enable_databases.c). It only warns of what was configured before. */
-int enable_sync_verify_databases(struct enable_sync *sync);
-
-/* A part of that check, and its steps (enable_mounts.c). */
-int enable_sync_verify_mounts(struct enable_sync *sync);
-void enable_sync_plan_mounts(struct plan *plan, struct enable_sync *sync);
-
 /* The mounts, the key and the seed. They come before the sidecar starts or reloads. */
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *sync);
 

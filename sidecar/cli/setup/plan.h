@@ -5,6 +5,8 @@
  *
  * On a terminal, a real run prints only its progress, so that the result is easy to find.
  */
+#include "cli/cli.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -60,3 +62,14 @@ void plan_begin_result(void);
 
 /* For use in a step. CLI_OK, or CLI_FAILED after a line on stderr. */
 int plan_run_command_now(const char *line);
+
+/* ---------------------------------------------------------------- --json */
+
+/* --json of enable and disable. Their ordinary output, and that of their children, goes to stderr. */
+
+/* @lines is for struct plan. @ret_config has no name if the verb could not load it. */
+typedef int (*plan_verb_fn)(const struct cli_options *options, json_t *lines,
+                            const struct config **ret_config);
+
+/* Runs @verb, with or without --json. Returns its exit code. */
+int plan_json_run_verb(const struct cli_options *options, plan_verb_fn verb);

@@ -9,8 +9,10 @@
 #include "cli/service.h"
 #include "controller/systemd/drop_in.h"
 #include "controller/systemd/inspect.h"
+#include "controller/systemd/trackable.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/wordlist.h"
 
@@ -182,4 +184,119 @@ bool units_all_loaded(const struct units *units)
         if (!unit_info_loaded(u))
             return false;
     return true;
+}
+
+/* ---------------------------------------------------------------- starts and stops */
+
+/* Plans starts and stops of the units by systemctl, for a host that leaves the lease. */
+
+/* Skips jobs and static units: their timer or another unit starts them. */
+void units_plan_enable(struct plan *plan, const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set) {
+        enum unit_role role = unit_set_role(&units->set, u);
+
+        /* systemd calls a SysV script "generated", whether it starts at boot or not. */
+        if (role != UNIT_JOB && role != UNIT_SLICE &&
+            wordlist_has("disabled linked generated enabled-runtime", u->unit_file_state)) {
+            plan_systemctl(plan, "enable %s", u->id);
+            plan_set_progress(plan, "making the controller start at boot");
+        }
+    }
+}
+
+static int stamp_timer(void *context)
+{
+    drop_in_stamp_timer(context);
+    return CLI_OK;
+}
+
+/* "enable --now" would not start a SysV script. */
+void units_plan_start(struct plan *plan, const struct units *units)
+{
+    struct unit_set sorted = units->set; /* shares the texts */
+
+    if (units_all_running(units))
+        return;
+    unit_set_sort_by_start_order(&sorted);
+    UNIT_SET_FOREACH (u, &sorted) {
+        enum unit_role role = unit_set_role(&sorted, u);
+
+        if (role == UNIT_JOB || role == UNIT_SLICE || !unit_info_loaded(u) || unit_info_active(u))
+            continue;
+        if (u->timers_calendar[0])
+            plan_call_quietly(plan, stamp_timer, (void *)unit_set_find(&units->set, u->id));
+        plan_systemctl(plan, "start %s", u->id);
+        plan_set_progress(plan, "starting the controller without the lease");
+    }
+}
+
+/* No "systemctl disable": it removes links that we did not write, such as a linked unit file. */
+void units_plan_stop(struct plan *plan, const struct config *c, const struct units *units, bool may_start)
+{
+    char own[UNIT_SET_NAMES_SIZE], names[UNIT_SET_NAMES_SIZE] = "";
+
+    units_list_for_lease(c, units, own);
+    UNIT_SET_FOREACH (u, &units->set)
+        if (wordlist_has(own, u->id) && (!unit_info_inactive(u) || (may_start && unit_info_loaded(u))))
+            wordlist_add(names, sizeof names, u->id);
+    if (names[0]) {
+        plan_systemctl(plan, "stop %s", names);
+        plan_set_progress(plan, "stopping the controller");
+    }
+}
+
+/* ---------------------------------------------------------------- tracked units (R26) */
+
+static void warn_of(const struct problem *problem)
+{
+    if (problem->reason[0])
+        output_error("warning: %s\n      do: %s", problem->reason, problem->remedy);
+}
+
+static void warn_of_faults(const struct unit_set *set, const struct unit_info *u)
+{
+    struct trackable faults;
+
+    if (!unit_info_active(u) && drop_in_state(u) == DROP_IN_NONE)
+        output_error("warning: %s does not run here, so this member is not eligible\n"
+                     "      do: systemctl enable --now %s",
+                     u->id, u->id);
+    trackable_check(set, u, &faults);
+    warn_of(&faults.boot);
+    warn_of(&faults.process);
+}
+
+static int refuse_unloaded(const struct unit_info *u)
+{
+    char similar[UNIT_NAME_SIZE];
+    bool misspelt = strcmp(u->load_state, "not-found") == 0 && inspect_find_similar_unit(u->id, similar);
+
+    return output_fail(
+        CLI_FAILED,
+        "%s is not installed here%s Nothing was changed\n"
+        "      do: correct --track-unit, or install that unit",
+        u->id, misspelt ? FORMAT(UNIT_NAME_SIZE + 32, ". Did you mean %s?", similar) : ", or is masked.");
+}
+
+int units_verify_tracked(const struct cli_options *o, const struct config *c, bool is_first_host)
+{
+    _cleanup_(units_deinit) struct units units = {0};
+
+    if (!c->track_unit[0])
+        return CLI_OK;
+    if (is_first_host && config_is_address_only(c) && c->floating_ip.count == 0 && !c->extra_hooks[0])
+        return output_verb_fail(
+            CLI_USAGE, "enable",
+            "nothing would move: add --floating-ip. To run the unit on one host only, name it with --unit");
+    int r = units_read(o, c->track_unit, &units);
+
+    if (r != CLI_OK || !units.set.units[0].load_state[0]) /* a dry run without systemd */
+        return r;
+    UNIT_SET_FOREACH (u, &units.set) {
+        if (is_first_host && !unit_info_loaded(u))
+            return refuse_unloaded(u);
+        warn_of_faults(&units.set, u);
+    }
+    return CLI_OK;
 }

@@ -59,7 +59,7 @@ void units_plan_gate(struct plan *plan, const struct config *config, struct unit
 bool units_plan_block(struct plan *plan, const struct config *config, const struct units *units);
 bool units_plan_remove_drop_ins(struct plan *plan, const struct config *config, const struct units *units);
 
-/* Starts and stops without the sidecar (units_control.c). */
+/* Starts and stops without the sidecar. */
 
 /* Enables the units, so that they start at boot. */
 void units_plan_enable(struct plan *plan, const struct units *units);
@@ -71,3 +71,11 @@ void units_plan_stop(struct plan *plan, const struct config *config, const struc
 
 /* A step, for units with their config. Without a controller, the set is empty. */
 int units_open_gate_for_adoption(void *context);
+
+/* ---------------------------------------------------------------- tracked units (R26) */
+
+/*
+ * Refuses what could never work, and warns of a unit that is down. CLI_OK, or an
+ * exit code after a message on stderr.
+ */
+int units_verify_tracked(const struct cli_options *options, const struct config *config, bool is_first_host);

@@ -7,12 +7,11 @@
 
 #include "cli/admin.h"
 #include "cli/check/local_status.h"
-#include "cli/check/status_file.h"
 #include "cli/files/files.h"
 #include "cli/service.h"
 #include "cli/setup/departure.h"
 #include "cli/setup/floating_ip_setup.h"
-#include "cli/setup/plan_json.h"
+#include "cli/setup/plan.h"
 #include "cli/setup/service_files.h"
 #include "cli/setup/start_as_before.h"
 #include "cli/setup/units.h"

@@ -5,24 +5,26 @@
 
 #include "cli/check/check.h"
 #include "cli/check/collect.h"
-#include "cli/check/status_file.h"
+#include "cli/check/local_status.h"
+#include "cli/cli.h"
 #include "cli/membership.h"
 #include "cli/service.h"
 #include "cli/setup/adopt.h"
-#include "cli/setup/enable_config.h"
 #include "cli/setup/enable_hooks.h"
 #include "cli/setup/enable_options.h"
 #include "cli/setup/enable_reload.h"
 #include "cli/setup/enable_result.h"
-#include "cli/setup/enable_selftest.h"
 #include "cli/setup/enable_sync.h"
-#include "cli/setup/enable_tracking.h"
 #include "cli/setup/floating_ip_setup.h"
-#include "cli/setup/plan_json.h"
+#include "cli/setup/plan.h"
 #include "cli/setup/service_files.h"
 #include "cli/setup/setup.h"
+#include "cli/setup/units.h"
 #include "config/running.h"
 #include "controller/unit.h"
+#include "database/blocking/report_read.h"
+#include "database/selftest/selftest.h"
+#include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
@@ -33,6 +35,63 @@
 
 #define POLL_NS          (100 * NS_PER_MS)
 #define PROBE_TIMEOUT_NS (3 * LEASE_NS_PER_S)
+
+/* ---------------------------------------------------------------- the selftest */
+
+/* enable runs the selftest on a series that this project has not tested, before it starts a sidecar (R21). */
+
+struct enable_selftest {
+    const struct cli_options *options;
+    const struct config *config;
+    bool failed_before;
+    bool required; /* only a pass lets a member lead */
+};
+
+static int run_selftest(void *context)
+{
+    const struct enable_selftest *e = context;
+    struct cli_options options = *e->options;
+
+    options.timeout_ns = SELFTEST_LIMIT_S * LEASE_NS_PER_S;
+    options.json = false;
+    int r = verb_selftest(&options);
+
+    if (r == CLI_OK || (r == CLI_INCONCLUSIVE && !e->required && !e->failed_before))
+        return CLI_OK;
+    return output_fail(CLI_FAILED,
+                       "the cluster has not passed the selftest, so enable has started no sidecar\n"
+                       "      do: remove the cause, and enable again%s",
+                       e->required ? "" : ". To accept the risk, add --no-selftest");
+}
+
+/* Call after the steps that write the configuration and the schema. CLI_OK, or CLI_USAGE. */
+static int plan_selftest(struct plan *plan, struct enable_selftest *e, struct blocking *db, bool sidecar_runs)
+{
+    const struct worker_facts *server = blocking_facts(db);
+    struct selftest_record record;
+
+    e->required = blocking_dialect(db)->needs_proof;
+    if (e->required && e->options->no_selftest)
+        return output_verb_fail(CLI_USAGE, "enable",
+                                "--no-selftest is refused on Percona XtraDB Cluster: no member would lead");
+    if (e->required)
+        printf("Percona XtraDB Cluster is " DIALECT_PXC_LABEL ". Try a test cluster first.\n"
+               "A long schema change %s %s there. Before each one, run:\n"
+               "    galera-lease hold --for 1h --reason TEXT --lease %s\n",
+               config_driver(e->config)->words->stops, config_driver(e->config)->words->subject,
+               e->config->name);
+    else if (!server->galera || version_is_tested(server->version) || sidecar_runs || e->options->no_selftest)
+        return CLI_OK;
+    selftest_record_read(db, &record);
+    e->failed_before = record.decided.verdict == SELFTEST_FAILED;
+    if (record.decided.verdict != SELFTEST_PASSED) {
+        plan_call(plan, run_selftest, e, "galera-lease selftest");
+        plan_set_progress(plan, "testing the cluster");
+    }
+    return session_require_reads(db, "cannot read the result of the selftest, so nothing was changed");
+}
+
+/* ---------------------------------------------------------------- the verb */
 
 struct enable {
     struct cli_options options;
@@ -118,7 +177,7 @@ static int read_and_verify_host(struct enable *e)
     if (r == CLI_OK && c->controller_unit[0])
         r = units_verify_configured(c, &e->units, e->is_first_host);
     if (r == CLI_OK)
-        r = enable_tracking_verify(o, c, e->is_first_host);
+        r = units_verify_tracked(o, c, e->is_first_host);
     if (r == CLI_OK)
         r = service_refuse_other_sidecar(c, &e->service);
     if (r == CLI_OK)
@@ -215,7 +274,7 @@ static int read_and_verify_lease(struct enable *e, struct plan *plan)
     }
     if (r != CLI_OK || e->options.reload)
         return r;
-    return enable_selftest_plan(plan, &e->selftest, db, e->service.running);
+    return plan_selftest(plan, &e->selftest, db, e->service.running);
 }
 
 /* After init: the administrator could read the lease, but the sidecar must. */
