@@ -3,6 +3,15 @@
  * The command line: what the verbs share. Verbs never decide who leads. `enable` and `disable` do decide
  * whether a controller keeps running on this host (departure.h). Each verb ends within --timeout (but `run`
  * and `drill`) with one of the codes of exit_codes.h; results go to stdout, everything else to stderr.
+ *
+ *   verbs.c    the table of all verbs
+ *   verbs/     verb_NAME.c has verb_NAME(). `start` is with `stop`; requests such as `switchover` share one
+ *   setup/     the parts of `enable`, `disable` and `init`
+ *   check/, drill/, files/    the parts of these verbs
+ *   inspect/   what several verbs read, mostly about this host
+ *
+ * A function check_*() is a part of `check`, and adds findings. Other verbs refuse in verify_*(). "The
+ * report" is that of the lease (report/lease_report.h). A verb waits only through util/wait.h.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/check/lease_facts.h"
-#include "cli/check/local_status.h"
+#include "cli/inspect/lease_facts.h"
+#include "cli/inspect/local_status.h"
 #include "cli/service.h"
 #include "database/blocking/report_read.h"
 #include "util/cleanup.h"

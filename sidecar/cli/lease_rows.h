@@ -1,7 +1,7 @@
 #pragma once
 /* The lease and its members, read from the most current endpoint. No read waits for a stalled node. */
-#include "cli/check/local_status.h"
 #include "cli/cli.h"
+#include "cli/inspect/local_status.h"
 #include "cli/listing.h"
 
 struct lease_rows {

@@ -1,18 +1,19 @@
-# The program: one verb table, one file per group of verbs. A library, so that tests can call all of it.
+# The program; cli.h describes its folders. A library, so that tests can call all of it.
 cli_deps = [daemon_dep, check_dep, selftest_dep, dep_smartcols, dep_jansson]
 libcli = static_library('cli',
-  'admin.c', 'all_leases.c', 'arguments.c', 'hook_lint.c', 'lease_rows.c', 'listing.c', 'membership.c',
-  'other_nodes.c', 'outcome.c', 'output.c', 'print_config.c', 'raise_epoch.c', 'sandbox.c', 'service.c',
-  'session.c', 'terminal.c', 'verb_check.c', 'verb_forget.c', 'verb_history.c', 'verb_init.c', 'verb_list.c',
-  'verb_replay.c', 'verb_request.c', 'verb_run.c', 'verb_selftest.c', 'verb_status.c', 'verb_stop.c',
-  'verbs.c', 'wrap.c', 'drill/drill.c', 'drill/drill_print.c', 'drill/verb_drill.c', 'files/diff.c',
-  'files/files.c', 'files/paths.c', 'files/restore.c', 'files/show.c', 'files/verb_files.c', 'files/worker.c',
-  'setup/adopt.c', 'setup/ca_file.c', 'setup/config_edit.c', 'setup/dba.c', 'setup/departure.c',
-  'setup/enable_hooks.c', 'setup/enable_options.c', 'setup/enable_reload.c', 'setup/enable_result.c',
-  'setup/enable_sync.c', 'setup/floating_ip_setup.c', 'setup/old_daemon.c', 'setup/plan.c',
-  'setup/service_files.c', 'setup/setup.c', 'setup/setup_probe.c', 'setup/start_as_before.c',
-  'setup/start_context.c', 'setup/stray_command.c', 'setup/units.c', 'setup/units_drop_in.c',
-  'setup/verb_disable.c', 'setup/verb_enable.c',
+  'all_leases.c', 'arguments.c', 'lease_rows.c', 'listing.c', 'membership.c', 'outcome.c', 'output.c',
+  'print_config.c', 'sandbox.c', 'service.c', 'session.c', 'terminal.c', 'verbs.c', 'wrap.c', 'drill/drill.c',
+  'drill/drill_print.c', 'files/diff.c', 'files/files.c', 'files/job.c', 'files/restore.c', 'files/show.c',
+  'files/worker.c', 'setup/admin.c', 'setup/adopt.c', 'setup/ca_file.c', 'setup/config_edit.c', 'setup/dba.c',
+  'setup/departure.c', 'setup/enable_hooks.c', 'setup/enable_options.c', 'setup/enable_reload.c',
+  'setup/enable_result.c', 'setup/enable_sync.c', 'setup/floating_ip_setup.c', 'setup/old_daemon.c',
+  'setup/other_nodes.c', 'setup/plan.c', 'setup/raise_epoch.c', 'setup/service_files.c', 'setup/setup.c',
+  'setup/setup_probe.c', 'setup/start_as_before.c', 'setup/start_context.c', 'setup/stray_command.c',
+  'setup/units.c', 'setup/units_drop_in.c', 'verbs/verb_check.c', 'verbs/verb_disable.c',
+  'verbs/verb_drill.c', 'verbs/verb_enable.c', 'verbs/verb_files.c', 'verbs/verb_forget.c',
+  'verbs/verb_history.c', 'verbs/verb_init.c', 'verbs/verb_list.c', 'verbs/verb_replay.c',
+  'verbs/verb_request.c', 'verbs/verb_run.c', 'verbs/verb_selftest.c', 'verbs/verb_status.c',
+  'verbs/verb_stop.c',
   include_directories: inc_sidecar, dependencies: cli_deps,
   c_args: '-DGALERA_LEASE_UNITDIR="@0@"'.format(unitdir))
 cli_dep = declare_dependency(link_with: libcli, include_directories: inc_sidecar, dependencies: cli_deps)

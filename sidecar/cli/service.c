@@ -9,7 +9,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "cli/check/local_status.h"
+#include "cli/inspect/local_status.h"
 #include "cli/sandbox.h"
 #include "controller/systemd/unit_info.h"
 #include "controller/systemd/unit_name.h"

@@ -1,8 +1,8 @@
 #pragma once
 /*
  * The one report of a lease (R22): facts in, findings out. `list`, `check`, `status`, the dashboard and the
- * metrics only print it. The verbs take the facts from the database (cli/check/lease_facts.h), and a sidecar
- * from what it has read anyway (daemon/status/lease_facts.h).
+ * metrics only print it. The verbs take the facts from the database (cli/inspect/lease_facts.h), and a
+ * sidecar from what it has read anyway (daemon/status/lease_facts.h).
  *
  * To add a finding, add its facts here, a row to the table in findings.c, and a rule. Pure. Thread: any.
  */

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "cli/check/collect.h"
-#include "cli/check/lease_facts.h"
+#include "cli/inspect/lease_facts.h"
 #include "controller/hook/hook.h"
 #include "database/blocking/blocking.h"
 #include "database/blocking/cluster.h"

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cli/check/collect.h"
-#include "cli/check/local_status.h"
+#include "cli/inspect/local_status.h"
 #include "config/running.h"
 #include "util/executable.h"
 #include "util/fsio.h"

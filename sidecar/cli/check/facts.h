@@ -4,8 +4,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cli/check/hook_probe.h"
-#include "cli/check/proxies.h"
+#include "cli/inspect/hook_probe.h"
+#include "cli/inspect/proxies.h"
 #include "config/running.h"
 #include "config/watchdog.h"
 #include "controller/copies.h"

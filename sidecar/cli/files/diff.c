@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include "cli/files/verb_files.h"
+#include "cli/files/job.h"
 #include "optional/files/manifest_internal.h"
 #include "optional/files/selection.h"
 #include "util/advice.h"

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <mysqld_error.h>
 
-#include "cli/files/verb_files.h"
+#include "cli/files/job.h"
 #include "database/sql/sync_sql.h"
 #include "util/advice.h"
 #include "util/cleanup.h"

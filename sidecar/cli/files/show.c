@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <libsmartcols.h>
 
-#include "cli/check/lease_facts.h"
-#include "cli/check/local_status.h"
-#include "cli/files/verb_files.h"
+#include "cli/files/job.h"
+#include "cli/inspect/lease_facts.h"
+#include "cli/inspect/local_status.h"
 #include "cli/listing.h"
 #include "database/blocking/report_read.h"
 #include "database/sql/sync_sql.h"

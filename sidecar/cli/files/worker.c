@@ -1,8 +1,8 @@
 /* Gives orders to the worker of the local sidecar, and reads the results from status.json. */
 #include <inttypes.h>
 
-#include "cli/check/local_status.h"
 #include "cli/files/files.h"
+#include "cli/inspect/local_status.h"
 #include "util/advice.h"
 #include "util/clocks.h"
 #include "util/fsio.h"

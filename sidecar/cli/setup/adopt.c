@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/check/local_status.h"
+#include "cli/inspect/local_status.h"
 #include "cli/service.h"
 #include "cli/setup/plan.h"
 #include "lease/state/state.h"

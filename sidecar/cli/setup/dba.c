@@ -3,8 +3,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/admin.h"
 #include "cli/service.h"
+#include "cli/setup/admin.h"
 #include "cli/setup/setup.h"
 #include "database/schema/survey.h"
 #include "util/format.h"

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/check/hook_probe.h"
-#include "cli/check/local_status.h"
-#include "cli/hook_lint.h"
+#include "cli/inspect/hook_lint.h"
+#include "cli/inspect/hook_probe.h"
+#include "cli/inspect/local_status.h"
 #include "cli/setup/stray_command.h"
 #include "cli/terminal.h"
 #include "controller/command.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/admin.h"
+#include "cli/setup/admin.h"
 #include "cli/setup/ca_file.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/setup.h"

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cli/check/local_status.h"
+#include "cli/inspect/local_status.h"
 #include "cli/service.h"
 #include "cli/setup/plan.h"
 #include "util/cleanup.h"

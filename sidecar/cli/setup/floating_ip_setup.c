@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cli/check/local_status.h"
+#include "cli/inspect/local_status.h"
 #include "config/running.h"
 #include "optional/address/neighbour.h"
 #include "optional/address/owned.h"

@@ -5,11 +5,11 @@
  *
  * On a terminal, a real run prints only its progress, so that the result is easy to find.
  */
-#include "cli/cli.h"
-
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
+
+#include "cli/cli.h"
 
 /* Each file that we write begins with this. A plan overwrites and removes no other file. */
 #define PLAN_FILE_HEADER "# Written by galera-lease "

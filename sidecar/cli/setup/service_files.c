@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/check/proxies.h"
+#include "cli/inspect/proxies.h"
 #include "cli/output.h"
 #include "cli/sandbox.h"
 #include "config/sandbox.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "cli/admin.h"
 #include "cli/check/check.h"
+#include "cli/setup/admin.h"
 #include "cli/setup/dba.h"
 #include "cli/setup/setup.h"
 #include "database/blocking/cluster.h"

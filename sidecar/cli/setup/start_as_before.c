@@ -9,8 +9,8 @@
 #include <syslog.h>
 #include <systemd/sd-journal.h>
 
+#include "cli/inspect/hook_probe.h"
 #include "cli/membership.h"
-#include "cli/check/hook_probe.h"
 #include "cli/setup/start_context.h"
 #include "controller/pid_file.h"
 #include "controller/proc/child.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/hook_lint.h"
+#include "cli/inspect/hook_lint.h"
 #include "controller/hook/shell_line.h"
 #include "util/cleanup.h"
 #include "util/executable.h"

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cli/check/local_status.h"
+#include "cli/inspect/local_status.h"
 #include "cli/service.h"
 #include "cli/setup/units.h"
 #include "controller/systemd/drop_in.h"

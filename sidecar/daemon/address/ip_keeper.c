@@ -397,7 +397,7 @@ static void run_pass(struct ip_keeper *k)
     bool all_settled = true;
 
     probes_begin_pass(&k->probes);
-    if (unit_is_detached(k->run_dir)) { /* the addresses stay with the units: see cli/setup/verb_disable.c */
+    if (unit_is_detached(k->run_dir)) { /* the addresses stay with the units: see cli/verbs/verb_disable.c */
         k->owned_count = 0;
         report->done = true;
         return;

@@ -1,8 +1,9 @@
 /* The order of the parts of `check`, and those about the lease: its report, members and unknown facts. */
+#include "cli/check/check.h"
+
 #include <string.h>
 
-#include "cli/check/check.h"
-#include "cli/check/lease_facts.h"
+#include "cli/inspect/lease_facts.h"
 #include "database/link/remedy.h"
 #include "util/advice.h"
 #include "util/format.h"

@@ -1,4 +1,4 @@
-#include "cli/other_nodes.h"
+#include "cli/setup/other_nodes.h"
 
 #include <inttypes.h>
 #include <stdio.h>

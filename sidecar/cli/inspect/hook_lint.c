@@ -1,4 +1,4 @@
-#include "cli/hook_lint.h"
+#include "cli/inspect/hook_lint.h"
 
 #include <errno.h>
 #include <glob.h>

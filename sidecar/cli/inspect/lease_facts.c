@@ -1,6 +1,6 @@
-#include "cli/check/lease_facts.h"
+#include "cli/inspect/lease_facts.h"
 
-#include "cli/check/local_status.h"
+#include "cli/inspect/local_status.h"
 #include "config/sync.h"
 #include "database/blocking/report_read.h"
 #include "database/sql/sync_sql.h"

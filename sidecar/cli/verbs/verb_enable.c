@@ -5,8 +5,8 @@
 
 #include "cli/check/check.h"
 #include "cli/check/collect.h"
-#include "cli/check/local_status.h"
 #include "cli/cli.h"
+#include "cli/inspect/local_status.h"
 #include "cli/membership.h"
 #include "cli/service.h"
 #include "cli/setup/adopt.h"

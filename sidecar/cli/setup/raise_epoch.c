@@ -1,4 +1,4 @@
-#include "cli/raise_epoch.h"
+#include "cli/setup/raise_epoch.h"
 
 #include <inttypes.h>
 #include <mysqld_error.h>

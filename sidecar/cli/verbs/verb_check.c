@@ -10,9 +10,9 @@
 
 #include "cli/check/check.h"
 #include "cli/check/collect.h"
-#include "cli/check/local_status.h"
 #include "cli/cli.h"
-#include "cli/hook_lint.h"
+#include "cli/inspect/hook_lint.h"
+#include "cli/inspect/local_status.h"
 #include "cli/sandbox.h"
 #include "cli/service.h"
 #include "cli/terminal.h"

@@ -1,4 +1,4 @@
-#include "cli/check/hook_probe.h"
+#include "cli/inspect/hook_probe.h"
 
 #include <stdio.h>
 

@@ -1,13 +1,12 @@
 /* files: shows and repairs the synced files (R18). Only a start of the controller ever writes them. */
-#include "cli/files/verb_files.h"
-#include "cli/terminal.h"
-
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "cli/check/local_status.h"
+#include "cli/files/job.h"
+#include "cli/inspect/local_status.h"
 #include "cli/membership.h"
 #include "cli/service.h"
+#include "cli/terminal.h"
 #include "database/sql/sync_sql.h"
 #include "util/advice.h"
 #include "util/cleanup.h"

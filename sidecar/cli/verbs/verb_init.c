@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/admin.h"
 #include "cli/arguments.h"
 #include "cli/cli.h"
-#include "cli/other_nodes.h"
-#include "cli/raise_epoch.h"
+#include "cli/setup/admin.h"
+#include "cli/setup/other_nodes.h"
+#include "cli/setup/raise_epoch.h"
 #include "cli/terminal.h"
 #include "database/blocking/cluster.h"
 #include "database/link/remedy.h"

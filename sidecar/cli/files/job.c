@@ -1,8 +1,9 @@
 /* What an action works on: a snapshot, and the paths of --path. No restore may split a SQLite database. */
+#include "cli/files/job.h"
+
 #include <inttypes.h>
 #include <sys/stat.h>
 
-#include "cli/files/verb_files.h"
 #include "config/sandbox.h"
 #include "optional/files/manifest_internal.h"
 #include "optional/files/selection.h"

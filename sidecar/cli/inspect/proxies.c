@@ -1,4 +1,4 @@
-#include "cli/check/proxies.h"
+#include "cli/inspect/proxies.h"
 
 #include <dirent.h>
 #include <errno.h>

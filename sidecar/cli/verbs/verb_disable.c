@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/admin.h"
-#include "cli/check/local_status.h"
 #include "cli/files/files.h"
+#include "cli/inspect/local_status.h"
 #include "cli/service.h"
+#include "cli/setup/admin.h"
 #include "cli/setup/departure.h"
 #include "cli/setup/floating_ip_setup.h"
 #include "cli/setup/plan.h"

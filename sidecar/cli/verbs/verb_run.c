@@ -3,9 +3,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/check/local_status.h"
 #include "cli/cli.h"
-#include "cli/hook_lint.h"
+#include "cli/inspect/hook_lint.h"
+#include "cli/inspect/local_status.h"
 #include "cli/print_config.h"
 #include "cli/sandbox.h"
 #include "config/running.h"

@@ -1,4 +1,4 @@
-#include "cli/check/local_status.h"
+#include "cli/inspect/local_status.h"
 
 #include <errno.h>
 #include <signal.h>

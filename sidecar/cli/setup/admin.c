@@ -1,4 +1,4 @@
-#include "cli/admin.h"
+#include "cli/setup/admin.h"
 
 #include <mysqld_error.h>
 #include <stdio.h>

@@ -9,8 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cli/check/local_status.h"
 #include "cli/cli.h"
+#include "cli/inspect/local_status.h"
 #include "cli/lease_rows.h"
 #include "controller/controller.h"
 #include "lease/state/leader_file.h"
