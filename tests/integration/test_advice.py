@@ -21,9 +21,7 @@ BRACED = re.compile(rf"{{((?:{'|'.join(VERBS)})(?: [^{{}},;\n]*)?)}}")
 # For a value that the message fills in, or that only the reader knows.
 SAMPLES = {"PATH": "/srv/a", "ADDRESS": "192.0.2.1", "--floating-ip": "192.0.2.1/24", "TIME": "30s"}
 # The help, new leases, the steps of a plan, and texts in drop-ins that must stay as released.
-WITHOUT_LEASE = (
-    "verbs.c enable_options.c hook_lint.c setup.c plan.c enable_selftest.c drop_in.c unit_main.c".split()
-)
+WITHOUT_LEASE = "verbs.c enable_options.c hook_lint.c setup.c plan.c drop_in.c unit_main.c".split()
 CHANGE_THE_HOST = "enable", "disable", "run", "replay"
 
 
@@ -116,6 +114,7 @@ def test_advised_commands_name_their_lease():
         each
         for each in advice(*SOURCES)
         if each[0] not in WITHOUT_LEASE and each[1] != "replay" and not names_it.match(each[2])
+        if each[:2] != ("verb_enable.c", "selftest")  # a step of the plan
     ] == []
 
 
@@ -126,5 +125,5 @@ def test_commands_in_braces_reach_advise():
         for match in BRACED.finditer(text):
             statement = re.split(r"[;}]\n|\n{\n", text[: match.start()])[-1]
             is_constant = re.search(r"#define|static const|\] = {", statement)
-            if path.name != "findings.c":  # check_report.c does it
+            if path.name != "findings.c":  # check_add_report() does it
                 assert re.search(r"(?i)advise|output_", text if is_constant else statement), (path, match[0])
