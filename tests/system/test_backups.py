@@ -248,6 +248,9 @@ def init_as(member, user):
 @pytest.fixture
 def installed(group, node):
     """A member. Our roles belong to the account installer, and clerk may not read the grant tables."""
+    # Accounts of earlier tests have lost their default role with the schema, so their dump would not load.
+    for account in node.query("SELECT User, Host FROM mysql.user WHERE LOCATE('galera_lease', default_role)"):
+        node.query("DROP USER %s@%s", account)
     run_script(node, ACCOUNTS)
     member = group.add(3, user="of_roles")
     member.write_config()
