@@ -420,7 +420,7 @@ class Lab:
             for node in self.nodes:
                 node.query_retry("SELECT 1 FROM mysql.db", timeout_s=15, init_command=SYNC_WAIT)
             return ""
-        except (pymysql.MySQLError, TimeoutError):
+        except (pymysql.MySQLError, TimeoutError, FileNotFoundError):  # a joining node has no pid file yet
             evidence = "\n".join(node.evidence() for node in self.nodes)
         for node in self.nodes:
             if node.process:
