@@ -23,8 +23,9 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
 {
     if (l->start_phase == LEASE_START_CLAIM || l->start_phase == LEASE_START_RENEW) {
         /*
-         * The epoch is new only if the claim was confirmed in time. A late claim may have hit a row that went
-         * back. A resume leaves the epoch of an earlier start (R8, R9).
+         * Each start needs an unused epoch (R8, R9). The claim's epoch serves only if the claim was confirmed
+         * in time: a late claim may have been applied after the database lost commits. Otherwise we raise the
+         * epoch. A resume keeps the old epoch, and first checks whether the controller still runs.
          */
         bool new_epoch = l->start_phase == LEASE_START_CLAIM && l->own.epoch == l->claim.epoch;
 
@@ -87,7 +88,10 @@ static void renew_and_start(struct lease *l, struct lease_commands *out, bool st
 {
     bool unconfirmed = l->deadline_ns == 0 || (l->start_phase == LEASE_START_RENEW && l->writes.retry_now);
 
-    /* After a write that took longer than renew, the next renewal is due at once. The start comes first. */
+    /*
+     * If writes take longer than the renewal interval, a renewal is always due and would starve the start. So
+     * after such a write, the start takes its next step first.
+     */
     if (start_has_turn && !unconfirmed)
         prepare_start(l, out);
     if (l->role != LEASE_ACQUIRING || send_renewal_if_due(l, out) || unconfirmed)

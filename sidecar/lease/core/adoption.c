@@ -7,7 +7,7 @@
  */
 #include "lease/core/internal.h"
 
-/* Long enough to watch a free row (R4), and to wait for the name of a dead sidecar (R10). */
+/* Long enough to watch a free row (R4), and to see that a dead sidecar no longer uses our name (R10). */
 uint64_t lease_adoption_timeout_ns(const struct lease_timing *t)
 {
     return lease_timing_watch_ns(t->ttl_ns) + lease_timing_peer_timeout_ns(t);
@@ -31,7 +31,7 @@ static void refuse(struct lease *l, struct lease_commands *out, enum lease_adopt
 {
     l->adoption.state = refusal;
     l->adoption.until_fast_ns = 0;
-    l->adoption.epoch = 0; /* R9: an open claim may start a controller now: the next read raises its epoch */
+    l->adoption.epoch = 0; /* R9: the claim may still win, and a new start then needs a new epoch */
     lease_emit_note(l, out, LEASE_NOTE_NOT_ADOPTED, l->reason);
 }
 
@@ -47,7 +47,7 @@ static bool other_member_alive(const struct lease *l)
     return false;
 }
 
-/* LEASE_ADOPTION_NONE: the controller may keep running for now. */
+/* Why the adoption must be refused. LEASE_ADOPTION_NONE: the controller may keep running for now. */
 static enum lease_adoption_state find_refusal(const struct lease *l)
 {
     if (l->shutting_down || l->guardian.fencing)
@@ -92,8 +92,8 @@ static bool may_claim(const struct lease *l)
 }
 
 /*
- * If we held the lease until we retired it, our controller still has that epoch. A new epoch would make each
- * of its guarded transactions fail.
+ * Makes the claim reuse the row's epoch if we held the lease until we retired it. Our controller still runs
+ * with that epoch. After a new epoch, the database's epoch guard would reject its transactions.
  */
 static void keep_epoch(struct lease *l)
 {
@@ -156,7 +156,7 @@ static void begin_restart(struct lease *l, struct lease_commands *out)
     leave_demote(l, out, LEASE_REASON_RESTART);
 }
 
-/* Takes the place of the promote hook. */
+/* Ends an adoption whose claim has won. Called where an ordinary start runs the promote hook. */
 void adoption_begin_leading(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.epoch != l->own.epoch) /* the epoch was raised after the claim (R8) */

@@ -8,7 +8,7 @@ static void remember_epoch(struct lease *l, uint64_t epoch)
         l->epoch_seen = max_u64(l->epoch_seen, epoch);
 }
 
-/* R8: an open claim must end above every epoch that others remember. An equal epoch is not enough. */
+/* R8: raises the epoch of our open claim above @epoch, which another member may have used already. */
 static void raise_claim_epoch(struct lease *l, uint64_t epoch)
 {
     if (l->adoption.epoch != 0) /* R14: this claim keeps the adopted controller's epoch */
@@ -34,14 +34,15 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     if (l->stop.required)
         l->resume.left_nonce = m->nonce;
     adoption_begin(l, m);
-    if (m->rebooted) /* nothing to resume, but there may be a lease that only we can release early */
+    /* A reboot leaves nothing to resume. Keep the old nonce, to release its lease if the row still has it. */
+    if (m->rebooted)
         l->abandoned.rebooted_nonce = l->abandoned.nonce = m->nonce;
     if (m->rebooted || nonce_is_zero(&m->nonce) || m->remaining_ns == 0 || m->epoch == 0 ||
         m->epoch > LEASE_EPOCH_MAX) {
         l->disk.deadline_erased = true;
         return;
     }
-    /* R7: maybe a resume. Whatever runs is fenced at the stored deadline in any case. */
+    /* R7: try to resume the lease. Arm the guardian now, so the stored deadline holds if the resume fails. */
     l->resume.pending = true;
     l->resume.mid_promote = m->mid_promote;
     l->own.epoch = m->epoch;
@@ -69,7 +70,8 @@ static void remember_row_epochs(struct lease *l, const struct lease_row *row)
         raise_claim_epoch(l, max_u64(row->version.epoch, row->epoch_table));
     remember_epoch(l, row->version.epoch);
     remember_epoch(l, row->epoch_table);
-    if (epoch_used_twice(l, row)) /* a higher epoch makes a leader of any version restart */
+    /* Remember the next epoch. The leader sees it in our member row and restarts, even an older release. */
+    if (epoch_used_twice(l, row))
         remember_epoch(l, row->version.epoch + 1);
 }
 
@@ -145,7 +147,8 @@ static void apply_saved(struct lease *l, const struct lease_event *e)
     l->save.id = 0;
     if (!e->saved.ok) {
         l->next_send_fast_ns = from_now(l, l->config.timing.ttl_ns / 20);
-        if (l->role == LEASE_FENCED) /* we cannot release, so check whether the lease is gone */
+        /* Without the save we cannot release. Read the row instead, to see whether the lease is gone. */
+        if (l->role == LEASE_FENCED)
             l->writes.unresolved = true;
         return;
     }
@@ -166,7 +169,10 @@ static void apply_members(struct lease *l, const struct lease_event *e, struct l
     peers_update(l, e, out);
 }
 
-/* R12: the request is sent at once. The hold counts only when the database confirms it. */
+/*
+ * R12: begins or ends a hold, and asks for a renewal at once to write the new ttl. A hold takes effect only
+ * when the database confirms that renewal.
+ */
 static void apply_hold(struct lease *l, const struct lease_event *e)
 {
     bool hold = e->request.kind == LEASE_REQUEST_HOLD;
@@ -225,7 +231,10 @@ static void apply_health(struct lease *l, const struct lease_event *e)
     l->sync.health_good = l->sync.health_good || (e->health.healthy && l->config.settings.syncs);
 }
 
-/* A running check may have run before the process ended, so schedule another check. */
+/*
+ * A part of the controller has ended. Schedules a new check at once, because a check that is already running
+ * may have seen that part alive.
+ */
 static void apply_part_ended(struct lease *l, const struct lease_event *e)
 {
     l->restart.upgrading = l->restart.upgrading || e->ended.upgrading;
@@ -236,7 +245,8 @@ static void apply_part_ended(struct lease *l, const struct lease_event *e)
     if (l->role != LEASE_LEADER)
         return;
     l->controller.next_check_fast_ns = l->now.fast_ns;
-    if (l->startup.active && !e->ended.parts_left) { /* forget earlier bad answers; new bad answers count */
+    /* A starting controller has ended entirely. Reset the tolerated failures, and tolerate no more. */
+    if (l->startup.active && !e->ended.parts_left) {
         l->startup.ended = true;
         l->controller.check_failures = l->controller.health_failures = 0;
     }

@@ -11,15 +11,15 @@ bool deadline_demote_due(const struct lease *l)
     return l->deadline_ns == 0 || l->now.fast_ns >= deadline_demote_fast_ns(l);
 }
 
-/* R12: only a hold lasts longer than a whole ttl from now. */
+/* Is the deadline more than a ttl away? That happens only during a hold (R12). */
 bool deadline_outlasts_ttl(const struct lease *l)
 {
     return l->deadline_ns > from_now(l, l->config.timing.ttl_ns);
 }
 
 /*
- * R5: without a guardian, nothing fences if the sidecar fails. A dead guardian is restarted. The deadline
- * counts as unenforced if the restart takes K+M, or if the guardian dies again.
+ * R5: when we stop waiting for a dead guardian to be restarted: kill_budget + margin after its death. Without
+ * a guardian, nothing would enforce the deadline if the sidecar failed, so a leader must then demote.
  */
 uint64_t deadline_unenforced_fast_ns(const struct lease *l)
 {
@@ -70,8 +70,8 @@ void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until_
 }
 
 /*
- * Not every renewal is saved. The stored deadline is then a little early, so a restarted sidecar has a little
- * less time to resume (R7).
+ * Is the deadline on disk a heartbeat interval behind? Only then is a renewal saved. An early deadline on
+ * disk is safe: a restarted sidecar only has a little less time to resume (R7).
  */
 static bool disk_lags(const struct lease *l)
 {

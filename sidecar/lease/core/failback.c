@@ -14,7 +14,7 @@ static uint32_t holder_priority(const struct lease *l)
     return 0;
 }
 
-/* False in any write stall, with or without pulses. */
+/* Have we seen the holder renew the row recently? False in any write stall, even if the holder pulses. */
 static bool renewals_commit(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;

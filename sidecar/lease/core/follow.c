@@ -9,8 +9,8 @@
 #define ALIGN_EVERY     128 /* align again after this many renewals: the hosts' timers drift apart */
 
 /*
- * R11: the end of a stop or retirement is not announced. So the first candidate may see it a whole poll after
- * us.
+ * R11: the earliest time for our claim after a stopped or retired lease was unblocked; 0: no delay. The first
+ * candidate may read that change a whole poll after us, so all later ranks wait for an extra poll.
  */
 static uint64_t rank_delay_after_block_slow_ns(const struct lease *l, unsigned rank)
 {
@@ -20,8 +20,9 @@ static uint64_t rank_delay_after_block_slow_ns(const struct lease *l, unsigned r
 }
 
 /*
- * R11: each member counts from its own read of the last renewal, and these reads are up to a poll apart. So
- * the first three ranks are a poll apart, too. The wait is capped, to keep the promised failover time (R17).
+ * R11: how long we let better candidates go first after the lease has expired. Each member times the expiry
+ * from its own read of the last renewal, and these reads are up to a poll apart. So the first three ranks
+ * claim a poll apart, too. The wait is capped, to keep the promised failover time (R17).
  */
 static uint64_t rank_delay_after_expiry_ns(const struct lease *l, unsigned rank)
 {
@@ -44,8 +45,9 @@ uint64_t follow_claim_due_slow_ns(const struct lease *l)
 }
 
 /*
- * The row differs from the version that our unresolved claim expects, and was unchanged for a whole watch. So
- * the row went back to before the claim. Such a claim must not keep us from competing for ever.
+ * May we drop our unresolved claim, and make a new one? Yes, if the row has shown another version than the
+ * claim expects for a whole ttl. The database has then lost the expected version, and the old claim would
+ * keep us from competing for ever.
  */
 static bool claim_obsolete(const struct lease *l)
 {
@@ -58,7 +60,7 @@ uint64_t lease_backoff_left_ns(const struct lease *l)
     return sub_ns(l->election.backoff_until_fast_ns, l->now.fast_ns);
 }
 
-/* For elections only. An unfit leader keeps leading, and a restart on this host is not an election. */
+/* May this member be elected? This does not affect a leader: it keeps leading, and may restart in place. */
 bool follow_electable(const struct lease *l)
 {
     return l->config.settings.priority != 0 && l->election.fit &&
@@ -66,8 +68,8 @@ bool follow_electable(const struct lease *l)
 }
 
 /*
- * R17: a back-off lets the other members try first. It does not keep us from replacing a lost leader. Such a
- * takeover takes a ttl each time, so failing starts do not follow each other quickly.
+ * R17: during a back-off we claim neither a free row nor our own, so that the other members try first. We may
+ * still take another member's expired lease. An expiry takes a ttl, so failing starts cannot repeat quickly.
  */
 static bool backoff_prevents_claim(const struct lease *l)
 {
@@ -134,15 +136,16 @@ static void begin_claim(struct lease *l, struct lease_commands *out)
     send_write(l, out, LEASE_WRITE_ACQUIRE);
 }
 
-/* R11: a stop may take a minute. Only the next leader needs to poll quickly during that time. */
+/* R11: are we the first candidate? Only that member polls quickly in a handover, which may take a minute. */
 static bool is_next_leader(const struct lease *l)
 {
     return lease_rank(l) == 0 && !peers_other_is_target(l);
 }
 
 /*
- * R11: the stop begins one poll after the announcement, and most controllers stop at once. During that short
- * time we read even more often, because half of the interval adds to the handover.
+ * R11: the poll interval during a handover. The leader begins its stop one poll after it has announced the
+ * handover, and most controllers stop at once. Until then we use the shortest interval, because on average we
+ * see the release half an interval late.
  */
 static uint64_t quick_poll_ns(const struct lease *l)
 {
@@ -155,9 +158,10 @@ static uint64_t quick_poll_ns(const struct lease *l)
 }
 
 /*
- * R17.7: the watch counts from our read of the last renewal, so a late read delays the failover. If poll and
- * renew are equal, that delay stays the same from read to read. So the first candidate reads a step earlier
- * each time, until a read misses the renewal. It repeats that read soon, and keeps the new rhythm.
+ * R17.7: shifts the first candidate's reads to just after the holder's renewals. The wait for an expiry
+ * counts from our read of the last renewal, so a late read delays the failover. If poll and renew are equal,
+ * each read is late by the same time. So we read a step earlier each time, until a read comes before the
+ * renewal. We repeat that read soon, and poll at the normal interval from there.
  *
  * Call before @row replaces l->row.
  */
@@ -196,7 +200,10 @@ static void poll_row(struct lease *l, struct lease_commands *out)
                  is_next_leader(l);
 
     l->election.next_poll_fast_ns = from_now(l, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
-    /* A plain read can show the release before its commit is complete. Galera would then refuse our claim. */
+    /*
+     * Read causally if the release is about to come. A plain read can show the release before its commit is
+     * complete, and Galera would then refuse our claim.
+     */
     bool release_due = quick && quick_poll_ns(l) == RELEASE_POLL_NS;
     /* R8: only a causal read tells a row that went back from a node that lags. */
     bool behind = l->watch.row_known && l->row.version.epoch < l->epoch_seen &&
@@ -206,8 +213,8 @@ static void poll_row(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * True if a claim was applied after we had given up on it. R4: another member may have taken over since, in a
- * commit that was lost.
+ * True if our claim was applied after we had given up on it. R4: if the database may have lost commits, this
+ * stays false until a lost lease would have expired. Another member may have taken over in such a commit.
  */
 static bool late_claim_landed(const struct lease *l)
 {
@@ -227,9 +234,10 @@ static bool read_proves_expiry(const struct lease *l)
 }
 
 /*
- * The holder from an earlier boot of this host is dead, even if a hold (R12) makes its lease last for hours.
- * But our state file may be a copy. So we watch for an ordinary ttl: a live holder that reaches the database
- * renews within that time.
+ * Is the holder of the abandoned lease surely gone? That is in doubt only if the state file says that an
+ * earlier boot of this host held the lease: the file may be a copy from a live host. So the row must stay
+ * unchanged for the configured ttl. That is enough even in a hold of hours (R12), because a live holder that
+ * reaches the database keeps renewing.
  */
 static bool abandoned_holder_gone(const struct lease *l)
 {
@@ -251,9 +259,9 @@ static bool abandoned_lease_in_row(const struct lease *l)
 }
 
 /*
- * R16: no member may claim a stopped lease, so only the holder's release confirms the stop. Its sidecar may
- * have died, and the next sidecar may not know the nonce. So the next sidecar releases the row once it could
- * have taken it.
+ * R16: must we release a stopped lease that a dead sidecar with our name still holds? Only a release confirms
+ * the operator's stop, and no member may claim a stopped lease. We may not know the dead sidecar's nonce, so
+ * we release only once its lease has expired.
  */
 static bool stop_awaits_our_release(const struct lease *l)
 {

@@ -6,7 +6,7 @@
 
 #define lease_assert(cond) ((cond) ? (void)0 : lease_assert_failed(#cond, __FILE__, __LINE__))
 
-#define QUICK_POLL_NS         (10 * LEASE_NS_PER_MS) /* while a handover is under way */
+#define QUICK_POLL_NS         (10 * LEASE_NS_PER_MS) /* the poll interval during a handover */
 #define ANNOUNCE_SLACK_NS     (50 * LEASE_NS_PER_MS)
 #define BACKOFF_DOUBLINGS_MAX 4
 #define GUARDIAN_DEATHS_MAX   2
@@ -56,7 +56,10 @@ static inline uint64_t from_now(const struct lease *l, uint64_t duration_ns)
     return add_ns(l->now.fast_ns, duration_ns);
 }
 
-/* A role that waits for the database or the disk gives up after one ttl. File sync has its own budget. */
+/*
+ * When the current role stops waiting for the database or the disk: one ttl after the role began. If a start
+ * prepares synced files, that ttl counts from the end of the time allowed for the files.
+ */
 static inline uint64_t give_up_fast_ns(const struct lease *l)
 {
     uint64_t since_ns = l->sync.task == LEASE_SYNC_PREPARE ? l->sync.until_fast_ns : l->role_since_fast_ns;
@@ -64,7 +67,10 @@ static inline uint64_t give_up_fast_ns(const struct lease *l)
     return add_ns(since_ns, l->config.timing.ttl_ns);
 }
 
-/* R12.3 */
+/*
+ * R12.3: is a hold active that an operator requested with start_with_hold? It suspends the start's time
+ * limits.
+ */
 static inline bool in_start_hold(const struct lease *l)
 {
     return l->hold.for_start && lease_hold_left_ns(l) != 0;

@@ -1,7 +1,10 @@
 /* The roles PROMOTING and LEADER: when to hand over, and when the controller has failed (R5, R9). */
 #include "lease/core/internal.h"
 
-/* Without health_url, a program can pass its first check long before it finds that it cannot work here. */
+/*
+ * A controller that fails this soon after it became healthy counts as a failed start. Without health_url, a
+ * program can pass its first check long before it finds that it cannot work here.
+ */
 #define EARLY_CRASH_NS (60 * LEASE_NS_PER_S)
 
 void lead_begin_handover(struct lease *l, enum lease_reason reason)
@@ -50,7 +53,10 @@ static bool leave_if_required(struct lease *l, struct lease_commands *out)
     return true;
 }
 
-/* We notice a controller's exit at once. Without a pause, all restarts would be used within a second. */
+/*
+ * The pause before a restart grows with the restarts @used so far. Without a pause, a controller that exits
+ * at once would use up all restarts within a second.
+ */
 static uint64_t restart_pause_ns(uint32_t used)
 {
     return used == 0 ? 0 : used == 1 ? LEASE_NS_PER_S : 5 * LEASE_NS_PER_S;
@@ -87,7 +93,10 @@ static void handle_controller_failure(struct lease *l, struct lease_commands *ou
     leave_demote(l, out, LEASE_REASON_UNHEALTHY);
 }
 
-/* R9: a stop that was asked for is no failure. It uses no restart, and has no pause. */
+/*
+ * R9: an operator or the host has asked for this stop, so it is no failure. The restart follows without a
+ * pause, and does not count towards max_restarts.
+ */
 static void handle_requested_stop(struct lease *l, struct lease_commands *out)
 {
     enum lease_reason reason = l->handover.active ? l->handover.reason : LEASE_REASON_RESTART;
@@ -105,8 +114,9 @@ static void handle_requested_stop(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * R26.6: a start gets more time while no other member can lead. A release would leave the address on no host,
- * and health_url may be wrong, or recover.
+ * R26.6: the time added to start_timeout in a lease that has only a floating IP. It applies while only
+ * health_url fails, and no other member can lead. A release would then leave the address on no host, although
+ * the URL may be wrong, or may recover.
  */
 static uint64_t wait_for_successor_ns(const struct lease *l)
 {
@@ -117,8 +127,8 @@ static uint64_t wait_for_successor_ns(const struct lease *l)
 }
 
 /*
- * R9: after its promote hook, a controller may need minutes until its API answers. Until the first good
- * answer, bad answers are counted but tolerated. The answer "stopped" is never tolerated.
+ * R9: are failed checks still tolerated? After its promote hook, a controller may need minutes until its API
+ * answers. So it gets start_timeout to become healthy. The check result "stopped" is never tolerated.
  */
 static bool in_start_grace(const struct lease *l)
 {
@@ -175,7 +185,7 @@ static bool detect_controller_failure(struct lease *l, struct lease_commands *ou
     if (l->controller.dead || apply_check_result(l, out))
         return true;
     track_startup(l, out);
-    /* R15: the stall may have caused the last failure. */
+    /* R15: a write stall may have caused the last failure, so set the counts back to below the limit. */
     if (stall_in_grace(l) && failure_limit_reached(l)) {
         uint32_t tolerated = l->config.settings.max_check_failures - 1;
 
@@ -193,9 +203,9 @@ static bool detect_controller_failure(struct lease *l, struct lease_commands *ou
 }
 
 /*
- * R26: while a tracked unit is down, the address serves no client here. So we stop before the followers
- * notice the handover. In a write stall we stay: no other member could take the lease, and the unit may come
- * back.
+ * R26: hands over if a systemd unit that the lease tracks is down. This host serves no client then, so we
+ * stop at once, and do not wait until the followers notice the handover. In a write stall we keep leading: no
+ * other member could take the lease, and the unit may come back.
  */
 static void hand_over_if_tracked_down(struct lease *l)
 {
@@ -235,7 +245,7 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
     send_renewal_if_due(l, out);
 }
 
-/* Earlier failed checks do not count against this start. */
+/* Enters the role LEADER. Resets the failure counts, because they are about an earlier start. */
 void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason reason)
 {
     l->controller.check_failures = 0;

@@ -164,7 +164,7 @@ static void decide(struct lease *l, struct lease_commands *out)
         leave_exit(l, out);
         return;
     }
-    /* A new role acts at once; no path is longer than the number of roles. */
+    /* After a role change, run the new role's function in the same step. The assert catches a cycle. */
     do {
         before = l->role;
         switch (l->role) {
@@ -214,7 +214,7 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
     out->count = 0;
     lease_assert(!l->exited);
 
-    /* Time first. A clock that stands still is harmless. A clock that goes back is ignored. */
+    /* Update the clocks first. A clock that stands still is harmless. A clock that goes back is ignored. */
     l->now.fast_ns = max_u64(l->now.fast_ns, event->now.fast_ns);
     l->now.slow_ns = max_u64(l->now.slow_ns, event->now.slow_ns);
     memcpy(l->entropy, event->entropy, sizeof l->entropy);
@@ -232,8 +232,8 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
 /* ------------------------------------------------------------------ timers */
 
 /*
- * Ignores times that are already due. The last step handled them, and any remaining work waits for an answer.
- * Waking at once would be a busy loop.
+ * Returns the earlier of @wake and @at, but ignores @at if it is already due. The last step has handled that
+ * timer, and any remaining work waits for an answer. Waking at once would be a busy loop.
  */
 static uint64_t earlier_wakeup(const struct lease *l, uint64_t wake, uint64_t at)
 {

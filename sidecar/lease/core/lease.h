@@ -26,6 +26,16 @@
  *  - Send the claim that follows a READ on that read's connection. A new connection could lead to a server
  *    that has restarted since (R4).
  *
+ * Terms (docs/internals/rules.md has more, and the rules R1, R2, ...):
+ *  - controller: the service that must run on only one host at a time.
+ *  - guardian: a second process. It kills (fences) the controller before the lease ends.
+ *  - claim: the write that takes the lease. It puts a new random id, the nonce, into the lease row.
+ *  - epoch: a number that rises with each start of the controller.
+ *  - watch: the time for which a follower (a challenger) must see the row unchanged before its claim.
+ *  - causal read: a read that first waits until its node has applied all earlier commits.
+ *  - hold: a longer lease that an operator asks for.
+ *  - pulse: raising a counter that is not replicated. Pulses replace renewals while Galera stalls writes.
+ *
  * Thread: any, but one at a time.
  */
 #include <stdbool.h>
@@ -85,7 +95,10 @@ enum lease_status lease_status(const struct lease *lease);
 /* One sentence for operators; "" for a leader. */
 const char *lease_status_text(enum lease_status status);
 
-/* Versions up to 0.3.0 publish no code for their reason, and recognize a normal follower by this text. */
+/*
+ * The status text of a normal follower. Do not change it: versions up to 0.3.0 have no status codes, and
+ * recognize a normal follower by this text.
+ */
 #define LEASE_HELD_WORDS "Another member holds the lease"
 #define LEASE_HELD_TEXT  (LEASE_HELD_WORDS ".")
 
@@ -103,7 +116,8 @@ bool lease_waits_for_holder(const struct lease *lease, uint64_t *ret_unchanged_n
 bool lease_peer_alive(const struct lease *lease, const struct lease_peer *peer);
 
 /*
- * Our rank among the live members if the lease were free now; 0 is first (R11). Members with drift come last.
+ * Our rank among the live members if the lease were free now; 0 is first (R11). Members whose files or
+ * settings differ from the last leader's rank later.
  */
 unsigned lease_rank(const struct lease *lease);
 
@@ -123,14 +137,17 @@ uint64_t lease_backoff_left_ns(const struct lease *lease);
 uint64_t lease_takeover_ns(const struct lease *lease);
 
 /*
- * R20: is this member a ready follower that ranks above a holder whose renewals commit? An unfit holder
- * publishes no priority. It then counts with @listed_priority; pass 0 if that priority is unknown, too.
+ * R20: may this follower ask the leader to hand the lease over (a failback)? The follower must be ready and
+ * have the higher priority, and the leader's renewals must commit.
+ *
+ * An unfit leader publishes priority 0. We then compare with @listed_priority instead. Pass 0 if that is
+ * unknown, too.
  */
 bool lease_failback_possible(const struct lease *lease, uint32_t listed_priority);
 
 /*
- * R20: how long a failback must have been possible before it is requested. @failures counts the failbacks
- * that did not last.
+ * R20: how long lease_failback_possible() must stay true before the failback is requested. @failures counts
+ * the earlier failbacks that did not last. Each doubles the wait, up to 64 times.
  */
 uint64_t lease_failback_wait_ns(uint64_t failback_after_ns, uint64_t failures);
 
@@ -149,12 +166,15 @@ bool lease_controller_starting(const struct lease *lease);
 bool lease_must_watch_free_row(const struct lease *lease);
 
 /*
- * Should the current stop need no force? True for a planned stop, and after a refused graceful adoption
- * (R14.7).
+ * Is the controller expected to stop without being killed? True for a planned stop, and for the stop after a
+ * refused adoption that had adopt_graceful set (R14.7).
  */
 bool lease_stop_is_graceful(const struct lease *lease);
 
-/* Does this member keep the lease while it waits for a package to start the controller again (R25)? */
+/*
+ * R25: a package upgrade (apt, for example) may stop the controller. True while this member keeps the lease,
+ * and waits for the upgrade before it starts the controller again.
+ */
 bool lease_awaits_package(const struct lease *lease);
 
 /* What the worker that syncs files must know (R18). Pass it on after each step in which it changes. */

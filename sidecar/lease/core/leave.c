@@ -2,8 +2,9 @@
 #include "lease/core/internal.h"
 
 /*
- * R13: a holder may wait hours for the database or the disk, and a rogue controller may start in that time.
- * False: the stop is no longer confirmed, and a new stop has begun.
+ * R13: keeps checking that the controller is stopped. A release may wait hours for the database or the disk,
+ * and something else may start the controller in that time. False: the stop is no longer confirmed, and a new
+ * stop has begun.
  */
 static bool ensure_stopped(struct lease *l, struct lease_commands *out)
 {
@@ -75,9 +76,10 @@ void leave_to_follower(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * R7: erase the stored deadline before sending a release. During a hold (R12), erase it only if the database
- * has answered in this step. Without the deadline no sidecar can resume. If the release then failed, all
- * members would wait for the end of the hold.
+ * Takes the next step of a release. R7: the deadline on disk is erased before the release is sent.
+ *
+ * During a hold (R12), we erase it only if the database has answered in this step. Once it is erased, no
+ * sidecar can resume the lease. If the release then failed, all members would wait for the end of the hold.
  */
 static void drive_release(struct lease *l, struct lease_commands *out)
 {
@@ -104,8 +106,8 @@ static void back_off(struct lease *l)
     uint64_t ttl = l->config.timing.ttl_ns;
     uint64_t wait = 0;
     /*
-     * R26.5: without a controller a start fails within seconds. With a fixed back-off, the address would keep
-     * moving.
+     * R26.5: in a lease that has only a floating IP, a start fails within seconds. So the back-off doubles
+     * with each failure. Otherwise the address would keep moving between the hosts.
      */
     bool passes_address_on =
         l->reason == LEASE_REASON_UNHEALTHY && l->config.settings.address_only && peers_other_can_lead(l);
@@ -167,7 +169,10 @@ bool lease_awaits_package(const struct lease *l)
            l->stop.phase == LEASE_STOP_CONFIRMED && !l->handover.active && !l->shutting_down;
 }
 
-/* R9: a start that cannot work only delays the next leader. If no other member can lead, we still try. */
+/*
+ * R9: true if our start would surely fail, and another member can lead. Trying would only delay that member.
+ * If no other member can lead, we still try.
+ */
 bool leave_start_to_others(const struct lease *l)
 {
     return l->restart.impossible && peers_other_can_lead(l);
@@ -183,8 +188,9 @@ static void cancel_handover(struct lease *l)
 }
 
 /*
- * R4: renewals go on until the stop is confirmed. After the deadline another member may have led, in a commit
- * that was lost. So a later renewal allows no restart.
+ * R4: records that the deadline has passed during a stop, and cancels any restart. We renew until the stop is
+ * confirmed, so a later renewal may still succeed. But another member may have led in between, in a commit
+ * that the database has lost.
  */
 void leave_note_lapse(struct lease *l)
 {

@@ -22,9 +22,10 @@
 #define LEASE_FLUSH_NS         (LEASE_NS_PER_S * 20) /* a planned release waits this long for the files */
 #define LEASE_NEVER            UINT64_MAX
 /*
- * Normal use never gets near these limits; sql/35_repair.sql has them, too. A row with a higher counter is
- * malformed. Its epoch may exceed LEASE_COUNTER_MAX by no more than its counter. So an epoch that was edited
- * to just below the limit, and then used, can still rise with every start (R8).
+ * Upper limits for the row's counter and epoch; sql/35_repair.sql has them, too. Only a manual edit gets near
+ * them. A row is malformed if its counter exceeds LEASE_COUNTER_MAX, or if its epoch exceeds
+ * LEASE_COUNTER_MAX plus its counter. The epoch has this extra room so that it can still rise with every
+ * start (R8) after an edit to just below the limit.
  */
 #define LEASE_COUNTER_MAX ((UINT64_C(1) << 62) - 1)
 #define LEASE_EPOCH_MAX   (LEASE_COUNTER_MAX + (UINT64_C(1) << 48))
@@ -59,12 +60,12 @@ struct lease_row {
     enum lease_row_state state;
     char holder[LEASE_NAME_MAX + 1]; /* of a free row: the last holder */
     char target[LEASE_NAME_MAX + 1]; /* the intended next holder; empty: any member */
-    uint64_t epoch_table;            /* what the epoch table says; 0 when it has no row */
+    uint64_t epoch_table;            /* the epoch in the table `epoch`; 0: it has no row there */
     uint32_t hold_ms;                /* in a write: time left of a hold (R12), for display */
-    uint64_t hold_request;           /* ... and the id of its request; 0: unchanged */
+    uint64_t hold_request;           /* in a write: the id of the hold's request; 0: unchanged */
     bool marked;                     /* its holder may extend it by pulses (R15) */
     uint32_t pulse_ttl_ms;           /* how long a pulse lasts, if less than ttl_ms; else 0 */
-    uint64_t pulse;                  /* in a read: the answering node's counter; 0: it cannot be read */
+    uint64_t pulse;                  /* in a read: the answering node's pulse counter; 0: unreadable */
     bool stopped;                    /* in a read: the lease is stopped, so no member may claim (R16) */
     bool retired;  /* in a read: no member may claim; the controller may run without the lease */
     bool reviving; /* in a read: the lease is retired, but retired_by may claim */
@@ -72,7 +73,10 @@ struct lease_row {
     bool syncs; /* in a read: only members that sync files may claim (R18); in a write: we sync */
 };
 
-/* How a statement ended (R3). UNKNOWN is a value: it never extends a deadline and never counts as lost. */
+/*
+ * How a statement ended (R3). UNKNOWN is neither success nor failure: it does not extend the deadline, and it
+ * does not mean that the lease is lost.
+ */
 enum lease_result {
     LEASE_RESULT_OK,       /* read: the row; write: applied */
     LEASE_RESULT_MISMATCH, /* write: no row had the version in this node's view */
@@ -85,7 +89,7 @@ enum lease_write {
     LEASE_WRITE_ACQUIRE,
     LEASE_WRITE_RESUME, /* our old nonce is replaced by a new one (R7) */
     LEASE_WRITE_RENEW,
-    LEASE_WRITE_BUMP, /* a new epoch before a start (R9) or above a higher one seen (R8) */
+    LEASE_WRITE_BUMP, /* raises the epoch: before a start (R9), or after we saw a higher epoch (R8) */
     LEASE_WRITE_RELEASE,
 };
 
@@ -148,10 +152,10 @@ enum lease_reason {
 
 /* Notes for operators. They change no state. */
 enum lease_note {
-    LEASE_NOTE_ROLE,          /* role changed; reason says why */
-    LEASE_NOTE_ACQUIRED,      /* the lease is ours; epoch */
+    LEASE_NOTE_ROLE,          /* the role has changed; note.reason says why */
+    LEASE_NOTE_ACQUIRED,      /* the lease is ours, with the epoch note.epoch */
     LEASE_NOTE_RELEASED,      /* the lease was given back */
-    LEASE_NOTE_LOST,          /* the lease was lost; reason */
+    LEASE_NOTE_LOST,          /* the lease was lost; note.reason says why */
     LEASE_NOTE_STOPPED,       /* the controller is confirmed stopped */
     LEASE_NOTE_ROGUE,         /* alarm: a controller ran on a follower */
     LEASE_NOTE_REGRESSION,    /* lasting alarm: the epoch or counter went back (R8) */
@@ -220,15 +224,16 @@ enum lease_request {
 /* What the core waits for from the worker that syncs files (R18). */
 enum lease_sync_task {
     LEASE_SYNC_NONE,
-    LEASE_SYNC_PREPARE,  /* before the promote hook: make the files ready */
-    LEASE_SYNC_FLUSH,    /* after a planned stop: store all files */
-    LEASE_SYNC_CATCH_UP, /* after another stop, or in a restart: store them if the controller was healthy */
+    LEASE_SYNC_PREPARE, /* before the promote hook: make the files ready */
+    LEASE_SYNC_FLUSH,   /* after a planned stop: store all files */
+    /* After an unplanned stop, or in a restart: store the files if the controller was healthy. */
+    LEASE_SYNC_CATCH_UP,
 };
 
 struct lease_sync_order {
     enum lease_sync_task task; /* a task implies that the controller is confirmed stopped */
-    uint32_t id;               /* of the task */
-    uint64_t epoch;            /* of the task, or of the controller that runs here; 0: neither */
+    uint32_t id;               /* the task's id; the worker's answer repeats it */
+    uint64_t epoch;            /* the epoch of the task, else of the running controller; 0: neither */
     bool healthy;              /* the running controller is healthy */
     bool stalled;              /* the cluster is in a write stall (R15) */
     bool stopped;              /* the controller on this host is confirmed stopped */
@@ -251,8 +256,9 @@ struct lease_member {
     uint64_t epoch_seen;
     uint32_t priority;
     bool drifted;
-    bool differs;      /* it lacks the last leader's settings (R22), or a service network (R27) */
-    bool cannot_claim; /* its takeover rehearsal has failed on all its endpoints (R36) */
+    /* Its settings differ from the last leader's (R22), or it cannot reach a floating IP's network (R27). */
+    bool differs;
+    bool cannot_claim; /* its trial claims (rehearsals) have failed on all its endpoints (R36) */
     bool reads_pulse;  /* its latest sidecar reads pulses, so it can replace a holder that uses them (R15) */
 };
 
@@ -262,21 +268,22 @@ struct lease_fitness {
     bool cannot_start; /* unfit, and even a restart on this host would fail (R9) */
     bool cannot_claim; /* the takeover rehearsal has failed on all endpoints (R36) */
     bool address_lost; /* a floating IP is gone, and cannot be restored (R19) */
-    bool tracked_down; /* a tracked unit is down, and its grace is over (R26) */
-    bool upgrading;    /* a package has stopped the controller, and has not started it yet (R25) */
+    bool tracked_down; /* a systemd unit that the lease tracks counts as down (R26) */
+    bool upgrading;    /* a package upgrade has stopped the controller, and not yet started it (R25) */
 };
 
 /* The part of struct lease_config that a reload replaces. */
 struct lease_settings {
     uint32_t priority;     /* 0: this member is not eligible; a leader keeps leading */
-    uint32_t max_restarts; /* on this host, before the lease is released */
+    uint32_t max_restarts; /* restarts of a failed controller here, before we release the lease */
     uint32_t max_check_failures;
     bool require_match;  /* this member is not eligible while its files differ from the last leader's */
     bool has_health_url; /* both the check hook and the URL must report healthy */
     bool address_only;   /* the lease has no controller (R26) */
     bool syncs;          /* the controller's files move with the lease (R18) */
     uint64_t restart_window_ns; /* a controller that ran this long resets the restart count */
-    uint64_t start_timeout_ns;  /* time allowed until the first good answer; 0: bad answers count at once */
+    /* How long a new controller may take to become healthy. 0: failed checks count against it at once. */
+    uint64_t start_timeout_ns;
     uint64_t stop_timeout_ns;  /* budget of a planned stop's demote hook, while the lease is confirmed (R5) */
     uint64_t stall_timeout_ns; /* how long pulses may replace renewals (R15); 0: never */
 };
@@ -291,7 +298,7 @@ struct lease_event {
             uint32_t op;
             enum lease_result result;
             bool non_primary;        /* refused because the node has no quorum (1047) */
-            uint64_t instance;       /* identity of the answering server's start; 0: none answered */
+            uint64_t instance;       /* identifies the answering server until it restarts; 0: no answer */
             uint64_t instance_up_ns; /* a lower bound of the server's uptime */
             struct lease_row row;
         } read;
@@ -303,7 +310,8 @@ struct lease_event {
         struct {
             uint32_t id;
             uint32_t endpoint; /* index */
-            bool ok; /* the node is Primary. Survey: it accepts pulses. Round: it has pulsed for our nonce */
+            /* The node is Primary, and it accepts pulses (in a survey) or has pulsed (in a round). */
+            bool ok;
             uint64_t instance;
             uint64_t view; /* wsrep_cluster_conf_id */
             uint32_t size; /* wsrep_cluster_size */
@@ -326,9 +334,12 @@ struct lease_event {
         } members;
         struct {
             enum lease_request kind;
-            uint64_t id;              /* the request's id in the database; a hold stores it in the row */
-            enum lease_reason reason; /* for LEAVE: why to stop. For HOLD: START if a start asked (R12.3) */
-            uint64_t hold_ns;         /* for HOLD: its length, capped at LEASE_HOLD_MAX_NS */
+            uint64_t id; /* the request's id in the database; a hold stores it in the row */
+            /*
+             * For LEAVE: why to stop. For HOLD: LEASE_REASON_START if it comes from start_with_hold (R12.3).
+             */
+            enum lease_reason reason;
+            uint64_t hold_ns; /* for HOLD: its length, capped at LEASE_HOLD_MAX_NS */
             char target[LEASE_NAME_MAX + 1];
             bool forced; /* LEAVE: even if files are not stored (R18). RESTART: stop by the fence (R33) */
         } request;
@@ -345,9 +356,13 @@ struct lease_event {
         } health;
         struct {
             bool parts_left; /* other parts of the controller still run */
-            bool dead;       /* the driver knows that the controller has died; repeat this while it holds */
-            bool requested;  /* the driver knows that an operator or the host has asked for this stop */
-            bool upgrading;  /* a package may have asked for the stop; a fitness event ends the wait (R25) */
+            bool dead;       /* the controller is known to be dead; the shell keeps reporting that */
+            bool requested;  /* an operator or the host is known to have asked for this stop */
+            /*
+             * A package upgrade may have asked for the stop. The restart then waits until a fitness event
+             * clears `upgrading` (R25).
+             */
+            bool upgrading;
         } ended;
         struct {
             uint32_t id; /* the last order that the worker has answered; 0: none */
@@ -367,14 +382,18 @@ enum lease_command_type {
     LEASE_COMMAND_HOOK,
     LEASE_COMMAND_HOOK_KILL,
     LEASE_COMMAND_ARM,    /* guardian: from now on this epoch may act until this deadline */
-    LEASE_COMMAND_EXTEND, /* guardian: new deadline; the answer FENCING is an event */
-    LEASE_COMMAND_FENCE,  /* guardian: stop the controller by force, until confirmed */
+    LEASE_COMMAND_EXTEND, /* guardian: a new deadline; if too late, LEASE_GUARDIAN_FENCING follows */
+    LEASE_COMMAND_FENCE,  /* guardian: stop the controller by force, until the stop is confirmed */
     LEASE_COMMAND_DISARM, /* guardian: the controller is confirmed stopped */
     LEASE_COMMAND_SAVE,
     LEASE_COMMAND_NOTE,
-    LEASE_COMMAND_PROBE, /* probe the nodes (R15); replaces the last probe. Each answers at most once. */
-    LEASE_COMMAND_EXIT,  /* The stop is confirmed, or we started no controller and the check hook cannot tell.
-                            We hold no lease, unless the next start can resume it from the disk. */
+    /* Send a survey or pulses (R15), and drop the last probe. Each endpoint answers at most once. */
+    LEASE_COMMAND_PROBE,
+    /*
+     * End the sidecar. The controller's stop is confirmed, or we started no controller and the check hook
+     * cannot tell. We hold no lease, unless the next sidecar can resume it from the state file.
+     */
+    LEASE_COMMAND_EXIT,
 };
 
 struct lease_command {

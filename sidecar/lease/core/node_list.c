@@ -36,8 +36,9 @@ static void use_node_list(struct lease *l, const struct lease_node_list *node_li
 }
 
 /*
- * A node that has left the cluster gets no pulses, but may still show the old row. So a node list is used
- * only after a write that followed its survey: a claim based on the old row then fails.
+ * Starts to use the survey's node list once a write that was sent after the survey is confirmed. A node that
+ * has left the cluster gets no pulses, so a follower that reads there may think that the lease has expired.
+ * Our write has changed the row's version, so that follower's claim fails.
  */
 void node_list_apply_confirmed_write(struct lease *l, const struct lease_op *op)
 {
@@ -53,8 +54,9 @@ void node_list_drop(struct lease *l)
 }
 
 /*
- * Call after a denied write: pulses must not keep a lease that we may not write. The mark for pulses may be
- * what was denied, so the next write omits it.
+ * Drops the node list and the survey's result. Call after the database has denied a write: pulses must not
+ * extend a lease that we may not write. Without a survey result, the next write does not mark the row for
+ * pulses. That helps if only the mark was denied.
  */
 void node_list_drop_with_survey(struct lease *l)
 {
@@ -62,7 +64,10 @@ void node_list_drop_with_survey(struct lease *l)
     set_survey_result(l, &(struct lease_node_list){0});
 }
 
-/* Returns an empty node list if one of its endpoints is gone: pulses must reach every node. */
+/*
+ * Translates @old to the new endpoint indexes. Returns an empty node list if one of its endpoints is gone,
+ * because pulses must reach every node.
+ */
 static struct lease_node_list renumber(const struct lease_node_list *old, const struct lease_event *e)
 {
     struct lease_node_list node_list = {.view = old->view};
@@ -80,7 +85,10 @@ static struct lease_node_list renumber(const struct lease_node_list *old, const 
     return node_list;
 }
 
-/* Pulses go on with the new indexes, because no write could confirm a new node list in a stall. */
+/*
+ * The list of endpoints has changed. Renumbers the node list instead of dropping it, so that pulses go on: a
+ * new node list needs a confirmed write, and a write stall allows none.
+ */
 void node_list_apply_endpoints(struct lease *l, const struct lease_event *e)
 {
     l->config.endpoint_count = (uint32_t)min_u64(e->endpoints.count, LEASE_ENDPOINTS_MAX);
@@ -137,8 +145,9 @@ static void apply_survey_result(struct lease *l, const struct lease_event *e)
     if (ok && e->probe.view > partial->view)
         *partial = (struct lease_node_list){.view = e->probe.view};
     /*
-     * The cluster size includes arbitrators. We subtract none: after an arbitrator has left, the lower count
-     * would hide a data node.
+     * The survey is complete once it has found as many nodes as the cluster size. That size includes
+     * arbitrators (garbd), but we do not subtract them. If one had left, we would expect too few nodes, and
+     * miss a data node.
      */
     bool complete = ok && e->probe.view == partial->view &&
                     add_node(partial, e->probe.endpoint, e->probe.instance) == e->probe.size;
@@ -174,7 +183,7 @@ void node_list_expire_probe(struct lease *l)
     l->probe = (struct lease_probe){0};
 }
 
-/* Is it time to survey the nodes for a claim? A survey logs in on each node, and must not delay the claim. */
+/* Will we probably claim soon? The survey then begins early, because its logins must not delay the claim. */
 static bool claim_is_near(const struct lease *l)
 {
     if (peers_reads_are_slow(l))
@@ -188,7 +197,10 @@ static bool claim_is_near(const struct lease *l)
             add_ns(l->now.slow_ns, l->config.timing.ttl_ns / 5) >= follow_claim_due_slow_ns(l));
 }
 
-/* A controller may stall the cluster as soon as it starts, so the nodes are surveyed before the claim. */
+/*
+ * Sends a survey if one is due. A candidate surveys even before its claim: its controller may stall the
+ * cluster's writes as soon as it starts, and pulses then need the node list.
+ */
 void node_list_drive_survey(struct lease *l, struct lease_commands *out)
 {
     uint64_t interval_ns = l->config.timing.ttl_ns / (l->holding ? 1 : 5);

@@ -1,7 +1,10 @@
 /* The member table: which members are alive, our rank among them (R11), and who owns our name (R10). */
 #include "lease/core/internal.h"
 
-/* The time for an early crash (R22.3), the checks that find it, the stop and the last push. */
+/*
+ * How long a start that seemed good may take to fail and release the lease. It covers an early crash (R22.3),
+ * the checks that find the crash, the stop, and storing the files.
+ */
 #define LATE_FAILURE_NS (180 * LEASE_NS_PER_S)
 
 /* ------------------------------------------------------------------ our name */
@@ -34,13 +37,13 @@ static void handle_duplicate_name(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * If two live sidecars have the same name, the newer sidecar exits (R10). Hosts with a cloned configuration
- * must not look like one member. Names only tell members apart: the nonce decides who holds the lease.
+ * Decides whether another live sidecar uses our name. If so, the newer sidecar exits (R10): hosts with a
+ * cloned configuration must not look like one member. The nonce, not the name, decides who holds the lease.
  *
- * Our row in the member table carries the incarnation that wrote it. We may take the row if it has no writer,
- * or if the writer exited cleanly or was the previous sidecar on this host. We may also take it if its
- * heartbeat has stopped for long enough. If the heartbeat rises, another sidecar is alive. Lost commits and
- * a node that lags make it fall.
+ * Our row in the member table has the incarnation (the id) of the sidecar that wrote it. We may take the row
+ * if it has no writer, or if the writer exited cleanly or was the previous sidecar on this host. We may also
+ * take it if its heartbeat has stopped for long enough. A heartbeat counter that rises proves that another
+ * sidecar is alive. One that falls does not: lost commits or a lagging node can cause that.
  */
 static void update_name_state(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
@@ -117,7 +120,10 @@ static bool heartbeat_is_late(const struct lease *l, uint64_t last_slow_ns)
            sub_ns(l->now.slow_ns, last_slow_ns) > lease_timing_heartbeat_ns(&l->config.timing) * 7 / 4;
 }
 
-/* R11: a member is alive if its heartbeat changed recently, on our clock. The first value is no change. */
+/*
+ * R11: copies the member rows, and notes on our own clock when each heartbeat changed. Only a change shows
+ * that a member is alive, so the first value that we read proves nothing.
+ */
 static void record_members(struct lease *l, const struct lease_event *e)
 {
     for (size_t i = 0; i < e->members.count; i++) {
@@ -139,7 +145,10 @@ static void record_members(struct lease *l, const struct lease_event *e)
     }
 }
 
-/* R15: a member that does not read pulses could not take a row that is marked for them. */
+/*
+ * R15: do all other members read pulses? If not, we must not mark the row for pulses, because a member that
+ * does not read them cannot take a marked row.
+ */
 static bool all_read_pulse(const struct lease *l, const struct lease_event *e)
 {
     for (size_t i = 0; i < e->members.count; i++) {
@@ -180,8 +189,9 @@ static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
 }
 
 /*
- * R11: in a stall or an overload all heartbeats are late. If the others then counted as dead, every member
- * would be the first candidate. So their silence counts only while we see our own heartbeats arrive.
+ * R11: does @p still count as a candidate when we compute our rank? In a stall or an overload all heartbeats
+ * are late. If the others then counted as dead, every member would rank itself first. So we measure the
+ * silence of @p only up to the last time that we saw our own heartbeat arrive.
  */
 static bool keeps_rank(const struct lease *l, const struct lease_peer *p, uint64_t own_heartbeat_slow_ns)
 {
@@ -211,8 +221,8 @@ unsigned lease_rank(const struct lease *l)
     for (uint32_t i = 0; i < l->peer_count; i++) {
         const struct lease_peer *p = &l->peers[i];
         /*
-         * The last holder is not ranked: it has failed or wants to leave. It is ranked if a stop of the lease
-         * ended its term, or if it has the newest files (R18.20).
+         * Skip the last holder: it has failed or wants to leave. It stays a candidate if it released only
+         * because an operator stopped the lease, or if it has the newest files (R18.20).
          */
         bool last_holder = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0 &&
                            sync_rank(l, p->member.name) == LEASE_PREFERRED_MAX;
@@ -258,7 +268,8 @@ static bool yields(const struct lease *l)
 }
 
 /*
- * Other candidates go first for as long as one start may take to fail. File sync has its own promote_budget.
+ * Lets other candidates go first for as long as one start may take to fail. promote_budget counts twice: once
+ * for preparing the synced files, and once for the promote hook.
  */
 static void extend_yield(struct lease *l)
 {
@@ -308,7 +319,10 @@ bool peers_among_first_candidates(const struct lease *l)
     return lease_rank(l) < LEASE_FIRST_CANDIDATES;
 }
 
-/* R11: after a slow read the later ranks pause, so that the first candidates get through. */
+/*
+ * R11: our pause between polls after a slow read. Only later ranks pause, so that the overloaded database can
+ * answer the first candidates.
+ */
 uint64_t peers_poll_pause_ns(const struct lease *l)
 {
     return peers_reads_are_slow(l) && !peers_among_first_candidates(l) ? l->election.slow_read_pause_ns : 0;

@@ -13,9 +13,9 @@ static void delay_next_send(struct lease *l)
 }
 
 /*
- * R2, R3: if a later read shows version @v, we wrote it. A write with an unknown outcome counts here. A write
- * that changed nothing does not: a live clone of this host writes the same next version, so we would be
- * reading the clone's write.
+ * R2, R3: records that we may have written version @v, so that we accept it as ours in a later read. Call
+ * this also for a write with an unknown outcome, but not for one that changed nothing. A running clone of
+ * this host writes the same next version, and we would mistake its write for ours.
  */
 static void record_possible_write(struct lease *l, const struct lease_version *v)
 {
@@ -24,8 +24,9 @@ static void record_possible_write(struct lease *l, const struct lease_version *v
 }
 
 /*
- * R1: an unknown write may have stayed on one node, where a challenger watches it. A retry writes the same
- * version, and does not restart that watch. So it gives no more time than the first try would have given.
+ * R1: limits the deadline that a retry of @op can give to what @op itself would have given. The outcome of
+ * @op is unknown, so one node may show it already, and a follower may time the expiry from then. A retry
+ * writes the same version, so it does not restart that follower's timer.
  */
 static void record_retry_limit(struct lease *l, const struct lease_op *op)
 {
@@ -44,7 +45,7 @@ static void apply_retry_limit(struct lease *l, const struct lease_op *op, uint64
     l->writes.retry_now = true;
     if (op->kind == LEASE_WRITE_ACQUIRE && l->role == LEASE_ACQUIRING && l->controller.stopped &&
         deadline_demote_due(l)) {
-        l->deadline_ns = 0; /* as for a late claim, a renewal must confirm the lease */
+        l->deadline_ns = 0; /* too little time is left: a renewal must confirm the lease before the start */
         l->start_phase = LEASE_START_RENEW;
     }
 }
@@ -147,8 +148,9 @@ static void resolve_write(struct lease *l, struct lease_commands *out, const str
     if (op->kind == LEASE_WRITE_RELEASE && !l->holding && result == LEASE_RESULT_MISMATCH)
         return;
     /*
-     * After a claim, only a read shows whether we have the lease. Without a deadline, we must see whether the
-     * next server may have lost commits (R4). A holder simply tries again.
+     * Must a read follow if this write has failed? After a claim, yes: only a read shows whether we have the
+     * lease. Also while we have no deadline: a read shows whether the next server may have lost commits (R4).
+     * A holder with a deadline simply writes again.
      */
     bool reads_next = claim || (l->holding && l->deadline_ns == 0);
 
@@ -286,7 +288,7 @@ uint64_t resolve_op_timeout_fast_ns(const struct lease *l)
     return add_ns(l->op.sent_fast_ns, lease_timing_endpoint_timeout_ns(&l->config.timing));
 }
 
-/* R3: the loop enforces the time-out. We give up on an unanswered statement; it may still commit later. */
+/* R3: gives up on a statement that has timed out. Its result is UNKNOWN, because it may still commit. */
 void resolve_expire_op(struct lease *l, struct lease_commands *out)
 {
     if (l->op.id == 0 || l->now.fast_ns < resolve_op_timeout_fast_ns(l))

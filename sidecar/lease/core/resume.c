@@ -13,8 +13,9 @@ void resume_handover(struct lease *l)
 }
 
 /*
- * True if @seen is the previous sidecar's nonce, or that of its unanswered resume, which then becomes
- * own.nonce. That sidecar is dead, so we may resume in both cases, with a new nonce.
+ * May we resume a row that has the nonce @seen? Yes, if the previous sidecar, which is dead, wrote it. That
+ * sidecar has saved up to two nonces: the one that it held, and one from a resume that got no answer. If
+ * @seen is the second, it becomes own.nonce.
  */
 bool resume_try_nonce(struct lease *l, const struct lease_nonce *seen)
 {
@@ -41,14 +42,17 @@ static void begin_resume(struct lease *l, struct lease_commands *out)
     send_write(l, out, LEASE_WRITE_RESUME);
 }
 
-/* The previous sidecar had a lease, and a whole fence has not stopped its controller. */
+/* Did the previous sidecar have a lease, and has fencing failed to stop its controller in time? */
 static bool stop_is_overdue(const struct lease *l)
 {
     return l->stop.required && l->stop.phase == LEASE_STOP_FENCE &&
            (l->resume.fencing || l->now.fast_ns >= stop_fence_end_fast_ns(l));
 }
 
-/* The state file may be a copy, so the name must be ours, too (R10). */
+/*
+ * Does a causal read in this step show the lease that the previous sidecar has left? Its nonce is not enough,
+ * because the state file may be a copy from another host. The row must have our name, too (R10).
+ */
 static bool read_shows_left_lease(const struct lease *l)
 {
     const struct lease_nonce *seen = &l->row.version.nonce;
@@ -60,8 +64,9 @@ static bool read_shows_left_lease(const struct lease *l)
 }
 
 /*
- * R7.8: we renew where the previous sidecar has ended (R6.2). FENCED starts nothing, so this needs neither a
- * deadline nor a new nonce.
+ * R7.8: goes on renewing the previous sidecar's lease, so that no other member starts while the old
+ * controller may still run (R6.2). We enter FENCED, which starts no controller. So, unlike a resume, this
+ * needs neither a valid deadline nor a new nonce.
  */
 static void keep_lease(struct lease *l, struct lease_commands *out)
 {
@@ -146,7 +151,7 @@ void resume_drive_check(struct lease *l, struct lease_commands *out)
         if (l->handover.active) { /* do not start a controller only to stop it */
             leave_demote(l, out, l->handover.reason);
             lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason); /* this stop was not reported yet */
-        } else if (l->restart.upgrading) { /* R25: continue the previous sidecar's wait for a package */
+        } else if (l->restart.upgrading) { /* R25: keep waiting for the package upgrade */
             l->restart.wanted = true;
             leave_demote(l, out, LEASE_REASON_RESTART);
         }

@@ -41,7 +41,10 @@ static uint64_t wanted_ttl_ns(const struct lease *l)
     return max_u64(l->config.timing.ttl_ns, lease_hold_left_ns(l));
 }
 
-/* R7: a restarted sidecar relies on the deadline on disk, so the lease must not end before it. */
+/*
+ * The ttl for the next write. It lasts at least until the deadline on disk, because a restarted sidecar
+ * relies on that deadline (R7).
+ */
 static uint32_t ttl_to_write_ms(const struct lease *l)
 {
     uint64_t saved_ttl_ns =
@@ -85,7 +88,7 @@ static void fill_wanted_row(struct lease *l, enum lease_write kind, const struct
         w->pulse_ttl_ms = (uint32_t)(l->config.timing.ttl_ns / LEASE_NS_PER_MS);
 }
 
-/* R1: the answer may be lost, so a shorter ttl shortens our own deadline before it is sent. */
+/* R1: lowers our deadline before we send a shorter ttl. The write may be applied without an answer. */
 static void shorten_deadline(struct lease *l, struct lease_commands *out, uint64_t new_ttl_ns)
 {
     if (new_ttl_ns < l->writes.ttl_ns)
@@ -161,7 +164,7 @@ bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
     return true;
 }
 
-/* State file: what a restart needs to resume, or that there is nothing to resume (R7, R8). */
+/* Saves what a restarted sidecar needs to resume. SAVE_ERASE saves only the highest epoch (R7, R8). */
 void send_save(struct lease *l, struct lease_commands *out, enum save_kind kind)
 {
     bool durable = kind != SAVE_LAZY, erase = kind == SAVE_ERASE;

@@ -16,15 +16,19 @@ static bool stall_timed_out(const struct lease *l)
 }
 
 /*
- * R18.12: if the lease ran out before the last push, a claim could overtake that push after the stall. R25: a
- * package's migration may be the cause of the stall.
+ * Is the lease still worth extending by pulses? Yes while the controller may run, and in two cases after its
+ * stop. R18.12: its files are still being stored, and after the stall another member's claim could commit
+ * before them. R25: we wait for a package upgrade, whose schema migration may be the cause of the stall.
  */
 static bool needs_lease(const struct lease *l)
 {
     return !l->controller.stopped || sync_flush_pending(l) || lease_awaits_package(l);
 }
 
-/* After the demote point a claim may be on its way, which no pulse can stop. */
+/*
+ * Pulses end once the demote is due. Another member may send a claim after that, and a pulse cannot make a
+ * claim fail.
+ */
 static bool may_pulse(const struct lease *l)
 {
     return l->node_list.endpoints != 0 && needs_lease(l) && !stall_timed_out(l) && !deadline_demote_due(l);
@@ -36,7 +40,10 @@ uint64_t stall_next_round_fast_ns(const struct lease *l)
     return may_pulse(l) ? max_u64(renewal_overdue_fast_ns(l), l->stall.next_round_fast_ns) : LEASE_NEVER;
 }
 
-/* The stall may block the controller too. Its budgets grow by the stall's length, at most a ttl ahead. */
+/*
+ * Extends the time limits of a start and of storing the files, because the stall may block those, too. They
+ * stay paused from now for as long as the stall has lasted so far, but at most a ttl.
+ */
 static void pause_budgets(struct lease *l)
 {
     uint64_t length_ns = l->now.fast_ns - l->stall.confirmed_fast_ns;
@@ -72,14 +79,17 @@ static void apply_good_round(struct lease *l, struct lease_commands *out)
     }
 }
 
-/* Compares the view, to notice a new node, and the instance, because view ids repeat after a restart. */
+/*
+ * Handles one node's answer to a round of pulses. The cluster view must be that of the node list, or a node
+ * may have joined. The server instance must match too, because view ids repeat after a restart.
+ */
 void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     bool good = e->probe.ok && e->probe.view == l->node_list.view &&
                 e->probe.instance == l->node_list.instance[e->probe.endpoint];
 
     if (good && l->probe.waiting != 0)
-        return; /* a challenger may watch the node that has not answered */
+        return; /* wait for all nodes: a follower may read from the one that has not answered */
     if (good && may_pulse(l))
         apply_good_round(l, out);
     l->probe = (struct lease_probe){0};
@@ -112,15 +122,18 @@ void stall_drive_probes(struct lease *l, struct lease_commands *out)
     }
 }
 
-/* While true, new failed checks do not count. Earlier failures stay, or short stalls could hide a hang. */
+/*
+ * True during a write stall and shortly after it. Failed checks are not counted then. The count is not reset
+ * either, or repeated short stalls could hide a controller that hangs.
+ */
 bool stall_in_grace(const struct lease *l)
 {
     return l->now.fast_ns < l->stall.grace_until_fast_ns;
 }
 
 /*
- * A renewal hangs, and the first round of pulses will soon show why. Until then, controller failures are put
- * off.
+ * True while a renewal is unconfirmed, and the first round of pulses has not had time to show a write stall.
+ * The callers do not yet treat the controller as failed, because a stall may be the cause.
  */
 bool stall_suspected(const struct lease *l)
 {

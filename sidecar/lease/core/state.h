@@ -58,13 +58,13 @@ struct lease_stall {
     uint64_t confirmed_fast_ns;   /* when the last confirmed write was sent */
     uint64_t next_round_fast_ns;  /* send no round of pulses before this time */
     uint64_t deadline_ns;         /* fast clock; the deadline from the last round that pulsed on all nodes */
-    uint64_t grace_until_fast_ns; /* until then failed checks do not count */
+    uint64_t grace_until_fast_ns; /* until then, failed checks are blamed on the stall and ignored */
     uint64_t since_fast_ns;       /* 0: no stall is reported */
     uint64_t start_pause_ns;      /* added to start_timeout */
     bool timeout_noted;
 };
 
-/* A challenger's watch of the pulse, for one version of the row. */
+/* What a follower has seen of the holder's pulse counter. It is reset when the row's version changes. */
 struct lease_pulse_watch {
     uint64_t since_slow_ns; /* no pulse since then; 0: the row is not marked for pulses */
     uint64_t sent_slow_ns;  /* when the last answered read was sent */
@@ -128,16 +128,18 @@ struct lease_adoption {
 /* What the reads of the row have shown, and since when (R4). */
 struct lease_watch {
     bool row_known, row_missing;
-    bool may_lag;                 /* the row is below a known epoch, but no causal read proves that */
-    bool may_lack_commits;        /* the row is free, but acknowledged commits may be missing */
-    uint64_t ttl_ns;              /* the larger ttl, if it was edited without a counter change */
-    uint64_t held_ttl_ns;         /* ttl of the last held row seen: its holder may act that long */
-    uint64_t read_fast_ns;        /* when the last read was answered */
-    uint64_t since_slow_ns;       /* when a read first showed this version */
-    uint64_t instance;            /* the server that we read from */
-    uint64_t instance_ok_slow_ns; /* when the server will have been up long enough to outlast a lost lease */
-    uint64_t quorum_ok_slow_ns;   /* non-Primary was seen: no claim before this time */
-    uint64_t unbarred_slow_ns;    /* when we saw a stop or retirement of the free row end (R16); 0: none */
+    bool may_lag;           /* the row's epoch is too low, but its node may only be lagging */
+    bool may_lack_commits;  /* the row is free, but acknowledged commits may be missing */
+    uint64_t ttl_ns;        /* how long to watch this version: its largest ttl, at least ours */
+    uint64_t held_ttl_ns;   /* ttl of the last held row seen: its holder may act that long */
+    uint64_t read_fast_ns;  /* when the last read was answered */
+    uint64_t since_slow_ns; /* when a read first showed this version */
+    uint64_t instance;      /* the server that we read from */
+    /* When the server's uptime exceeds any lease that it may have forgotten in its restart. */
+    uint64_t instance_ok_slow_ns;
+    /* No claim before this time, because a node had no quorum, or the row was deleted. */
+    uint64_t quorum_ok_slow_ns;
+    uint64_t unbarred_slow_ns; /* when a read showed the free row no longer blocked (R16); 0: none */
 };
 
 /* Our writes to the lease row (R1, R3). */
@@ -145,11 +147,14 @@ struct lease_writes {
     uint64_t counter_max, epoch_max; /* the highest values that we may have written */
     uint64_t ttl_ns;                 /* the ttl of the last write sent */
     uint64_t renewal_sent_fast_ns;   /* when the last renewal was sent */
-    uint64_t retry_limit_ns; /* fast clock; the latest deadline for a retry of an unknown write; 0: none */
-    bool retry_now;          /* send the next renewal at once, e.g. after an unconfirmed write */
-    bool start_has_turn;     /* a slow write was just confirmed: the start goes before the next renewal */
-    bool lapsed;             /* the lease ran out: later renewals allow no start (R4) */
-    bool unresolved;         /* a causal read must show whether our writes were applied */
+    /*
+     * Fast clock. A retry of a write with an unknown result gives no later deadline than this. 0: no limit.
+     */
+    uint64_t retry_limit_ns;
+    bool retry_now;      /* send the next renewal at once, e.g. after an unconfirmed write */
+    bool start_has_turn; /* a slow write just ended: advance the start before renewing again */
+    bool lapsed;         /* the lease ran out: later renewals allow no start (R4) */
+    bool unresolved;     /* a causal read must show whether our writes were applied */
 };
 
 /* A claim (acquire or resume). No new nonce is drawn while it is open (R3). */
@@ -169,12 +174,12 @@ struct lease_abandoned {
     bool release_sent;                 /* repeat the release only if a read still shows the nonce */
 };
 
-/* A hold (R12). */
+/* A hold: an operator has made the lease last longer than its ttl, for maintenance (R12). */
 struct lease_hold {
     uint64_t until_fast_ns; /* until then renewals request more than the configured ttl; 0: none */
     uint64_t request;
     bool confirmed;
-    bool for_start; /* the controller may migrate its schema meanwhile (R12.3) */
+    bool for_start; /* from start_with_hold: the start has no time limit meanwhile (R12.3) */
 };
 
 /* The row of our name in the member table (R10). */
@@ -222,7 +227,7 @@ struct lease_controller {
 struct lease_startup {
     bool active;
     bool failure_noted;           /* a failure was tolerated, and that was reported */
-    bool ended;                   /* the controller's processes ended: failures count now */
+    bool ended;                   /* the controller's processes ended: tolerate no more failures */
     bool check_good, health_good; /* the last result of the check hook, and of the health URL */
 };
 
@@ -248,7 +253,7 @@ struct lease_restart {
     bool forced;     /* the requested restart stops the controller by the fence (R33) */
     bool wanted;     /* start the controller again after this stop */
     bool impossible; /* the shell has reported that a start would fail */
-    bool upgrading;  /* the shell has reported that the start must wait for a package (R25) */
+    bool upgrading;  /* the start must wait for a package upgrade, as the shell has reported (R25) */
     uint32_t used;
     uint64_t due_fast_ns;
 };
@@ -293,7 +298,7 @@ struct lease_guardian {
 /* Where our reads lie between the holder's renewals (R17.7). */
 enum lease_poll_phase {
     LEASE_POLL_UNALIGNED,
-    LEASE_POLL_EARLY,   /* the next read comes a step early */
+    LEASE_POLL_EARLY,   /* the next read comes a tenth of a poll interval early */
     LEASE_POLL_ALIGNED, /* each read comes just after a renewal */
 };
 
@@ -301,7 +306,7 @@ enum lease_poll_phase {
 struct lease_election {
     bool fit;          /* as the shell last reported */
     bool drifted;      /* our own row says that our files differ from the last leader's */
-    bool differs;      /* our settings differ. Unlike drift, this never prevents an election */
+    bool differs;      /* our settings differ from the last leader's: we rank lower, but still compete */
     bool cannot_claim; /* our takeover rehearsal has failed: we rank last, but still compete (R36) */
     uint64_t next_poll_fast_ns, quick_poll_until_fast_ns;
     enum lease_poll_phase poll_phase;
@@ -329,7 +334,7 @@ struct lease {
     struct lease_watch watch;
     uint64_t epoch_seen;    /* the highest epoch that we or any other member have seen (R8) */
     uint64_t epoch_started; /* the epoch of our last start; 0: not known */
-    bool regression; /* the alarm for a row that went back is raised; a start above all epochs clears this */
+    bool regression;        /* we have reported that the row went back; a new highest epoch clears this */
 
     /* our own lease */
     bool holding; /* our nonce is, or may be, in the row */

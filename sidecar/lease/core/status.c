@@ -1,7 +1,11 @@
 /* Reports on the core's state, for display and for the failback. Who may lead does not depend on it. */
 #include "lease/core/internal.h"
 
-/* A leader never reads. So after a confirmed release, the role change counts as the last answer. */
+/*
+ * When the database last answered us. That is normally our last read. But a leader only writes, so its last
+ * read is old when it becomes a follower. If the database has confirmed its release, we therefore use the
+ * time of that role change.
+ */
 static uint64_t last_response_fast_ns(const struct lease *l)
 {
     bool released = nonce_is_zero(&l->abandoned.nonce) && l->reason != LEASE_REASON_ROGUE;

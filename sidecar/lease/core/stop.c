@@ -19,13 +19,14 @@ bool lease_stop_is_graceful(const struct lease *l)
 }
 
 /*
- * R5: how long the demote hook may take while the database confirms the lease. No other member starts its
- * controller in that time. A planned stop gets stop_timeout. A failed controller may hang, so it gets less. 0
- * means only demote_budget, because the lease may end, or another controller may run.
+ * R5: how long the demote hook may take while our renewals succeed, so that no other member can start. A
+ * planned stop gets stop_timeout. A failed controller may hang, so it gets less. Returns 0 if the hook gets
+ * only demote_budget, because the lease may end soon, or another controller may run.
  */
 static uint64_t long_demote_budget_ns(const struct lease *l)
 {
-    if (l->role == LEASE_BOOT && l->adoption.graceful) /* R14.7: no lease has ever covered this controller */
+    /* R14.7: after a refused adoption we have no lease, so there is no deadline to meet. */
+    if (l->role == LEASE_BOOT && l->adoption.graceful)
         return l->config.settings.stop_timeout_ns;
     if (!l->holding || deadline_demote_due(l) || deadline_unenforced(l) || l->epoch_seen > l->own.epoch)
         return 0;
@@ -38,7 +39,7 @@ static uint64_t long_demote_budget_ns(const struct lease *l)
                : 0;
 }
 
-/* R9: a demote first kills what a running promote left. */
+/* Starts the demote hook. R9: any hook that still runs, such as promote, is killed first. */
 void stop_begin_demote(struct lease *l, struct lease_commands *out)
 {
     const struct lease_timing *t = &l->config.timing;
@@ -110,7 +111,10 @@ static void start_check(struct lease *l, struct lease_commands *out)
     lease_start_check(l, out);
 }
 
-/* The demote hook's exit code does not count: many stop scripts fail after they have sent their signal. */
+/*
+ * Starts the check once the demote hook has ended. The hook's exit code is ignored: many stop scripts fail
+ * after they have sent their signal.
+ */
 static void drive_demote(struct lease *l, struct lease_commands *out)
 {
     if (!lease_reap_hook(l, out))
@@ -122,8 +126,8 @@ static void drive_demote(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * A check that hangs may be asking a controller that is busy with its stop. So its time-out does not end the
- * wait for the stop.
+ * Handles the check's result: confirms the stop, keeps waiting, or fences. In LEASE_STOP_WAIT, a check that
+ * times out causes no fence: the controller may be too busy with its stop to answer.
  */
 static void drive_check(struct lease *l, struct lease_commands *out)
 {
@@ -153,8 +157,9 @@ void stop_drive(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * A check may take longer than its interval, so the next check may already be due. The answer still stays
- * valid for half an interval. Otherwise a release, which needs a valid answer (R6), would wait for ever.
+ * Keeps the result "stopped" valid for at least half a check interval. A result is valid until the next check
+ * is due, and after a slow check that time has already passed. A release needs a valid result (R6), so it
+ * would otherwise wait for ever.
  */
 static void extend_confirmation(struct lease *l)
 {
@@ -174,9 +179,8 @@ static bool apply_recheck_result(struct lease *l)
 }
 
 /*
- * R13: only the leader's sidecar starts the controller, so a stopped controller is checked again and again.
- * Returns the reason for a new stop: it runs, or the check keeps failing. LEASE_REASON_NONE: it is still
- * stopped.
+ * R13: repeats the check of a stopped controller, in case something else has started it. Returns the reason
+ * for a new stop if the controller runs, or if the check keeps failing. Otherwise returns LEASE_REASON_NONE.
  */
 enum lease_reason stop_recheck(struct lease *l, struct lease_commands *out)
 {

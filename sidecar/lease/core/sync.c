@@ -4,8 +4,10 @@
  */
 #include "lease/core/internal.h"
 
-#define UNPLANNED_FLUSH_NS (1 * LEASE_NS_PER_S) /* a failed controller must be replaced soon */
-#define RESTART_FLUSH_NS   (5 * LEASE_NS_PER_S) /* unstored files stay on this host (R24) */
+/* The time for storing the files after an unplanned stop. It is short, because the failover waits. */
+#define UNPLANNED_FLUSH_NS (1 * LEASE_NS_PER_S)
+/* The same before a restart on this host. Files that are not stored in time are still here (R24). */
+#define RESTART_FLUSH_NS (5 * LEASE_NS_PER_S)
 
 static void begin_task(struct lease *l, enum lease_sync_task task, uint64_t budget_ns)
 {
@@ -32,7 +34,10 @@ void sync_apply_event(struct lease *l, const struct lease_event *e)
     }
 }
 
-/* R18.10: call once the epoch is visible. True: the promote hook may run. */
+/*
+ * R18.10: asks the worker to prepare the files for a start. Call once the controller's database node shows
+ * our epoch. True: the files are ready, and the promote hook may run.
+ */
 bool sync_drive_prepare(struct lease *l)
 {
     if (!l->config.settings.syncs)
@@ -47,7 +52,10 @@ bool sync_prepare_failed(const struct lease *l)
     return l->sync.task == LEASE_SYNC_PREPARE && !task_pending(l) && !l->sync.ok;
 }
 
-/* R18.12: call once the stop is confirmed, and a release is to follow. False: the release must wait. */
+/*
+ * R18.12: asks the worker to store the files before a release. Call once the stop is confirmed. False: the
+ * release must wait.
+ */
 bool sync_drive_flush(struct lease *l)
 {
     if (!l->config.settings.syncs || !l->sync.used)
@@ -73,7 +81,10 @@ bool sync_drive_restart(struct lease *l)
     return !task_pending(l);
 }
 
-/* R24: call in the role FOLLOWER. An edit of the files may have removed the cause of our failed start. */
+/*
+ * R24: ends our back-off if the synced files were edited after our failed start, because the edit may have
+ * fixed the cause. Call in the role FOLLOWER.
+ */
 void sync_end_backoff_if_corrected(struct lease *l)
 {
     if (l->sync.corrected && !watch_stepped_down(l))
@@ -81,15 +92,15 @@ void sync_end_backoff_if_corrected(struct lease *l)
     l->sync.corrected = false;
 }
 
-/* Does the last push of a planned stop still need the lease? */
+/* Is the worker still storing the files after a planned stop? */
 bool sync_flush_pending(const struct lease *l)
 {
     return l->sync.task == LEASE_SYNC_FLUSH && task_pending(l);
 }
 
 /*
- * R15: a write stall does not use up the time for the last push, except in a shutdown. All stalls share one
- * stall_timeout.
+ * R15: adds @pause_ns of a write stall to the time for storing the files after a planned stop. Adds nothing
+ * in a shutdown, or once stall_timeout has passed since the stop began.
  */
 void sync_pause_flush(struct lease *l, uint64_t pause_ns)
 {
@@ -98,7 +109,7 @@ void sync_pause_flush(struct lease *l, uint64_t pause_ns)
         l->sync.until_fast_ns = add_ns(l->sync.until_fast_ns, pause_ns);
 }
 
-/* R18.13: would this handover leave files behind, although nothing forces it? */
+/* R18.13: must an operator's handover be cancelled? Yes, if storing the files failed and it is not forced. */
 bool sync_forbid_handover(const struct lease *l)
 {
     bool requested = l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER;
@@ -118,8 +129,8 @@ unsigned sync_rank(const struct lease *l, const char *member)
 }
 
 /*
- * A resume, and a start without start_timeout, have no startup phase. Their controller must still pass its
- * checks to count as healthy.
+ * Has the controller passed its checks, with no failure since? l->startup cannot tell: it is not used after a
+ * resume, or without start_timeout. So l->sync has its own flags.
  */
 static bool controller_healthy(const struct lease *l)
 {
@@ -131,7 +142,10 @@ static bool controller_healthy(const struct lease *l)
 struct lease_sync_order lease_sync_order(const struct lease *l)
 {
     bool running = l->role == LEASE_PROMOTING || l->role == LEASE_LEADER;
-    /* No controller runs during a task. So the task goes on while commits are only slow. */
+    /*
+     * During a task, report a stall to the worker only after a ttl without a confirmed write. No controller
+     * runs then, so the task may go on while commits are only slow.
+     */
     bool nothing_commits =
         lease_stalled(l) && l->now.fast_ns - l->stall.confirmed_fast_ns >= l->config.timing.ttl_ns;
     struct lease_sync_order order = {.epoch = running ? l->own.epoch : 0,

@@ -13,7 +13,7 @@
 #define LEASE_NS_PER_MS UINT64_C(1000000)
 #define LEASE_NS_PER_S  UINT64_C(1000000000)
 
-/* Epsilon is 1/100. It covers the slew and oscillator error left by the two clocks (R4). */
+/* Epsilon, the clock error that we allow for, is 1/100. It covers clock slewing and oscillator drift (R4). */
 #define LEASE_EPSILON_DIVISOR 100
 
 struct lease_timing {
@@ -55,10 +55,13 @@ const char *lease_timing_problem_text(enum lease_timing_problem problem);
 /* How long a holder may count on a renewal: ttl*(1-epsilon), from the moment before sending (R1). */
 uint64_t lease_timing_valid_ns(uint64_t ttl_ns);
 
-/* The inverse: the shortest ttl that is valid for this long, apart from rounding. */
+/* The inverse of lease_timing_valid_ns(), apart from rounding: the ttl that is valid for @valid_ns. */
 uint64_t lease_timing_ttl_for_ns(uint64_t valid_ns);
 
-/* How long a challenger must see nothing change: ttl*(1+epsilon), from receipt (R4). Rounded up. */
+/*
+ * How long a follower must see the row unchanged before it may take the lease: ttl*(1+epsilon), rounded up.
+ * The time counts from the answer that first showed this row (R4).
+ */
 uint64_t lease_timing_watch_ns(uint64_t ttl_ns);
 
 /* K+M and D+K+M: how long before the deadline the guardian fences and the sidecar demotes (R5). */
@@ -66,9 +69,13 @@ uint64_t lease_timing_fence_lead_ns(const struct lease_timing *t);
 uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t);
 
 /*
- * The promised failover (R17): from the loss of the leader until the next promote hook begins. The first read
- * takes a poll, the watch 1.02 ttl with a slow clock, the wait for a turn two polls and half a second, and
- * the wait for the node list ttl/20. The rest is for the statements and the disk.
+ * The promised failover time (R17): from the loss of the leader until the next promote hook begins. It
+ * covers:
+ * - one poll, until a follower reads the last renewal;
+ * - 1.02 ttl to see the row unchanged, if the follower's clock runs slow;
+ * - two polls and half a second, to let better candidates go first;
+ * - ttl/20 to find the cluster's nodes.
+ * The rest is for the statements and the disk.
  */
 uint64_t lease_timing_failover_ns(const struct lease_timing *t);
 
@@ -85,7 +92,8 @@ uint64_t lease_timing_peer_timeout_ns(const struct lease_timing *t);
 uint64_t lease_timing_silence_ns(const struct lease_timing *t);
 
 /*
- * After this much silence we switch to the next endpoint. The limit is at most 0.4 ttl. It leaves the next
- * endpoint time to answer: half of the time until the demote point, or ttl*9/100 if that is less.
+ * How long we wait for an answer before we switch to the next endpoint; at most 0.4 ttl. The next endpoint
+ * needs time to answer before the leader must demote. So a part of lease_timing_silence_ns() is left for it:
+ * one half, or ttl*9/100 if that is less.
  */
 uint64_t lease_timing_endpoint_timeout_ns(const struct lease_timing *t);

@@ -9,11 +9,11 @@ static bool we_are_reviving(const struct lease *l, const struct lease_row *row)
 }
 
 /*
- * A stopped or retired lease is blocked: the database rejects claims (R16). So no member sends a
- * claim.
+ * Would the database reject our claim? It does if the lease is stopped or retired (R16), or needs file sync
+ * that we lack. We then call the lease blocked, and send no claim.
  *
- * Only reads show the block, because our own writes do not carry it. A leader does not read, and learns of a
- * stop through a step-down request.
+ * Only a read shows a stop or retirement. A leader does not read, so it learns of a stop through a step-down
+ * request.
  */
 static bool row_blocks_us(const struct lease *l, const struct lease_row *row)
 {
@@ -60,8 +60,8 @@ static uint64_t row_ttl_ns(const struct lease_row *row)
 }
 
 /*
- * How long to watch a row that may have lost commits (R4). A forgotten holder may rely on the configured ttl,
- * or on the longer ttl of a hold (R12) that we saw.
+ * How long to wait if the database may have lost commits (R4). A member whose claim or renewal was lost may
+ * still lead: for the configured ttl, or for the longer ttl of a hold (R12) that we saw.
  */
 uint64_t watch_lost_commit_wait_ns(const struct lease *l)
 {
@@ -86,8 +86,9 @@ static bool row_recreated(const struct lease *l, const struct lease_row *row)
 }
 
 /*
- * R4: has the row changed since the last read? A manual edit can restore an earlier version, while our reads
- * hang in a stall. The epoch table only rises, so it still shows a takeover in between.
+ * R4: has the row changed since the last read? An equal version is no proof: between two reads, another
+ * member may have taken over, and a manual edit may have restored the old version. So we also compare the
+ * epoch table, which only rises.
  */
 static bool row_changed(const struct lease *l, const struct lease_row *row)
 {
@@ -96,7 +97,9 @@ static bool row_changed(const struct lease *l, const struct lease_row *row)
     return row->epoch_table > max_u64(l->row.epoch_table, l->row.version.epoch);
 }
 
-/* Is @row a later write than the last one that we saw? A claim on a row that went back has a lower counter.
+/*
+ * Is @row a later write than the last one that we saw? Normally its counter is higher. But a claim after lost
+ * commits can have a lower counter, so a held row with a higher epoch is later, too.
  */
 static bool row_advanced(const struct lease *l, const struct lease_row *row)
 {
@@ -122,8 +125,9 @@ static bool other_member_led(const struct lease *l, const struct lease_row *row)
 }
 
 /*
- * The row has moved on to a write with @ttl_ns; 0: to a release. No holder relies on an earlier, longer ttl
- * any more (R1, R6). So a wait for lost commits must not outlast the end of a hold (R17).
+ * Records the ttl of the row's newest write; 0 for a release. After that write no holder relies on an
+ * earlier, longer ttl (R1, R6). So any wait for lost commits is cut to match. Otherwise a hold that has ended
+ * would still delay a failover (R17).
  */
 void watch_set_held_ttl(struct lease *l, uint64_t ttl_ns)
 {
@@ -137,7 +141,7 @@ void watch_set_held_ttl(struct lease *l, uint64_t ttl_ns)
 /* R11: a new row can start quick polling, and end our back-off. */
 static void update_election(struct lease *l, const struct lease_row *row)
 {
-    /* A handover is renewed while its stop is unconfirmed (R6). That does not restart quick polling. */
+    /* Ignore the counter: the leader renews during a handover (R6), which must not prolong quick polling. */
     bool changed = !l->watch.row_known || !nonce_equal(&row->version.nonce, &l->row.version.nonce) ||
                    row->state != l->row.state;
 
@@ -150,14 +154,17 @@ static void update_election(struct lease *l, const struct lease_row *row)
     if (watch_stepped_down(l) && other_member_led(l, row))
         l->election.backoff_until_fast_ns = 0; /* we compete again if the new leader fails or releases */
     /*
-     * The row names us as the next holder: an operator chose us, or we did because no other member could
-     * lead.
+     * End our back-off if the row names us as the next holder. An operator has chosen us, or we named
+     * ourselves because no other member could lead.
      */
     if (l->role == LEASE_FOLLOWER && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))
         l->election.backoff_until_fast_ns = 0;
 }
 
-/* The lease of our "earlier boot" is still being renewed. So our state file is a copy: erase its lease. */
+/*
+ * The state file names a lease from an earlier boot, but that lease is still being renewed. So the file is a
+ * copy from a live host. Forget that lease, and have it erased from the file.
+ */
 static void discard_copied_state(struct lease *l)
 {
     l->abandoned.rebooted_nonce = l->abandoned.nonce = NO_NONCE;
@@ -203,7 +210,7 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
     l->row.target[LEASE_NAME_MAX] = '\0';
     l->watch.row_known = true;
     l->watch.row_missing = false;
-    /* The row has another nonce now. Even if the row goes back, we must not release it. */
+    /* Forget our abandoned lease once the row has another nonce. We must not release it if it reappears. */
     if (!nonce_equal(&row->version.nonce, &l->abandoned.nonce))
         l->abandoned.nonce = NO_NONCE;
     l->abandoned.release_sent = false;
@@ -214,7 +221,8 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
 }
 
 /*
- * When the lease of any holder that the database may have lost has ended, on the slow clock.
+ * From when we can trust the row, on the slow clock: any lease that the database has forgotten is over by
+ * then.
  *
  * A server restart or a loss of quorum can lose acknowledged commits. A row that looks unchanged may then
  * have changed in between, so the watch starts again. This includes a held row: its holder may rely on a
@@ -244,7 +252,10 @@ uint64_t watch_takeable_slow_ns(const struct lease *l)
 
 /* ------------------------------------------------------------------ the pulse */
 
-/* A challenger counts a pulse as a renewal. */
+/*
+ * Restarts the wait for the lease's expiry if the holder has pulsed, as a renewal would. Also restarts it if
+ * the pulse counter cannot be compared with that of the last read.
+ */
 static void track_pulse(struct lease *l, const struct lease_event *e, const struct lease_op *op)
 {
     const struct lease_row *row = &e->read.row;
@@ -285,8 +296,9 @@ uint64_t watch_expiry_slow_ns(const struct lease *l)
 }
 
 /*
- * Does the last read prove that no pulse has extended a lease which ended by @ended_slow_ns? A write does not
- * compare the pulse, so that read must have been sent after the whole watch.
+ * Does the last read prove that no pulse has extended the lease beyond @ended_slow_ns? Our compare-and-set
+ * would not notice a new pulse. So the read must have been sent after both the lease and the last pulse had
+ * expired.
  */
 bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns)
 {
@@ -309,6 +321,9 @@ void watch_apply_read(struct lease *l, const struct lease_event *e, const struct
     follow_align_polls(l, &e->read.row);
     track_pulse(l, e, op); /* before apply_row(), which replaces the last row and its server */
     apply_row(l, e, &e->read.row);
-    /* R8: a causal read covers only the epochs that had begun when it was sent. */
+    /*
+     * R8: a row below the highest known epoch means lost commits, or only a lagging node. A causal read rules
+     * out the lag, but only for the epochs that we knew when we sent it.
+     */
     l->watch.may_lag = l->row.version.epoch < l->epoch_seen && l->row.version.epoch >= op->epoch_seen;
 }

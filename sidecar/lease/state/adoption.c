@@ -10,7 +10,8 @@
 #include "util/parse.h"
 
 #define REQUEST_FILE "adopt"
-#define VALID_NS     (180 * NS_PER_S) /* the sidecar's unit may wait two minutes for the network */
+/* How long a request is valid. The sidecar's unit may wait two minutes for the network before it starts. */
+#define VALID_NS (180 * NS_PER_S)
 
 int adoption_write_request(const char *run_dir, unsigned flags)
 {
@@ -33,7 +34,8 @@ bool adoption_take_request(const char *run_dir, unsigned *ret_flags)
     int r = fsio_read(path, text, sizeof text, NULL);
 
     *ret_flags = 0;
-    if (unlink(path) < 0 || r < 0) /* a request that stays would count again */
+    /* Ignore a request that we cannot remove, because the next sidecar would obey it again. */
+    if (unlink(path) < 0 || r < 0)
         return false;
     const char *rest = clocks_skip_boot_id(text);
     uint64_t now = clocks_boot_ns();

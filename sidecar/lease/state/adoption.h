@@ -1,8 +1,8 @@
 #pragma once
 /*
- * The request to adopt a running controller (R14): a file in run_dir, from `enable` to the next sidecar. It
- * holds the boot id and CLOCK_BOOTTIME in nanoseconds, and then the flags unless they are 0. It counts once,
- * in this boot, for three minutes.
+ * The request to adopt a running controller (R14). `enable` writes it as a file in run_dir, and the next
+ * sidecar reads it. It holds the boot id and CLOCK_BOOTTIME in nanoseconds, and then the flags unless they
+ * are 0. A request is used only once, in the same boot, and within three minutes.
  */
 #include <stdbool.h>
 

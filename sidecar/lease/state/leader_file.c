@@ -8,14 +8,14 @@
 #include "util/cleanup.h"
 #include "util/hash.h"
 
-#define READ_TRIES 100 /* a read can meet a write */
+#define READ_TRIES 100 /* a read during a write can see a wrong hash, and is then repeated */
 
 struct record {
     struct leader_times times;
     uint64_t hash;
 };
 
-/* A reader's lock could keep ours out, so the file becomes readable last. */
+/* Makes the file readable for others only after we have locked it. A reader's lock could block ours. */
 int leader_file_create(const char *path)
 {
     const struct flock lock = {.l_type = F_WRLCK};

@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The file in run_dir from which any user learns whether this member leads (R34). Like the view, it holds
- * times and no verdict. It counts only while the sidecar has its lock, which ends with that process.
+ * The file in run_dir from which any user learns whether this member leads (R34). It says until when the
+ * member leads, and the reader compares that with the clock. The file is valid only while the sidecar holds a
+ * lock on it, so a dead sidecar never looks like a leader.
  */
 #include <stdbool.h>
 
@@ -12,7 +13,10 @@ struct leader_times {
     uint64_t until_fast_ns;
 };
 
-/* Makes a new, locked file without times. Returns its descriptor, or -errno. Closing that says no. */
+/*
+ * Makes a new, empty, locked file. Returns its descriptor, or -errno. Closing the descriptor drops the lock,
+ * which tells readers that this member does not lead.
+ */
 int leader_file_create(const char *path);
 int leader_file_write(int fd, const struct leader_times *times); /* 0 or -errno */
 

@@ -19,7 +19,10 @@ struct machine_fingerprint {
     uint8_t bytes[MACHINE_FINGERPRINT_SIZE];
 };
 
-/* @dir: the state directory. A copy of its files has another inode. */
+/*
+ * Hashes the hardware ids below @sys, and the inode number of the state directory @dir. The inode tells a
+ * copied directory from the original.
+ */
 struct machine_fingerprint machine_read_fingerprint(const char *sys, const char *dir);
 
 /* Puts the fingerprint into 16 random bytes. Does nothing if the fingerprint is unknown. */

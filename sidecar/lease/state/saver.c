@@ -11,7 +11,10 @@
 #include "util/thread.h"
 
 #define QUEUE_SIZE 8
-/* Saves per sync: about one sync a minute. Otherwise only an awaited save would detect a full disk. */
+/*
+ * Every 30th save uses fsync, about once a minute. Otherwise a full disk would be noticed only by a save that
+ * the core waits for.
+ */
 #define SYNC_EVERY 30
 
 struct job {
@@ -32,7 +35,7 @@ struct saver {
     struct state_record saved; /* the last synced record; only the thread uses it */
     bool has_saved_record;
     unsigned unsynced_count; /* saves since the last sync */
-    uint64_t epoch_started;  /* as in its file; only the thread uses it */
+    uint64_t epoch_started;  /* the epoch in the file "started"; only the thread uses it */
 };
 
 static void queue_result(struct saver *s, const struct job *job)
@@ -43,7 +46,9 @@ static void queue_result(struct saver *s, const struct job *job)
     eventfd_write(s->fd, 1);
 }
 
-/* In the thread. */
+/*
+ * Runs in the saver thread. Skips the fsync for most saves that only move the deadline and are not awaited.
+ */
 static int save(struct saver *s, const struct job *job)
 {
     if (s->has_saved_record && !job->awaited && ++s->unsynced_count < SYNC_EVERY &&
@@ -57,7 +62,11 @@ static int save(struct saver *s, const struct job *job)
     return error;
 }
 
-/* In the thread, after the result: a start does not wait for this. The next awaited save tries again. */
+/*
+ * Writes a new epoch to the file "started". The saver thread calls this after it has reported the job's
+ * result, so that the controller's start does not wait for it. After a failure, the next awaited save tries
+ * again.
+ */
 static void save_started(struct saver *s, const struct job *job)
 {
     uint64_t epoch = job->record.epoch;
@@ -139,7 +148,7 @@ int saver_submit(struct saver *s, uint32_t id, const struct state_record *record
     thread_lock(&s->thread);
     if (s->waiting_count > 0 && !s->waiting[s->waiting_count - 1].awaited)
         s->waiting_count--; /* the new save replaces it */
-    /* So that there is room for every result. */
+    /* Count running and finished jobs, too, so that done[] has room for every result. */
     if (s->waiting_count + s->busy + s->done_count >= QUEUE_SIZE)
         r = -ENOBUFS;
     else

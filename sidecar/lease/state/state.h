@@ -30,7 +30,7 @@ struct state_record {
     struct lease_nonce nonce;
     struct lease_nonce next; /* nonce of a resume under way; zero: none, and the file is version 1 */
     uint64_t epoch;
-    uint64_t remaining_ns; /* until the deadline, at @at; 0: erased */
+    uint64_t remaining_ns; /* the time from @at until the deadline; 0: the deadline is erased */
     struct clocks_instant at;
 };
 
@@ -46,8 +46,8 @@ int state_decode(const char *text, size_t length, struct state_record *ret_recor
                  char ret_boot[CLOCKS_BOOT_ID_SIZE]);
 
 /*
- * Fills @ret_saved; unknown fields are zero. remaining_ns is valid now, and the lease keeps running out
- * until the core gets it. Returns enum state_result or a negative errno.
+ * Fills @ret_saved; unknown fields are zero. remaining_ns counts from this call, so it is too long by any
+ * delay before the core gets it. Returns enum state_result or a negative errno.
  */
 int state_load(const char *dir, struct lease_saved_state *ret_saved);
 
@@ -64,8 +64,8 @@ int state_save(const char *dir, const struct state_record *record);
 int state_save_deadline(const char *dir, const struct state_record *saved, const struct state_record *record);
 
 /*
- * The file "started" has the epoch of the last start, and the member's name (R8). The name tells a start of
- * this member from one in a copied directory, or before a rename. It is a file of its own, because earlier
+ * The file "started" has the epoch of the last start, and the member's name (R8). It is ignored if the name
+ * is not @member: the directory was copied, or the member was renamed. It is a separate file, because earlier
  * versions would ignore a state file with more fields.
  */
 int state_save_started(const char *dir, const char *member, uint64_t epoch);

@@ -41,7 +41,7 @@ struct field_parser {
     bool failed;
 };
 
-/* Consumes the name of one of @formats, and returns its index. Fails with @what, and then returns 0. */
+/* Consumes the name of one of @formats, and returns its index. If none matches: error @what, and 0. */
 unsigned fields_parse_type(struct field_parser *parser, const struct line_format *formats, const char *what);
 
 /* Consumes the next word if it is one of @fields: "name=value", or the name of a bool. */

@@ -20,7 +20,7 @@
 
 #include "lease/trace/trace.h"
 
-/* The longest text of one step. TRACE_EVENT_MAX limits lists. A step's commands are never all long. */
+/* The buffer size for one step: its event, and an average of 1024 bytes for each command. */
 #define TRACE_STEP_MAX         (TRACE_EVENT_MAX + LEASE_COMMANDS_MAX * 1024)
 #define TRACE_HEADER_MAX       512
 #define TRACE_SEGMENT_HEAD_MAX (TRACE_HEADER_MAX + 2 * sizeof(struct lease) + 256) /* header and state */

@@ -12,7 +12,7 @@ void replay_init(struct replay *r)
     memset(r, 0, sizeof *r);
 }
 
-/* Uses the same format as ring_save(). */
+/* Formats the assertion as ring_save() does, so that it can be compared with the trace's last line. */
 void replay_on_assertion(const char *expression, const char *file, int line)
 {
     const char *slash = strrchr(file, '/');

@@ -15,8 +15,8 @@ enum replay_result {
 
 struct replay_error {
     const char *what;
-    size_t column;                                           /* of a damaged line; 0: all of it */
-    char recorded[TRACE_LINE_MAX], replayed[TRACE_LINE_MAX]; /* of a difference; empty: nothing */
+    size_t column;                                           /* where the line is damaged; 0: all of it */
+    char recorded[TRACE_LINE_MAX], replayed[TRACE_LINE_MAX]; /* the two lines that differ; empty: none */
 };
 
 struct replay {
@@ -27,7 +27,7 @@ struct replay {
     enum { REPLAY_HEADER, REPLAY_STATE, REPLAY_STEPS, REPLAY_OTHER_CORE, REPLAY_ENDED } expects;
     bool in_step;             /* the step has commands left to compare */
     size_t commands_compared; /* commands compared so far */
-    char assertion[256];      /* of the core, in this step; empty: none */
+    char assertion[256];      /* the core's assertion that failed in this step; empty: none */
     uint64_t steps, segments, gaps, dropped, starts, runs_cut_short, other_core_segments;
     uint64_t role_changes[LEASE_ROLES][LEASE_ROLES], reasons[LEASE_REASONS];
 };

@@ -44,7 +44,7 @@ void ring_put(struct ring *r, const char *text, size_t length, const struct leas
         begin_half(r, !r->newest_half, TRACE_SEGMENT_SIZE, 0, after);
 }
 
-/* The line that ends before @end of that half. */
+/* Returns the start of the line whose newline is just before @end. @text is the start of the buffer. */
 static const char *line_before(const char *text, const char *end)
 {
     const char *nl = end - 1 > text ? memrchr(text, '\n', (size_t)(end - 1 - text)) : NULL;
@@ -79,7 +79,7 @@ int ring_save(const struct ring *r, const struct ring_assertion *a, const char *
     static char text[TRACE_STEP_MAX];
     const char *slash = strrchr(a->file, '/');
 
-    unlink(path); /* from an earlier run; open descriptors stay valid */
+    unlink(path); /* remove the dump of an earlier run; a reader that has it open can go on */
     _cleanup_(closep) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 
     if (fd < 0)

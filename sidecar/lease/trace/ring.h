@@ -20,13 +20,13 @@ struct ring {
     unsigned newest_half;
 };
 
-/* @state is the one before the first step. */
+/* @state is the core's state before its first step. */
 void ring_init(struct ring *ring, const char *lease, const struct lease *state);
 
-/* A step's text, and the state after it. */
+/* Appends a step's text. @after is the state after that step, in case a new segment must begin. */
 void ring_put(struct ring *ring, const char *text, size_t length, const struct lease *after);
 
-/* A step that has no text: it was too long. */
+/* Records that a step is missing because its text was too long. Begins a new segment with @after. */
 void ring_put_gap(struct ring *ring, const struct lease *after);
 
 /* A line of the ring, without its newline. */
@@ -38,7 +38,7 @@ struct ring_line {
 /* Gets up to @count last lines, oldest first. Returns their number. */
 unsigned ring_last_lines(const struct ring *ring, unsigned count, struct ring_line *ret_lines);
 
-/* What stopped the core. */
+/* The assertion that has failed in the core. */
 struct ring_assertion {
     const struct lease_event *event; /* the current step; NULL: outside a step */
     const char *expression, *file;

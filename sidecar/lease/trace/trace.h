@@ -15,9 +15,9 @@
 
 #include "lease/core/lease.h"
 
-#define TRACE_LINE_MAX  4096   /* any command, any event but a long list of members */
-#define TRACE_EVENT_MAX 65536  /* any event */
-#define TRACE_STATE_MAX 131072 /* any state */
+#define TRACE_LINE_MAX  4096   /* buffer size for any command or event, except a long list of members */
+#define TRACE_EVENT_MAX 65536  /* buffer size for any event */
+#define TRACE_STATE_MAX 131072 /* buffer size for any state */
 
 struct trace_error {
     size_t column;    /* of the line, from 1 */

@@ -175,7 +175,7 @@ static int append(struct trace_writer *w, const char *text, size_t length)
             int r = -errno;
 
             if (done > 0 && ftruncate(w->fd, (off_t)w->size) < 0) {
-                close(w->fd); /* trimmed when it is opened again */
+                close(w->fd); /* trace_file_open() removes the partial line at the next open */
                 w->fd = -1;
             }
             return r;
@@ -206,7 +206,10 @@ static int write_buffer(struct trace_writer *w, const struct buffer *b, struct t
 
 /* ------------------------------------------------------------------ the thread */
 
-/* The queued steps depend on the lost steps, so drop them too and start a new segment. The lock is held. */
+/*
+ * After a failed write, drops the queued steps, too: they cannot be replayed without the lost ones. The next
+ * step begins a new segment. Call with the lock held.
+ */
 static void drop_queue(struct trace_writer *w, const struct buffer *failed, struct trace_loss *lost)
 {
     trace_count_loss(w->filling->text, w->filling->length, lost);
@@ -250,7 +253,7 @@ static void writer_thread(void *userdata)
 
 /* ------------------------------------------------------------------ the loop's side */
 
-/* The lock is held. If there is no room, the next step tries again. */
+/* Queues a segment's header and state. If there is no room, the next step tries again. Needs the lock. */
 static void open_segment(struct trace_writer *w, enum trace_segment_reason reason, const struct lease *state)
 {
     struct buffer *b = w->filling;

@@ -25,7 +25,10 @@ struct trace_writer_counts {
 int trace_writer_new(const char *path, uint64_t max_size, const char *lease, const struct lease *state,
                      struct trace_writer **ret);
 
-/* A step's text, and the state after it. Never waits for the disk. @text NULL: a step that was too long. */
+/*
+ * Queues a step's text, and never waits for the disk. @after is the state after that step. Pass NULL for
+ * @text if the step was too long to print.
+ */
 void trace_writer_put(struct trace_writer *trace_writer, const char *text, size_t length,
                       const struct lease *after);
 
