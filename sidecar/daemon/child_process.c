@@ -26,7 +26,8 @@ static _Noreturn void exec_self(const char *name, const int *given, char *const 
     int fds[FD_END];
 
     fds[0] = fds[1] = fds[2] = open("/dev/null", O_RDWR);
-    for (int i = 0; i < FD_END; i++) /* first move them above the target numbers */
+    /* First move all fds above the target numbers, so that dup2() overwrites none of them. */
+    for (int i = 0; i < FD_END; i++)
         fds[i] = fcntl(i < FIRST_FD ? fds[i] : given[i - FIRST_FD], F_DUPFD, FD_END);
     for (int i = 0; i < FD_END; i++)
         if (dup2(fds[i], i) < 0)
@@ -41,8 +42,8 @@ static pid_t spawn_self(const char *name, const int *fds)
 {
     static const char library_path[] = "LD_LIBRARY_PATH=";
     /*
-     * The environment must not be empty: a search for the controller would take the child for a process in
-     * the middle of its exec.
+     * The environment must not be empty. The search for the controller's processes (controller/scan.c)
+     * assumes that a process without an environment is in the middle of an exec.
      */
     char *envp[] = {(char *)"LANG=C.UTF-8", NULL, NULL};
     sigset_t all, saved_mask;

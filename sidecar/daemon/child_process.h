@@ -1,7 +1,8 @@
 #pragma once
 /*
- * A child that executes the sidecar's own program again, under another name. After an upgrade it is still our
- * build. The loop watches its socket and its end. The caller decides when it starts again.
+ * Runs a child process that executes the sidecar's own program under another name. It uses /proc/self/exe, so
+ * the child has the sidecar's build even after an upgrade. The event loop watches the child's socket and its
+ * exit. The caller decides when to restart it.
  */
 #include <sys/types.h>
 
@@ -26,8 +27,9 @@ struct child_program {
 };
 
 /*
- * The child gets /dev/null three times, then the program's fds, then its end of the socket. It blocks all
- * signals. Unlike posix_spawn(), this does not wait for the exec. After a negative errno no child is left.
+ * The child's descriptors are: /dev/null as 0, 1 and 2, then program->fds, then its end of the socket. It
+ * starts with all signals blocked. Unlike posix_spawn(), this does not wait for the exec. On failure it
+ * returns a negative errno, and leaves no child.
  */
 int child_process_start(struct child_process *child, struct loop *loop, const struct child_program *program);
 

@@ -22,7 +22,7 @@ static bool is_read_only(const char *directory)
     return statvfs(directory, &st) == 0 && (st.f_flag & ST_RDONLY);
 }
 
-/* A custom fence may fail in the sandbox, and that would show only when it is needed. */
+/* Refuses a custom driver: its fence may fail in the sandbox, and that would show only in an emergency. */
 bool confinement_allows_config(const struct config *c)
 {
     const char *option = sandbox_custom_driver_option(c);
@@ -44,7 +44,10 @@ bool confinement_allows_config(const struct config *c)
     return true;
 }
 
-/* The next sidecar would read a file that the last reload has refused. */
+/*
+ * Is a reload still running, or did it refuse the configuration file? The sidecar must not restart then,
+ * because the next sidecar would start with that file.
+ */
 static bool reload_is_unfinished(const struct sidecar *sc)
 {
     return condition_holds(sc, CONDITION_CORRECTION) || condition_holds(sc, CONDITION_ENABLE) ||

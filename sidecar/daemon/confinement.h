@@ -1,5 +1,8 @@
 #pragma once
-/* Notices a configuration that was edited after `enable` had sandboxed the sidecar's unit. */
+/*
+ * `enable` gives the sidecar's systemd unit a sandbox that fits the configuration. These functions handle a
+ * configuration that was edited since, and needs another sandbox.
+ */
 #include <stdbool.h>
 
 #include "config/config.h"
@@ -10,7 +13,8 @@ bool confinement_allows_config(const struct config *config);
 struct sidecar;
 
 /*
- * Once a second. Only a new start of the unit gets its new sandbox. A follower can end at no cost. A holder
- * ends only if its start cannot write the synced files.
+ * Call once a second. Ends the sidecar if its unit has a new sandbox, because systemd applies that only at a
+ * start. An idle follower ends at once. The holder of the lease ends only if it could not write the synced
+ * files before a start of the controller.
  */
 void confinement_restart_if_due(struct sidecar *sidecar);

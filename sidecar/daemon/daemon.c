@@ -51,7 +51,7 @@
 #define FLUSH_RETRY_NS       (100 * LEASE_NS_PER_MS) /* from one try to the next */
 #define FLUSH_POLL_MS        10
 
-/* Empty without sync. The worker reports a record that cannot be read. */
+/* Returns an empty record if file sync is off, or if the read fails. The sync worker reports that failure. */
 static struct sync_record load_sync_record(const struct config *c)
 {
     struct sync_record record;
@@ -86,8 +86,9 @@ static void load_state(const struct config *c, struct lease_saved_state *ret, st
 }
 
 /*
- * Keeps the helper open, so that after a package upgrade the old build is used until the sidecar restarts. A
- * script keeps its path, because its interpreter opens it by that path.
+ * Opens the helper program as @target_fd, and changes @path to name that descriptor. So the old build is
+ * still used after a package upgrade, until the sidecar restarts. A script keeps its path, because its
+ * interpreter opens it by that path.
  */
 static void pin_helper(char *path, size_t size, int target_fd)
 {
@@ -148,9 +149,9 @@ static int write_incarnation(const struct sidecar *sc, const char *path)
 }
 
 /*
- * run_dir stores the id ("incarnation") of the previous sidecar. We have the lock, so that sidecar is gone
- * and we can take its name at once (R10). This is true only within one boot: a disk image may include
- * run_dir, and the writer may then be the live original of this cloned host.
+ * Reads the id ("incarnation") of the previous sidecar from run_dir, and stores ours there. We have the lock,
+ * so that sidecar is gone, and we can take its member name at once (R10). An id from another boot is ignored:
+ * this host may be a copy of a disk image, and the original may still run.
  */
 static void swap_incarnation(const struct sidecar *sc, struct lease_saved_state *saved)
 {
@@ -242,7 +243,7 @@ static void flush_writes(struct sidecar *sc)
                     client_unstored_count(sc->client));
 }
 
-/* The server logs a warning for a connection that is closed during a statement. */
+/* Waits briefly for running statements. The server logs a warning if we disconnect during one. */
 static void await_answers(struct sidecar *sc)
 {
     uint64_t until_ns = clocks_boot_ns() + FLUSH_UNCONNECTED_NS;
@@ -254,7 +255,10 @@ static void await_answers(struct sidecar *sc)
 /* Cleans up. The lease does not depend on any of this. */
 static void clean_up_sidecar(struct sidecar *sc)
 {
-    /* Nothing was started, and the check hook cannot confirm a stop: the guardian would fence for ever. */
+    /*
+     * If we started no controller and the check hook cannot confirm a stop, kill the guardian. Otherwise it
+     * would try to fence for ever.
+     */
     if (!sc->lease.controller.stopped && !sc->lease.stop.required)
         guardian_kill(&sc->guardian);
     members_send_heartbeat(sc);
@@ -297,7 +301,10 @@ int daemon_run(struct config *c, const char *trace)
     priority_raise(); /* before there are other threads */
     priority_oom_protect();
     mallopt(M_ARENA_MAX, 2); /* or each connection's thread keeps a heap of its own */
-    /* glibc raises this limit by itself. calloc() then writes to large structs that are mostly unused. */
+    /*
+     * Fix the threshold, so that large structs always come from mmap() and their unused pages cost no memory.
+     * Otherwise glibc raises it, and calloc() writes zeros to all those pages.
+     */
     mallopt(M_MMAP_THRESHOLD, 128 * 1024);
     pthread_mutex_init(&sc->config_lock, NULL);
     sc->config = c;

@@ -39,7 +39,7 @@ void directories_record_guardian(const struct config *c, uint64_t guardian)
                         pidref_from_pid(getpid()), guardian);
 }
 
-/* 0: no guardian is known to have outlived its sidecar. */
+/* Returns the pidref of a guardian that has outlived its sidecar; 0: none is known. */
 static uint64_t find_old_guardian(const struct config *c)
 {
     uint64_t sidecar, guardian;
@@ -123,10 +123,10 @@ static int lock_owner_file(const char *path)
 }
 
 /*
- * A starting sidecar stops the processes listed in run_dir. If it shared run_dir with another lease, it would
- * stop that lease's controller. So the sidecar locks run_dir/owner while it lives. The file names its
- * state_dir, because the guardian may still have the lock there. A sidecar may lead even if run_dir is full
- * or not writable.
+ * Makes sure that no other lease uses this run_dir. A starting sidecar stops the processes listed there, so
+ * it would stop that lease's controller. The sidecar locks run_dir/owner while it lives, and writes the path
+ * of its state_dir into that file. After its death, the lock in that state_dir shows whether its guardian
+ * still runs. If the file cannot be written, the sidecar only warns.
  */
 static int claim_run_dir(const struct config *c)
 {

@@ -9,8 +9,9 @@
  * Returns 0 and the fd of the lock (close it to unlock), or logs the reason and returns an exit code. Waits
  * while a guardian or sidecar with the same state_dir is alive.
  *
- * R7.7: a guardian without a sidecar gets only the time of one fence. @ret_old_guardian is then its pidref,
- * and the fd is not locked yet. Otherwise it is 0.
+ * R7.7: for a guardian whose sidecar has died, it waits only as long as one fence may take. It then returns 0
+ * with an fd that is not locked yet, and that guardian's pidref in @ret_old_guardian. In all other cases
+ * @ret_old_guardian is 0.
  */
 int directories_acquire(const struct config *config, int *ret_lock_fd, uint64_t *ret_old_guardian);
 

@@ -28,7 +28,10 @@ void endpoints_fill_config(const struct sidecar *sc, const struct config *c, str
     config_get_tls(c, &ret->tls);
 }
 
-/* If no endpoint stays, a typo would cost the lease, and the new ones may belong to another cluster. */
+/*
+ * A reload must keep one of the current endpoints. Otherwise a typo could cost the lease, or move the sidecar
+ * to another cluster.
+ */
 const char *endpoints_why_fixed(const struct sidecar *sc, const struct config *loaded)
 {
     const struct config *c = sc->config;
@@ -60,6 +63,7 @@ void endpoints_reload(struct sidecar *sc)
         e.endpoints.kept |= 1u << i;
         e.endpoints.indexes |= (uint64_t)index << i * LEASE_INDEX_BITS;
     }
-    event_queue_push(&sc->events, &e); /* before any answer with a new index */
+    /* The core must learn the new endpoint indexes before it gets an answer that uses one. */
+    event_queue_push(&sc->events, &e);
     client_set_endpoints(sc->client, &wanted);
 }

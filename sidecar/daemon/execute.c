@@ -1,4 +1,4 @@
-/* Performs what the core returned. It decides nothing: each command has one meaning. */
+/* Performs the commands that lease_step() has returned. All decisions are made in the core. */
 #include "daemon/address/floating_ips.h"
 #include "daemon/controller/guardian.h"
 #include "daemon/controller/hooks.h"
@@ -34,7 +34,10 @@ static void save_record(struct sidecar *sc, const struct lease_command *c)
                              .epoch = c->save.epoch};
     struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = c->save.id, .ok = false}};
 
-    /* Read both clocks together: a freeze in between must not lengthen the stored time. */
+    /*
+     * Take both clock readings together. If this process is suspended between them, the saved remaining time
+     * must not grow.
+     */
     clocks_instant_now(&r.at);
     clocks_sample(&sc->clocks);
     if (c->save.deadline_ns > sc->clocks.fast_ns)

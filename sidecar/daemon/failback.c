@@ -12,7 +12,10 @@ static bool is_possible(const struct sidecar *sc)
     const struct config *c = sc->config;
     const char *holder = sc->lease.row.holder;
     const struct rows_member *row = client_member_info(sc->client, holder);
-    /* A holder that is not in the option `prefer` ranks below a member that is, whatever its priority. */
+    /*
+     * The holder's priority according to our option `prefer`. If that lists us but not the holder, the holder
+     * gets 1, and so ranks below us.
+     */
     uint32_t listed =
         (uint32_t)max_u64(config_listed_priority(&c->prefer, holder), config_list_has(&c->prefer, c->member));
 
@@ -29,7 +32,7 @@ static uint64_t wait_left_ns(const struct sidecar *sc)
                    sc->lease.now.slow_ns);
 }
 
-/* Only the first candidate asks. Otherwise the controller would move twice. */
+/* Only the best-ranked follower asks for a failback. Otherwise the controller would move twice. */
 static bool is_due(const struct sidecar *sc)
 {
     return !sc->failback.facts.chosen && wait_left_ns(sc) == 0 && lease_rank(&sc->lease) == 0;
@@ -49,7 +52,8 @@ void failback_supervise(struct sidecar *sc)
         *f = (struct failback){.since_slow_ns = sc->lease.now.slow_ns};
         strcpy(f->holder, sc->lease.row.holder);
     }
-    if (begins || is_due(sc)) /* the first read is for the status */
+    /* Also read the facts when the wait begins, so that the status can show them. */
+    if (begins || is_due(sc))
         client_read_failback_facts(sc->client);
 }
 

@@ -35,7 +35,10 @@ static void end_deferral(void *userdata)
     client_defer_background(sc->client, false);
 }
 
-/* With synced files the old leader defers nothing: its report about them can change the ranks (R18.20). */
+/*
+ * True when the old leader has stopped its controller, or when its successor begins to claim. With synced
+ * files the old leader delays no writes: its report about the files can change who leads next (R18.20).
+ */
 static bool is_step_of_handover(const struct lease *l, const struct lease_command *c)
 {
     if (c->note.reason == LEASE_REASON_STEP_DOWN || c->note.reason == LEASE_REASON_SWITCHOVER)
@@ -71,13 +74,17 @@ void history_observe_leader(struct sidecar *sc)
             .age_ms = m->seen_ms,
             .silent = rows_member_silent(m, sc->config->timing.ttl_ns / LEASE_NS_PER_MS, &l->row)};
         strcpy(last->name, m->member.name);
-        if (l->pulse.seen_slow_ns != 0) /* in a write stall, no heartbeat arrives */
+        /* No heartbeat arrives in a write stall, so the leader's last pulse is a sign of life, too (R15). */
+        if (l->pulse.seen_slow_ns != 0)
             last->age_ms =
                 min_u64(last->age_ms, sub_u64(l->now.slow_ns, l->pulse.seen_slow_ns) / LEASE_NS_PER_MS);
     }
 }
 
-/* A lost leader's lease is free if an operator has released it, or its own host after a boot (R7.6). */
+/*
+ * The last leader was lost if its lease expired. It was also lost if it is silent and its lease was free: an
+ * operator has then released the lease, or the leader's host did so after a reboot (R7.6).
+ */
 void history_add_lost_leader(struct sidecar *sc, enum lease_reason acquired_for)
 {
     const struct last_leader *last = &sc->history.last_leader;

@@ -25,7 +25,10 @@ struct history {
 
 void history_add(struct sidecar *sidecar, struct statement_event *event); /* sets event->number */
 
-/* A lost leader cannot record its end. So the member that takes over records when it was last seen. */
+/*
+ * A leader that was lost cannot write that into the history. So each member remembers when it last saw the
+ * leader, and the member that takes over adds a "last-seen" event.
+ */
 void history_observe_leader(struct sidecar *sidecar); /* after each read of the members */
 void history_add_lost_leader(struct sidecar *sidecar, enum lease_reason acquired_for);
 
@@ -34,8 +37,9 @@ void history_prune_if_due(struct sidecar *sidecar); /* once a second */
 void history_continue_pruning(struct sidecar *sidecar, const struct client_answer *answer);
 
 /*
- * Call for each note. A handover causes about ten events and heartbeats. Galera commits in one order, so the
- * release, the claim and the causal reads would wait for them. So the events and heartbeats are delayed for a
- * short time. The beginning of the stop is sent at once: readers need it before they see the next leader.
+ * Call for each note of the core. Delays history events and heartbeats briefly during a handover. A handover
+ * causes about ten such writes. Galera commits all writes in one order, so they would slow down the release,
+ * the claim and the causal reads. The event for the beginning of the stop is not delayed: readers must see it
+ * before they see the next leader.
  */
 void history_defer_in_handover(struct sidecar *sc, const struct lease_command *c);

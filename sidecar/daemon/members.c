@@ -61,9 +61,9 @@ void members_read(struct sidecar *sc)
 }
 
 /*
- * Heartbeats and reads of the members are most of the load of a large group: each heartbeat is replicated,
- * and each member reads all rows. So a follower skips them while the nodes are overloaded, and a claim gets
- * through.
+ * Sends a heartbeat and reads the member table. These cause most of the load in a large group: each heartbeat
+ * is replicated, and each member reads all rows. So a follower skips them while the database nodes are
+ * overloaded, to leave room for a claim of the lease.
  */
 void members_exchange(struct sidecar *sc)
 {
@@ -112,8 +112,8 @@ void members_record_sightings(struct sidecar *sc, const struct client_answer *a)
 }
 
 /*
- * A switchover to a member with priority 0 is refused, and `check` warns until a follower is ready. So these
- * changes must not wait for the next heartbeat.
+ * Asks for a heartbeat now if this member's priority or readiness has changed. Old values would mislead: a
+ * switchover to a member with priority 0 is refused, and `check` warns until a follower is ready.
  */
 void members_announce_priority(struct sidecar *sc)
 {

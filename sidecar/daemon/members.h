@@ -9,11 +9,13 @@ struct sidecar;
 
 struct members {
     uint64_t heartbeat;
-    uint32_t priority;     /* in the last heartbeat */
-    bool ready;            /* the last heartbeat said that this member could take over in time */
-    bool awaits_package;   /* the last heartbeat said that this member waits for a package (R25) */
-    bool watches;          /* the last heartbeat had ROWS_REASON_WATCHES */
-    uint64_t exchanged_ns; /* the last routine heartbeat and read */
+    uint32_t priority; /* in the last heartbeat */
+    bool ready;        /* the last heartbeat said that this member could take over in time */
+    /* The last heartbeat said that this member waits for an upgrade of the controller's package (R25). */
+    bool awaits_package;
+    /* The last heartbeat said that this member must wait before it may take a free lease (R4.3). */
+    bool watches;
+    uint64_t exchanged_ns;                        /* the last routine heartbeat and read */
     char duplicate_address[ROWS_ADDRESS_MAX + 1]; /* the address of another sidecar with our name (R10) */
     bool read_causally; /* another sidecar may have our name: only a causal read can tell */
 };
@@ -22,12 +24,15 @@ void members_exchange(struct sidecar *sidecar); /* each heartbeat interval */
 void members_send_heartbeat(struct sidecar *sidecar);
 void members_announce_priority(struct sidecar *sidecar); /* after the steps of the core */
 void members_read(struct sidecar *sidecar);
-/* Takes a member list. False: the core must not get it, and a causal read follows. */
+/*
+ * Handles a read of the member table. Returns false if the list shows another sidecar with our name, but may
+ * be stale. Do not pass it to the core then: this function has started a causal read.
+ */
 bool members_accept_list(struct sidecar *sidecar, const struct client_answer *answer);
 
 /*
- * Call it after the core has handled @answer. Tells the verbs and the dashboard when we saw the heartbeats
- * and the lease change.
+ * Call it after the core has handled @answer. Records when we last saw each heartbeat and the lease row
+ * change. The command-line tool and the dashboard read these times.
  */
 void members_record_sightings(struct sidecar *sidecar, const struct client_answer *answer);
 

@@ -28,7 +28,7 @@
 #include "util/log.h"
 #include "util/utf8.h"
 
-/* The notes that are missing here have log lines with more fields. */
+/* The log text for each note. log_note() handles the missing notes itself, because they need more fields. */
 static const struct note_text {
     enum log_level level;
     const char *msg, *hint;
@@ -229,7 +229,8 @@ void notes_apply(struct sidecar *sc, const struct lease_command *c)
         event.request_origin = action_origin_names[requests_current(&sc->requests)->origin];
     if (c->note.note == LEASE_NOTE_RELEASED && sc->lease.config.settings.syncs)
         event.last_push = sync_child_last_push(&sc->sync) ?: "unknown";
-    if (role && c->note.role == LEASE_PROMOTING) /* a claim whose answer was lost has no note "acquired" */
+    /* Use the role change, not the note "acquired": that note is missing if the claim's answer was lost. */
+    if (role && c->note.role == LEASE_PROMOTING)
         history_add_lost_leader(sc, c->note.reason);
     if (role && c->note.role == LEASE_ACQUIRING && c->note.reason == LEASE_REASON_EXPIRED)
         late_fence_note_takeover(sc);

@@ -71,7 +71,10 @@ struct reload {
 
 /* ---------------------------------------------------------------- in its own thread */
 
-/* libcurl's setup costs 0.3 MB, so it is done only when needed. Until then no thread makes a request. */
+/*
+ * Resolves the configuration file's path, and sets up libcurl once an option needs it. That setup costs 0.3
+ * MB. It is safe in this thread, because no other thread uses libcurl before then.
+ */
 static void prepare_for(struct reload *r, const struct config *c)
 {
     config_real_path(c, r->real_path);
@@ -147,7 +150,10 @@ static void apply_option(struct reload *r, size_t i)
     }
 }
 
-/* Skips an option that neither file sets: it changed only because it derives from another option. */
+/*
+ * Warns that a changed option keeps its old value. Returns false, without a warning, if neither the old nor
+ * the new file sets the option: it then changed only because its default derives from another option.
+ */
 static bool warn_needs_restart(struct reload *r, size_t i, struct why_fixed why)
 {
     const struct config_origin *origin = &r->loaded.origins[i];
@@ -208,7 +214,7 @@ static struct why_fixed why_fixed(const struct reload *r, const struct option_ro
     return (struct why_fixed){OBSTACLE_NONE, NULL};
 }
 
-/* R28: publishes the step that is left before this option takes effect, such as a restart. */
+/* R28: publishes what must still happen before this option takes effect, such as a restart. */
 static void record_pending(const struct reload *r, const struct option_row *o, struct why_fixed why)
 {
     struct sidecar *sc = r->sidecar;
@@ -237,8 +243,9 @@ static void clear_steps(struct sidecar *sc)
 }
 
 /*
- * R28: reports refused options that are in effect anyway, because a starting sidecar has no old values to
- * keep. A refused address is withheld, and has its own finding (R19).
+ * R28: reports options that a reload has refused, but that are in effect anyway. That happens after a
+ * restart, because a new sidecar has no old values to keep. floating_ip is left out: a refused address is
+ * withheld, and is reported separately (R19).
  */
 static void record_refusal(const struct reload *r)
 {
@@ -267,7 +274,10 @@ static bool has_any(const char *list, const char *wanted)
     return false;
 }
 
-/* @applied: the names of the options that have changed. All other parts read the configuration each time. */
+/*
+ * Notifies the parts that use one of the changed options in @applied. Parts that are not listed here read the
+ * configuration each time they need it.
+ */
 static void tell_parts(struct sidecar *sc, const char *applied)
 {
     static const struct {
@@ -318,7 +328,8 @@ static void apply_config(struct reload *r)
             record_pending(r, o, why);
         }
     }
-    WORDLIST_FOREACH (name, applied) /* only now: why_fixed() compares with the old values */
+    /* Apply the options only after the loop above, because why_fixed() needs the old values. */
+    WORDLIST_FOREACH (name, applied)
         apply_option(r, (size_t)(option_find(name.word) - option_rows));
     pthread_mutex_unlock(&sc->config_lock);
     log_info("reload", "The configuration was reloaded", NULL, "lease=%s file=%s taken=%zu waiting=%zu",
@@ -352,7 +363,10 @@ static void start_reading(struct reload *r)
                   strerror(error));
 }
 
-/* A start tolerates a missing comma. But a reload must not lose two entries of a list that works. */
+/*
+ * Makes the reload fail if a changed list lacks a comma. A starting sidecar tolerates that mistake. But it
+ * joins two entries into one, so a reload would drop both from a list that works.
+ */
 static void reject_broken_list(struct reload *r)
 {
     const struct option_row *o = r->errors.comma_missing ? option_find(r->errors.comma_missing) : NULL;

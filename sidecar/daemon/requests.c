@@ -44,7 +44,10 @@ bool requests_delay_start(const struct sidecar *sc)
     return sc->lease.role == LEASE_PROMOTING && clocks_boot_ns() < sc->requests.start_waits_until_ns;
 }
 
-/* R12.2: a request table that cannot be read must not prevent a failover. */
+/*
+ * R12.2: delays the promote hook until the requests are read, because one may ask for a hold. The delay is
+ * limited, so that an unreadable request table does not prevent a failover.
+ */
 static void delay_start_until_read(struct sidecar *sc)
 {
     sc->requests.start_waits_until_ns = clocks_boot_ns() + sc->config->timing.ttl_ns / 4;
@@ -59,9 +62,10 @@ static bool has_start_hold(const struct client_answer *a)
 }
 
 /*
- * A hanging promote hook would keep the lease for its whole budget, so handover requests are accepted during
- * a promote. A hold or a restart needs a running controller, so it waits until the controller runs. But
- * a restart also ends the wait for a package, and the hold of a start comes before that start.
+ * Returns the first request that can run now. A leader accepts all. A handover is also accepted during a
+ * promote, because a hanging promote hook would keep the lease for its whole budget. A hold or a restart
+ * waits until the controller runs, with two exceptions. A hold that was requested with the start runs before
+ * the promote hook (R12.2). A restart ends the wait for a package upgrade (R25).
  */
 static const struct rows_request *next_request(const struct sidecar *sc, const struct client_answer *a)
 {
@@ -89,7 +93,11 @@ static void finish_request(struct sidecar *sc, const char *outcome)
     sc->requests.id = 0;
     if (!requests_delay_start(sc))
         return;
-    /* This read follows the outcome, which the migration would otherwise keep from its verb. */
+    /*
+     * The start waits for this read, which is queued behind the outcome. So the outcome is stored before the
+     * controller starts. Otherwise the controller's schema migration could stall that write, and the
+     * operator's command would get no answer.
+     */
     client_read_requests(sc->client, true);
     if (sc->requests.current.origin == ORIGIN_START)
         delay_start_until_read(sc);
@@ -112,8 +120,8 @@ static void finish_unconfirmed_hold(struct sidecar *sc)
 }
 
 /*
- * An unhold waits until the shorter lease is saved on disk (R1). That may never happen, and must not block
- * other requests.
+ * Gives up on an unhold request after two ttls. An unhold waits until the shorter lease is saved on disk
+ * (R1). That may never happen, and the open request would block all others.
  */
 static void finish_overdue_unhold(struct sidecar *sc)
 {
@@ -203,7 +211,10 @@ static const struct lease_peer *find_peer(const struct lease *l, const char *nam
     return NULL;
 }
 
-/* A new leader may not have seen two heartbeats of the peer yet. */
+/*
+ * A peer looks alive only after we have seen its heartbeat change. If we never have, it counts as silent only
+ * after we have had our role for one ttl.
+ */
 static bool is_surely_silent(const struct lease *l, const struct lease_peer *p)
 {
     return !lease_peer_alive(l, p) &&
@@ -250,7 +261,9 @@ static bool refuse_if_silent(struct sidecar *sc, const char *target)
     return true;
 }
 
-/* The member has not read the lease yet, so it cannot say whether it must wait before it takes a free row. */
+/*
+ * Has @m only just started? Until it reads the lease, it cannot say whether it may take a free one at once.
+ */
 static bool is_booting(const struct rows_member *m)
 {
     return m->reason == ROWS_REASON_OTHER && m->member.priority != 0 && !m->has_takeover &&
@@ -258,8 +271,8 @@ static bool is_booting(const struct rows_member *m)
 }
 
 /*
- * R11.9: another member would take the lease while the target must still wait for it. True: do not hand over
- * now.
+ * R11.9: delays a switchover while @target may not take a free lease yet, because another member would take
+ * it first. Refuses the request if that lasts too long. True: do not hand over now.
  */
 static bool await_target(struct sidecar *sc, const char *target)
 {
@@ -288,8 +301,9 @@ static bool await_target(struct sidecar *sc, const char *target)
 }
 
 /*
- * R11: might this other member take the lease? A member that we see for the first time is judged by the
- * shared time (database/sql/shared_time.h). The previous leader has priority 0 until it sees our epoch.
+ * R11: might this other member take the lease? If we have not seen its heartbeat change yet, the age of its
+ * row shows whether it is alive (database/sql/shared_time.h). Priority 0 excludes a member only once it has
+ * seen our epoch, because the previous leader publishes 0 until then.
  */
 static bool is_candidate(const struct sidecar *sc, const struct lease_peer *p)
 {
@@ -302,7 +316,10 @@ static bool is_candidate(const struct sidecar *sc, const struct lease_peer *p)
            (p->member.priority != 0 || p->member.epoch_seen < l->own.epoch);
 }
 
-/* R36.7: a stop of the lease needs no successor. */
+/*
+ * R36.7: may this request run although the successor has failed its rehearsal of a takeover? It may if the
+ * operator says so, or if it stops the lease, which needs no successor.
+ */
 static bool ignores_rehearsals(const struct rows_request *q)
 {
     return q->origin == ORIGIN_STOP || starts_with(q->reason, ACTION_IGNORE_REHEARSAL_PREFIX) ||
@@ -330,7 +347,10 @@ static void refuse_for_rehearsal(struct sidecar *sc, const char *member, const c
     finish_request(sc, outcome);
 }
 
-/* R36.7: the controller would stop, and @member could not claim its next epoch. */
+/*
+ * R36.7: refuses the request if @member has failed its rehearsal of a takeover. The controller would stop,
+ * and @member could not claim the lease to start it again.
+ */
 static bool refuse_if_cannot_claim(struct sidecar *sc, const char *member)
 {
     const struct condition *own = conditions_first(&sc->conditions, EFFECT_RANKS_LAST);
@@ -348,7 +368,10 @@ static bool refuse_if_cannot_claim(struct sidecar *sc, const char *member)
     return true;
 }
 
-/* Without another candidate, a step-down starts the controller here again, if this member is eligible. */
+/*
+ * Refuses a step-down if all members that could lead next have failed their rehearsal. That includes this
+ * member if it is eligible: without another candidate, the controller starts here again.
+ */
 static bool refuse_if_none_can_claim(struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;
@@ -362,7 +385,7 @@ static bool refuse_if_none_can_claim(struct sidecar *sc)
     return eligible && refuse_if_cannot_claim(sc, sc->config->member);
 }
 
-/* The controller would stop, and could not start here again. */
+/* Refuses a restart if the controller could not start here again after its stop. */
 static bool refuse_if_unfit(struct sidecar *sc)
 {
     const struct condition *cause = conditions_first(&sc->conditions, EFFECT_UNFIT);
@@ -378,7 +401,10 @@ static bool refuse_if_unfit(struct sidecar *sc)
     return true;
 }
 
-/* R20, R25: a hold or a package upgrade may have begun after the failback or the drill had checked for it. */
+/*
+ * R20, R25: refuses a failback or a drill during a hold or a package upgrade. The sender has checked that,
+ * too, but the hold or upgrade may have begun since.
+ */
 static bool refuse_in_maintenance(struct sidecar *sc)
 {
     enum action_origin origin = sc->requests.current.origin;
@@ -391,13 +417,13 @@ static bool refuse_in_maintenance(struct sidecar *sc)
     return true;
 }
 
-/* R18: a stop of the lease cannot be refused. */
+/* Was --force given? A stop of the lease counts as forced, so that unstored files cannot prevent it (R18). */
 static bool is_forced(const struct rows_request *q)
 {
     return q->origin == ORIGIN_STOP || starts_with(q->reason, ACTION_FORCE_PREFIX);
 }
 
-/* Appends why files are not stored. */
+/* Finishes the request with @text, followed by the reason why the synced files are not stored. */
 static void finish_with_unstored_files(struct sidecar *sc, const char *text)
 {
     const char *reason = sync_child_status(&sc->sync)->problem.reason;
@@ -409,8 +435,8 @@ static void finish_with_unstored_files(struct sidecar *sc, const char *text)
 }
 
 /*
- * Refuses a handover if pushes fail: the controller would stop, only to start here again. A slow database or
- * a rate limit is no reason to refuse, because it may end.
+ * Refuses a handover if storing the synced files fails: the controller would stop, only to start here again
+ * (R18.13). A slow database or a rate limit is no reason to refuse, because it may end.
  */
 static bool refuse_if_unstored(struct sidecar *sc)
 {
@@ -420,7 +446,10 @@ static bool refuse_if_unstored(struct sidecar *sc)
     return true;
 }
 
-/* R19: this host would keep an address that its successor wants. True: do not hand over now. */
+/*
+ * R19: refuses a handover if this host would keep an address that the successor adds as a floating IP. The
+ * keeper thread finds that out, so the request may have to wait. True: do not hand over now.
+ */
 static bool may_keep_address(struct sidecar *sc)
 {
     if (sc->requests.state != REQUEST_SEEKS_ADDRESS) {
@@ -579,7 +608,11 @@ void requests_apply_note(struct sidecar *sc, const struct lease_command *c)
 
     if (c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_PROMOTING) {
         sc->requests.start_waits_until_ns = 0;
-        if (!sc->requests.none_open && !sc->config->standalone) /* there, DDL stops no renewal */
+        /*
+         * R12.2: an open request may ask for a hold that covers the controller's schema changes. A standalone
+         * server needs no such hold, because DDL does not block renewals there.
+         */
+        if (!sc->requests.none_open && !sc->config->standalone)
             delay_start_until_read(sc);
     }
     if ((c->note.note == LEASE_NOTE_ROLE || c->note.note == LEASE_NOTE_STOPPED) && accepts_requests(sc))
@@ -624,8 +657,9 @@ void requests_query_unfinished(struct sidecar *sc)
 }
 
 /*
- * Finishes the requests of a previous run, but skips the current request. Our own unsent outcomes are earlier
- * in the queue. The answer does not matter: the next read shows which requests remain.
+ * Gives the outcome "unknown" to the requests that a previous sidecar left open. Skips the current request.
+ * Requests that we have finished are safe, because their outcomes are earlier in the client's queue. A
+ * failure needs no handling: the next read shows which requests remain.
  */
 void requests_abandon_unfinished(struct sidecar *sc, const struct client_answer *a)
 {
@@ -643,7 +677,10 @@ void requests_abandon_unfinished(struct sidecar *sc, const struct client_answer 
              (unsigned long long)ids[0], UNFINISHED_OUTCOME);
 }
 
-/* NULL for a hold that a previous run began: the row already has its reason. */
+/*
+ * The reason to write with the hold in @wanted. NULL without a hold, or if a previous sidecar began the hold:
+ * the lease row then has the reason already.
+ */
 const char *requests_hold_reason(const struct sidecar *sc, const struct lease_row *wanted)
 {
     return wanted->hold_request != 0 && wanted->hold_request == sc->requests.hold_id

@@ -22,10 +22,12 @@ struct requests {
         REQUEST_SEEKS_ADDRESS, /* waits for floating_ips_kept() */
         REQUEST_EXECUTED
     } state;
-    uint64_t executed_ns;                /* when it was executed or began to wait, by clocks_boot_ns() */
-    uint64_t announced_ns;               /* when a renewal last reported whether there is a request */
-    bool none_open;                      /* as the last confirmed write of the lease has reported */
-    uint64_t start_waits_until_ns;       /* R12.2; 0: it does not wait */
+    uint64_t executed_ns;  /* when it was executed or began to wait, by clocks_boot_ns() */
+    uint64_t announced_ns; /* when a renewal last reported whether there is a request */
+    /* The answer to the last confirmed write of the lease said that no request is open. */
+    bool none_open;
+    /* The promote hook waits until then, in case a hold was requested for its start (R12.2); 0: no wait. */
+    uint64_t start_waits_until_ns;
     bool none_unfinished;                /* every request that a previous sidecar claimed has an outcome */
     uint64_t hold_id;                    /* the request behind the current hold */
     char hold_reason[ROWS_TEXT_MAX + 1]; /* who asked for that hold, and why */
@@ -40,7 +42,8 @@ void requests_abandon_unfinished(struct sidecar *sidecar, const struct client_an
 void requests_apply_note(struct sidecar *sidecar, const struct lease_command *note);
 void requests_continue_move(struct sidecar *sidecar); /* after each report about the floating IPs */
 void requests_advance_force_stop(struct sidecar *sidecar);
-bool requests_delay_start(const struct sidecar *sidecar); /* R12.2: the promote hook must wait for a hold */
+/* R12.2: must the promote hook still wait, because a hold may have been requested for this start? */
+bool requests_delay_start(const struct sidecar *sidecar);
 const char *requests_hold_reason(const struct sidecar *sidecar, const struct lease_row *wanted);
 
 /* ---------------------------------------------------------------- for the other parts */

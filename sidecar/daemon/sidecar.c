@@ -46,16 +46,21 @@ static void step_core(struct sidecar *sc, struct lease_event *event)
     tracing_begin_step(&sc->tracing, event);
     lease_step(&sc->lease, event, &commands);
     counters_set_fencing(&sc->counters, sc->lease.guardian.fencing, clocks_boot_ns());
-    status_post(sc); /* /leader must say no before a hook or the guardian acts */
+    /* The HTTP path /leader must stop saying "leader" before a hook or the guardian stops the controller. */
+    status_post(sc);
     tracing_record_step(&sc->tracing, &sc->lease, event, &commands);
-    sync_child_update(sc); /* before a note finishes a request: its outcome tells of unstored files */
+    /* Do this before the commands: one may finish a request, whose outcome must mention unstored files. */
+    sync_child_update(sc);
     execute_commands(sc, &commands);
     pauses_update(sc);
     late_fence_update(sc);
     requests_advance_force_stop(sc);
 }
 
-/* Uses the earlier time of the two clocks. Long waits are split, because CLOCK_BOOTTIME may be slewed. */
+/*
+ * Sets the timer for the core's next wake-up. The core gives a time on each of its two clocks, and the
+ * earlier one counts. A long timer is set 10 % short, because NTP may slow down CLOCK_BOOTTIME.
+ */
 static void schedule_wake(struct sidecar *sc)
 {
     struct lease_now wake = lease_next_wakeup(&sc->lease);
@@ -192,7 +197,10 @@ static void stop_if_schema_foreign(struct sidecar *sc, const struct client_answe
     push_and_step(sc, &e);
 }
 
-/* A probe's error says nothing about the lease connection. `galera-lease check` explains it. */
+/*
+ * Passes a node's answer to a survey or pulse (R15) to the core. An error gets only a debug line, because it
+ * says nothing about the connection for the lease. `galera-lease check` explains such errors.
+ */
 static void on_probe(struct sidecar *sc, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_PROBE,
@@ -227,7 +235,11 @@ static void on_members(struct sidecar *sc, const struct client_answer *a)
         push_and_step(sc, &e);
         if (!could_overwrite && lease_heartbeat_mode(&sc->lease) == LEASE_HEARTBEAT_OVERWRITE) {
             members_send_heartbeat(sc); /* so that the others see us at once */
-            if (a->member_count == 0)   /* only a row shows which columns the schema has */
+            /*
+             * If the table was empty, read it again with our row, because only a row shows which columns
+             * exist.
+             */
+            if (a->member_count == 0)
                 members_read(sc);
         }
         requests_query_unfinished(sc);
@@ -373,8 +385,9 @@ static int start_client(struct sidecar *sc)
 }
 
 /*
- * The core's step for a fence may begin a new generation of the guardian's page. So the confirmed stop is
- * read only after that step.
+ * Tells the core what the guardian's page shows: first that a fence has begun, then that the stop is
+ * confirmed. The core steps in between, because it may order a new fence. An earlier confirmation is then no
+ * longer valid.
  */
 static void read_page(struct sidecar *sc)
 {

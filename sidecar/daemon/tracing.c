@@ -113,7 +113,7 @@ void tracing_end(struct tracing *t)
     t->trace_writer = NULL;
 }
 
-/* ---------------------------------------------------------------- when the core stops */
+/* ---------------------------------------------------------------- failed assertions */
 
 /* An armed guardian also fences when the sidecar dies. The order only makes it start sooner. */
 static void order_fence_if_armed(struct sidecar *sc)

@@ -14,8 +14,9 @@
 #include "util/utf8.h"
 #include "util/wordlist.h"
 
-#define LOSS_TOLERANCE_NS (3 * NS_PER_S)    /* a link may flap, and a network manager may restart */
-#define SAME_END_NS       (100 * NS_PER_MS) /* a hold's renewals give the same end, within this much */
+#define LOSS_TOLERANCE_NS (3 * NS_PER_S) /* a link may flap, and a network manager may restart */
+/* During a hold, each renewal gives the lease the same end time, within this tolerance. */
+#define SAME_END_NS (100 * NS_PER_MS)
 
 static void give_order(struct sidecar *sc, enum ip_keeper_task task)
 {
@@ -70,7 +71,10 @@ static bool is_in_use(const struct sidecar *sc, const struct address *a)
     for (size_t i = 0; i < sc->lease.peer_count; i++) {
         const struct rows_member *m = other_member(sc, i);
 
-        /* Before 0.5.0 a leader also publishes an address that it has not added. */
+        /*
+         * A leader before 0.5.0 also publishes addresses that it has not added. So ignore such a member while
+         * a reload has refused our addresses.
+         */
         if (!m || (wordlist_has(sc->refusal.options, "floating_ip") && strverscmp(m->sidecar, "0.5") < 0))
             continue;
         if (m->held_last && member_detail_uses_address(&m->detail, ADDRESS_TEXT(a)))
@@ -208,7 +212,10 @@ static const struct rows_member *find_answered_follower(const struct sidecar *sc
     return best;
 }
 
-/* The machine that answers for a withheld address may be the leader, which has just added it. */
+/*
+ * Current member rows are needed for a handover to a better connected follower (R27). They are also needed
+ * while we withhold an address: the machine that answers for it may be the leader, which has just added it.
+ */
 bool floating_ips_needs_members(const struct sidecar *sc)
 {
     return find_answered_follower(sc) != NULL || sc->floating_ips.report.why_withheld.reason[0];
@@ -297,7 +304,7 @@ bool floating_ips_unchecked(const struct floating_ips *f)
     return f->order.ips.count > 0 && f->report.order_id == 0;
 }
 
-/* Only the end of a hold shortens a lease. A write that does not shorten it can only help. */
+/* Only a write that shortens the lease can be refused. That happens only when a hold ends. */
 bool floating_ips_admit_write(struct floating_ips *f, uint32_t ttl_ms)
 {
     uint64_t end_ns = clocks_boot_ns() + ttl_ms * NS_PER_MS;
@@ -315,8 +322,9 @@ void floating_ips_follow_earlier_deadline(struct floating_ips *f)
 }
 
 /*
- * An address counts as lost only while renewals commit. If the database is behind the same lost link, the
- * deadline stops the controller.
+ * Call for each confirmed write of the lease. An address is lost for good once it has been missing for
+ * LOSS_TOLERANCE_NS while renewals commit. If the same broken link also cuts off the database, no handover is
+ * needed: the lease runs out, and that stops the controller.
  */
 void floating_ips_count_renewal(struct floating_ips *f)
 {

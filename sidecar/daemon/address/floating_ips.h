@@ -31,14 +31,17 @@ void floating_ips_observe_use(struct sidecar *sidecar);
 bool floating_ips_is_decided(const struct floating_ips *floating_ips, const struct address *address);
 
 /*
- * Would this host keep an address that @target adds? "": any member. floating_ips_seek_kept() returns false
- * if it surely would not. Otherwise floating_ips_kept() has the answer after the keeper's report; NULL: not
- * yet.
+ * Would this host keep an address that member @target adds as a floating IP? An empty @target means any
+ * possible successor. floating_ips_seek_kept() returns false if surely not. Otherwise it asks the keeper
+ * thread. floating_ips_kept() returns NULL until the answer is there; an empty reason then means no.
  */
 bool floating_ips_seek_kept(struct sidecar *sidecar, const char *target);
 const struct problem *floating_ips_kept(const struct floating_ips *floating_ips);
 
-/* R27: hands over if the neighbours answer only another member. Call it after each read of the members. */
+/*
+ * R27: hands the lease over if the neighbours in a floating IP's network answer another member, but not us.
+ * Call it after each read of the members.
+ */
 void floating_ips_compare_networks(struct sidecar *sidecar);
 bool floating_ips_needs_members(const struct sidecar *sidecar); /* after a report: read the members now? */
 
@@ -49,12 +52,15 @@ bool floating_ips_needs_members(const struct sidecar *sidecar); /* after a repor
 enum floating_ips_result { FLOATING_IPS_DONE, FLOATING_IPS_PENDING, FLOATING_IPS_FAILED };
 enum floating_ips_result floating_ips_add(struct sidecar *sidecar);
 bool floating_ips_remove(
-    struct sidecar *sidecar); /* true: no address is on this host, or can still be added */
+    struct sidecar *sidecar); /* true: all addresses are gone, and the keeper will add none */
 
 /* Is it still unknown whether this host could add its floating IPs? */
 bool floating_ips_unchecked(const struct floating_ips *floating_ips);
 
-/* False: with @ttl_ms the lease could end before the kernel removes an address. */
+/*
+ * May a write of the lease with @ttl_ms be sent? Not if the lease could then end before the kernel removes a
+ * floating IP from this host.
+ */
 bool floating_ips_admit_write(struct floating_ips *floating_ips, uint32_t ttl_ms);
 
 void floating_ips_follow_earlier_deadline(struct floating_ips *floating_ips);

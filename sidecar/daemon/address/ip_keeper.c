@@ -66,7 +66,7 @@ static struct owned_ip *find_owned(struct ip_keeper *k, const struct address *ad
     return NULL;
 }
 
-/* NULL: too many addresses could not be removed. */
+/* Returns NULL if the list is full, because too many old addresses could not be removed. */
 static struct owned_ip *find_or_add_owned(struct ip_keeper *k, const struct address *address)
 {
     if (!find_owned(k, address) && k->owned_count < ARRAY_SIZE(k->owned))
@@ -85,7 +85,7 @@ static int read_records(struct ip_keeper *k)
     return count < 0 ? count : 0;
 }
 
-/* Returns false. */
+/* Puts the error into the report. Always returns false. */
 static bool fail(struct ip_keeper *k, const struct address *address, const char *what, int error)
 {
     problem_set(&k->report.problem,
@@ -94,7 +94,7 @@ static bool fail(struct ip_keeper *k, const struct address *address, const char 
     return false;
 }
 
-/* Returns false. */
+/* Like fail(), for an address that cannot be recorded in run_dir. */
 static bool fail_record(struct ip_keeper *k, const struct address *address, int error)
 {
     problem_set(&k->report.problem, "the floating IP %s cannot be recorded in run_dir: %s\nrepair %s",
@@ -130,7 +130,7 @@ static void remove_unwanted(struct ip_keeper *k)
 
 /* ---------------------------------------------------------------- the lifetime */
 
-/* 0 unless the controller may run. */
+/* The time until the deadline in the guardian's page; 0 if the controller may not run now. */
 static uint64_t lease_left_ns(struct ip_keeper *k)
 {
     struct page_view view = page_read(k->page, &k->clock);
@@ -146,8 +146,8 @@ static bool outlasts_lease(struct ip_keeper *k, const struct owned_ip *o)
 }
 
 /*
- * Each renewal wakes all programs that watch addresses. So a renewal waits until it adds a quarter of the
- * lifetime.
+ * Renews an address's kernel lifetime only when that gains a quarter of the lifetime, because each renewal
+ * wakes all programs that watch addresses. Also renews after REPEAT_NS, or if the lifetime is too long.
  */
 static bool renewal_is_due(struct ip_keeper *k, const struct owned_ip *o)
 {
@@ -157,7 +157,10 @@ static bool renewal_is_due(struct ip_keeper *k, const struct owned_ip *o)
            clocks_until_ns(o->renewed_ns + REPEAT_NS) == 0;
 }
 
-/* Tells the loop of a new lifetime before the kernel gets it: the loop may be about to shorten the lease. */
+/*
+ * Computes a new lifetime, and records its end in gone_by_ns before the kernel gets it. The loop's thread
+ * checks gone_by_ns before it shortens the lease, and may do so at any moment.
+ */
 static uint32_t reserve_lifetime_s(struct ip_keeper *k)
 {
     thread_lock(&k->thread);
@@ -168,7 +171,7 @@ static uint32_t reserve_lifetime_s(struct ip_keeper *k)
     return lifetime_s;
 }
 
-/* Returns 0 if the lease has too little time left, 1 or -errno. */
+/* Returns 1 if the lifetime was set, 0 if the lease has too little time left, or -errno. */
 static int set_lifetime(struct ip_keeper *k, struct owned_ip *o, const struct interface_address *place)
 {
     uint32_t lifetime_s = reserve_lifetime_s(k);
@@ -221,7 +224,10 @@ static void announce_if_due(struct ip_keeper *k, struct owned_ip *o, const struc
     k->pause_ns = min_u64(k->pause_ns, clocks_until_ns(o->announce_at_ns));
 }
 
-/* Without promote_secondaries, the kernel removes the host's own address together with the primary one. */
+/*
+ * Is the sysctl promote_secondaries on? If not, removing a primary address also removes the secondary ones.
+ * One of those may be the host's own address.
+ */
 static bool promotes_secondaries(const char *interface)
 {
     char value[8];
@@ -231,7 +237,10 @@ static bool promotes_secondaries(const char *interface)
            value[0] != '0';
 }
 
-/* A primary address is the source of the host's own connections. Added anew, it is a secondary one. */
+/*
+ * Has the floating IP become the primary address of its network? The host's own connections would then use it
+ * as their source. Removing and adding it makes it a secondary address again.
+ */
 static bool must_be_added_anew(const struct ip_keeper *k, const struct interface_address *found,
                                const struct interfaces *host)
 {
@@ -243,7 +252,9 @@ static bool must_be_added_anew(const struct ip_keeper *k, const struct interface
 static bool keep_in_place(struct ip_keeper *k, struct owned_ip *o, const struct interface_address *place,
                           const struct interface_address *found, const struct interfaces *host)
 {
-    /* keepalived would add its /32 again, and without a lifetime. So that prefix stays until it is removed.
+    /*
+     * If the address is already there as a /32 or /128, keep that prefix. keepalived may have added it, and
+     * would add it again without a lifetime if we replaced it.
      */
     if (found && found->interface == place->interface && found->bits == address_bits(&found->address))
         place = found;
@@ -304,7 +315,10 @@ static bool update_address(struct ip_keeper *k, size_t i, const struct interface
     if (!place.interface)
         return o && !remove_from_host(k, o) && found;
     strcpy(k->report.addresses[i].interface, place.interface->name);
-    /* A reload has named an address that the leader has. Left alone, it would stay here at a handover. */
+    /*
+     * A reload has configured an address that the leader's host already has. Take it over, because it would
+     * otherwise stay on this host after a handover.
+     */
     if (found && !o && k->order.task == IP_KEEPER_LEAD && lease_left_ns(k) > 0 &&
         !(k->order.refused && is_unused(k, i)) && !floating_ip_is_main_address(found, &k->order.ips, host))
         o = find_or_add_owned(k, &ip->address);
@@ -397,7 +411,11 @@ static void run_pass(struct ip_keeper *k)
     bool all_settled = true;
 
     probes_begin_pass(&k->probes);
-    if (unit_is_detached(k->run_dir)) { /* the addresses stay with the units: see cli/verbs/verb_disable.c */
+    /*
+     * If `disable` has left the units running without the lease, leave their addresses in place. See
+     * cli/verbs/verb_disable.c.
+     */
+    if (unit_is_detached(k->run_dir)) {
         k->owned_count = 0;
         report->done = true;
         return;

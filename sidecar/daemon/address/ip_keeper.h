@@ -19,11 +19,16 @@ struct ip_keeper_order {
     enum ip_keeper_task task;
     struct floating_ip_list ips;
     struct neighbour_list neighbours;
-    /* One bit for each of @ips: it is new (daemon/address/used_ips.h); another lease has it
-     * (config/refusal.h). */
+    /*
+     * Bit masks, with one bit for each of @ips. unused: the lease has not used this address yet
+     * (daemon/address/used_ips.h). reserved: another lease has it (config/refusal.h).
+     */
     uint32_t unused, reserved;
     bool refused; /* a reload has refused the new addresses, so their problems prevent no start */
-    char sought[FLOATING_IPS_TEXT_SIZE]; /* addresses that a successor would add, as words */
+    /*
+     * The addresses that a successor would add, separated by spaces. The keeper looks for them on this host.
+     */
+    char sought[FLOATING_IPS_TEXT_SIZE];
 };
 
 struct ip_keeper_report {
@@ -36,7 +41,11 @@ struct ip_keeper_report {
         struct address address;
         char interface[IF_NAMESIZE]; /* empty: none fits */
         bool present;
-        bool undecided, withheld; /* for a new address: its probe has no result yet; it is not added */
+        /*
+         * For a new address. undecided: the probe for a conflict has no result yet. withheld: we do not add
+         * it.
+         */
+        bool undecided, withheld;
     } addresses[FLOATING_IPS_MAX];
     size_t count;
     struct uplink_report network;

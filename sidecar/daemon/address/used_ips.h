@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The floating IPs that the lease already uses. Any other address is new, and needs a probe (R19). The list
- * is kept in state_dir. A lost write only costs a probe, so there is no fsync.
+ * The floating IPs that the lease already uses. Any other address is new: before it is added, a probe must
+ * show that no other machine has it (R19). The list is kept in state_dir. A lost write only costs a probe, so
+ * there is no fsync.
  */
 #include <pthread.h>
 
@@ -15,8 +16,8 @@ struct used_ips {
 };
 
 /*
- * Reads the disk. Without a record, as after enable or an upgrade, all configured addresses count as used,
- * unless @refused.
+ * Reads the list from state_dir. The file is missing after `enable` or an upgrade. All configured addresses
+ * then count as used, unless a reload has @refused them.
  */
 void used_ips_load(struct used_ips *used, const struct config *config, bool refused);
 

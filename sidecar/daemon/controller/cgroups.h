@@ -19,5 +19,8 @@ struct cgroups {
 /* Creates the cgroups, and kills the hooks that a previous sidecar left there. */
 void cgroups_init(struct cgroups *cgroups, const struct config *config);
 
-/* Call once the previous guardian has ended. It has removed the empty cgroups, or may have left a hook. */
+/*
+ * Call once the previous guardian has ended. Creates the cgroups again, because that guardian removes the
+ * empty ones. Also kills any hook that it has left running.
+ */
 void cgroups_take_over(const struct cgroups *cgroups);

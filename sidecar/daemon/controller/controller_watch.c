@@ -54,7 +54,10 @@ static void log_last_lines(struct watched_tree *t)
     hook_output_flush(&t->output);
 }
 
-/* The workers of a dead daemon may go on printing, and would displace its last lines. */
+/*
+ * Logs the last output as soon as the main process has died. Its workers may go on printing, and would push
+ * those lines out of the buffer.
+ */
 static void log_last_lines_of_main(struct sidecar *sc)
 {
     for (struct watched_tree *t = sc->controller.trees; t < sc->controller.trees + TREE_MAX; t++) {
@@ -146,7 +149,10 @@ static void unwatch_main(struct sidecar *sc)
     close(steal_fd(&sc->controller.main_fd));
 }
 
-/* Follows the main process. Its pidfd only wakes us: the supervisor's records say what its end means. */
+/*
+ * Watches the controller's main process. Its pidfd only wakes us up. The supervisor's records in run_dir then
+ * show whether the controller has died, or has a new main process.
+ */
 static void watch_main(void *userdata)
 {
     struct sidecar *sc = userdata;
@@ -186,7 +192,10 @@ void controller_watch_reset(struct sidecar *sc)
     unwatch_main(sc);
 }
 
-/* A command can end before its promote hook does. There is no tree to watch then. */
+/*
+ * The controller's command may have ended before its promote hook did. No process tree is left to watch then,
+ * so tell the core at once.
+ */
 static void watch_main_or_queue_end(void *userdata)
 {
     struct sidecar *sc = userdata;

@@ -19,7 +19,7 @@ struct watched_tree {
 };
 
 struct controller_watch {
-    uint64_t output_since_ns; /* output is counted from this time on */
+    uint64_t output_since_ns; /* start of the current minute, for the limit on logged lines */
     int main_fd;              /* pidfd of the main process (controller/process.h); -1: none */
     struct watched_tree trees[TREE_MAX];
 };

@@ -19,7 +19,11 @@
 #define STACK_SIZE     ((size_t)256 * 1024)
 #define TICKS_PER_PASS 3
 #define HANG_TICKS     30
-#define REPORT_AGE_MS  3000 /* a younger copy may still write its pid file, and is then stopped */
+/*
+ * Report only copies of this age. A younger one may still write the pid file; the check hook then finds it,
+ * and it is stopped.
+ */
+#define REPORT_AGE_MS 3000
 
 struct copy_watch {
     /* The thread owns `search` and `error` while `busy` is set. */
@@ -34,7 +38,10 @@ struct copy_watch {
     struct copies reported;
 };
 
-/* The search needs the pid that the kernel gave out last. This new thread's id is that pid. */
+/*
+ * copies_search() needs the newest pid, to examine only recent processes. This thread was just created, so
+ * its id serves as that pid.
+ */
 static void *search_thread(void *userdata)
 {
     struct copy_watch *w = userdata;
@@ -96,7 +103,8 @@ static void take_result(struct sidecar *sc)
     if (!w->has_result)
         return;
     w->has_result = false;
-    if (may_be_untracked(sc) && !w->search.may_be_untracked) { /* the pass may have seen our own start */
+    /* Drop the result if our role changed during the search: it may list our own new daemon as a copy. */
+    if (may_be_untracked(sc) && !w->search.may_be_untracked) {
         w->search.found = w->reported;
         w->search.known_digest = 0;
     }

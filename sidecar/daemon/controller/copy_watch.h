@@ -1,10 +1,11 @@
 #pragma once
 /*
- * Searches this host for copies of a daemon that the user's scripts control (controller/copies.h), and
- * reports them (R13.5). It also makes the pid file's directory, so that a copy can write that file. The core
- * is not told, so the search blocks no stop and no election.
+ * Searches this host for copies of the controller's daemon that run outside the lease (controller/copies.h),
+ * and reports them (R13.5). It applies only to a controller that the user's scripts start and stop. It also
+ * makes the pid file's directory, so that a copy can write its pid there and be found. The core is not told,
+ * so the search blocks no stop and no election.
  *
- * Thread: the loop's. Each pass has a thread of its own.
+ * Thread: the loop's. Each search has a thread of its own.
  */
 #include <stdbool.h>
 
@@ -12,8 +13,8 @@ struct sidecar;
 struct copy_watch;
 
 /*
- * Does nothing unless the controller uses scripts. @adopts: the daemon ran before this sidecar, on request
- * (R14).
+ * Does nothing unless the controller uses scripts. @adopts: this sidecar was asked to take over a daemon that
+ * already runs (R14).
  */
 int copy_watch_init(struct sidecar *sidecar, bool adopts);
 

@@ -32,7 +32,10 @@ static bool needs_no_process(const char *hook, const char *libexec_dir)
     return true;
 }
 
-/* An adopted controller has had no promote, and so has no record of a tree. */
+/*
+ * Does the controller run although no process of its promote hook is left? False for an adopted controller:
+ * it had no promote, so run_dir has no record of a process tree.
+ */
 static bool is_untracked(const struct sidecar *sc)
 {
     const struct config *c = sc->config;
@@ -99,7 +102,11 @@ static bool expects_controller(const struct lease_saved_state *saved)
            (!saved->rebooted && memcmp(&saved->nonce, &none, sizeof none) != 0);
 }
 
-/* R13.4. The record of a unit outlasts its stop, so only an open gate shows that we have let it run. */
+/*
+ * R13.4: if the check hook found a running controller now, would that be a rogue one? Not if the previous
+ * sidecar has left it running. For units, the gate file that allows their start shows that. Their record in
+ * run_dir does not, because it remains after a stop.
+ */
 static bool may_find_rogue(const struct config *c)
 {
     if (config_driver(c)->needs_drop_ins)
@@ -125,7 +132,8 @@ void escapes_init(struct sidecar *sc, const struct lease_saved_state *saved)
     facts.promote_cgroup = sc->cgroups.controller;
     facts.role = lease_role_name(LEASE_BOOT);
     facts.reason = lease_reason_name(LEASE_REASON_START);
-    if (saved->fencing && config_driver(c)->wraps_scripts) /* the hook prints why the stop is unconfirmed */
+    /* If the previous guardian still fences, run the check hook only for its output, which says why. */
+    if (saved->fencing && config_driver(c)->wraps_scripts)
         hook_run_blocking(&spec, &facts, on_line, sc);
     if (expects_controller(saved) || sc->escapes.needs_no_process || !may_find_rogue(c))
         return;
@@ -145,7 +153,8 @@ void escapes_end_hook(struct sidecar *sc, enum hook_outcome outcome)
         !(checks_leader || hooks_kind(&sc->hooks) == LEASE_HOOK_PROMOTE))
         return;
     queue_alarm(sc);
-    if (checks_leader) /* both copies are stopped at once, and ours starts again */
+    /* A leader reports its controller as dead. The core then stops both copies, and starts ours again. */
+    if (checks_leader)
         event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
                                                             .ended = {.parts_left = true, .dead = true}});
 }

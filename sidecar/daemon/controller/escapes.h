@@ -18,7 +18,7 @@ struct escapes {
     char notice[DETAIL_TEXT_SIZE]; /* the last SCRIPTS_NOTICE of that hook */
     bool alarm_due;                /* for notes_raise_rogue_if_due() */
     char alarm_text[DETAIL_TEXT_SIZE];
-    bool only_reported;    /* the due alarm is for a copy that nothing stops */
+    bool only_reported;    /* the alarm is for a copy of the daemon that we do not stop */
     bool needs_no_process; /* the promote hook has only shipped parts that start no process */
     bool untracked;        /* the last good check found no process of the promote hook */
     bool pid_file_lost;    /* the last good check found that the pid file does not name the daemon */
@@ -32,7 +32,7 @@ void escapes_begin_hook(struct sidecar *sidecar);
 void escapes_take_line(struct sidecar *sidecar, const char *line);
 void escapes_end_hook(struct sidecar *sidecar, enum hook_outcome outcome);
 
-/* Queues the alarm for a copy that nothing stops (R13.5). */
+/* Queues the alarm for a copy of the daemon that the sidecar only reports, and does not stop (R13.5). */
 void escapes_report_copy(struct sidecar *sidecar, const char *text);
 
 /*

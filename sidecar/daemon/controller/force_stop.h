@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The leader's part of `drill --force-stop` (R33): it has the files stored, asks the core for a restart by
- * the fence, and judges the guardian's first attempt.
+ * The leader's part of `drill --force-stop`, which tests the fence (R33). It waits until the synced files are
+ * stored. Then it asks the core for a restart in which the guardian kills the controller. The result depends
+ * on the guardian's first attempt.
  */
 #include "database/sql/rows.h"
 
@@ -9,7 +10,7 @@ struct sidecar;
 
 struct force_stop {
     enum { FORCE_STOP_NONE, FORCE_STOP_STORING, FORCE_STOP_ASKED, FORCE_STOP_FENCING } phase;
-    uint64_t since_ns; /* when the push began, and later the stop; CLOCK_BOOTTIME */
+    uint64_t since_ns; /* when storing the files began; later, when the stop began. CLOCK_BOOTTIME */
     uint64_t snapshot; /* 0: no files are synced */
     uint64_t fences;   /* page.fences before the stop */
 };

@@ -132,7 +132,7 @@ void guardian_start(void *userdata)
     if (r == 0)
         r = loop_watch(sc->loop, sc->guardian.process.pidfd, on_guardian_end, sc);
     if (r < 0) {
-        /* The loop does not watch this guardian, and the core has not been told of it. */
+        /* Kill the guardian if it did start: the loop does not watch it, and the core does not know of it. */
         guardian_process_kill(&sc->guardian.process);
         errors_set_last(sc, "guardian: %s", strerror(-r));
         if (!errors_throttle(sc, errors_last(&sc->errors)))
@@ -191,7 +191,10 @@ void guardian_queue_if_stopped(struct sidecar *sc)
         queue_event(sc, LEASE_GUARDIAN_STOPPED, epoch);
 }
 
-/* Fitness counts in elections only. A leader that has lost a required watchdog steps down. */
+/*
+ * A member without its required watchdog is unfit, but that only keeps it from being elected. So a leader
+ * that loses its watchdog must be told to step down.
+ */
 static void step_down_if_no_watchdog(struct sidecar *sc)
 {
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,

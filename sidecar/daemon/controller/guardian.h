@@ -44,7 +44,10 @@ void guardian_supervise(struct sidecar *sidecar);
 const char *guardian_watchdog_fault(const struct sidecar *sidecar);
 void guardian_watchdog_status(const struct sidecar *sidecar, struct view_watchdog *ret);
 
-/* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
+/*
+ * Tells the guardian that the controller's stop is confirmed. It may then switch off a watchdog that a killed
+ * guardian has left running.
+ */
 void guardian_set_stop_confirmed(struct sidecar *sidecar);
 
 /* ---------------------------------------------------------------- for the other parts */

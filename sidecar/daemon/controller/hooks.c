@@ -26,7 +26,7 @@
 
 static void on_hook_ready(void *userdata);
 
-/* The core takes the hook for running, but it has no process yet. */
+/* Is the hook still waiting to start? The core already counts it as running. */
 static bool is_deferred(const struct sidecar *sc)
 {
     return sc->hooks.quick_check_running || sc->hooks.start_waits;
@@ -37,7 +37,10 @@ static bool leads_in_stall(const struct sidecar *sc)
     return sc->lease.role == LEASE_LEADER && lease_stalled(&sc->lease);
 }
 
-/* A check may fail throughout a stall. Only the first failure is logged. */
+/*
+ * Has the check hook already failed, while writes are stalled? It may fail throughout the stall, so the
+ * callers log repeats only at debug level.
+ */
 static bool check_has_failed_in_stall(const struct sidecar *sc)
 {
     return sc->hooks.kind == LEASE_HOOK_CHECK && sc->hooks.bad_check_code != 0 && leads_in_stall(sc);
@@ -48,7 +51,10 @@ static void on_hook_line(void *userdata, const char *line)
     struct sidecar *sc = userdata;
 
     escapes_take_line(sc, line);
-    /* Other hooks may print secrets, and the cause of a failure goes into the database. */
+    /*
+     * Keep the last line as the cause of a failed start. That cause goes into the database, so take it only
+     * from a shipped hook that prints no secrets.
+     */
     if (sc->hooks.kind == LEASE_HOOK_PROMOTE && config_driver(sc->config)->prints_no_secret &&
         sc->hooks.run.current_part + 1 == sc->hooks.run.part_count)
         snprintf(sc->hooks.last_line, sizeof sc->hooks.last_line, "%s", line);
@@ -74,11 +80,12 @@ static void count_hook_end(struct sidecar *sc, bool failed)
     counters_hook_ended(&sc->counters, hook_kinds[sc->hooks.kind].counter, failed, clocks_boot_ns());
 }
 
-/* From now on a fence finds the processes of this promote, and no older processes. */
+/* Forgets the previous start. From now on a fence finds only the processes of this promote. */
 static void prepare_promote(struct sidecar *sc)
 {
     sc->hooks.extra_hooks_missed = false;
-    user_forget(sc->config->run_dir); /* its groups may have changed */
+    /* Drop the cached run_as user, because its groups may have changed. */
+    user_forget(sc->config->run_dir);
     controller_watch_reset(sc);
     page_clear_supervisors(guardian_page(&sc->guardian));
     crash_cleanup_begin_promote(sc);
@@ -137,13 +144,19 @@ static const char *extra_hooks(const struct sidecar *sc)
                : NULL;
 }
 
-/* Would the core take this result for a confirmed stop? A leader only learns that its controller has died. */
+/*
+ * Would the core take this result for a confirmed stop? Not in the role of leader: there, "stopped" only
+ * means that the controller has died.
+ */
 static bool confirms_stop(const struct sidecar *sc, enum hook_outcome outcome)
 {
     return outcome == HOOK_STOPPED && sc->lease.role != LEASE_LEADER && !sc->lease.controller.stopped;
 }
 
-/* A shell that cannot find a program exits with the same code as the launcher: CHILD_EXIT_EXEC. */
+/*
+ * Did a hook with a single part fail before it ran anything? The launcher exits with CHILD_EXIT_EXEC if its
+ * exec fails, and so does a shell that cannot find a program.
+ */
 static bool ran_nothing(const struct hook_run *run, enum hook_outcome outcome)
 {
     return run->part_count <= 1 && run->extra_part == 0 &&
@@ -192,9 +205,8 @@ static void finish_hook(struct sidecar *sc, enum hook_outcome outcome)
 }
 
 /*
- * The controller is stopped only if the check hook and the probe both say so. Processes that remain after the
- * hook said "stopped" are unknown to the hook, and are killed. If that exceeds the check's budget, the core
- * ends the check, and the stop is not confirmed.
+ * Kills the tracked processes that remain after the check hook said "stopped". The check finishes only when
+ * none is left. If that exceeds the check's budget, the core ends the check, and the stop is not confirmed.
  */
 static void kill_leftovers(void *userdata)
 {
@@ -317,8 +329,9 @@ static void run_hook_command(struct sidecar *sc, const struct lease_command *c)
 }
 
 /*
- * Nearly all checks are routine: the leader's controller runs, a demote has stopped it, or a follower has
- * none. A follower still runs the hook sometimes, because a member that cannot run the hook must not lead.
+ * May a quick check replace the check hook? Yes if the answer is predictable: the leader's controller runs, a
+ * demote has stopped it, or a follower has none. A follower still runs the hook sometimes, because a member
+ * that cannot run the hook must not lead.
  */
 static bool choose_quick_check(struct sidecar *sc, const struct lease_command *c)
 {
@@ -367,7 +380,10 @@ void hooks_start(struct sidecar *sc, const struct lease_command *c)
     sc->hooks.extra_hooks_done = sc->hooks.extra_hooks_done && c->hook.hook == LEASE_HOOK_CHECK;
     sc->hooks.until_fast_ns = sc->lease.now.fast_ns + c->hook.budget_ns;
     counters_hook_started(&sc->counters, hook_kinds[c->hook.hook].counter, clocks_boot_ns());
-    /* A demote with another reason stops a rogue controller (R13). */
+    /*
+     * Track only the stop of our own controller. A demote whose reason differs from that of our role stops a
+     * rogue controller (R13).
+     */
     if (c->hook.hook == LEASE_HOOK_DEMOTE && c->hook.reason == sc->lease.reason)
         stops_begin_demote(sc);
     if (choose_quick_check(sc, c)) {

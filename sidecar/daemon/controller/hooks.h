@@ -9,7 +9,7 @@
 
 struct sidecar;
 
-/* What a check hook must answer, for people. */
+/* The exit codes that a check hook must use, as text for messages. */
 #define CHECK_EXIT_CODES_TEXT "exit code 0: the controller runs; 3: nothing of it is left"
 
 struct hooks {
@@ -29,8 +29,8 @@ struct hooks {
     uint32_t waiting_stop_id; /* the check whose "stopped" waits until the floating IPs are gone; 0: none */
 
     struct quick_check quick_check;
-    bool check_works;         /* the check hook has run, and its last answer was running or stopped */
-    bool quick_check_running; /* the hook runs only if the quick check cannot tell */
+    bool check_works;                      /* the check hook's last answer was "running" or "stopped" */
+    bool quick_check_running;              /* the hook runs only if the quick check cannot tell */
     struct lease_command deferred_command; /* the hook that waits for a quick check or the floating IPs */
     unsigned follower_checks;
 };
@@ -39,14 +39,18 @@ int hooks_init(struct sidecar *sidecar); /* 0 or -errno */
 void hooks_reload(struct sidecar *sidecar);
 void hooks_start(struct sidecar *sidecar, const struct lease_command *command);
 void hooks_kill(struct sidecar *sidecar, uint32_t id);
-void hooks_continue(struct sidecar *sidecar); /* continues a hook that waits for floating IPs or a hold */
+/* Continues a start or a stop that waits for the floating IPs, or a start that waits for a hold (R12.2). */
+void hooks_continue(struct sidecar *sidecar);
 
-/* What all hooks share, also precheck and notify. Any thread: a reload changes none of it. */
+/*
+ * The settings that all hooks share, including precheck and notify. Any thread may call these functions,
+ * because a reload changes nothing that they read.
+ */
 struct hook_facts hooks_make_facts(const struct sidecar *sidecar);
 struct hook_spec hooks_make_spec(const struct sidecar *sidecar, enum hook_kind kind, const char *path,
                                  const char *cgroup, uint64_t budget_ns);
 
-/* Follows the core when a write stall pauses the promote hook's budget (R15). */
+/* Extends the running hook's time limit if the core has extended it, as it does in a write stall (R15). */
 void hooks_sync_budget(struct sidecar *sc);
 
 /* ---------------------------------------------------------------- for the other parts */

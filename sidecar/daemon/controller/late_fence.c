@@ -44,8 +44,8 @@ static void report_late_stop(struct sidecar *sc, uint64_t epoch, uint64_t at_ms,
 }
 
 /*
- * A stop may never be confirmed, so the alarm cannot wait for it. It waits one ttl, so that a stop that is
- * only slow does not raise two alarms.
+ * Raises the alarm if the stop is still unconfirmed one ttl after the lease has ended. The confirmation may
+ * never come. Without that delay, a slow stop would raise both this alarm and that of report_late_stop().
  */
 static void report_if_overdue(struct sidecar *sc, bool overdue)
 {
@@ -61,7 +61,10 @@ static void report_if_overdue(struct sidecar *sc, bool overdue)
                 "the lease has ended, and the stop is still not confirmed, so two controllers may run");
 }
 
-/* R7.8: the fence is that of the previous sidecar. Its guardian measures how late the stop is. */
+/*
+ * R7.8: handles a stop that the previous sidecar left unconfirmed. That sidecar's guardian measures how late
+ * the stop is. We may still renew the lease, so we pass each new deadline to that guardian in a file.
+ */
 static void follow_inherited_fence(struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;
@@ -90,8 +93,9 @@ static void log_if_exit_waits(struct sidecar *sc)
 }
 
 /*
- * Only a confirmed lease counts. The deadline in a state file is earlier than the lease's real end, and its
- * controller has usually stopped.
+ * Writes the lease's end into the guardian's page, and raises the alarm if the controller stops after it. It
+ * uses only a deadline that the database has confirmed. One from the state file would cause false alarms: it
+ * is earlier than the lease's real end, and the controller has usually stopped already.
  */
 void late_fence_update(struct sidecar *sc)
 {
@@ -145,7 +149,10 @@ void late_fence_note_takeover(struct sidecar *sc)
     sc->lost_holder.epoch = sc->lease.claim.expected.epoch;
 }
 
-/* R5.15: raises the alarm for a silent holder with an unconfirmed stop. A live holder does so itself. */
+/*
+ * R5.15: raises the alarm for the previous holder if it is silent, and its last heartbeat shows an
+ * unconfirmed stop. A holder that is alive raises the alarm itself.
+ */
 void late_fence_observe_members(struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;

@@ -15,7 +15,7 @@ struct late_fence {
     uint64_t kept_deadline_ns; /* fast clock; the last deadline written for the previous guardian */
 };
 
-/* The member whose lease has expired before our start. */
+/* The previous holder, if we have claimed its expired lease. */
 struct lost_holder {
     char name[LEASE_NAME_MAX + 1]; /* empty: none, or the alarm is already decided */
     uint64_t epoch;

@@ -64,7 +64,10 @@ static void on_wait_end(void *userdata)
     event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_TICK});
 }
 
-/* If this fails, the controller starts at once. A replaced program is still reported. */
+/*
+ * Starts a thread that waits for the upgrade. If that fails, the controller starts again at once, maybe with
+ * the old program. poll_package() then reports that.
+ */
 void packages_begin_wait(struct sidecar *sc)
 {
     struct packages *p = &sc->packages;
@@ -88,7 +91,10 @@ void packages_begin_wait(struct sidecar *sc)
     }
 }
 
-/* A holder that loses the lease keeps waiting as a follower, and is not eligible meanwhile. */
+/*
+ * Ends the wait when the controller starts. Losing the lease does not end it: the member keeps waiting as a
+ * follower, and cannot be elected meanwhile.
+ */
 void packages_update(struct sidecar *sc)
 {
     bool runs = sc->lease.role == LEASE_PROMOTING || sc->lease.role == LEASE_LEADER;
@@ -112,7 +118,10 @@ bool packages_wait_is_overdue(const struct sidecar *sc)
 
 /* ---------------------------------------------------------------- in the poller's thread */
 
-/* A program that runs from memory, or that has removed its own file, was not replaced. */
+/*
+ * Was the executable of @process deleted, and is a new file at its path? The second test excludes a program
+ * that runs from memory, or that has removed its own file.
+ */
 static bool runs_replaced_program(uint64_t process, char ret[PATH_MAX])
 {
     static const char suffix[] = " (deleted)";
@@ -138,7 +147,7 @@ static bool find_old_program(const char *run_dir, char ret[PATH_MAX])
     return false;
 }
 
-/* The first unit that has a package counts. */
+/* Reads the version of the first unit that belongs to a package, if the package database has changed. */
 static void read_version_if_changed(struct packages *p, const char *units)
 {
     uint64_t fingerprint = units[0] ? package_fingerprint_database() : 0;
@@ -155,8 +164,8 @@ static void read_version_if_changed(struct packages *p, const char *units)
 }
 
 /*
- * Many packages restart their service only at the end. So an old program counts once the package manager has
- * ended.
+ * Reads the version, and checks whether the controller runs a replaced program. That is reported only after
+ * the package manager has ended, because many packages restart their service at the very end.
  */
 static void poll_package(void *userdata, struct poller_result *ret)
 {

@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The controller's package (R25): waits while a package manager has stopped the controller, and finds the
- * installed version and a program that was replaced while it ran.
+ * Handles upgrades of the controller's package, for example by apt (R25). If the upgrade stops the
+ * controller, the sidecar waits before it starts it again. This part also reads the installed version, and
+ * notices a controller that still runs the old program after an upgrade.
  *
  * Thread: the loop's. No function blocks.
  */
@@ -21,7 +22,7 @@ struct packages {
     char old_program[DETAIL_TEXT_SIZE];
     uint64_t old_program_epoch;
 
-    /* the poller's own */
+    /* Only the poller's thread uses these. */
     uint64_t polled_fingerprint;
     char polled_version[ROWS_WORD_MAX + 1];
 };
@@ -29,7 +30,7 @@ struct packages {
 void packages_start(struct sidecar *sidecar);
 void packages_end(struct packages *packages);
 
-/* The core hears of the wait from fitness_report_if_changed(), which also follows each step. */
+/* Begin and end the wait for the upgrade. fitness_report_if_changed() tells the core of the change. */
 void packages_begin_wait(struct sidecar *sidecar);
 void packages_end_wait(struct sidecar *sidecar);
 

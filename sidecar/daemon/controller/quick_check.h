@@ -1,9 +1,9 @@
 #pragma once
 /*
- * Lets the driver answer a routine check, without a process. Checks run all day, and a hook costs more CPU
- * time than everything else on an idle member. A custom hook always runs. A shipped hook runs if the driver
- * does not give the expected answer. The quick check has its own thread, because it may block on a process
- * that hangs.
+ * Answers a routine check inside the sidecar, without starting the check hook. Checks run all day, and a hook
+ * costs more CPU time than everything else on an idle member. A custom hook always runs. A shipped hook runs
+ * if the quick check does not find the expected state. The quick check has its own thread, because it may
+ * block on a process that hangs.
  *
  * Thread: the loop's. No function blocks.
  */

@@ -29,7 +29,10 @@ static bool seems_writable(const char *directory)
            (v.f_files == 0 || v.f_favail >= AMPLE_FREE_INODES);
 }
 
-/* Only a write is proof: root has reserved blocks, and some file systems only estimate their free space. */
+/*
+ * Writes a test file, because statvfs() cannot prove that a disk is full: root has reserved blocks, and some
+ * file systems only estimate their free space.
+ */
 static bool test_write_fails(const char *option, const char *directory, struct problem *ret)
 {
     static const char text[STATE_TEXT_MAX] = "galera-lease tests whether it can write here\n";
@@ -54,7 +57,10 @@ static bool test_write_fails(const char *option, const char *directory, struct p
     }
 }
 
-/* R8: the epoch is saved before each start. Only a failed save shows a quota or a broken disk. */
+/*
+ * A start needs state_dir to save its epoch (R8). seems_writable() cannot see a quota or a broken disk. So
+ * after a failed save, this repeats the test write until one succeeds.
+ */
 static bool state_dir_broken(struct start_check *s, const struct config *c, struct problem *ret)
 {
     if (!atomic_exchange(&s->save_failed, false) && seems_writable(c->state_dir))
@@ -70,7 +76,10 @@ static bool run_dir_broken(const struct config *c, struct problem *ret)
     return !seems_writable(c->run_dir) && test_write_fails("run_dir", c->run_dir, ret);
 }
 
-/* The process hook overwrites its record in place. That works in a full run_dir. */
+/*
+ * Does the record file of hooks/process exist? That hook overwrites it in place, so a start then works even
+ * if run_dir is full.
+ */
 static bool has_process_record(const struct config *c)
 {
     const char *path = FSIO_PATH(c->run_dir, COMMAND_STARTED_FILE);
@@ -92,8 +101,8 @@ static bool log_unwritable(const char *path, struct problem *ret)
 }
 
 /*
- * As in hooks/process: process.conf replaces the command, and a name with special characters needs a shell.
- * Neither case is checked.
+ * Checks the log file and the program of controller_command. It skips what it cannot judge: hooks/process
+ * ignores the command if process.conf exists, and needs a shell for a name with special characters.
  */
 static bool command_would_fail(const struct config *c, struct problem *ret)
 {

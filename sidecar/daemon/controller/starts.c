@@ -27,7 +27,10 @@ static void note_up(struct starts *s, uint64_t epoch)
     s->up_ns = clocks_boot_ns();
 }
 
-/* A stop within its time limit is no outage. */
+/*
+ * Does the holder @m have a working controller? One that is being stopped still counts, because a stop within
+ * its time limit is no outage.
+ */
 static bool holder_is_up(const struct sidecar *sc, const struct rows_member *m)
 {
     if (rows_member_silent(m, sc->config->timing.ttl_ns / LEASE_NS_PER_MS, &sc->lease.row))
@@ -52,7 +55,10 @@ void starts_observe_members(struct sidecar *sc)
         /* A controller may have run well between two of our reads. */
         if (start->result == START_GOOD && start->epoch > s->up_epoch)
             note_up(s, start->epoch);
-        /* The outage may have begun before this sidecar started. */
+        /*
+         * The latest start has failed. Take the outage's beginning from that member's row, because it may be
+         * earlier than this sidecar's start.
+         */
         if (start->result == START_FAILED && start->epoch == epoch && epoch != 0) {
             s->up_epoch = min_u64(s->up_epoch, epoch - 1);
             s->up_ns = min_u64(s->up_ns, 1 + sub_u64(clocks_boot_ns(), m->detail.down_ms * LEASE_NS_PER_MS));
@@ -127,7 +133,7 @@ static const char *find_cause(const struct sidecar *sc, enum lease_reason reason
                : "the controller did not pass its check";
 }
 
-/* The sidecar's log has all that a hook prints. */
+/* Says where to find the sidecar's log, which has the hooks' output. systemd sets INVOCATION_ID. */
 static void name_sidecar_log(const struct sidecar *sc, char ret[DETAIL_TEXT_SIZE])
 {
     if (getenv("INVOCATION_ID"))
@@ -154,7 +160,10 @@ static void name_controller_log(const struct sidecar *sc, char log[DETAIL_TEXT_S
     }
 }
 
-/* The exit status that a driver has recorded says more than the failure of its hook. */
+/*
+ * Replaces the failed start's cause with a more exact one: the hook's failure or, better, the controller's
+ * recorded exit status.
+ */
 static void refine_cause(struct sidecar *sc)
 {
     struct member_start *last = &sc->starts.last;
@@ -184,7 +193,8 @@ static void record_failure(struct sidecar *sc, uint64_t epoch, enum lease_reason
 {
     struct starts *s = &sc->starts;
 
-    starts_record_timeout(sc); /* the hook is killed only after the heartbeat that reports this failure */
+    /* Record a timeout now: hooks_kill() runs only after the heartbeat that reports this failure. */
+    starts_record_timeout(sc);
     set_result(s, START_FAILED, epoch);
     s->last.repeated = epoch > s->up_epoch + 1;
     s->failed_after_ns = clocks_boot_ns() - s->opened_ns;
@@ -199,7 +209,10 @@ static void record_failure(struct sidecar *sc, uint64_t epoch, enum lease_reason
     refine_cause(sc);
 }
 
-/* A holder that knows that it cannot start makes no attempt (R9). It is reported as unfit. */
+/*
+ * Does this role change mean that a start has failed? Not if the holder knew that it could not start, and
+ * made no attempt (R9). That member is reported as unfit instead.
+ */
 static bool is_failure(const struct sidecar *sc, const struct lease_command *c)
 {
     enum lease_reason reason = c->note.reason;
@@ -215,7 +228,9 @@ static bool is_failure(const struct sidecar *sc, const struct lease_command *c)
            (reason == LEASE_REASON_PROMOTE_FAILED || reason == LEASE_REASON_DEADLINE);
 }
 
-/* R22.3: a drill leaves a failed host at once. The restart there may have passed a check, but proves nothing.
+/*
+ * R22.3: after a failed start, the controller starts again, and a drill moves the lease away at once. True if
+ * that second run was shorter than the failed one. It then proves nothing, even if it passed a check.
  */
 static bool drill_cuts_retry_short(const struct sidecar *sc, const struct lease_command *c)
 {
@@ -226,7 +241,7 @@ static bool drill_cuts_retry_short(const struct sidecar *sc, const struct lease_
            s->failure.epoch + 1 == c->note.epoch && clocks_boot_ns() - s->opened_ns < s->failed_after_ns;
 }
 
-/* down_since_ns must be set before a heartbeat tells of the failure. */
+/* A stop that needs a fence counts as an outage. Records its beginning before a heartbeat reports it. */
 static void track_failed_stop(struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;

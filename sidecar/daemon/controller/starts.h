@@ -1,7 +1,8 @@
 #pragma once
 /*
- * Records each start on this host, and names the cause of a start or stop that has failed (R22). The core
- * judges a controller that runs. A start that is stopped on request before its first check has no result.
+ * Records each start of the controller on this host, and the cause of a failed start or stop (R22). Once the
+ * controller runs, the core decides whether its start was good. A start that is stopped on request before its
+ * first check has no result.
  */
 #include "controller/hook/hook.h"
 #include "database/sql/member_detail.h"

@@ -15,7 +15,9 @@
 #include "util/log.h"
 #include "util/utf8.h"
 
-/* Workers may outlive their daemon for a moment. A helper that never ends must not cost all of stop_timeout.
+/*
+ * How long tracked processes may remain after the check hook says "stopped". Workers may outlive their daemon
+ * for a moment, but a helper that never ends must not use up all of stop_timeout.
  */
 #define LEFTOVERS_NS (5 * NS_PER_S)
 #define LOG_WAIT_NS  (1 * NS_PER_S)
@@ -32,8 +34,8 @@ void stops_begin_demote(struct sidecar *sc)
 }
 
 /*
- * R5.12: many checks report a stopping daemon as unhealthy. Only the tracked processes show that it has
- * ended.
+ * R5.12: does the controller still run? A failed check cannot tell, because many checks fail while a daemon
+ * stops. The tracked processes then decide.
  */
 static bool still_runs(struct sidecar *sc, enum hook_outcome outcome)
 {

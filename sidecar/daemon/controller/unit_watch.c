@@ -20,7 +20,11 @@
 
 #define STACK_SIZE       ((size_t)512 * 1024)
 #define REPORT_REPEAT_MS 1000
-#define KEEP_LOADED_MS   5000 /* keep the units loaded until the wait for the package references them */
+/*
+ * The thread keeps its references to the units this long after its watch. So systemd does not unload them
+ * before the thread in packages.c has its own references.
+ */
+#define KEEP_LOADED_MS 5000
 
 /* Owned by the thread. */
 struct watch_task {

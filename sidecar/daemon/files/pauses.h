@@ -1,5 +1,8 @@
 #pragma once
-/* Pauses the controller when the worker for files asks for it, and ends each pause in time (R23). */
+/*
+ * Freezes the controller briefly when the sync worker asks for it, so that the worker can read the files
+ * while they do not change. Ends each such pause within its time limit (R23).
+ */
 #include "optional/files/pause.h"
 
 struct sidecar;

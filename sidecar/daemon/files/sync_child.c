@@ -79,7 +79,8 @@ static void publish_for_worker(struct sidecar *sc, const struct problem *problem
     struct sync_status status = c->report.status;
 
     /*
-     * Report only as the owner of the files, or if the lease syncs files and no worker has read the head yet.
+     * Report only if this host owns the stored files. While no worker has read the newest snapshot, the owner
+     * is unknown: then report if the lease syncs files.
      */
     if (!status.owner && (status.snapshot != 0 || !sc->lease.row.syncs))
         return;
@@ -94,7 +95,10 @@ static void publish_for_worker(struct sidecar *sc, const struct problem *problem
     client_report_sync(sc->client, &report);
 }
 
-/* A worker reports only between two pushes, and only if its own connection works. */
+/*
+ * Reports unstored files in the worker's place if it is late. The worker cannot write that report during a
+ * push, or without its database connection.
+ */
 static void publish_if_worker_is_late(struct sidecar *sc)
 {
     const struct sync_child *c = &sc->sync;
@@ -154,8 +158,8 @@ static void accept_report(struct sidecar *sc, const struct sync_report *r)
     c->report.usage = r->usage;
     c->report.published = r->published && c->deaths < DEATHS_MAX;
     /*
-     * A new worker knows nothing yet. The last status stays, so that this member remains eligible while its
-     * worker restarts. In a crash loop a worker may report "stored", and then die in its first scan.
+     * Keep the last status in two cases. A new worker knows nothing yet, and this member must stay eligible
+     * meanwhile. And a worker in a crash loop may report "stored", and then die in its first scan.
      */
     if (c->deaths < DEATHS_MAX &&
         (r->status.state != SYNC_STATE_UNKNOWN || c->report.status.state == SYNC_STATE_UNKNOWN))
@@ -319,7 +323,8 @@ static void report_missed_task(struct sidecar *sc)
 }
 
 /*
- * R18.13: keeps the result of the last push, which the release records. Call before @next replaces the order.
+ * R18.13: remembers whether the final push of a stop stored the files. The history's event "released" shows
+ * that. Call before @next replaces the order.
  */
 static void track_last_push(struct sync_child *c, const struct lease_sync_order *next)
 {

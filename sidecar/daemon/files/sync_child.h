@@ -11,12 +11,16 @@ struct sidecar;
 struct sync_child {
     struct child_process process;
     uint64_t started_ns, heard_ns;
-    uint64_t published_ns;         /* when the sidecar last reported unstored files for its worker */
+    uint64_t published_ns;         /* when the sidecar last reported unstored files in the worker's place */
     struct lease_sync_order order; /* the core's last order */
     bool order_due;                /* the order is not sent to the worker yet */
     struct sync_report report;     /* the worker's last report */
-    const char *last_push;         /* the result of the last planned stop; NULL: none since the last start */
-    bool missed_flush;             /* a planned stop could not store all files, and they are still unstored */
+    /*
+     * Whether the last planned stop stored the files: "stored" or "failed". NULL: no such stop since the
+     * start.
+     */
+    const char *last_push;
+    bool missed_flush; /* a planned stop could not store all files, and they are still unstored */
     bool silent;
     unsigned deaths; /* workers in a row that died soon after their start */
 };

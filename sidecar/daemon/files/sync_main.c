@@ -42,7 +42,7 @@
 #define PROGRESS_EVERY_NS (250 * NS_PER_MS)
 #define PUBLISH_EVERY_NS  (500 * NS_PER_MS)
 #define USAGE_EVERY_NS    (30 * NS_PER_S) /* the usage is also read after each write of the files */
-#define GAP_REST_FACTOR   1000            /* find_gap() may take a thousandth of the time */
+#define GAP_REST_FACTOR   1000            /* find_gap() rests 1000 times as long as it ran */
 #define GAP_REST_MAX_NS   (60 * NS_PER_S)
 
 struct sync_worker {
@@ -159,7 +159,10 @@ static void send_note(struct sync_worker *w, enum sync_note note, bool alarm, co
     send_report(w, &report);
 }
 
-/* A host that has never led also backs up its default files. They raise an alarm only if they were edited. */
+/*
+ * Reports local files that were backed up before a snapshot replaced them. On a host that has never led,
+ * these are usually just default files, so they raise an alarm only if they were edited.
+ */
 static void report_backup(struct sync_worker *w)
 {
     const struct disk_kept *kept = &w->steps.kept;
@@ -219,7 +222,10 @@ static void report_notes(struct sync_worker *w, const struct sync_restore *resto
 
 /* ------------------------------------------------------------------ the database */
 
-/* Each failure moves on by one endpoint, so a dead first endpoint does not delay every connection. */
+/*
+ * Tries the endpoints from first_endpoint on. That index advances after each broken connection, so a dead
+ * endpoint does not delay every reconnect.
+ */
 static enum sync_result connect_store(struct sync_worker *w, struct problem *problem)
 {
     const struct config *c = &w->config;
@@ -306,8 +312,8 @@ static enum sync_result load_setup(struct sync_worker *w, struct seal_key *key, 
 }
 
 /*
- * All that was read depends on the key. So the worker ends if the key has changed or the setup works again,
- * and the sidecar starts a new worker.
+ * Exits if the encryption key has changed, or if a failed setup works now. The sidecar then starts a new
+ * worker. That is needed because all data that this worker has read depends on the key.
  */
 static void exit_if_setup_changed(struct sync_worker *w)
 {
@@ -324,7 +330,10 @@ static void exit_if_setup_changed(struct sync_worker *w)
     disk_free(disk);
 }
 
-/* The lock waits for a worker of an earlier sidecar, which may be stuck in a write. */
+/*
+ * Sets up this process and takes the worker's lock. That waits for the worker of an earlier sidecar, which
+ * may be stuck in a write.
+ */
 static void enter_process(struct sync_worker *w)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -434,7 +443,8 @@ static void release_package_if_done(const struct sync_worker *w)
 static void take_input(struct sync_worker *w, uint64_t until_ns)
 {
     const struct sync_scan *scan = &w->protocol.scan;
-    bool scan_soon = scan->change_ns != 0; /* a busy writer must not keep us awake */
+    /* If a scan is already due, do not poll for file changes: a busy writer would wake us all the time. */
+    bool scan_soon = scan->change_ns != 0;
     int watch_fd = w->steps.disk && !scan_soon ? disk_watch_fd(w->steps.disk) : -1;
     struct pollfd fds[] = {{SYNC_SOCKET_FD, POLLIN}, {w->fifo_fd, POLLIN}, {watch_fd, POLLIN}};
     struct lease_sync_order order;
@@ -455,8 +465,9 @@ static void take_input(struct sync_worker *w, uint64_t until_ns)
 }
 
 /*
- * After `enable --sync`, a leader keeps a sandbox that may forbid writing the files. Such a failed write must
- * not end a restore. The controller is stopped now, so the sidecar can restart.
+ * After `enable --sync`, a leader still has its old sandbox, which may forbid writing the synced files. If a
+ * write fails then, ask the sidecar to restart, and retry instead of giving up a restore. The restart does no
+ * harm, because the controller is stopped while files are written.
  */
 static void retry_in_new_sandbox(struct sync_worker *w, const struct sync_step *step, struct sync_outcome *o)
 {
@@ -491,8 +502,8 @@ static void perform(struct sync_worker *w, struct sync_step *step)
 }
 
 /*
- * Looks for a gap: something that file sync would miss or damage (R18.28). New settings start a new worker,
- * so only a new snapshot or a new owner needs another search.
+ * Looks for a gap: something that file sync would miss or damage (R18.28). It searches again only for a new
+ * snapshot, or when this host becomes or stops being the owner. Changed settings start a new worker anyway.
  */
 static void find_gap(struct sync_worker *w)
 {

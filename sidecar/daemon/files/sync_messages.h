@@ -27,7 +27,7 @@ struct sync_report {
     struct sync_status status;
     uint32_t answered_id;
     bool answered_ok;
-    bool corrected; /* see struct sync_edits */
+    bool corrected; /* files were edited after a failed start, so a new start is worth trying (R24) */
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
     struct sync_member unstored; /* unstored files, as the holder or the owner has published them */
     struct sync_usage usage;

@@ -12,7 +12,10 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-/* The wait for the freeze to take effect. A longer system call, such as fsync(), seldom changes a file. */
+/*
+ * How long to wait until all of the controller's processes are frozen. One that takes longer is in a slow
+ * system call, such as fsync(), which seldom changes a file.
+ */
 #define REST_WAIT_NS (50 * NS_PER_MS)
 #define REST_POLL_NS (NS_PER_MS / 5)
 #define SYSTEMD_NS   NS_PER_S
@@ -28,7 +31,7 @@ static struct sync_pause ask_sidecar(char request)
     return answer;
 }
 
-/* An administrator's own nice value stays. */
+/* Changes the nice value only if it is still @from, so that a value set by an administrator stays. */
 static void change_nice(int from, int to)
 {
     if (getpriority(PRIO_PROCESS, 0) == from)
@@ -37,7 +40,7 @@ static void change_nice(int from, int to)
 
 void sync_pause_begin(const char *run_dir, struct sync_pause *pause)
 {
-    change_nice(0, PRIORITY_NICE); /* the controller waits for us */
+    change_nice(0, PRIORITY_NICE); /* raise our priority: the frozen controller waits for us */
     *pause = ask_sidecar(SYNC_PAUSE_BEGIN);
     uint64_t until_ns = clocks_boot_ns() + REST_WAIT_NS;
 
@@ -49,8 +52,8 @@ void sync_pause_begin(const char *run_dir, struct sync_pause *pause)
 }
 
 /*
- * A cgroup has only one freeze flag, so our thaw also undoes a `systemctl freeze` that came during the pause.
- * Only systemd still knows of that freeze.
+ * Freezes a unit again if `systemctl freeze` came during our pause. A cgroup has only one freeze flag, so our
+ * thaw has undone that freeze, too. Only systemd still knows of it.
  */
 static void restore_operators_freeze(const char *run_dir)
 {

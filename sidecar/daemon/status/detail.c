@@ -43,8 +43,8 @@ static void describe_command(const char *line, struct member_setting *ret)
 }
 
 /*
- * Without a unit or controller_command, a shipped hook reads its own configuration. Then the controller is
- * unknown here.
+ * Describes the controller by its units or its command. Without either, a shipped hook takes the controller
+ * from its own configuration file, and the setting stays unknown.
  */
 static void describe_controller(const struct config *c, struct member_setting *ret)
 {
@@ -152,7 +152,10 @@ static void update_gaps(struct sidecar *sc)
     }
 }
 
-/* These conditions only warn. They depend on the role and the configuration, too, so no event sets them. */
+/*
+ * Recomputes the conditions that only warn. They also depend on the role and the configuration, so no single
+ * event could keep them current.
+ */
 static void update_warnings(struct sidecar *sc)
 {
     update_withheld(sc);
@@ -166,8 +169,8 @@ static void update_warnings(struct sidecar *sc)
 }
 
 /*
- * In an overload each member's database node is silent now and then. So the stored conditions are kept: their
- * changes must not add writes.
+ * While the database is overloaded, this repeats the conditions that are already stored. Each member's node
+ * is then silent now and then, and publishing each such change would add to the load.
  */
 static void describe_conditions(const struct sidecar *sc, const struct rows_member *stored,
                                 struct member_detail *d)

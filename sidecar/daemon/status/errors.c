@@ -48,7 +48,10 @@ bool errors_throttle(struct sidecar *sc, const char *text)
     return throttle(sc, text, ERROR_REPEAT_NS);
 }
 
-/* In a stall every write times out. With pulses, the stall has its own log lines. */
+/*
+ * Should the last error be logged? In a write stall every write times out, so timeouts are logged less often.
+ * They are not logged at all while pulses extend the lease (R15): that has its own log lines.
+ */
 static bool admit_to_log(struct sidecar *sc)
 {
     bool timeout = stall_status_is_stall_error(sc->errors.database_code);

@@ -21,7 +21,8 @@
 #include "util/format.h"
 #include "util/log.h"
 
-#define START_CHECK_WAIT_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
+/* Wait this long for the first start check. One that hangs must not keep this member from being elected. */
+#define START_CHECK_WAIT_NS LEASE_NS_PER_S
 
 /* These conditions follow from the state of other parts, which may change with each step of the core. */
 static void update_waits(struct sidecar *sc)

@@ -16,8 +16,8 @@ static struct crash_loop_window configured_window(const struct sidecar *sc)
 }
 
 /*
- * Every restart raises the epoch, so a new crash shows there first. A known crash loop is read again, to
- * notice its end.
+ * Queries the crashes only when the epoch has changed, because each restart after a crash raises it. Also
+ * repeats the query during a known crash loop, to notice its end.
  */
 static void query_crashes_if_due(struct sidecar *sc)
 {
@@ -46,7 +46,7 @@ void lease_facts_query_if_due(struct sidecar *sc)
         k->alarms_asked_ns = now_ns;
 }
 
-/* After a failed read, the last answer stays. */
+/* Stores the result of a query. A failed query leaves the previous result in place. */
 void lease_facts_record_answer(struct sidecar *sc, const struct client_answer *a)
 {
     const struct table *table = a->outcome == LEASE_RESULT_OK && a->table ? *a->table : NULL;
@@ -60,14 +60,17 @@ void lease_facts_record_answer(struct sidecar *sc, const struct client_answer *a
         k->alarms_read_ns = clocks_boot_ns();
     } else if (table && a->kind == CLIENT_CRASH_LOOP) {
         crash_loop_decode(table, configured_window(sc), &k->summary.crash_loop);
-        /* The event of the last crash may come later than the epoch, so a series of crashes is read twice. */
+        /*
+         * A crash may reach the history after the new epoch is visible. So if there are crashes, query twice
+         * before this epoch counts as known.
+         */
         if (k->summary.crash_loop.crashes == 0 || k->answered_epoch == k->queried_epoch)
             k->known_epoch = k->queried_epoch;
         k->answered_epoch = k->queried_epoch;
     }
 }
 
-/* The holder knows of its hold before the next read of the members. */
+/* Corrects @hold from our own state, which on the holder is newer than the last read of the members. */
 static void update_own_hold(const struct view *v, struct rows_hold *hold)
 {
     if (v->hold_left_ns == 0)

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The facts of the report (report/lease_report.h), for a sidecar: its view, and the members as it has read
- * them. Only the open alarms and a crash loop need statements of their own.
+ * Collects the input for the health report (report/lease_report.h). Most of it comes from the sidecar's
+ * status and its last read of the member table. Only open alarms and crash loops need extra queries.
  */
 #include "database/client/client.h"
 
@@ -12,7 +12,10 @@ struct known_facts {
     struct lease_summary summary;
     uint64_t members_read_ns, alarms_read_ns; /* CLOCK_BOOTTIME; 0: never */
     uint64_t alarms_asked_ns;                 /* 0: ask at the next tick */
-    /* epoch_seen at the last query for crashes, at its last answer, and when all crashes were last known. */
+    /*
+     * Values of epoch_seen: when the last query for crashes was sent, when the last answered query was sent,
+     * and up to which epoch all crashes are known.
+     */
     uint64_t queried_epoch, answered_epoch, known_epoch;
     unsigned ticks;
 };

@@ -39,7 +39,10 @@ void own_address_look(struct sidecar *sc)
     pthread_mutex_unlock(&sc->config_lock);
 }
 
-/* A host that never had an address in that network may be at another site. It gets no condition. */
+/*
+ * Logs a new address, or sets a condition for a lost one. A host that never had an address in that network
+ * gets no condition, because it may be at another site.
+ */
 static void report_change(struct sidecar *sc)
 {
     const struct config *c = sc->config;

@@ -15,10 +15,10 @@ struct own_address {
 /* After the configuration was read. @config: the active one. Hold config_lock if the poller runs. */
 void own_address_reset(struct own_address *own, struct config *config);
 
-/* In the thread of the start check, so that it needs no thread or timer of its own. */
+/* Looks up this host's address. The start check's thread calls it, so it needs no thread of its own. */
 void own_address_look(struct sidecar *sidecar);
 
-/* In the loop's thread, after that. */
+/* Applies the address that own_address_look() has found. Call it in the loop's thread. */
 void own_address_update(struct sidecar *sidecar);
 
 /* The address for a promote hook that starts now. */

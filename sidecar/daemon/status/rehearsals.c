@@ -34,7 +34,7 @@ static void take_results(struct sidecar *sc)
     condition_set_each(sc, CONDITION_LOOKUP, &report.lookup, may_ever_claim(sc));
 }
 
-/* The results are taken together, so that a fault of all nodes is logged and published once. */
+/* Waits until all nodes have answered, so that a fault of all nodes is logged and published only once. */
 void rehearsals_update(struct sidecar *sc)
 {
     if (!client_rehearses(sc->client))

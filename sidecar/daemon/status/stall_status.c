@@ -14,7 +14,10 @@ bool stall_status_is_stall_error(unsigned error)
     return error == CR_SERVER_LOST || error == WORKER_ERROR_STALLED || error == ER_LOCK_WAIT_TIMEOUT;
 }
 
-/* A read may show a heartbeat long after it was written, and wall clocks may differ: take the older time. */
+/*
+ * When did the holder write its last heartbeat? Returns the earlier of two estimates, or 0. The time when we
+ * saw it change may be long after the write. The age in its row depends on wall clocks, which may differ.
+ */
 static uint64_t holder_last_heartbeat_ns(const struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;
@@ -53,11 +56,14 @@ uint64_t stall_status_holder_seen_ns(const struct sidecar *sc)
     uint64_t seen_ns =
         l->pulse.seen_slow_ns > l->watch.since_slow_ns ? l->pulse.seen_slow_ns : l->watch.since_slow_ns;
 
-    /* A much later heartbeat shows that we read the lease on a node that is behind. */
+    /*
+     * Use the heartbeat only if it is much newer than the last renewal or pulse that we saw. That means that
+     * we read the lease on a node that lags.
+     */
     return beat_ns > seen_ns + l->config.timing.renew_ns + l->config.timing.ttl_ns / 10 ? beat_ns : seen_ns;
 }
 
-/* A holder also pulses while it stops its controller. */
+/* Pulses alone do not show that the holder leads: it also sends them while it stops its controller. */
 static bool holder_leads_in_stall(const struct lease *l)
 {
     if (!lease_stalled(l))
@@ -86,7 +92,7 @@ struct freshness stall_status_freshness(const struct sidecar *sc)
     return (struct freshness){0};
 }
 
-/* On the holder, the core's notes log the start and the end of a stall. */
+/* Logs a stall at intervals. The holder skips the first line, because a note of the core has logged it. */
 static void log_stall(struct sidecar *sc)
 {
     struct stall_status *s = &sc->stall_status;

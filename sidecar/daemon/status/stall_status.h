@@ -12,7 +12,7 @@ struct stall_status {
     uint64_t holder_heartbeat_slow_ns; /* the holder's last heartbeat as leader; 0: none */
     uint64_t began_fast_ns;            /* when the last stall began in which we held the lease */
     uint64_t logged_fast_ns;           /* when the current stall was last logged; 0: not yet */
-    bool holder_pulsing;               /* as the status file has it */
+    bool holder_pulsing;               /* the holder leads by pulses (R15), as last reported in the status */
 };
 
 void stall_status_track_writes(struct sidecar *sidecar,
@@ -25,7 +25,7 @@ struct freshness stall_status_freshness(const struct sidecar *sidecar);
 /* The holder's last sign of life, on the slow clock: a renewal, a pulse or a heartbeat. */
 uint64_t stall_status_holder_seen_ns(const struct sidecar *sidecar);
 
-/* Does a write stall cause this database error? */
+/* Could a write stall have caused this database error? */
 bool stall_status_is_stall_error(unsigned error);
 
 /* ---------------------------------------------------------------- for the other parts */

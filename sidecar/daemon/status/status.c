@@ -171,8 +171,8 @@ static void collect_and_post(struct sidecar *sc, bool with_details)
 /* ---------------------------------------------------------------- for status --is-leader */
 
 /*
- * R34: writes the end of our leadership for `status --is-leader`. The guardian's page is read after the file
- * is made, so a guardian that fences later replaces this very file.
+ * R34: writes the time when our leadership ends into the file for `status --is-leader`. The file is created
+ * before the test for a fence. So either we see the fence, or the guardian finds our file and replaces it.
  */
 static void update_leader_file(struct sidecar *sc)
 {
@@ -269,7 +269,7 @@ static void notify_service_manager(struct sidecar *sc, const char *reason)
     service_notify(text);
 }
 
-/* Ages in the texts change all the time, so only the kinds count. */
+/* Hashes only the kinds of the findings. Their texts contain ages, which change all the time. */
 static uint64_t digest_of(const struct lease_report *report)
 {
     uint64_t hash = HASH_INIT;
@@ -286,7 +286,7 @@ void status_update_report(struct sidecar *sc)
         sc->status_due = true;
 }
 
-/* run_dir is memory, so this writes to no disk. */
+/* run_dir is in memory, so this write does not make the loop wait for a disk. */
 void status_write(struct sidecar *sc)
 {
     const char *path = FSIO_PATH(sc->config->run_dir, "status.json");

@@ -31,7 +31,7 @@ void status_update_report(struct sidecar *sidecar);
 void status_post(struct sidecar *sidecar);              /* all but the details */
 void status_post_with_details(struct sidecar *sidecar); /* the whole view; call it once a second */
 
-/* For the answer to a lease statement. True: read the member table now. */
+/* Records that a read or write of the lease was answered. True: the caller should read the members now. */
 bool status_record_answer(struct sidecar *sidecar, const struct client_answer *answer);
 
 /* ---------------------------------------------------------------- for the other parts */

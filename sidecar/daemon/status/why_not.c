@@ -22,7 +22,7 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-#define TTL_MAX_MS 3600000 /* the longest ttl of a configuration, and so of a free row */
+#define TTL_MAX_MS 3600000 /* the longest configurable ttl; a free row with more was edited by hand */
 
 #define SET_REASON(w, ...) format_text((w)->reason, sizeof(w)->reason, __VA_ARGS__)
 #define ADD_REASON(w, ...) strbuf_append_or_cut((w)->reason, sizeof(w)->reason, __VA_ARGS__)
@@ -76,7 +76,10 @@ static void explain_held(const struct sidecar *sc, struct why_not *w)
     }
 }
 
-/* After a hold, the wait for lost commits takes as long as the hold, so the reason gives the time left. */
+/*
+ * The database may have lost commits, so this member waits before it takes a free lease (R4.3). After a hold,
+ * that wait is as long as the hold, so add the time left.
+ */
 static void explain_watch(const struct sidecar *sc, struct why_not *w)
 {
     uint64_t unchanged_ns, left_ns;
@@ -154,7 +157,10 @@ static const struct {
 
 /* ---------------------------------------------------------------- in any status */
 
-/* The guardian runs the hooks of a fence, so only its log has their results. */
+/*
+ * Says why the stop is not confirmed, from the hooks that the sidecar has run. The results of the guardian's
+ * hooks are only in the guardian's log.
+ */
 static void explain_failed_stop(const struct sidecar *sc, struct why_not *w)
 {
     if (sc->lease.role == LEASE_FENCED)
@@ -181,7 +187,10 @@ static void explain_failed_stop(const struct sidecar *sc, struct why_not *w)
                     (int)pidref_pid(guardian_predecessor(&sc->guardian)));
 }
 
-/* The row is unchanged for a ttl, and names a much longer ttl: after a hold, or a manual edit. */
+/*
+ * Has the lease row been unchanged for our ttl, while we must still wait much longer to take it? A hold or a
+ * manual edit leaves such a long ttl in the row.
+ */
 static bool is_waiting_for_long_ttl(const struct lease *l)
 {
     uint64_t ttl_ns = l->config.timing.ttl_ns, unchanged_ns, left_ns;

@@ -1,5 +1,5 @@
 #pragma once
-/* Explains why this member does not lead: by the core's status, and by the first condition behind it. */
+/* Explains why this member does not lead, from the core's status and the first condition that causes it. */
 #include "database/sql/rows.h"
 
 struct sidecar;

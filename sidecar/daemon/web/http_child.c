@@ -18,7 +18,11 @@
 #include "util/log.h"
 #include "util/parse.h"
 
-#define REPORTS_PER_TICK_MAX  1000 /* more than the socket collects while the loop hangs */
+/*
+ * An HTTP process that sends more reports in one tick is killed, so that it cannot keep the loop busy. The
+ * limit is above what the socket can queue while the loop hangs.
+ */
+#define REPORTS_PER_TICK_MAX  1000
 #define OUTCOMES_PER_TICK_MAX 4
 
 /* After this uptime, a restart has no pause. */
@@ -27,7 +31,9 @@
 
 /* ---------------------------------------------------------------- reports */
 
-/* The port may be in use, or the address may not exist yet. Any thread. */
+/*
+ * Logs a failed setup, such as a port in use or an address that does not exist yet. Any thread may call it.
+ */
 static void log_failure(void *userdata, int error)
 {
     struct sidecar *sc = userdata;
@@ -134,7 +140,8 @@ static void schedule_restart(struct sidecar *sc)
     if (now - h->started_ns >= STABLE_UPTIME_NS)
         h->pause_s = 0;
     h->restart_ns = now + h->pause_s * LEASE_NS_PER_S;
-    h->pause_s += h->pause_s + 1 < HTTP_START_RETRY_S; /* the next tick comes up to a second later */
+    /* Add a second, but stay below HTTP_START_RETRY_S: the restart also waits up to a second for a tick. */
+    h->pause_s += h->pause_s + 1 < HTTP_START_RETRY_S;
     h->serves = false;
 }
 
@@ -242,7 +249,9 @@ void http_child_supervise(struct sidecar *sc)
     start_if_due(sc);
 }
 
-/* The loop has ended. The short wait frees the port for the next sidecar. */
+/*
+ * Call after the loop has ended. Waits briefly for the exit, so that the port is free for the next sidecar.
+ */
 void http_child_end(struct sidecar *sc)
 {
     struct http_child *h = &sc->http_child;

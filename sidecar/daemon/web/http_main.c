@@ -45,7 +45,7 @@ static void send_report(enum http_report_kind kind, int value)
     send(HTTP_REPORT_FD, &r, sizeof r, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-/* Reads the clock for each request: the posted view may be old, and its times then show that. */
+/* Reads the clock for each request. If the sidecar hangs, the reply then shows that its last view is old. */
 static bool on_request(void *userdata, const char *path, const struct http_counts *counts,
                        struct handler_reply *reply)
 {
@@ -97,7 +97,8 @@ static void detach_from_sidecar(void)
     setsid(); /* detach from the terminal, and from signals to the sidecar's group */
     setpriority(PRIO_PROCESS, 0, NICE);
     priority_oom_unprotect();
-    signal(SIGHUP, SIG_IGN); /* pidof galera-lease may list this process, too */
+    /* A reload by `kill -HUP $(pidof galera-lease)` may reach this process, too. */
+    signal(SIGHUP, SIG_IGN);
     signal(SIGPIPE, SIG_IGN);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);

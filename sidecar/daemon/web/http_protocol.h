@@ -16,7 +16,7 @@ enum {
 
 enum http_report_kind {
     HTTP_REPORT_OUTCOME,      /* 0: it serves, or has loaded a renewed certificate. Else a negative errno */
-    HTTP_REPORT_CONFINE_GAPS, /* enum confine_gap */
+    HTTP_REPORT_CONFINE_GAPS, /* the value says what the sandbox lacks: enum confine_gap */
     HTTP_REPORT_VIEWER,       /* the dashboard is open, and needs the history */
 };
 

@@ -63,7 +63,7 @@ static void on_health(void *userdata)
     if (!poller_take_result(m->health, &result) || result.tag == 0)
         return;
     if (!result.ok &&
-        unit_watch_is_stopping(&sc->unit_watch)) /* R9: a daemon may close its port long before it exits */
+        unit_watch_is_stopping(&sc->unit_watch)) /* R9: a stopping daemon may close its port early */
         return;
     bool changed = result.tag != m->last_health.tag || result.ok != m->last_health.ok ||
                    strcmp(result.text, m->last_health.text) != 0;
@@ -98,7 +98,10 @@ void monitors_update_epoch(struct sidecar *sc)
         sc->monitors.grace_until_ns = 0;
 }
 
-/* A typo must not restart a good controller at once. So new options get start_timeout, like a start (R9). */
+/*
+ * After a reload, failures of health_url are ignored for start_timeout, as after a start (R9). So a typo in
+ * the new options does not restart a good controller at once.
+ */
 void monitors_reload_health(struct sidecar *sc)
 {
     struct monitors *m = &sc->monitors;
@@ -167,7 +170,10 @@ static void compute_drift_digest(void *userdata, struct poller_result *ret)
         strcpy(ret->text, DRIFT_UNREAD);
 }
 
-/* Partial hashes came in the same schema revision as the details of a member. */
+/*
+ * A partial hash is that of a directory without its synced paths. The schema revision that supports them also
+ * added the members' details, so test for those.
+ */
 static bool schema_knows_partial_hashes(const struct sidecar *sc)
 {
     const struct rows_member *own = client_member_info(sc->client, sc->config->member);
@@ -176,7 +182,8 @@ static bool schema_knows_partial_hashes(const struct sidecar *sc)
 }
 
 /*
- * Sidecars before 0.5.0 call file_drift(). In an older schema it would take partial hashes for a difference.
+ * Removes the partial hashes from @digest. An older schema's SQL function file_drift() would report them as
+ * differences, and sidecars before 0.5.0 call that function.
  */
 static void drop_partial_hashes(char *digest)
 {

@@ -20,7 +20,7 @@ void notifications_start(struct sidecar *sidecar);
 void notifications_queue_note(struct sidecar *sidecar, const struct lease_command *note,
                               const struct statement_event *event);
 
-/* For an alarm that is no note of the core. */
+/* Sends an alarm that does not come from the core, such as one about synced files. */
 void notifications_queue_alarm(struct sidecar *sidecar, const struct statement_event *event);
 
 /* An unchanged webhook keeps its queue. A changed or removed one tries each of its notices once more. */
