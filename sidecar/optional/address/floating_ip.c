@@ -5,7 +5,10 @@
 
 #include "util/macro.h"
 
-/* The kernel batches its checks of lifetimes. Besides, each of its timers may be late by an eighth. */
+/*
+ * The kernel removes an expired address late: it batches its checks of lifetimes, and each of its timers may
+ * be late by an eighth. These constants allow for both delays.
+ */
 #define EXPIRY_DELAY_NS   (750 * NS_PER_MS)
 #define LONGEST_SECOND_NS (NS_PER_S * 8 / 7)
 
@@ -67,7 +70,10 @@ static bool has_prefix(const struct floating_ip *ip)
     return ip->bits < address_bits(&ip->address);
 }
 
-/* DHCPv6 gives a host a /128, so for IPv6 the network of @ip counts, too. */
+/*
+ * Is @ip in the network of @own? For IPv6, also try the prefix length of @ip, because DHCPv6 gives the host's
+ * own address a /128.
+ */
 static bool shares_network(const struct floating_ip *ip, const struct interface_address *own)
 {
     return address_in_network(&ip->address, &own->address, own->bits) ||
@@ -95,8 +101,9 @@ static const struct interface_address *find_own_address(const struct floating_ip
 }
 
 /*
- * With another prefix an IPv4 address would be a primary one. It would bring a route, and become the source
- * of the host's own connections, which would then break at each handover.
+ * An IPv4 floating IP must have the prefix length of the host's own address. Otherwise the kernel would make
+ * it a primary address. It would add a route, and become the source of the host's own connections, which
+ * would then break at each handover.
  */
 const struct interface *floating_ip_choose_interface(const struct floating_ip *ip,
                                                      const struct floating_ip_list *all,
@@ -151,14 +158,21 @@ bool floating_ip_is_promoted(const struct interface_address *found, const struct
     return ip.address.family == AF_INET && has_prefix(&ip) && own_is_listed_later;
 }
 
-/* With a primary IPv4 address the kernel may also remove the later ones of its network. */
+/*
+ * A primary IPv4 address also counts as the main one: if we removed it, the kernel might remove the host's
+ * other addresses in that network, too.
+ */
 bool floating_ip_is_main_address(const struct interface_address *found, const struct floating_ip_list *all,
                                  const struct interfaces *host)
 {
     const struct floating_ip ip = {found->address, found->bits};
     const struct interface_address *own = find_own_address(&ip, all, host, found->interface);
 
-    if (!own) /* a routed address has no network */
+    /*
+     * The host has no other address in that network. That is normal only for a routed floating IP: one
+     * without a prefix, on a named interface that has another address.
+     */
+    if (!own)
         return has_prefix(&ip) || !floating_ip_find(all, &ip.address)->interface[0] ||
                !has_other_address(found->interface, all, host);
     return floating_ip_is_promoted(found, all, host);

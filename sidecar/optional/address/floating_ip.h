@@ -5,9 +5,12 @@
 #include "util/problem.h"
 
 #define FLOATING_IPS_MAX       16
-#define FLOATING_IPS_TEXT_SIZE (FLOATING_IPS_MAX * ADDRESS_TEXT_SIZE) /* their addresses, as words */
+#define FLOATING_IPS_TEXT_SIZE (FLOATING_IPS_MAX * ADDRESS_TEXT_SIZE) /* a list of all their addresses */
 
-/* With less time between a renewal and the deadline, no lifetime of whole seconds fits. */
+/*
+ * The least time from a renewal to the lease's deadline. The address must expire before that deadline, and
+ * the kernel takes its lifetime in whole seconds.
+ */
 #define FLOATING_IP_MIN_LEASE_NS (3 * NS_PER_S)
 
 struct floating_ip {
@@ -45,7 +48,10 @@ bool floating_ip_explain_main_address(const struct interface_address *found, str
 bool floating_ip_explain_foreign(const struct interface_address *found, struct problem *ret);
 bool floating_ip_explain_conflict(const struct address *address, const char *mac, struct problem *ret);
 
-/* The longest lifetime after which the kernel has removed an address within @left_ns. 0: there is none. */
+/*
+ * The longest lifetime with which the kernel surely removes an address within @left_ns. 0: none is short
+ * enough.
+ */
 uint32_t floating_ip_lifetime_s(uint64_t left_ns);
 
 /* How long the kernel may keep an address with that lifetime. */

@@ -35,7 +35,7 @@ const struct interface_address *interfaces_find_address(const struct interfaces 
     return NULL;
 }
 
-/* A tunnel has no hardware address. */
+/* entry->ifa_addr is NULL for an interface without a hardware address, such as a tunnel. */
 static void add_interface(struct interfaces *host, const struct ifaddrs *entry)
 {
     const struct sockaddr_ll *link = (const struct sockaddr_ll *)entry->ifa_addr;
@@ -49,7 +49,7 @@ static void add_interface(struct interfaces *host, const struct ifaddrs *entry)
         memcpy(&i->mac, link->sll_addr, sizeof i->mac);
 }
 
-/* The entry's name may be a label, like eth0:1. */
+/* The entry's name may be a label, like eth0:1. The interface's name is the part before the colon. */
 static void add_address(struct interfaces *host, const struct ifaddrs *entry)
 {
     struct interface_address *a = &host->addresses[host->address_count];
@@ -120,7 +120,7 @@ static struct address_request make_request(uint16_t type, const struct interface
     return request;
 }
 
-/* The kernel has answered when send() returns. */
+/* Does not wait in recv(): the kernel has already queued its answer when send() returns. */
 static int send_request(const struct address_request *request)
 {
     _cleanup_(closep) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
@@ -136,8 +136,9 @@ static int send_request(const struct address_request *request)
 }
 
 /*
- * IPv6 would choose its newest address as the source, also for the database. It avoids a deprecated one.
- * Duplicate address detection would keep the controller from binding the address for a second.
+ * An IPv6 address is added as deprecated (preferred lifetime 0). Otherwise the kernel would use it as the
+ * source of new connections, also to the database. Duplicate address detection is off, because it would keep
+ * the controller from binding the address for a second.
  */
 int interfaces_set_address(const struct interface_address *a, uint32_t lifetime_s)
 {
@@ -159,7 +160,10 @@ static int delete_address(const struct interface_address *a)
     return send_request(&request);
 }
 
-/* The kernel's list can skip an entry while another one changes. So two lists must lack the address. */
+/*
+ * Reads the kernel's list until the address was absent twice: one read can skip an entry while another entry
+ * changes.
+ */
 int interfaces_remove_address(const struct address *address)
 {
     unsigned absent = 0;
@@ -179,7 +183,10 @@ int interfaces_remove_address(const struct address *address)
     return absent == 2 ? 0 : -EBUSY;
 }
 
-/* No interface has the index 0. The kernel checks the right first. */
+/*
+ * Tries to delete an address from interface 0, which never exists. The kernel checks the permission first, so
+ * only EPERM means that we lack it.
+ */
 bool interfaces_may_change(void)
 {
     static const struct interface none = {0};

@@ -1,7 +1,8 @@
 #pragma once
 /*
  * This host's interfaces and their addresses. Each call may wait for the kernel's network lock, so the event
- * loop makes none. The guardian links only libc, so the two netlink requests are built here.
+ * loop must not call these functions. The guardian links only libc, so the two netlink requests are built
+ * here.
  */
 #include <net/ethernet.h>
 #include <net/if.h>
@@ -13,7 +14,7 @@
 struct interface {
     char name[IF_NAMESIZE];
     int index;
-    bool up;       /* and it has a carrier */
+    bool up;       /* the link is up, and has a carrier */
     bool ethernet; /* its neighbours find it by @mac */
     struct ether_addr mac;
 };

@@ -16,7 +16,10 @@
 
 #define PROBES 3
 
-/* A solicitation has the same layout. Without a sender it ends before the option. */
+/*
+ * An IPv6 neighbour advertisement. A solicitation has the same layout, but it ends before `option` if it has
+ * no sender address.
+ */
 struct discovery_packet {
     struct ip6_hdr ip;
     struct nd_neighbor_advert message;
@@ -64,7 +67,7 @@ static int send_arp(int fd, const struct interface *i, uint16_t operation, const
     return send_packet(fd, &p, sizeof p, &to);
 }
 
-/* RFC 4443: it covers the length, the protocol, both addresses and the message. */
+/* The ICMPv6 checksum (RFC 4443). It covers the length, the protocol, both addresses and the message. */
 static uint16_t checksum(const struct discovery_packet *p, size_t size)
 {
     const uint8_t *bytes = (const uint8_t *)p;
@@ -134,10 +137,14 @@ int neighbour_announce(int fd, const struct interface *i, const struct address *
         return send_advertisement(fd, i, a);
     int r = send_arp(fd, i, ARPOP_REQUEST, a, a);
 
-    return r < 0 ? r : send_arp(fd, i, ARPOP_REPLY, a, a); /* neighbours differ in which they accept */
+    /* Send both forms: some neighbours accept only an ARP request, and others only a reply. */
+    return r < 0 ? r : send_arp(fd, i, ARPOP_REPLY, a, a);
 }
 
-/* Without the filter, the host's other traffic would fill the socket. It compares two bytes. */
+/*
+ * A BPF filter lets only ARP replies or neighbour advertisements through. Without it, the host's other
+ * traffic would fill the socket.
+ */
 int neighbour_listen(int family)
 {
     bool v4 = family == AF_INET;
@@ -160,7 +167,10 @@ int neighbour_listen(int family)
     return steal_fd(&fd);
 }
 
-/* A switch may answer for a machine. So the hardware address in the packet counts, and not its sender's. */
+/*
+ * Prefers the hardware address in the payload to the frame's source, because a switch may answer for another
+ * machine.
+ */
 bool neighbour_receive(int fd, struct neighbour_answer *ret)
 {
     union packet p = {0};
@@ -170,7 +180,7 @@ bool neighbour_receive(int fd, struct neighbour_answer *ret)
         return false;
     *ret = (struct neighbour_answer){.interface = from.sll_ifindex};
     if (from.sll_pkttype == PACKET_OTHERHOST || from.sll_pkttype == PACKET_LOOPBACK)
-        return true; /* for no address */
+        return true; /* ignore the packet: ret->address stays empty, and matches nothing */
     if (from.sll_protocol == htons(ETH_P_ARP)) {
         ret->address.family = AF_INET;
         memcpy(ret->address.bytes, p.arp.arp_spa, 4);

@@ -4,10 +4,10 @@
 
 #define NEIGHBOUR_MAC_TEXT_SIZE 18
 
-/* A socket for announcements, or -errno. Keep it: the kernel needs milliseconds to close one. */
+/* A socket for announcements, or -errno. Keep it open: the kernel needs milliseconds to close one. */
 int neighbour_open(void);
 
-/* Says that @address is on @interface now. 0 or -errno. */
+/* Tells the neighbours that @address is on @interface now. 0 or -errno. */
 int neighbour_announce(int fd, const struct interface *interface, const struct address *address);
 
 /* Asks for @target from this host's address @own, as the kernel would. 0 or -errno. */
@@ -28,8 +28,9 @@ const char *neighbour_format_mac(const uint8_t mac[ETH_ALEN], char ret[NEIGHBOUR
 
 /*
  * Asks who has @address, without changing any neighbour's cache. Answers from @ignored_mac do not count.
- * A machine that is just taking @address may give it up, so this is only for an address that we want.
- * Returns 1 with the hardware address of a machine that has it, 0 after @wait_ns, or -errno.
+ * Probe only an address that we want: a machine that is just configuring @address may see the probe as a
+ * conflict, and give the address up. Returns 1 with the hardware address of a machine that has it, 0 after
+ * @wait_ns, or -errno.
  */
 int neighbour_probe(const struct interface *interface, const struct address *address, uint64_t wait_ns,
                     const char *ignored_mac, char ret_mac[NEIGHBOUR_MAC_TEXT_SIZE]);

@@ -47,7 +47,8 @@ int owned_list(const char *run_dir, struct address ret[OWNED_MAX])
 {
     size_t count = 0;
 
-    if (!fsio_exists(DIRECTORY(run_dir))) /* needs no descriptor and no memory */
+    /* Unlike opendir(), this test also works when the process is out of descriptors or memory. */
+    if (!fsio_exists(DIRECTORY(run_dir)))
         return 0;
     DIR *directory = opendir(DIRECTORY(run_dir));
 

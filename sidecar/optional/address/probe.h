@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Asks whether another machine has a new floating IP, again and again (R19). No call waits: the next one
- * reads the answers. So a probe never delays another address.
+ * Asks the network repeatedly whether another machine already has a new floating IP (R19). No call waits for
+ * an answer; a later call reads it. So a probe never delays the work on other addresses.
  */
 #include "optional/address/floating_ip.h"
 #include "optional/address/neighbour.h"
@@ -12,11 +12,11 @@ struct probe {
     struct address address;
     int interface; /* its index; 0: unused */
     enum probe_verdict verdict;
-    char mac[NEIGHBOUR_MAC_TEXT_SIZE]; /* of PROBE_TAKEN */
-    int error;                         /* of PROBE_FAILED: an errno */
-    unsigned unanswered;               /* questions of this round */
-    uint64_t next_ns;                  /* call again then; CLOCK_BOOTTIME */
-    bool advanced;                     /* in this pass */
+    char mac[NEIGHBOUR_MAC_TEXT_SIZE]; /* PROBE_TAKEN: the machine that has the address */
+    int error;                         /* PROBE_FAILED: the errno */
+    unsigned unanswered;               /* requests sent in this round */
+    uint64_t next_ns;                  /* when to call probes_advance() again; CLOCK_BOOTTIME */
+    bool advanced;                     /* probes_advance() was called since probes_begin_pass() */
 };
 
 struct probes {
@@ -26,7 +26,10 @@ struct probes {
 
 #define PROBES_INIT ((struct probes){.fds = {-1, -1}})
 
-/* Takes the answers. Forgets each probe that the last pass has left out: its verdict would grow old. */
+/*
+ * Call before each pass over the floating IPs. Reads the waiting answers. Resets each probe that the last
+ * pass did not advance, because its verdict would become stale.
+ */
 void probes_begin_pass(struct probes *probes);
 
 /* Begins or continues probe number @i. */

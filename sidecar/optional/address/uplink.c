@@ -9,13 +9,14 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 
-#define ROUND_NS        NS_PER_S
-#define QUICK_ROUNDS    12 /* so many rounds without an answer end after half the time */
+#define ROUND_NS NS_PER_S
+/* An unanswered round ends after half of ROUND_NS, until this many rounds in a row were unanswered. */
+#define QUICK_ROUNDS    12
 #define ROUNDS_IN_A_ROW 3
-#define CONFLICT_ROUNDS 5 /* between two questions for our own address */
+#define CONFLICT_ROUNDS 5 /* rounds between two checks whether another machine has our floating IP */
 #define CONFLICT_NS     (12 * NS_PER_S)
 #define GATEWAYS_NS     (10 * NS_PER_S)
-#define ROUTES_MAX      2000 /* a router may have a million */
+#define ROUTES_MAX      2000 /* read no more routes than this: a router may have a million */
 #define ANSWERS_MAX     1000
 
 /* ---------------------------------------------------------------- whom to ask */
@@ -61,7 +62,10 @@ static void add_gateways(const struct interface *interface, int family, struct n
     }
 }
 
-/* A route that was learned from a router expires behind a dead uplink. So the last gateways stay. */
+/*
+ * Reads the gateways from the routing table. If it has none while our requests go unanswered, the old list
+ * stays: routes that were learned from a router expire when the uplink is dead.
+ */
 static void read_gateways_if_due(struct uplink *u, const struct interface *interface)
 {
     struct neighbour_list found = {0};
@@ -75,7 +79,10 @@ static void read_gateways_if_due(struct uplink *u, const struct interface *inter
         u->gateways = found;
 }
 
-/* Never a floating IP: that would draw its traffic. @anywhere: @target may be outside of our networks. */
+/*
+ * Chooses our source address for a request to @target. It is never a floating IP, because the neighbour would
+ * then send that IP's traffic to this host. @anywhere: @target may be outside of our networks.
+ */
 static const struct interface_address *find_sender(const struct uplink_facts *f,
                                                    const struct interface *interface,
                                                    const struct address *target, bool anywhere)
@@ -118,7 +125,10 @@ const struct address *uplinks_find_stray_neighbour(const struct uplink_facts *f)
 
 /* ---------------------------------------------------------------- questions and answers */
 
-/* False: we could not hear an answer. A link that does not take the question is a silent one. */
+/*
+ * Sends a request to @target. False: there is no source address or no socket. A failed send returns true, so
+ * that it counts as an unanswered request.
+ */
 static bool ask(struct uplinks *all, const struct interface_address *sender, const struct address *target)
 {
     int *fd = &all->fds[target->family == AF_INET6];
@@ -131,7 +141,9 @@ static bool ask(struct uplinks *all, const struct interface_address *sender, con
     return true;
 }
 
-/* One list serves all hosts, so it may name this one. */
+/*
+ * Asks each of @targets. Skips this host's own addresses: all hosts share one list, so it may name this host.
+ */
 static void ask_each(struct uplinks *all, struct uplink *u, const struct uplink_facts *f,
                      const struct interface *interface, const struct neighbour_list *targets)
 {
@@ -156,7 +168,10 @@ static void take_answer(struct uplinks *all, const struct uplink_facts *f, const
 
     for (struct uplink *u = all->list; u < all->list + f->ips->count; u++)
         u->heard = u->heard || (u->interface == a->interface && list_has(&u->asked, &a->address));
-    /* In the first round, the socket may still have an announcement of the previous leader. */
+    /*
+     * Report a conflict only from the second round in which we hold the address. Before that, the socket may
+     * still have an announcement of the previous leader.
+     */
     if (!ip || all->held_rounds[ip - f->ips->list] < 2 || is_own_mac(f->host, &a->mac))
         return;
     snprintf(all->report.conflict, sizeof all->report.conflict, "%s has %s",
@@ -200,7 +215,10 @@ static bool awaits_answer(const struct uplinks *all, const struct uplink_facts *
     return false;
 }
 
-/* Hosts may list their floating IPs in any order. */
+/*
+ * The bit of @a in a report. It follows the sorted order of the addresses, so all hosts agree on it even if
+ * they list their floating IPs in another order.
+ */
 static uint32_t bit_of(const struct floating_ip_list *ips, const struct address *a)
 {
     uint32_t bit = 1;
@@ -213,9 +231,11 @@ static uint32_t bit_of(const struct floating_ip_list *ips, const struct address 
 }
 
 /*
- * RFC 5227 2.1 forbids periodic probes. But a router with proxy ARP answers an ordinary request for any
- * address, and that would be a false conflict. It does not answer a probe, which has no sender.
- * With IPv6 a probe would make the other machine announce itself to all clients.
+ * Asks whether another machine has our floating IP.
+ *
+ * IPv4 uses a probe, which has no sender address, although RFC 5227 2.1 forbids periodic probes. A router
+ * with proxy ARP would answer an ordinary request, and that would look like a conflict. IPv6 uses an ordinary
+ * request, because a probe would make the other machine announce itself to all clients.
  */
 static void ask_for_own_address(struct uplinks *all, const struct uplink_facts *f,
                                 const struct interface *interface, const struct address *address)
@@ -266,7 +286,8 @@ void uplinks_run_round_if_due(struct uplinks *all, const struct uplink_facts *f)
 {
     struct uplink_report *r = &all->report;
 
-    for (size_t i = 0; i < FLOATING_IPS_MAX; i++) /* also between two rounds: a handover is quicker */
+    /* Reset on each call, not once a round: an address can leave and come back within one round. */
+    for (size_t i = 0; i < FLOATING_IPS_MAX; i++)
         if (!(f->held >> i & 1))
             all->held_rounds[i] = 0;
     if (clocks_until_ns(all->next_round_ns) > 0)

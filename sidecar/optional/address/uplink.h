@@ -1,7 +1,8 @@
 #pragma once
 /*
- * Watches the networks of the floating IPs (R27). A switch that has lost its uplink keeps our carrier. So in
- * each round a member asks its neighbours on that link, and the holder of an address asks who else has it.
+ * Watches the networks of the floating IPs (R27). If our switch loses its uplink, our own link still looks
+ * up. So in each round a member sends ARP or neighbour discovery requests to its neighbours on that link, and
+ * the holder of an address asks who else has it.
  *
  * A round does not wait: the next one reads the answers.
  */
@@ -16,13 +17,21 @@ struct neighbour_list {
 };
 
 struct uplink_report {
-    uint32_t answered, silent; /* in the last three rounds: one bit for each floating IP, in rising order */
-    uint32_t silent_rounds;    /* counts the rounds while one is silent; else 0 */
-    char neighbours[UPLINK_TEXT_SIZE]; /* "10.0.0.1 on eth0": the silent ones, else all. Empty: it has none */
-    char conflict[UPLINK_TEXT_SIZE];   /* "MAC has ADDRESS"; empty: none */
+    /*
+     * One bit for each floating IP, in the order of the addresses. answered: a neighbour on its link has
+     * answered in each of the last three rounds. silent: none has answered in any of them.
+     */
+    uint32_t answered, silent;
+    uint32_t silent_rounds; /* rounds in a row in which `silent` was not 0 */
+    /*
+     * The silent neighbours, or all if none is silent: "10.0.0.1 on eth0". Empty: there is no neighbour to
+     * ask.
+     */
+    char neighbours[UPLINK_TEXT_SIZE];
+    char conflict[UPLINK_TEXT_SIZE]; /* "MAC has ADDRESS"; empty: none */
 };
 
-/* The floating IPs of one interface share it. */
+/* The state of one interface. All floating IPs on that interface share it. */
 struct uplink {
     int interface; /* its index; 0: unused */
     struct neighbour_list gateways, asked;
@@ -44,7 +53,7 @@ struct uplinks {
 struct uplink_facts {
     const struct interfaces *host;
     const struct floating_ip_list *ips;
-    const struct neighbour_list *neighbours; /* of the option */
+    const struct neighbour_list *neighbours; /* from the configuration */
     uint32_t held;                           /* one bit for each of @ips that is on this host */
 };
 

@@ -19,8 +19,9 @@ static uint64_t pause_ns(const struct uplink_move *m)
 }
 
 /*
- * A follower publishes its first miss at once, and before its next heartbeat. So only a new heartbeat proves
- * that its row is not from before the fault of a gateway.
+ * Hands over only after a new heartbeat of the follower. If a shared gateway fails, the follower may look
+ * better just because its row is older than the fault. A follower publishes a miss before its next heartbeat,
+ * so a new heartbeat rules that out.
  */
 bool uplink_move_decide(struct uplink_move *m, const struct uplink_comparison *c)
 {

@@ -7,19 +7,22 @@
 struct uplink_comparison {
     uint64_t now_ns;
     uint32_t round;     /* see uplink_report.silent_rounds */
-    uint64_t follower;  /* identifies it; 0: none is better */
+    uint64_t follower;  /* identifies the follower; 0: no follower is better than the leader */
     uint64_t heartbeat; /* of that follower */
-    bool blocked;       /* by a hold or a write stall */
+    bool blocked;       /* a hold or a write stall forbids a handover now */
 };
 
 /* Begins as zero. */
 struct uplink_move {
-    struct uplink_comparison first; /* since then, each comparison has found that follower */
+    struct uplink_comparison first; /* the first of the comparisons in a row that found this follower */
     uint64_t moved_ns;
     unsigned moves;
 };
 
-/* Is the follower answered in a network that is silent for the leader, and silent in no other one? */
+/*
+ * Does the follower get answers in a network where the leader gets none? It must also have no silent network
+ * that is not silent for the leader.
+ */
 bool uplink_is_better(uint64_t leader_silent, uint64_t follower_answered, uint64_t follower_silent);
 
 /* True: hand over now. */

@@ -96,7 +96,10 @@ bool acl_is_valid(const char *text, bool of_directory)
            (defaults == 0 || (of_directory && (defaults & needed) == needed));
 }
 
-/* An item can also deny. Without it, a named user counts as one of the group, or of the others. */
+/*
+ * An ACL item can give a user fewer rights than the mode would. Without the ACL, that user gets the rights of
+ * the group or of the others. So those rights are cut down to the item's.
+ */
 uint32_t acl_safe_mode(const char *text, uint32_t mode)
 {
     uint32_t mask = mode >> 3 & 7, group = mask, other = mode & 7;

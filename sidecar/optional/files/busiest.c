@@ -61,7 +61,8 @@ void busiest_count(struct busiest *b, const struct manifest *m, const struct chu
         const struct manifest_entry *e = &m->entries[i];
         uint64_t bytes = 0;
 
-        for (size_t k = 0; k < e->chunk_count; k++) /* a run of zeros is sent once */
+        /* Equal chunks in a row, such as zeros, count once, because they are sent once. */
+        for (size_t k = 0; k < e->chunk_count; k++)
             if (!chunks_find(stored, &e->chunks[k]) &&
                 (k == 0 || !sync_id_equal(&e->chunks[k], &e->chunks[k - 1])))
                 bytes += manifest_chunk_size(e, k);

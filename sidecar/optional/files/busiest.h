@@ -1,5 +1,8 @@
 #pragma once
-/* Finds the file that causes the most writes to the database. Its name is stored sealed, like all names. */
+/*
+ * Finds the file that causes the most writes to the database. Its name is stored encrypted, like all file
+ * names.
+ */
 
 #include "optional/files/manifest.h"
 
@@ -16,13 +19,16 @@ struct busiest {
     } first, files[BUSIEST_FILES];
 };
 
-/* Counts the chunks of @manifest that @stored lacks. Earlier counts decay to a third in a day. */
+/*
+ * Adds to each file's count the bytes of its chunks that @stored lacks. Earlier counts decay to about a third
+ * in a day.
+ */
 void busiest_count(struct busiest *busiest, const struct manifest *manifest, const struct chunks *stored,
                    uint64_t wall_s);
 
-/* Only `first`, the busiest file, is stored. Returns the size; 0: there is none. */
+/* Encrypts `first`, the busiest file, for the database. Returns the size; 0: there is no such file. */
 size_t busiest_seal(const struct busiest *busiest, const struct seal_key *key,
                     uint8_t ret[BUSIEST_SEALED_MAX]);
 
-/* Leaves *@ret empty if @sealed is not authentic. */
+/* Decrypts the output of busiest_seal(). Leaves *@ret empty if @sealed is not authentic. */
 void busiest_open(const struct seal_key *key, const void *sealed, size_t size, struct busiest *ret);

@@ -9,7 +9,10 @@
 
 #define BLOCK_SIZE_MAX ((size_t)1 << 20)
 
-/* Chunks share large blocks. Otherwise small, long-lived allocations between them would pin their pages. */
+/*
+ * The data of many chunks shares one large block. With one allocation for each chunk, small long-lived
+ * allocations would lie between them, and the freed pages could not go back to the kernel.
+ */
 struct chunk_block {
     struct chunk_block *previous;
     size_t size, used;

@@ -1,11 +1,14 @@
 #pragma once
-/* A hash table of chunks. A chunk may be there without its data, so the table also serves as a set. */
+/*
+ * A hash table of chunks. A *chunk* is a piece of a file or of a manifest, and its id is a keyed hash of its
+ * data. The table can hold an id without the data, so it also serves as a set of ids.
+ */
 
 #include "optional/files/types.h"
 
 struct chunk {
     struct sync_id id;
-    uint32_t size; /* before sealing; may be 0 if there is no data */
+    uint32_t size; /* before encryption; may be 0 if there is no data */
     uint8_t *data; /* NULL: only the id is known */
 };
 
@@ -37,8 +40,9 @@ const struct chunk *chunks_next(const struct chunks *chunks, const struct chunk 
 /* Where chunks come from. */
 struct chunk_source {
     /*
-     * Adds each of @ids to @into, with authentic data, unless @into has that data. Skips missing or damaged
-     * chunks: the caller knows their files. Returns SYNC_OK, SYNC_RETRY or SYNC_FAILED.
+     * Fetches and authenticates each chunk of @ids, and adds it to @into, unless @into has its data already.
+     * A missing or damaged chunk is skipped without an error: the caller reports it, because the caller can
+     * name its file. Returns SYNC_OK, SYNC_RETRY or SYNC_FAILED.
      */
     enum sync_result (*fetch)(void *userdata, const struct sync_id *ids, size_t count, struct chunks *into,
                               struct problem *ret_problem);

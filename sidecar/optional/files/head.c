@@ -4,7 +4,7 @@
 
 #define FORMAT_VERSION 1
 
-/* The flags byte of the record. Older releases read an unknown value as 1: "ran". */
+/* The flags byte of the record. Older releases know fewer flags, and read any unknown value as `ran`. */
 #define RAN_MASK      3u
 #define RAN_AND_KEEPS 2u /* since 0.4.0 */
 #define WITHHELD      4u /* this flag and those below: since 0.5.0 */
@@ -186,7 +186,10 @@ bool sync_record_decode(const uint8_t *data, size_t size, struct sync_record *re
     return wire_done(&w);
 }
 
-/* A partial request is longer. 0.3.0 ignores it for that reason, and so does not restore all files. */
+/*
+ * A request for a partial restore ends with the digests of its paths. Release 0.3.0 ignores a request of that
+ * length, so it does not restore all files by mistake.
+ */
 size_t sync_restore_encode(const struct sync_restore *r, uint8_t ret[SYNC_RESTORE_MAX])
 {
     struct wire w = begin_writing(ret, SYNC_RESTORE_MAX);

@@ -10,16 +10,23 @@
 
 #define SYNC_LINEAGE_MAX   32
 #define SYNC_HEAD_MAX      768 /* bytes of an encoded head or record */
-#define SYNC_SELECTION_MAX 8   /* so that a sealed request fits its column */
+#define SYNC_SELECTION_MAX 8   /* so that an encrypted restore request fits its column */
 #define SYNC_RESTORE_MAX   (33 + 8 * SYNC_SELECTION_MAX)
 
 /* Ordered by epoch, then by the number of the snapshot. */
 struct sync_position {
     uint64_t epoch, number;
-    uint64_t writer; /* 32 bits of the id of the epoch's first owner: lost commits can repeat an epoch (R8) */
+    /*
+     * 32 bits of the host id of this epoch's first owner. If the database loses commits, two hosts can get
+     * the same epoch (R8). This field tells them apart.
+     */
+    uint64_t writer;
 };
 
-/* The last position of each start that led to a head. The final entry is the head's own. */
+/*
+ * The ancestry of a head: the last position in each epoch that led to it. The final entry is the position of
+ * the head itself.
+ */
 struct sync_lineage {
     uint64_t floor; /* earlier epochs are no longer listed, and count as ancestors */
     uint32_t count;
@@ -29,10 +36,13 @@ struct sync_lineage {
 struct sync_head {
     struct sync_id owner, root;
     struct sync_lineage lineage;
-    uint64_t proven;        /* the last whole snapshot with a healthy minute after it; 0: none */
-    uint64_t restore_epoch; /* restore requests from earlier epochs are ignored, against replays */
+    /*
+     * The last snapshot that is not torn, and after which the controller was healthy for a minute; 0: none.
+     */
+    uint64_t proven;
+    uint64_t restore_epoch; /* older restore requests are ignored, so none can be replayed */
     uint64_t stored_s;      /* wall time of the snapshot; for retention and display */
-    bool torn;              /* the files kept changing while they were read */
+    bool torn;              /* the files changed while they were read; the opposite is *whole* */
 };
 
 /* The paths of a partial restore, as digests: see selection.h. */
@@ -52,25 +62,37 @@ struct sync_restore {
 enum sync_end {
     SYNC_END_OTHER = 0,   /* it still runs, the lease or host was lost, or the last push failed */
     SYNC_END_FAILED = 1,  /* its start or its run has failed */
-    SYNC_END_FLUSHED = 2, /* a planned stop has stored all that it left */
+    SYNC_END_FLUSHED = 2, /* it had a planned stop, and its final files are stored */
 };
 
 struct sync_record {
     struct sync_id host; /* this host's random id */
     uint64_t machine;    /* identifies the machine; a record copied to another one gets a new host id */
-    struct sync_lineage stored; /* of the last head that we know we wrote */
+    struct sync_lineage stored; /* the lineage of the last head that we know we wrote */
     struct sync_position sent;  /* the highest position that we may have written; saved before each write */
-    uint64_t push_epoch;        /* the epoch that may push: its start was healthy, or had a planned stop */
-    bool applying;              /* the synced paths may be half-applied */
-    bool ran;                   /* a controller may have changed the files since their last backup */
-    bool forked;                /* the files were backed up, because the head does not descend from them */
-    bool keeps;    /* failed starts do not replace our files: they ran well, or an operator chose them */
-    bool withheld; /* a package has stopped the controller, and no start has been good since (R25) */
-    bool captured; /* ... and the head has all that this controller left */
+    /*
+     * The epoch in which this host may push. It is set when the start becomes healthy, at a planned stop, or
+     * when an operator asks for a push.
+     */
+    uint64_t push_epoch;
+    bool applying; /* the synced paths may be half-applied */
+    bool ran;      /* a controller may have changed the files since their last backup */
+    bool forked;   /* the files were backed up, because the head does not descend from them */
+    /*
+     * This host keeps its files if only failed starts follow on other hosts (R24.3). It is set when a
+     * controller ran well on the files, or an operator chose or corrected them.
+     */
+    bool keeps;
+    /*
+     * Pushes are suspended: the package manager has stopped the controller, as in an upgrade, and no start
+     * has been good since (R25).
+     */
+    bool withheld;
+    bool captured; /* with `withheld`: the head has the final files of the stopped controller */
     enum sync_end end;
 };
 
-/* An operator has named this host as the source of the files. */
+/* A *seed*: an operator's request to store this host's files as the source for all other hosts. */
 struct sync_seed {
     bool present;
     bool replace;   /* seeds all paths; false: only those that the head lacks */
@@ -85,15 +107,18 @@ struct sync_good_start {
     uint64_t number; /* the snapshot with which the start began, or an earlier one if unknown; 0: none */
 };
 
-/* The table file_start (R24). It is not authenticated: it can make no host apply anything. */
+/*
+ * The table file_start: the last two good starts (R24). It needs no authentication, because a forged row
+ * cannot make a host apply any files.
+ */
 struct sync_starts {
-    bool recorded, by_all; /* the schema has the table; each member writes it */
+    bool recorded, by_all; /* recorded: the schema has the table; by_all: all members write to it */
     struct sync_good_start last, previous;
 };
 
 /* One read of the database. */
 struct sync_stored {
-    uint64_t epoch;    /* the epoch that the guard accepts */
+    uint64_t epoch;    /* the lease's epoch; the database refuses file writes with any other */
     bool other_holder; /* that epoch is another member's */
     bool closed;       /* syncing was turned off, or the lease was retired */
     enum sync_head_state state;

@@ -9,20 +9,27 @@
 #define SYNC_DIRECTORY "files" /* in state_dir */
 
 /*
- * A command writes one of these bytes to this FIFO in run_dir. status.json has the result of a push. Any
- * other byte only wakes the worker (controller/libexec/unit_hold.c).
+ * A command asks the worker for a push or a seed by writing one of these bytes to this FIFO in run_dir. The
+ * result of a push appears in status.json. Any other byte only wakes the worker
+ * (controller/libexec/unit_hold.c).
  */
 #define SYNC_FIFO      "sync.fifo"
 #define SYNC_FIFO_PUSH 'p'
 #define SYNC_FIFO_SEED 's'
 
-/* In run_dir. Each new worker writes config_sync_digest() in hex, and its pid, once it reads the FIFO. */
+/*
+ * A file in run_dir. A new worker writes config_sync_digest() in hex and its pid to this file, as soon as it
+ * listens on the FIFO.
+ */
 #define SYNC_WORKER_FILE "sync.worker"
 
 enum sync_result local_load_key(const char *path, const char *lease, struct seal_key *ret,
                                 struct problem *ret_problem);
 
-/* A missing or damaged record gives an empty one. A copy from another machine loses its ownership. */
+/*
+ * A missing or damaged record gives an empty one. A record that was copied from another machine gets a new
+ * host id, so this host does not count as the head's owner.
+ */
 enum sync_result local_load_record(const char *state_dir, struct sync_record *ret,
                                    struct problem *ret_problem);
 enum sync_result local_save_record(const char *state_dir, const struct sync_record *record,
@@ -38,5 +45,5 @@ enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *
 /* Removes the seed @id. A seed that was written since stays. */
 enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct problem *ret_problem);
 
-/* False: no worker runs. */
+/* Writes @command to the worker's FIFO. False: no worker runs. */
 bool local_tell_worker(const char *run_dir, char command);

@@ -7,9 +7,12 @@
 #include "util/format.h"
 #include "util/macro.h"
 
-#define BOOT_NS 1 /* the earliest time: 0 means none */
+#define BOOT_NS 1 /* stands for the time of the boot, because 0 means "no time" */
 
-/* Does the head lack changes? A short delay without a problem is normal. The findings use the same rule. */
+/*
+ * Is the head outdated, because its owner has unstored changes? A short delay without a reported problem is
+ * normal, and does not count. The findings in the lease's report use the same rule.
+ */
 static bool is_old(const struct store_loss *loss)
 {
     return loss->owner.unstored && (loss->owner.problem[0] || loss->span_ms >= SYNC_SUMMARY_LATE_MS);

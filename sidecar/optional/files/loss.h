@@ -12,7 +12,7 @@ struct sync_loss {
     bool has_read;
     uint64_t before_boot_ns; /* how long the unstored changes had waited before this boot */
 
-    /* The start that applies an outdated snapshot, and that snapshot. Epoch 0: no such start. */
+    /* The epoch of a start that applies an outdated snapshot, and that snapshot. Epoch 0: no such start. */
     uint64_t epoch, snapshot;
     struct sync_member owner;
 };

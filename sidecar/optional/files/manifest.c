@@ -128,7 +128,7 @@ bool manifest_add_exclude(struct manifest *manifest, const char *pattern)
     return insert_text(&manifest->excludes, &manifest->exclude_count, pattern);
 }
 
-/* All parts of an entry share the allocation of its path. */
+/* Copies the strings and chunk ids of @entry into one allocation. Freeing the copy's path frees them all. */
 static bool append_copy(struct manifest_entry **list, size_t *count, const struct manifest_entry *entry)
 {
     const char *target = entry->target ? entry->target : "";
@@ -261,7 +261,9 @@ bool manifest_same_access(const struct manifest_entry *a, const struct manifest_
         return false;
     if (a->acl && b->acl)
         return a->mode == b->mode && strcmp(a->acl, b->acl) == 0;
-    /* Without a recorded ACL, the mode is either unchanged (0.3.0) or narrowed (manifest_use_old_layout()).
+    /*
+     * An entry in the old format records no ACL. Release 0.3.0 stored its mode unchanged, while
+     * manifest_use_old_layout() stores acl_safe_mode(). Accept both.
      */
     return a->mode == b->mode || acl_safe_mode(a->acl, a->mode) == acl_safe_mode(b->acl, b->mode);
 }

@@ -3,7 +3,8 @@
  * A manifest lists one snapshot: the synced paths, the excluded patterns, and each entry below those paths.
  *
  * It is stored as chunks. *Pages* hold its encoded text, and the hash of an entry's path decides where a page
- * ends. So a small change gives one new page. The *root* chunk lists the pages. Equal trees give equal roots.
+ * ends. So a small change gives one new page. The *root* chunk lists the pages. Equal file trees give the
+ * same root id.
  */
 
 #include "optional/files/chunks.h"
@@ -32,7 +33,7 @@ struct manifest {
     struct manifest_entry *entries; /* sorted: a directory comes directly before its contents */
     size_t entry_count;
     bool has_access;                /* all ACLs, and the directories above the synced paths, are recorded */
-    struct manifest_entry *parents; /* sorted: those directories, except root's with mode 0755 */
+    struct manifest_entry *parents; /* sorted: those directories, unless root:root with mode 0755 */
     size_t parent_count;
     uint64_t files, bytes; /* files and links; the sum of their sizes */
     struct sync_id root;
@@ -54,14 +55,20 @@ enum sync_result manifest_load(const struct sync_id *root, const struct chunk_so
 /* Adds the ids and sizes of all that the snapshot needs: root, pages and contents. False: no memory. */
 bool manifest_list_chunks(const struct manifest *manifest, struct chunks *into);
 
-/* Does @manifest have ACLs or parents, which 0.3.0 cannot read? */
+/* Does @manifest have ACLs or parents, which release 0.3.0 cannot read? */
 bool manifest_needs_new_layout(const struct manifest *manifest);
 
-/* Drops ACLs and parents, and computes a new root. Narrows each mode so that no user gains by a lost ACL. */
+/*
+ * Converts @manifest for release 0.3.0: drops ACLs and parents, and computes a new root. Removes permission
+ * bits where a user would otherwise gain access through the loss of an ACL.
+ */
 enum sync_result manifest_use_old_layout(struct manifest *manifest, const struct seal_key *key,
                                          struct problem *ret_problem);
 
-/* The same paths, excludes and entries? The roots may still differ, by their format or by the parents. */
+/*
+ * Do @a and @b have the same paths, excludes and entries? Their roots may still differ, because a root also
+ * depends on the format and on the parent directories.
+ */
 bool manifest_same_files(const struct manifest *a, const struct manifest *b);
 
 /* The first file with the chunk @id; NULL: none. */

@@ -14,8 +14,8 @@
  * ACL.
  *
  * 'U' and 'A' make the *new layout*, which 0.3.0 cannot read. It has the same version on purpose. After a
- * downgrade, 0.3.0 takes it for damaged: it prunes such a snapshot, and an owner stores its files again. A
- * later version would stop its prunes, and then its pushes.
+ * downgrade, 0.3.0 takes it for damaged: it prunes such a snapshot, and an owner stores its files again. With
+ * a higher version number, the prunes of 0.3.0 would fail, and then its pushes.
  */
 #include "optional/files/manifest_internal.h"
 #include "optional/files/problem.h"
@@ -292,7 +292,10 @@ static enum sync_result parse_exclude(struct wire *w, struct manifest *m, struct
     return manifest_add_exclude(m, pattern) ? SYNC_OK : sync_no_memory(problem);
 }
 
-/* By induction, an entry with a listed parent is below a synced path, and below no link. */
+/*
+ * Is the entry a synced path, or in a directory that @m already lists? Each earlier entry has passed the same
+ * test. So an accepted entry is within a synced path, and its path leads through no link.
+ */
 static bool has_its_place(const struct manifest *m, struct manifest_record *record)
 {
     size_t depth = 0;
@@ -325,7 +328,10 @@ static bool get_record(struct wire *w, const struct manifest *m, struct manifest
                         acl_is_valid(ret->acl, ret->entry.kind == MANIFEST_DIRECTORY));
 }
 
-/* A parent may have any path: an apply looks up only the parents above its own synced paths. */
+/*
+ * Accepts a parent with any path. That is safe: an apply looks up only the directories above this host's own
+ * synced paths.
+ */
 static enum sync_result parse_parent(struct wire *w, struct manifest *m, struct problem *problem)
 {
     struct manifest_record record;

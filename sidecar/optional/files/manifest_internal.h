@@ -1,5 +1,5 @@
 #pragma once
-/* Builds and encodes manifests. For sync/disk and its tests. */
+/* Builds and encodes manifests. For the code in disk/ and its tests. */
 
 #include <limits.h>
 
@@ -17,7 +17,10 @@
 /* Like calloc(), but NULL always means no memory, also for a @count of 0. */
 void *sync_array(size_t count, size_t item_size);
 
-/* Makes room for item number @count in *@array, which only this function has allocated. False: no memory. */
+/*
+ * Makes room for one more item in *@array, which holds @count items. The capacity is derived from @count, so
+ * only this function may allocate the array. False: no memory.
+ */
 bool sync_grow(void *array, size_t count, size_t item_size);
 
 /* ------------------------------------------------------------------ paths */
@@ -25,7 +28,10 @@ bool sync_grow(void *array, size_t count, size_t item_size);
 /* Absolute and not too long, without ".", ".." or an empty component. "/" is not valid. */
 bool sync_path_valid(const char *path);
 
-/* @path as seen from @directory, without "." and "..". The root becomes "". False: it is too long. */
+/*
+ * Makes @path absolute, starting from @directory, and resolves "." and "..". "/" becomes "". False: the
+ * result is too long.
+ */
 bool sync_path_normalise(const char *directory, const char *path, char ret[PATH_MAX]);
 
 /* The order of entries: like strcmp(), but a slash comes before every other byte. */
@@ -40,7 +46,7 @@ bool sync_path_within(const char *path, const char *directory);
 bool manifest_add_path(struct manifest *manifest, const char *path);
 bool manifest_add_exclude(struct manifest *manifest, const char *pattern);
 
-/* Appends a copy. The caller keeps the order. */
+/* Appends a copy of @entry. The caller must add the entries in sorted order. */
 bool manifest_add(struct manifest *manifest, const struct manifest_entry *entry);
 
 /* Inserts a copy, unless that path is listed. */
@@ -73,7 +79,7 @@ bool manifest_same_entry(const struct manifest_entry *a, const struct manifest_e
 
 /* ------------------------------------------------------------------ the format */
 
-/* Fills the pages and the root. Checks only the size. */
+/* Computes manifest->pages and manifest->root. Checks the total size, but does not validate the entries. */
 enum sync_result manifest_encode(struct manifest *manifest, const struct seal_key *key,
                                  struct problem *ret_problem);
 

@@ -3,27 +3,35 @@
 #include "lease/core/message.h"
 #include "util/macro.h"
 
-/* In ten minutes, a full burst plus this rate average less than 256 KB/s. */
+/*
+ * The rate limit. A burst may send the bytes of BURST_NS in advance. Even with a full burst, the average over
+ * ten minutes stays below 256 KB/s.
+ */
 #define RATE_BYTES_PER_S (128 * UINT64_C(1024))
 #define BURST_NS         (580 * LEASE_NS_PER_S)
 #define COMMIT_BYTES     2048 /* the cost of a commit without its chunks */
 
 /*
- * Each snapshot of a growing log sends its last chunk and a page of the manifest again, and other nodes log
- * both once more when they are deleted. So a longer interval follows a larger snapshot, which keeps this
- * volume below 2 GB a day. The longest interval keeps the loss below 3 s.
+ * The interval between snapshots grows with their size. Each snapshot of a growing log file sends the file's
+ * last chunk and a manifest page again, and other database nodes log both once more when they are deleted.
+ * The interval keeps that volume below 2 GB a day. Its maximum ensures that a failover loses less than 3 s of
+ * changes.
  */
 #define INTERVAL_BYTES_PER_S (8 * UINT64_C(1024))
 #define INTERVAL_MIN_NS      (1100 * LEASE_NS_PER_MS)
 #define INTERVAL_MAX_NS      (2200 * LEASE_NS_PER_MS)
-#define INTERVAL_CREDIT_NS   INTERVAL_MAX_NS /* two edits in a row do not wait, or three small ones */
+/*
+ * Scans may run this far ahead of their intervals. So two snapshots in a row do not wait, or three small
+ * ones.
+ */
+#define INTERVAL_CREDIT_NS INTERVAL_MAX_NS
 
 static uint64_t paid_until_after_commit_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
 {
     return max_u64(pace->paid_until_ns, now_ns) + (bytes + COMMIT_BYTES) * LEASE_NS_PER_S / RATE_BYTES_PER_S;
 }
 
-/* A snapshot that is larger than a whole burst waits only until the earlier ones are paid for. */
+/* A snapshot that is larger than a whole burst waits only until pace->paid_until_ns. */
 uint64_t pace_allowed_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
 {
     return min_u64(pace->paid_until_ns, sub_u64(paid_until_after_commit_ns(pace, bytes, now_ns), BURST_NS));
@@ -37,7 +45,7 @@ void pace_note_commit(struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
 uint64_t pace_next_scan_ns(struct sync_pace *pace, uint64_t bytes, uint64_t scan_ns)
 {
     uint64_t interval_ns = (bytes + COMMIT_BYTES) * LEASE_NS_PER_S / INTERVAL_BYTES_PER_S;
-    /* An early scan, such as after a database error, must not delay the later ones. */
+    /* Cap the backlog of delays: an early scan, as after a database error, must not delay later scans. */
     uint64_t from_ns = min_u64(max_u64(pace->busy_until_ns, scan_ns), scan_ns + INTERVAL_CREDIT_NS);
 
     pace->busy_until_ns = from_ns + min_u64(max_u64(interval_ns, INTERVAL_MIN_NS), INTERVAL_MAX_NS);

@@ -4,13 +4,16 @@
 #include <stdint.h>
 
 struct sync_pace {
-    uint64_t paid_until_ns; /* when the bytes sent so far are paid for, at the allowed rate */
-    uint64_t busy_until_ns; /* when the delays after the recent snapshots end, added up */
+    uint64_t paid_until_ns; /* when the bytes so far would all have been sent at the allowed rate */
+    uint64_t busy_until_ns; /* each snapshot adds a delay; this is when their sum ends */
 };
 
 /* The earliest time at which a snapshot that sends @bytes may be stored. */
 uint64_t pace_allowed_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t now_ns);
 void pace_note_commit(struct sync_pace *pace, uint64_t bytes, uint64_t now_ns);
 
-/* A routine snapshot of @bytes, first scanned at @scan_ns, is stored. Returns when the next may begin. */
+/*
+ * Call after storing a snapshot of @bytes for which no task or request waited. @scan_ns: when its first scan
+ * began. Returns the earliest time for the next scan.
+ */
 uint64_t pace_next_scan_ns(struct sync_pace *pace, uint64_t bytes, uint64_t scan_ns);

@@ -1,12 +1,16 @@
 #pragma once
-/* The limits and results of a pause of the controller, in which its files are read (R23). Pure. */
+/*
+ * A *pause* freezes the controller briefly, so that its files do not change while they are read (R23). These
+ * are its limits and results. Pure.
+ */
 
 #include "lease/core/message.h"
 
 #define SYNC_PAUSE_MAX_NS (250 * LEASE_NS_PER_MS)
 
 enum sync_pause_result {
-    SYNC_PAUSE_NONE,       /* no pause was requested, it must wait, or it has proved nothing */
+    /* No pause was requested or allowed yet, or the pause does not count (R23.10). */
+    SYNC_PAUSE_NONE,
     SYNC_PAUSE_IMPOSSIBLE, /* pauses are turned off, or there is nothing that we can pause */
     SYNC_PAUSE_MISSED,     /* the controller was not paused for the whole read */
     SYNC_PAUSE_HELD,

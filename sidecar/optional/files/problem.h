@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The problems of file sync. Both texts are printable UTF-8 without a full stop. The reason names the path.
- * Each text fits in SYNC_TEXT_SIZE, because a member publishes it in a column of that size.
+ * The problems of file sync. The reason and the remedy are printable UTF-8 without a full stop. The reason
+ * names the path. Each text fits in SYNC_TEXT_SIZE, because a member publishes it in a column of that size.
  */
 
 #include "optional/files/types.h"

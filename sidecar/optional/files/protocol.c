@@ -22,7 +22,11 @@ enum sync_plan protocol_plan(const struct sync_record *r, const struct sync_seed
         return SYNC_PLAN_OFF;
     if (s->state == SYNC_HEAD_NONE)
         return went_back ? SYNC_PLAN_RESEED : SYNC_PLAN_UNSEEDED;
-    if (!valid) /* without a head, only the host of the current start knows that no other has led since */
+    /*
+     * A damaged head does not show who led last. So a host stores its files again only if it wrote in the
+     * current epoch: then no other host has led since.
+     */
+    if (!valid)
         return s->state == SYNC_HEAD_DAMAGED && went_back && ours.epoch == s->epoch ? SYNC_PLAN_RESEED
                                                                                     : SYNC_PLAN_REFUSE;
     if (went_back)
@@ -32,7 +36,10 @@ enum sync_plan protocol_plan(const struct sync_record *r, const struct sync_seed
 
 void protocol_amend_saved_state(const struct sync_record *r, struct lease_saved_state *saved)
 {
-    /* R8: the record may outlive the state file. Its files must not count as newer than later starts. */
+    /*
+     * R8: the state file may be lost while the record survives. New epochs must still be higher than the
+     * record's. Otherwise this host's old files would count as newer than those of later starts.
+     */
     saved->epoch_seen = max_u64(saved->epoch_seen, r->sent.epoch);
     /* A controller that runs on half-applied files is neither resumed nor adopted. */
     saved->mid_promote = saved->mid_promote || r->applying;
@@ -46,7 +53,7 @@ static struct sync_step read_causally(struct sync_protocol *p)
 
 /* ------------------------------------------------------------------ moving the head */
 
-/* Makes this host the owner in the current epoch. */
+/* Builds the commit that makes this host the head's owner in the current epoch. */
 struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_plan plan, bool snapshot)
 {
     const struct sync_record *r = &p->record;
@@ -59,7 +66,10 @@ struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_p
                              .seeds = plan == SYNC_PLAN_SEED,
                              .ends_restore = plan == SYNC_PLAN_SEED || plan == SYNC_PLAN_RESEED};
 
-    /* A seed keeps a lineage, too. A host whose record is not in that lineage backs up its files. */
+    /*
+     * If our record is ahead of the head, continue the record's lineage. Even a seed continues a lineage,
+     * because each host whose record is not in it backs up its files.
+     */
     if (sync_position_before(head_position(p), sync_lineage_end(&r->stored)))
         step.head.lineage = r->stored;
     if (snapshot) {
@@ -73,7 +83,10 @@ struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_p
     return step;
 }
 
-/* The commit's answer may be lost. So the record must first say that this position can be ours. */
+/*
+ * Returns the commit @step, or first a step that saves the commit's position in the record. If the database's
+ * answer is lost, that saved position lets us recognise the head as ours (R18.8).
+ */
 struct sync_step protocol_send_commit(struct sync_protocol *p, struct sync_step step)
 {
     struct sync_record *r = &p->record;
@@ -108,8 +121,8 @@ static struct sync_step stage(const struct sync_protocol *p)
 }
 
 /*
- * A partial restore keeps the other files as the controller left them. They must be in the head first,
- * because an interrupted apply is repeated from there.
+ * Stores this host's files before a partial restore. That restore must keep the unselected files as they are.
+ * An interrupted apply is repeated from the head, so the head must have those files first.
  */
 static struct sync_step store_rest(struct sync_protocol *p)
 {
@@ -131,7 +144,10 @@ static void allow_start(struct sync_protocol *p)
     answer_order(p, true);
 }
 
-/* An older snapshot may lack some paths. So the head is applied first, unless it is damaged. */
+/*
+ * Decides what a start does with the files. If a restore is pending, a host that is not the owner applies the
+ * head first, because the older snapshot may lack some paths. A damaged head is skipped.
+ */
 static struct sync_step plan_start(struct sync_protocol *p)
 {
     struct sync_start *t = &p->start;
@@ -188,8 +204,11 @@ static struct sync_step finish_start(struct sync_protocol *p)
 }
 
 /*
- * The read shows our epoch, so no earlier one can commit: that head is final. Each start moves the head, also
- * the owner's. Otherwise a host with a lost, higher record could later replace the files of this start.
+ * Chooses the next step of a start. It first waits until a read shows our epoch. No earlier leader can commit
+ * after that, so the head of that read is final.
+ *
+ * Each start moves the head, even if this host already owns it. After lost commits, another host's record
+ * could otherwise stay ahead of the head, and that host would later replace the files of this start.
  */
 static struct sync_step next_for_start(struct sync_protocol *p)
 {
@@ -257,7 +276,10 @@ static struct sync_step preflight_if_due(const struct sync_protocol *p, enum syn
     return (struct sync_step){.kind = plan == SYNC_PLAN_KEEP ? SYNC_CHECK_OWN : SYNC_CHECK_HEAD};
 }
 
-/* Has another member led since the seed? If we have claimed the lease after it, only the head shows that. */
+/*
+ * Has another member led since the seed was requested? If we have claimed the lease after that member, the
+ * lease row no longer names it. So check the head's owner, too.
+ */
 static bool other_led_since_seed(const struct sync_protocol *p)
 {
     const struct sync_stored *s = &p->stored;
@@ -314,7 +336,8 @@ static uint64_t next_wakeup_ns(const struct sync_protocol *p)
 /* Raises an alarm for changes that stay unstored. Repeated delays by the rate limit raise only one. */
 static void alarm_if_blocked(struct sync_protocol *p)
 {
-    if (p->order.stalled && p->blocked_since_ns != 0) /* a stall, as in a schema change, is routine */
+    /* Restart the alarm's timer during a write stall: a stall is routine, as in a schema change. */
+    if (p->order.stalled && p->blocked_since_ns != 0)
         p->blocked_since_ns = p->now_ns;
     p->rate_noted = p->rate_noted && (p->rate_limited || p->now_ns < p->pace.paid_until_ns);
     if (p->blocked_since_ns == 0 || p->now_ns - p->blocked_since_ns < UNSTORED_ALARM_NS ||

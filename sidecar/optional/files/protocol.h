@@ -6,6 +6,11 @@
  * A wait has no outcome. Between two steps it passes on new orders, seeds, requests and changes. The worker
  * does that with the disk and the database; the simulator with models of them.
  *
+ * An *order* is the lease core's input. It may carry a *task*: prepare the files for a start, or *flush*
+ * them, that is, store all changes now. A *push* stores a snapshot. An *apply* writes one to this host's
+ * disk. A *causal* read waits until the database node has all earlier commits. head.h defines the other
+ * terms.
+ *
  * The caller must:
  *  - Begin with the record on the disk, or with an empty one that has a new random id.
  *  - Write under the guard of the step's epoch, and only if the database is still as its last READ found it,
@@ -24,15 +29,15 @@ enum sync_step_kind {
     SYNC_READ,         /* read the epoch and the head, in one statement */
     SYNC_SAVE,         /* save the protocol's record durably */
     SYNC_DROP_SEED,    /* remove the seed from the disk */
-    SYNC_CHECK_OWN,    /* are our directories still there? */
+    SYNC_CHECK_OWN,    /* do this host's synced directories still exist? */
     SYNC_CHECK_HEAD,   /* could the head be applied? */
     SYNC_STAGE,        /* fetch the snapshot `root`, and back up what it would replace */
     SYNC_APPLY,        /* write what was staged */
-    SYNC_SET_ASIDE,    /* back up what is not stored */
+    SYNC_SET_ASIDE,    /* back up the local files that are in no snapshot */
     SYNC_SCAN,         /* read the synced paths */
     SYNC_COMMIT,       /* store `head`; with `snapshot`, first the chunks of the last scan */
     SYNC_PRUNE,        /* delete old snapshots, and the chunks that no other one needs */
-    SYNC_FIND_EDITS,   /* what was changed here since the start of `epoch` has ended? */
+    SYNC_FIND_EDITS,   /* find the local changes since the controller of `epoch` has ended */
     SYNC_RECORD_START, /* store `starts`, unless a later epoch is recorded already */
 };
 
@@ -44,19 +49,21 @@ enum sync_paths {
 
 struct sync_step {
     enum sync_step_kind kind;
-    uint64_t until_ns;     /* WAIT */
-    uint64_t epoch;        /* COMMIT, PRUNE: for the guard. STAGE, SET_ASIDE: names the backup */
+    uint64_t until_ns; /* WAIT */
+    /* COMMIT, PRUNE: the write fails in any other epoch. STAGE, SET_ASIDE: the name of the backup. */
+    uint64_t epoch;
     bool causal;           /* READ */
-    bool backup_all;       /* STAGE, SET_ASIDE: what we stored earlier is lost, or may be */
+    bool backup_all;       /* STAGE, SET_ASIDE: also back up stored files; the database may have lost them */
     struct sync_id root;   /* STAGE */
     enum sync_paths paths; /* STAGE, SCAN */
     bool final;            /* SCAN: miss no change, even through mmap() */
     bool instant;          /* SCAN: find out whether the scan shows one instant (R23) */
     bool pause;            /* SCAN: ask for a pause of the controller */
     bool verify;           /* SCAN: first find the damaged chunks, so that they are stored again */
-    bool seeds;            /* SCAN: accept what has vanished. COMMIT: may open a closed head */
+    /* This step is for a seed. SCAN: a vanished directory is no fault. COMMIT: may turn syncing on again. */
+    bool seeds;
     bool snapshot;         /* COMMIT */
-    bool ends_restore;     /* COMMIT: removes the request */
+    bool ends_restore;     /* COMMIT: removes the restore request */
     struct sync_head head; /* COMMIT: the caller sets stored_s of a snapshot */
     uint64_t keep;         /* COMMIT, PRUNE: a prune keeps this snapshot, too */
 
@@ -67,11 +74,15 @@ struct sync_step {
 
 struct sync_outcome {
     enum sync_result result;
-    struct problem problem;    /* set unless SYNC_OK. After the STAGE of a torn snapshot: its alarm */
+    /*
+     * Set unless the result is SYNC_OK. A successful STAGE of a torn snapshot puts the text of its alarm
+     * here.
+     */
+    struct problem problem;
     struct sync_stored stored; /* READ */
-    bool changes;              /* STAGE: APPLY has work */
+    bool changes;              /* STAGE: the disk differs, so an APPLY must follow */
     struct sync_id root;       /* SCAN */
-    bool unsteady;             /* SCAN: something changed meanwhile */
+    bool unsteady;             /* SCAN: a file changed during the scan */
     struct sync_pause pause;   /* SCAN */
     bool watched;              /* SCAN, FIND_EDITS: inotify will report later changes */
     uint64_t new_bytes;        /* SCAN: what a commit would send */
@@ -89,7 +100,7 @@ enum sync_plan {
     SYNC_PLAN_KEEP,     /* keep our files: we are the owner */
     SYNC_PLAN_APPLY,
     SYNC_PLAN_SEED,   /* an operator has chosen our files */
-    SYNC_PLAN_RESEED, /* the database has lost what we stored */
+    SYNC_PLAN_RESEED, /* store our files again: the database has lost them */
 };
 
 enum sync_plan protocol_plan(const struct sync_record *record, const struct sync_seed *seed,
@@ -98,7 +109,7 @@ enum sync_plan protocol_plan(const struct sync_record *record, const struct sync
 /* Adds what the record says to the state that a sidecar starts with. */
 void protocol_amend_saved_state(const struct sync_record *record, struct lease_saved_state *saved);
 
-/* The task LEASE_SYNC_PREPARE. */
+/* The progress of the task LEASE_SYNC_PREPARE, which gets the files ready before the controller starts. */
 struct sync_start {
     enum { SYNC_START_PLAN, SYNC_START_STAGED, SYNC_START_READY, SYNC_START_SCANNED } phase;
     enum sync_plan plan;
@@ -138,7 +149,7 @@ struct sync_preflight {
     struct problem problem;
 };
 
-/* The search for edits (R24). */
+/* The search for *edits*: changes of the synced files while no controller runs on this host (R24). */
 struct sync_edits {
     uint64_t due_ns, rested_ns; /* rested_ns: the earliest search that a change may trigger */
     bool changed;               /* a change was reported since the last search */
@@ -146,10 +157,10 @@ struct sync_edits {
     bool failing;               /* at the last search, an edit counted as a correction */
     uint64_t digest, named_digest;
     struct sync_names names;
-    struct problem problem; /* something has changed, and the search fails */
+    struct problem problem; /* why the search has failed after a reported change */
     struct sync_suspects suspects;
 
-    bool corrected;                /* a start here is worth trying at once */
+    bool corrected;                /* files were corrected or seeded here: retry the start now */
     uint64_t correct_ns, tried_ns; /* when `corrected` becomes true (0: never); when a start last used it */
     uint64_t touched;              /* a bit for each file that changed during our failed starts */
     unsigned extra_tries;          /* retries caused by those changes (R24.6) */
@@ -165,12 +176,15 @@ struct sync_verdict {
     bool crashed, crashed_early;
 };
 
-/* Has a package stopped the controller since its last start (R25)? */
+/*
+ * Has the package manager stopped the controller since its last start, as in an upgrade (R25)? The unit's
+ * ExecStopPost= command can *hold* that stop until we have pushed the files.
+ */
 enum sync_package {
     SYNC_PACKAGE_NONE,
     SYNC_PACKAGE_STOPPED,
-    SYNC_PACKAGE_HELD_EARLY, /* the package's stop still waits for our push */
-    SYNC_PACKAGE_HELD,       /* ... and all of the controller has ended */
+    SYNC_PACKAGE_HELD_EARLY, /* the stop is held, but other units of the controller may still run */
+    SYNC_PACKAGE_HELD,       /* the stop is held, and all processes of the controller have ended */
 };
 
 struct sync_protocol {
@@ -181,7 +195,7 @@ struct sync_protocol {
     bool answered_ok;
     uint32_t notes;              /* one bit for each enum sync_note */
     struct problem note_problem; /* the text of the last alarm */
-    uint64_t capture_ns;         /* since when a package's stop waits for a push; 0: it need not wait */
+    uint64_t capture_ns;         /* since when the package manager waits for our push; 0: it need not */
 
     uint64_t now_ns, proof_ns, pause_until_ns, read_due_ns;
     struct lease_sync_order order;
@@ -219,7 +233,7 @@ struct sync_protocol {
     uint64_t pushes, failures;
 };
 
-/* @proof_ns: the healthy time that makes a snapshot the proven one. */
+/* @proof_ns: how long the controller must stay healthy after a snapshot to make it sync_head.proven. */
 void protocol_init(struct sync_protocol *protocol, const struct sync_record *record, uint64_t proof_ns);
 
 void protocol_set_order(struct sync_protocol *protocol, const struct lease_sync_order *order,
@@ -228,13 +242,19 @@ void protocol_set_seed(struct sync_protocol *protocol, const struct sync_seed *s
 void protocol_request_push(struct sync_protocol *protocol, uint64_t now_ns);
 void protocol_note_change(struct sync_protocol *protocol, uint64_t now_ns);
 
-/* Call right before each protocol_next(). Read @package after the last step and the last order. */
+/*
+ * Call right before each protocol_next(). @package must be fresh: determine it after the last step has ended,
+ * and after the last order has arrived.
+ */
 void protocol_set_package(struct sync_protocol *protocol, enum sync_package package, uint64_t now_ns);
 
-/* This host may have changes from @since_ns on that are not stored. The next scan decides. */
+/* This host may have changes from @since_ns on that are not stored. The next scan confirms or clears that. */
 void protocol_note_unstored(struct sync_protocol *protocol, uint64_t since_ns);
 
-/* The connection was closed between two steps. The next connection may lead to a node that lags. */
+/*
+ * Call if the database connection was closed between two steps. The next read is then causal, because the
+ * next connection may lead to a node that lags.
+ */
 void protocol_note_disconnect(struct sync_protocol *protocol);
 
 struct sync_step protocol_next(struct sync_protocol *protocol, uint64_t now_ns);

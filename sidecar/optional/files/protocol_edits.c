@@ -1,5 +1,6 @@
 /*
- * A correction wins (R24): when a host keeps its own files although another one owns the head.
+ * Decides when a host keeps its own files although another host owns the head (R24). This lets an operator
+ * fix a bad setting that makes each start fail.
  *
  * An *edit* is a change that is made while no controller runs on this host. While starts fail, it is a
  * *correction* if this host's own start or run has failed. Otherwise the next start replaces it, so it is
@@ -8,7 +9,7 @@
 #include "optional/files/protocol_internal.h"
 #include "util/macro.h"
 
-#define EDITING_NS       (300 * SYNC_MS) /* an editor needs several writes */
+#define EDITING_NS       (300 * SYNC_MS) /* the search waits this long: an editor needs several writes */
 #define SEARCH_SOON_NS   (2 * SYNC_S)
 #define SEARCH_EVERY_NS  (40 * SYNC_S)
 #define SEARCH_RARELY_NS (600 * SYNC_S) /* when inotify reports each change */
@@ -17,7 +18,10 @@
 #define OTHERS_GO_FIRST_NS (2 * SYNC_S)
 #define EXTRA_TRIES_MAX    3
 
-/* Has a start moved the head since the last good start? The newer start may still be under way. */
+/*
+ * Do starts fail? True if a start has moved the head since the last good start. That includes a start that is
+ * still under way.
+ */
 static bool starts_fail(const struct sync_protocol *p)
 {
     return p->stored.starts.recorded && p->stored.starts.last.epoch < head_position(p).epoch;
@@ -60,7 +64,10 @@ static bool keeps_if_unedited(const struct sync_protocol *p)
     return p->record.end != SYNC_END_FAILED && current_plan(p) == SYNC_PLAN_APPLY && p->record.keeps;
 }
 
-/* Does this host search for edits? The owner does so only while starts fail: else it stores its changes. */
+/*
+ * Does this host search for edits? The owner searches only while starts fail. At other times it pushes its
+ * changes.
+ */
 static bool searches(const struct sync_protocol *p, enum sync_plan plan)
 {
     return p->order.stopped && !p->record.applying &&
@@ -93,21 +100,26 @@ struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_p
         e->corrected = e->failing = false;
         e->correct_ns = 0;
     }
-    if (!starts_fail(p) || !only_failed_starts_followed(p)) /* the counts span all failed starts */
+    /* Reset the retry counts only when the series of failed starts is over. */
+    if (!starts_fail(p) || !only_failed_starts_followed(p))
         e->touched = e->extra_tries = 0;
     if (!starts_fail(p) || (plan != SYNC_PLAN_APPLY && plan != SYNC_PLAN_KEEP))
         e->suspects = (struct sync_suspects){0};
     e->corrected = e->corrected || (e->correct_ns != 0 && p->now_ns >= e->correct_ns);
-    /* A seed counts as a correction, too. Otherwise another member's next start would invalidate it. */
+    /* A seed also asks for a start here at once. If another member led first, the seed would expire. */
     e->corrected = e->corrected || (plan == SYNC_PLAN_SEED && p->order.stopped);
     /* Search again after a new head: the leader may have got the same edit. */
     bool new_head = e->names.count + e->suspects.since > 0 && !sync_id_equal(&e->root, &p->stored.head.root);
 
     if (new_head || (may_correct(p) && !e->failing))
         e->due_ns = min_u64(e->due_ns, e->rested_ns);
-    if (e->changed && needs_set_aside(p, plan) && may_correct(p)) /* a correction needs no backup alarm */
+    /* Search before the backup is made: if the change is a correction, it needs no backup and no alarm. */
+    if (e->changed && needs_set_aside(p, plan) && may_correct(p))
         e->due_ns = 0;
-    /* No search during a task: once a start is answered, its controller may run before the next order. */
+    /*
+     * Do not search during a task. Once we have answered the order for a start, the controller may run before
+     * the next order tells us so. Its writes would then look like edits.
+     */
     return searches(p, plan) && p->order.task == LEASE_SYNC_NONE && !p->order.stalled &&
                    p->now_ns >= e->due_ns
                ? protocol_find_edits(p)
@@ -143,7 +155,10 @@ static void accept_correction(struct sync_protocol *p, const struct sync_found_e
     e->touched |= found->touched;
 }
 
-/* If the search fails, for example because the files exceed the limits, only inotify shows an edit. */
+/*
+ * Takes the result of a search for edits. The search can fail, for example if the files exceed the limits. A
+ * change that inotify has reported is then taken for an edit.
+ */
 void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o, uint64_t began_ns)
 {
     struct sync_edits *e = &p->edits;
@@ -167,7 +182,8 @@ void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o,
             e->correct_ns = max_u64(p->now_ns, e->tried_ns + BETWEEN_TRIES_NS);
     }
     e->suspects = o->suspects;
-    if (current_plan(p) == SYNC_PLAN_APPLY) /* no scan follows */
+    /* Only the owner scans, so no scan would clear this time here. */
+    if (current_plan(p) == SYNC_PLAN_APPLY)
         p->scan.change_ns = 0;
     e->changed = false;
     e->failing = failing;
@@ -177,7 +193,9 @@ void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o,
     p->start.searched = preparing(p);
 }
 
-/* A start has moved the head. It has either replaced the edited files, or runs on them. */
+/*
+ * Resets the edits after a start has moved the head: that start has replaced the edited files, or uses them.
+ */
 void protocol_forget_edits(struct sync_protocol *p)
 {
     struct sync_edits *e = &p->edits;
@@ -193,7 +211,10 @@ void protocol_forget_edits(struct sync_protocol *p)
                              .extra_tries = e->extra_tries};
 }
 
-/* Call once status->fit is set: an unfit member reports the fault of its disk already. */
+/*
+ * Adds the edits to @status. Set status->fit first: an unfit member does not report a failed search, because
+ * it already reports the fault of its disk.
+ */
 void protocol_describe_edits(const struct sync_protocol *p, struct sync_status *status)
 {
     static const char unknown[] = "they cannot be listed: ";
@@ -204,7 +225,8 @@ void protocol_describe_edits(const struct sync_protocol *p, struct sync_status *
     if (current_plan(p) != SYNC_PLAN_APPLY || protocol_keeps_own(p))
         return;
     status->edited = e->names;
-    status->edited_digest = e->named_digest + p->record.sent.epoch; /* a repeated edit counts as new */
+    /* Add the epoch, so that the same edit counts as new after another start. */
+    status->edited_digest = e->named_digest + p->record.sent.epoch;
     if (e->problem.reason[0] && status->fit) {
         status->edited = (struct sync_names){.count = 1};
         status->edited_digest++;

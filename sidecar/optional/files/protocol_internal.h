@@ -37,7 +37,10 @@ static inline void answer_order(struct sync_protocol *p, bool ok)
     p->answered_ok = ok;
 }
 
-/* The head is newer than what we stored, and does not descend from it. */
+/*
+ * Has the history forked, so that the head does not descend from what this host stored? Returns false once
+ * our files have been backed up for that fork.
+ */
 static inline bool newly_forked(const struct sync_protocol *p)
 {
     return !p->record.forked &&
@@ -73,14 +76,20 @@ static inline bool has_only_failed_writes(const struct sync_protocol *p)
     return p->verdict.crashed && !p->record.keeps;
 }
 
-/* Another host owns the files now, and this one may have changes that are in no snapshot. */
+/*
+ * Must our files be backed up? Yes if another host owns the head now, and this host may have changes that are
+ * in no snapshot.
+ */
 static inline bool needs_set_aside(const struct sync_protocol *p, enum sync_plan plan)
 {
     return plan == SYNC_PLAN_APPLY && !p->record.applying && (p->record.ran || newly_forked(p)) &&
            !protocol_keeps_own(p);
 }
 
-/* Another member may have the same epoch: after lost commits, or if our record is a copy of its own. */
+/*
+ * Is @epoch the current epoch, and not another member's? The number alone does not prove that: another member
+ * may have the same one after lost commits, or if our record was copied from that member.
+ */
 static inline bool is_our_epoch(const struct sync_protocol *p, uint64_t epoch)
 {
     return epoch != 0 && epoch == p->stored.epoch && !p->stored.other_holder;

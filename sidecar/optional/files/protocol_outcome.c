@@ -11,7 +11,8 @@
 #define UNFIT_NS          (60 * SYNC_S) /* how long a failed start makes this member unfit */
 #define PUBLISH_AFTER_NS  (3 * SYNC_S)  /* changes are reported as unstored after this time */
 #define SCAN_EVERY_MAX_NS (10 * SYNC_S)
-#define RESCAN_NS         (2 * SYNC_S) /* after a snapshot: inotify misses further writes through mmap() */
+/* Scan again this soon after a snapshot, because inotify does not report further writes through mmap(). */
+#define RESCAN_NS (2 * SYNC_S)
 
 static const struct problem no_problem;
 
@@ -34,8 +35,8 @@ static void start_over(struct sync_protocol *p)
 }
 
 /*
- * Records only the controller's first end after a start: on a follower, a failing check hook looks like a
- * crash.
+ * Records how the controller has ended, but only once after each start. Later, on a follower, a failing check
+ * hook would look like another crash.
  */
 static void record_end(struct sync_protocol *p, enum sync_end end)
 {
@@ -90,7 +91,7 @@ void protocol_note_unstored(struct sync_protocol *p, uint64_t since_ns)
         p->unstored_since_ns = since_ns;
 }
 
-/* A change that is reported after a step may have happened when that step began. */
+/* Dates the change to the beginning of the last step, because no change is reported while a step runs. */
 void protocol_note_change(struct sync_protocol *p, uint64_t now_ns)
 {
     protocol_note_edit(p, now_ns);
@@ -128,7 +129,9 @@ void protocol_end_flush(struct sync_protocol *p, bool ok)
     p->verify = false;
 }
 
-/* The head has all that the last scan found. */
+/*
+ * Call when the head has all that the last scan found. Clears the push's problems, and ends a waiting flush.
+ */
 void protocol_set_stored(struct sync_protocol *p)
 {
     p->scan.fresh = p->unstored_noted = p->rate_limited = false;
@@ -176,7 +179,10 @@ static bool same_stored(const struct sync_stored *a, const struct sync_stored *b
            sync_id_equal(&a->head.root, &b->head.root);
 }
 
-/* A node that lags shows an older head. So a non-causal read counts only if it changes no decision. */
+/*
+ * May we use the result @s of a non-causal read? A database node that lags shows an older head. So we use the
+ * result only if it changes no decision.
+ */
 static bool plain_read_counts(const struct sync_protocol *p, const struct sync_stored *s)
 {
     return same_stored(&p->stored, s) ||
@@ -198,7 +204,7 @@ static void note_regression(struct sync_protocol *p)
     p->regression_noted = regression;
 }
 
-/* We know now that we wrote this head. */
+/* Copies the head's lineage to the record, once we know that this host wrote that head. */
 static void record_own_head(struct sync_protocol *p)
 {
     p->record_dirty = p->record_dirty || p->record.forked ||
@@ -211,7 +217,10 @@ static void record_own_head(struct sync_protocol *p)
 
 static void apply_read(struct sync_protocol *p, const struct sync_step *step, const struct sync_stored *s)
 {
-    /* A database that keeps refusing our commits may answer each read. One failure can be a conflict. */
+    /*
+     * A successful read clears store_problem, unless two commits have failed: a database may answer reads and
+     * still refuse commits. A single failure may be just a conflict.
+     */
     if (p->unstored_since_ns == 0)
         p->failed_commits = 0;
     if (p->failed_commits < 2)
@@ -253,7 +262,10 @@ static void note_fork(struct sync_protocol *p)
     p->record.forked = p->record_dirty = true;
 }
 
-/* At rest the scans use a quarter of a percent of a core. Without inotify they must find each change. */
+/*
+ * Takes the result of a scan, and schedules the next one. With inotify, the interval is 400 times the scan's
+ * duration, which costs 0.25 % of a core. Without inotify it is shorter, because only scans find changes.
+ */
 static void apply_scan(struct sync_protocol *p, const struct sync_step *step, const struct sync_outcome *o,
                        uint64_t began_ns)
 {
@@ -275,7 +287,10 @@ static void apply_scan(struct sync_protocol *p, const struct sync_step *step, co
         p->start.phase = SYNC_START_SCANNED;
 }
 
-/* Delays the next scan, not its commit, so that nothing is read or paused between two snapshots. */
+/*
+ * Enforces the interval between snapshots. It delays the next scan rather than the next commit, so that no
+ * file is read and the controller is not paused in that interval.
+ */
 static void rest_after_snapshot(struct sync_protocol *p)
 {
     struct sync_scan *c = &p->scan;
@@ -291,7 +306,8 @@ static void apply_commit(struct sync_protocol *p, const struct sync_step *step, 
     protocol_open_verdict(p, step);
     if (step->epoch != head_position(p).epoch || current_plan(p) != SYNC_PLAN_KEEP)
         protocol_forget_edits(p);
-    if (preparing(p)) /* earlier inotify events are no unstored changes of this start */
+    /* Changes that were reported before this start must not count as unstored. */
+    if (preparing(p))
         p->scan.change_ns = 0;
     p->record.keeps = p->record.keeps || step->snapshot;
     if (step->seeds)
@@ -345,7 +361,8 @@ static void apply_success(struct sync_protocol *p, const struct sync_step *step,
         break;
     case SYNC_STAGE:
         p->record.keeps = p->record.withheld = p->record.captured = false;
-        if (step->only.count == 0) /* a partial restore keeps the rest of a torn head */
+        /* A partial restore takes the other files from the head. So keep the alarm for a torn head. */
+        if (step->only.count == 0)
             p->start.torn = o->problem;
         p->start.phase = o->changes ? SYNC_START_STAGED : SYNC_START_READY;
         break;
@@ -370,7 +387,10 @@ static void apply_success(struct sync_protocol *p, const struct sync_step *step,
     }
 }
 
-/* A restore request that fails must not leave the lease without a leader. */
+/*
+ * Handles a failed step of a start. If a requested restore cannot be prepared, the start goes on without it.
+ * Otherwise a bad request would leave the lease without a leader.
+ */
 static void apply_start_failure(struct sync_protocol *p, const struct sync_step *step,
                                 const struct sync_outcome *o)
 {
@@ -384,7 +404,8 @@ static void apply_start_failure(struct sync_protocol *p, const struct sync_step 
                sync_restore_pending(&p->stored)) {
         t->head_damaged = true;
     } else if (step->kind == SYNC_CHECK_OWN && current_plan(p) == SYNC_PLAN_APPLY) {
-        p->record.keeps = false; /* applying the head restores a vanished directory */
+        /* Give up our own files: applying the head brings a vanished directory back. */
+        p->record.keeps = false;
         t->searched = true;
     } else {
         protocol_fail_start(p, &o->problem);
@@ -428,7 +449,8 @@ void protocol_done(struct sync_protocol *p, const struct sync_step *step, const 
 
     p->step_began_ns = began_ns;
     p->now_ns = now_ns;
-    if (o->result != SYNC_OK) /* an outage must not count towards TORN_AFTER_NS */
+    /* Begin the push anew: the time of an outage must not count towards TORN_AFTER_NS (protocol_push.c). */
+    if (o->result != SYNC_OK)
         p->scan.first_ns = 0;
     if (o->result == SYNC_OK) {
         apply_success(p, step, o, began_ns);
@@ -489,9 +511,11 @@ static const struct problem *find_obstacle(const struct sync_protocol *p, enum s
         return &p->save_problem;
     if (p->now_ns < p->start_problem_until_ns)
         return &p->start_problem;
-    if (!checked || sync_restore_pending(&p->stored)) /* a restore may be the remedy */
+    /* With a pending restore, ignore the checks below: the restore may repair what they have found. */
+    if (!checked || sync_restore_pending(&p->stored))
         return NULL;
-    if (needs_set_aside(p, plan) && p->set_aside_problem.reason[0]) /* a start needs the same backup */
+    /* The backup has failed. A start would fail, too, because it needs the same backup. */
+    if (needs_set_aside(p, plan) && p->set_aside_problem.reason[0])
         return &p->set_aside_problem;
     if (!p->preflight.done)
         return plan == SYNC_PLAN_KEEP && p->order.epoch != 0 ? NULL : &unchecked;

@@ -1,6 +1,8 @@
 /*
- * What a package changes after its stop of the controller is *withheld*: it is stored only after a good
- * start, or on request (R25). The *capture* is the last push before that stop returns.
+ * File sync while the package manager has stopped the controller, as in an upgrade (R25).
+ *
+ * That stop waits for one last push: the *capture*. All later changes are *withheld*: they are stored only
+ * after a good start, or on an operator's request.
  */
 #include "optional/files/protocol_internal.h"
 #include "util/advice.h"
@@ -47,14 +49,20 @@ bool protocol_withholds(const struct sync_protocol *p)
            current_plan(p) != SYNC_PLAN_SEED;
 }
 
-/* Since the capture, only the package or a failed start has written. */
+/*
+ * True if the withheld changes contain none of the controller's work: since the capture, only the package
+ * manager or a failed start has written to the files.
+ */
 bool protocol_withholds_without_loss(const struct sync_protocol *p)
 {
     return protocol_withholds(p) && p->record.captured && current_plan(p) == SYNC_PLAN_KEEP &&
            !p->order.healthy && (p->package != SYNC_PACKAGE_NONE || p->record.end == SYNC_END_FAILED);
 }
 
-/* Ends a push without a scan, which would fail on a directory that the package has removed. */
+/*
+ * Ends a push without a scan, because a scan would fail if the package manager has removed a synced
+ * directory.
+ */
 void protocol_skip_push(struct sync_protocol *p)
 {
     p->scan.fresh = false;
@@ -69,7 +77,8 @@ void protocol_publish_withheld(struct sync_protocol *p)
 {
     if (!p->record.captured || p->flush_ns != 0 || p->order.healthy)
         protocol_set_blocked(p, ADVISED_PROBLEM(withheld));
-    if (!p->order.healthy) /* a long upgrade raises no alarm */
+    /* Stop the timer of the alarm for unstored changes, so that a long upgrade does not raise it. */
+    if (!p->order.healthy)
         p->blocked_since_ns = 0;
     protocol_end_flush(p, false);
 }

@@ -21,7 +21,10 @@ static const struct problem too_slow = {
     "delayed",
     "Check this host's load. Exclude logs and caches with sync_exclude, never a database's journal or WAL"};
 
-/* A task need not wait for a pause: its controller has stopped, so the sidecar refuses the pause at once. */
+/*
+ * The earliest time at which we may ask for a pause. During a task there is no need to wait: the controller
+ * has stopped, so the sidecar refuses the pause at once.
+ */
 static uint64_t pause_allowed_ns(const struct sync_protocol *p)
 {
     return task_open(p) ? 0 : p->scan.pause_allowed_ns;
@@ -70,12 +73,16 @@ void protocol_count_try(struct sync_protocol *p, const struct sync_step *scan, c
         c->pause_allowed_ns = p->now_ns + sync_pause_interval_ns(o->pause.length_ns);
 }
 
-/* A whole older head is better than a torn new one, as long as a later pause may help (R23). */
+/*
+ * Should the last scan be committed? A torn scan is committed only if pauses are impossible, or have not
+ * stopped the changes. While a later pause may help, the older, whole head is better (R23).
+ */
 static bool is_worth_storing(const struct sync_protocol *p)
 {
     const struct sync_scan *c = &p->scan;
 
-    if (c->whole) /* an edit of several steps may be about to end */
+    /* Prefer two equal scans in a row: a change of several files may be only half done. */
+    if (c->whole)
         return c->stable || c->tries.all >= TRIES_FOR_EQUAL_SCANS;
     if (c->tries.last_pause == SYNC_PAUSE_HELD)
         return c->tries.held_pauses >= HELD_PAUSES_MAX && p->now_ns - c->first_ns >= TORN_AFTER_NS;
@@ -101,7 +108,10 @@ static struct sync_step try_again(struct sync_protocol *p)
     return scan_again(p, at_once ? p->now_ns : p->now_ns + BETWEEN_SCANS_NS);
 }
 
-/* Our own torn head is whole if a later scan equals it, unless we wrote the files from that snapshot. */
+/*
+ * May a later scan that equals the torn head prove it whole? Only if that head was read from our disk. If we
+ * applied or restored the snapshot, our files equal it and are just as torn.
+ */
 static bool head_may_become_whole(const struct sync_protocol *p)
 {
     uint64_t number = head_position(p).number;
@@ -110,7 +120,10 @@ static bool head_may_become_whole(const struct sync_protocol *p)
            number != p->restored;
 }
 
-/* The first scan finds a change and its size. Once the rate limit allows, more scans seek one instant. */
+/*
+ * Chooses the next step of a push. The first scan finds a change and its size. Once the rate limit allows
+ * that size, further scans try to read all files at one instant. The commit follows.
+ */
 struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, bool allowed)
 {
     struct sync_scan *c = &p->scan;
@@ -170,14 +183,18 @@ static struct sync_step prove_snapshot(struct sync_protocol *p)
     return protocol_send_commit(p, step);
 }
 
-/* A start that has never been healthy may have damaged the files. They must not become the head. */
+/*
+ * Chooses the next step for the head's owner. It pushes only once the start was healthy, at a planned stop,
+ * or on request (R18.14). A controller that has never been healthy may have damaged the files.
+ */
 struct sync_step protocol_next_for_owner(struct sync_protocol *p, bool our_epoch)
 {
     uint64_t epoch = p->stored.epoch;
     bool trusted =
         (our_epoch && (p->order.healthy || p->order.task == LEASE_SYNC_FLUSH)) || p->request_ns != 0;
 
-    if (our_epoch && head_position(p).epoch != epoch && !p->order.stalled) /* an adoption */
+    /* We lead, but no start has moved the head: we have adopted a running controller. Move the head now. */
+    if (our_epoch && head_position(p).epoch != epoch && !p->order.stalled)
         return protocol_send_commit(p, protocol_make_commit(p, SYNC_PLAN_KEEP, false));
     if (head_position(p).epoch == epoch && trusted && p->record.push_epoch != epoch) {
         p->record.push_epoch = epoch;
@@ -197,7 +214,10 @@ struct sync_step protocol_next_for_owner(struct sync_protocol *p, bool our_epoch
     return our_epoch && p->order.healthy ? prove_snapshot(p) : NOTHING;
 }
 
-/* An adoption or a resume has not waited for the files. We own them only if they equal the head. */
+/*
+ * For a controller that was adopted or resumed: it already ran, so the head was not applied first. This host
+ * becomes the owner only if its files equal the head.
+ */
 struct sync_step protocol_take_over_if_equal(struct sync_protocol *p)
 {
     if (!p->scan.fresh)

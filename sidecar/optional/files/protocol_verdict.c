@@ -1,20 +1,26 @@
 /*
  * Records the last good start, and the snapshot with which it began (R24). Most controllers read their
- * settings only once. So a healthy controller says nothing about a later snapshot.
+ * settings only once. So a healthy controller does not prove that a start on a later snapshot would work.
  */
 #include "optional/files/protocol_internal.h"
 
-#define RETRY_NS          (3 * SYNC_S)
-#define FIRST_SNAPSHOT_NS (15 * SYNC_S) /* a later first snapshot says nothing about the start */
+#define RETRY_NS (3 * SYNC_S)
+/*
+ * A start on unstored files is credited with its first snapshot only within this time after it was healthy.
+ */
+#define FIRST_SNAPSHOT_NS (15 * SYNC_S)
 
-/* Does @commit seed new paths? No snapshot shows them as the controller found them, so this one is used. */
+/*
+ * Does @commit seed new paths? No snapshot has those paths as they were when the controller started. So this
+ * commit's snapshot is recorded for the start instead.
+ */
 static bool stores_new_paths(const struct sync_protocol *p, const struct sync_step *commit)
 {
     return commit->snapshot && !commit->head.torn && p->seed.present && p->scan.has_all_paths &&
            (!p->seed.replace || p->stored.starts.last.number == 0);
 }
 
-/* Call before @commit is applied. */
+/* Begins to track a start and its snapshot. Call before p->stored gets the head of @commit. */
 void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *commit)
 {
     if (!preparing(p) && !stores_new_paths(p, commit))
@@ -31,7 +37,10 @@ void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *comm
         .has_correction = !stored && (p->edits.names.count > 0 || p->verdict.has_correction)};
 }
 
-/* The core judges the start (R22.3). Save its result, because the next order may lack it. */
+/*
+ * The lease core decides whether the start was good (R22.3), and says so in @order. Save that result, because
+ * the next order may lack it.
+ */
 void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns)
 {
     struct sync_verdict *v = &p->verdict;
@@ -44,7 +53,10 @@ void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order
     v->crashed_early = order->crashed_early;
 }
 
-/* The head equals the disk. For a start on unstored files, the first such snapshot is the closest one. */
+/*
+ * Call when the head equals the files on the disk. If the start began on unstored files, the first whole
+ * snapshot is the closest to them. So it is recorded as the start's snapshot.
+ */
 void protocol_judge_stored(struct sync_protocol *p)
 {
     struct sync_verdict *v = &p->verdict;

@@ -28,7 +28,10 @@ void retention_choose(const struct sync_snapshot *snapshots, size_t count, const
 {
     struct tier hours = {3600, 24, UINT64_MAX}, days = {86400, 7, UINT64_MAX};
     uint64_t last_whole = retention_last_whole(snapshots, count, UINT64_MAX);
-    /* After a start on a torn snapshot, all later ones may have its damage. */
+    /*
+     * Keep the last whole snapshot from before the owner changed. If the new owner started on a torn
+     * snapshot, all its later snapshots may have the same damage.
+     */
     uint64_t whole_at_takeover =
         retention_last_whole(snapshots, count, sync_lineage_inherited(&stored->head.lineage));
 

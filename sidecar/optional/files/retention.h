@@ -19,9 +19,10 @@ uint64_t retention_last_whole(const struct sync_snapshot *snapshots, size_t coun
 /*
  * Always keeps the last whole snapshot, and the last one before the owner changed (R23).
  *
- * Also keeps the head, the proven snapshot, the last good start's, a requested one and @candidate. If there
- * is room, keeps the previous good start's, the newest ten, and the newest whole one of each of the last 24
- * hours and 7 days that have one. @snapshots: the newest first.
+ * Also keeps the head, the proven snapshot, the last good start's, the one of a pending restore, and
+ * @candidate, which may become the proven one. If there is room, keeps the previous good start's, the newest
+ * ten, and the newest whole one of each of the last 24 hours and 7 days that have one. @snapshots: the newest
+ * first.
  */
 void retention_choose(const struct sync_snapshot *snapshots, size_t count, const struct sync_stored *stored,
                       uint64_t candidate, enum retention *ret);

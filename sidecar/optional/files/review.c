@@ -11,7 +11,10 @@
 #define REMEDY_SET_AGAIN                                                                                     \
     "leave it out with sync_exclude and deploy it to each host, or set that again before each start"
 
-/* Each host's own security modules set the first three. The others are second names of the ACLs on XFS. */
+/*
+ * Extended attributes that need no warning. Each host's own security modules set the first three. The others
+ * are second names of the ACLs on XFS.
+ */
 static const char *const host_attributes[] = {XATTR_LABEL, "security.ima", "security.evm",
                                               "trusted.SGI_ACL_FILE", "trusted.SGI_ACL_DEFAULT"};
 

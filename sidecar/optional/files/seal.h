@@ -2,7 +2,7 @@
 /*
  * Encrypts and authenticates what file sync stores, with AES-256-GCM and a random nonce. Chunks are named by
  * HMAC-SHA256. The keys for both derive from the key file and the name of the lease. So the database learns
- * no name and no content, and a row of another lease or kind does not open.
+ * no name and no content, and a row of another lease or kind fails to decrypt.
  */
 
 #include "optional/files/types.h"

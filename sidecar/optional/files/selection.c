@@ -82,8 +82,9 @@ static bool copy_scope(struct manifest *into, const struct manifest *from)
 }
 
 /*
- * The head lacks the parents of a path that it does not have. So the merged manifest does not set has_access,
- * and its parents serve only to make a missing directory.
+ * Copies the directories above the synced paths. The head does not list them for a path that did not exist,
+ * so its list may be incomplete. The merged manifest therefore leaves has_access false: an apply then uses
+ * its parents only to create missing directories.
  */
 static bool copy_parents(struct manifest *into, const struct manifest *from)
 {

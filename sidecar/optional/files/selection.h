@@ -4,11 +4,14 @@
 #include "optional/files/head.h"
 #include "optional/files/manifest.h"
 
-/* Selects @path and all below it. The caller keeps to SYNC_SELECTION_MAX. */
+/* Selects @path and all below it. The caller must not add more than SYNC_SELECTION_MAX paths. */
 void selection_add(struct sync_selection *selection, const char *path, bool with_journals);
 bool selection_has(const struct sync_selection *selection, const char *path);
 
-/* Would @manifest list @path if it existed? Only then does its absence mean anything. */
+/*
+ * Is @path within the paths of @manifest, and not excluded? Only then does a missing entry mean that the file
+ * did not exist.
+ */
 bool selection_in_scope(const struct manifest *manifest, const char *path);
 
 /* Replaces *@older by @head with the selected entries of *@older. The result has no root and no pages. */

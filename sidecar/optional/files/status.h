@@ -15,7 +15,7 @@ enum sync_state {
     SYNC_STATE_UNSTORED, /* this host has files that the database lacks */
 };
 
-/* Why a member ranks first (R18). The database stores these numbers. */
+/* Why a member is preferred in the next election (R18). The database stores these numbers. */
 enum sync_preference {
     SYNC_PREFER_NONE = 0,
     SYNC_PREFER_UNSTORED = 1,
@@ -43,7 +43,7 @@ struct sync_status {
     bool fit; /* this member may be elected */
     bool owner, half_applied;
     bool push_fails;        /* pushes fail, and the push of a planned stop would, too */
-    bool withheld;          /* a push would store a package's changes (R18.14) */
+    bool withheld;          /* pushes are suspended after a stop by the package manager (R18.14) */
     bool needs_new_sandbox; /* a start waits for a restart of the sidecar */
     enum sync_preference preference;
     struct problem problem; /* empty: none */

@@ -24,7 +24,7 @@ bool steps_need_database(enum sync_step_kind kind)
            kind != SYNC_APPLY;
 }
 
-/* Replaces *@manifest, unless it has that root already. */
+/* Loads the manifest of @root into *@manifest, unless it is there already. */
 static enum sync_result load_manifest(struct steps *s, const struct sync_id *root, struct manifest *manifest,
                                       struct problem *problem)
 {
@@ -49,7 +49,10 @@ static enum sync_result load_head(struct steps *s, struct problem *problem)
     return load_manifest(s, &s->store.stored.head.root, &s->head, problem);
 }
 
-/* An owner whose head is damaged stores all its paths again. */
+/*
+ * Lists the configured paths that @paths selects. If the head's manifest is damaged, it lists all of them, so
+ * that the owner stores them all again.
+ */
 static enum sync_result choose_paths(struct steps *s, enum sync_paths paths, struct path_list *ret,
                                      struct problem *problem)
 {
@@ -98,7 +101,9 @@ static enum sync_result list_sound_chunks(struct steps *s, struct problem *probl
     return SYNC_OK;
 }
 
-/* A partial restore brings a selected directory back. Any other one must be there. */
+/*
+ * Checks that the synced directories still exist. Those in @only may be gone: the restore brings them back.
+ */
 static enum sync_result check_unselected(struct steps *s, const struct sync_selection *only,
                                          struct problem *problem)
 {
@@ -128,7 +133,11 @@ static enum sync_result scan_once(struct steps *s, const struct sync_step *step,
     return r == SYNC_OK ? store_choose_layout(&s->store, &s->scan.manifest, problem) : r;
 }
 
-/* For an adoption: equal files have another root if the head has the old format, or other parents. */
+/*
+ * Replaces the scan's manifest by the head's if both list the same files. The host of an adopted controller
+ * becomes the owner only if the two roots are equal. But the same files give another root if the head has the
+ * old format, or other parent directories.
+ */
 static enum sync_result take_head_if_equal(struct steps *s, const struct sync_step *step,
                                            const struct sync_record *record, struct problem *problem)
 {
@@ -139,7 +148,10 @@ static enum sync_result take_head_if_equal(struct steps *s, const struct sync_st
     return load_manifest(s, &s->head.root, &s->scan.manifest, problem);
 }
 
-/* If this fails, a later backup is only larger than it must be. The next scan tries again. */
+/*
+ * Records the scanned files as stored, so that they need no backup. A failure is ignored: it only makes a
+ * later backup larger, and the next scan tries again.
+ */
 static void remember_scan(struct steps *s)
 {
     struct problem ignored;
@@ -167,7 +179,10 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, cons
     o->root = m->root;
     o->unsteady = s->scan.unsteady;
     o->pause = step->pause ? s->pause : (struct sync_pause){0};
-    /* A quiet entry may have changed outside the pause, so it does not show another writer. */
+    /*
+     * Do not count the pause if only an entry that it left out has changed. The controller may have changed
+     * that entry before or after the pause, so this does not prove that another program writes (R23.10).
+     */
     if (s->scan.guessed_wrong && o->pause.result == SYNC_PAUSE_HELD)
         o->pause.result = SYNC_PAUSE_NONE;
     o->watched = disk_watches_all(s->disk);
@@ -175,7 +190,8 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, cons
     for (const struct chunk *c = NULL; (c = chunks_next(&m->pages, c));)
         o->new_bytes += chunks_find(&s->store.ids, &c->id) ? 0 : c->size + STORE_ROW_BYTES;
     if (step->seeds)
-        s->remembered = (struct sync_id){0}; /* a mount may have changed */
+        /* Make the next remember_scan() write again: a seed may come with a changed mount. */
+        s->remembered = (struct sync_id){0};
     else if (o->new_bytes == 0 && sync_id_equal(&m->root, &s->store.stored.head.root))
         remember_scan(s);
     return SYNC_OK;
@@ -206,7 +222,10 @@ static enum sync_result commit(struct steps *s, struct sync_step *step, struct s
     return r;
 }
 
-/* A snapshot that is gone or damaged cannot be restored, so it has no suspects. */
+/*
+ * Lists the files that differ between the snapshot @since and the head. Lists none if that snapshot is gone
+ * or damaged, because it could not be restored anyway.
+ */
 static enum sync_result find_suspects(struct steps *s, uint64_t since, struct sync_outcome *o)
 {
     static struct sync_snapshot list[SYNC_SNAPSHOTS_MAX];

@@ -32,5 +32,8 @@ void steps_perform(struct steps *steps, struct sync_step *step, const struct syn
 /* The first configured path that the head lacks; "": none, or that is not known. */
 const char *steps_unseeded_path(const struct steps *steps);
 
-/* This host has nothing to push: frees the last scan. inotify stays on for edits, unless syncing is off. */
+/*
+ * Frees the last scan; call when this host has nothing to push. inotify stays on to report edits, unless
+ * syncing is off.
+ */
 void steps_rest(struct steps *steps);

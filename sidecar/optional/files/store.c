@@ -77,7 +77,7 @@ static uint64_t number_at(const struct table *table, size_t row, size_t column)
 
 /* ------------------------------------------------------------------ the head */
 
-/* The key's fingerprint stands before the sealed head. */
+/* Decrypts a head. @cell has the key's fingerprint, followed by the encrypted head. */
 static enum sync_head_state open_head(const struct store *s, const struct table_cell *cell,
                                       struct sync_head *ret)
 {
@@ -283,7 +283,8 @@ enum sync_result store_list_chunks(struct store *s, struct problem *problem)
             if (!chunks_add(&s->ids, &last, NULL, sub_u64(number_at(t, rows, 1), SEAL_OVERHEAD)))
                 return sync_no_memory(problem);
     }
-    s->ids_token = s->token; /* if the rows were newer than the token, the next write fails */
+    /* The chunks may have changed since we read the token. That is safe: our next write then fails. */
+    s->ids_token = s->token;
     return SYNC_OK;
 }
 
@@ -393,8 +394,8 @@ enum sync_result store_ask_restore(struct store *s, const struct sync_snapshot *
 }
 
 /*
- * An owner's sync report names the snapshot that lacks its changes. So each new snapshot changes that report,
- * and resets its age.
+ * An owner's report includes the number of the newest snapshot. So each new snapshot changes the report, and
+ * the report is sent again with the current age of the unstored changes.
  */
 struct statement_sync_report store_make_sync_report(const struct sync_status *status,
                                                     struct sync_position record, uint64_t now_ns)
@@ -437,8 +438,9 @@ enum sync_result store_send_sync_report(struct store *s, const struct statement_
 #define UPGRADE_EVERY_READS 15 /* read again this often: the schema or a member may have been upgraded */
 
 /*
- * Can the table file_start differ from our copy? A good start is revoked if its controller crashes early. Its
- * host then moves the head again, or releases the lease.
+ * Must the table file_start be read again? Not while our copy lists the head's start as good, and the lease
+ * is held. That entry is revoked only if the controller crashes early. We notice that, because its host then
+ * moves the head again or releases the lease.
  */
 static bool may_have_changed(struct store *s)
 {

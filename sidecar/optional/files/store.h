@@ -3,8 +3,9 @@
  * The synced files in the database (sql/70_sync.sql). Encrypts what it writes, and trusts only what it can
  * authenticate. All calls block, each statement for at most limit_ns.
  *
- * Each write compares and sets the token of the last store_read(). SYNC_RETRY: read again. Then `broken`
- * says whether the connection must be replaced.
+ * The head's row has a random *token*. A write succeeds only if the token is still the one that we last read
+ * or wrote, and it sets a new token. After SYNC_RETRY, call store_read() again. The field `broken` says
+ * whether the connection must be replaced.
  */
 
 #include "database/blocking/blocking.h"
@@ -30,7 +31,7 @@ struct store_members {
 
 /* The caller sets the first block. The rest begins as zero. */
 struct store {
-    struct blocking *db; /* opened with `bulk` */
+    struct blocking *db; /* opened with the option `bulk`, for long statements */
     const char *lease, *member;
     const struct seal_key *key;
     uint64_t limit_ns;
@@ -83,14 +84,14 @@ enum sync_result store_verify(struct store *store, const struct manifest *manife
 enum sync_result store_ask_restore(struct store *store, const struct sync_snapshot *snapshot,
                                    const struct sync_selection *only, struct problem *ret_problem);
 
-/* An older schema is no failure. Then store->usage is not `known`. */
+/* Fills store->usage. With an older schema it succeeds, too, but leaves store->usage.known false. */
 enum sync_result store_read_usage(struct store *store, struct problem *ret_problem);
 
 /* Builds the sync report of a member with @status. The result points into @status. */
 struct statement_sync_report store_make_sync_report(const struct sync_status *status,
                                                     struct sync_position record, uint64_t now_ns);
 
-/* Did the last read find @report as this member's? Its age is not compared. */
+/* Does this member's row already hold @report, as of the last read? unstored_ms is not compared. */
 bool store_has_sync_report(const struct store *store, const struct statement_sync_report *report);
 enum sync_result store_send_sync_report(struct store *store, const struct statement_sync_report *report,
                                         struct problem *ret_problem);

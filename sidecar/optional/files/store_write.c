@@ -1,4 +1,7 @@
-/* The guarded writes of file sync: snapshots, the head, and pruning. */
+/*
+ * The guarded writes of file sync: snapshots, the head, and pruning. *Guarded*: the database accepts them
+ * only in the current epoch.
+ */
 #include <inttypes.h>
 #include <poll.h>
 
@@ -23,7 +26,7 @@
 #define FLOW_CONTROL_PAUSE_MS 100
 #define FLOW_CONTROL_PAUSES   50
 
-/* One call of files_write. */
+/* The arguments for one call of the stored procedure files_write. */
 struct batch {
     struct store *store;
     uint64_t epoch;
@@ -47,7 +50,9 @@ static struct batch *batch_new(struct store *s, uint64_t epoch, bool seeds)
     return b;
 }
 
-/* While a node asks the cluster to pause, our chunks would lengthen the queue of the application's commits.
+/*
+ * Waits while Galera's flow control is on, that is, while a slow node asks the cluster to pause. More chunks
+ * would then delay the application's commits further.
  */
 static enum sync_result wait_for_flow_control(struct store *s, struct problem *problem)
 {
@@ -92,7 +97,7 @@ static bool add_head(struct strbuf *sql, const struct store *s, const struct sto
     return true;
 }
 
-/* @commit NULL: the head stays. */
+/* Sends the batch, and empties it. Also moves the head, unless @commit is NULL. */
 static enum sync_result batch_send(struct batch *b, const struct store_commit *commit,
                                    struct problem *problem)
 {
@@ -127,7 +132,10 @@ static enum sync_result batch_send(struct batch *b, const struct store_commit *c
     return r;
 }
 
-/* Sends the batch if a chunk of @size does not fit. A deleted row may be replicated whole, too. */
+/*
+ * Sends the batch if a chunk of @size does not fit. A chunk to delete also counts with its full size, because
+ * Galera may replicate the whole deleted row.
+ */
 static enum sync_result batch_make_room(struct batch *b, size_t size, struct problem *problem)
 {
     size_t bytes = size + SEAL_OVERHEAD + STORE_ROW_BYTES;
@@ -181,7 +189,10 @@ static enum sync_result keep_for_drills(struct store *s, const struct sync_snaps
 
     for (size_t row = 0; t && count > 0 && row < t->rows; row++) {
         const char *outcome = table_text(t, row, 0);
-        /* An open request names no snapshot yet. Skip the head: it may have been stored after the kill. */
+        /*
+         * A drill that is still under way has not named its snapshot yet. Keep the last whole one before the
+         * head: the head itself may have been stored after the drill killed the controller.
+         */
         uint64_t number = outcome[0] ? drill_answer_decode(outcome).snapshot
                                      : retention_last_whole(list, count, list[0].number - 1);
 
@@ -218,7 +229,10 @@ static enum sync_result choose_snapshots(struct batch *b, uint64_t keep, struct 
     return r;
 }
 
-/* Deletes snapshots first, so that none lacks a chunk. @live begins with the chunks of a coming snapshot. */
+/*
+ * Deletes the snapshots before their chunks, so that no listed snapshot ever lacks a chunk. On entry, @live
+ * has the chunks of a snapshot that is about to be stored. They are kept, too.
+ */
 static enum sync_result prune(struct batch *b, uint64_t keep, struct chunks *live, struct problem *problem)
 {
     _cleanup_(chunks_deinit) struct chunks left = {0};
@@ -312,7 +326,10 @@ static enum sync_result add_missing_chunks(struct batch *b, const struct store_c
     return r;
 }
 
-/* Another host may have led, so each epoch goes on from the stored count. An older schema has none. */
+/*
+ * Loads the stored busiest file once in each epoch, because another host may have updated it. An older schema
+ * does not store it, which is no failure.
+ */
 static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct problem *problem)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -381,7 +398,7 @@ enum sync_result store_commit(struct store *s, const struct store_commit *commit
         r = batch_send(b, commit, problem);
     free(b);
     if (r != SYNC_OK) {
-        s->ids_token = 0; /* s->ids lists chunks that were not sent */
+        s->ids_token = 0; /* invalidate s->ids: it may list chunks that were not stored */
         return r;
     }
     s->stored.head = *commit->head;

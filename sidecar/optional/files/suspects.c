@@ -29,7 +29,10 @@ bool suspects_is_editor_file(const char *path)
     return matches_any(patterns, ARRAY_SIZE(patterns), basename(path));
 }
 
-/* A guess that only orders the advice. The other files are mostly state, which always changes. */
+/*
+ * Guesses from @path whether it is a configuration file. The advice to the operator names those first. The
+ * other files are mostly state, which changes all the time.
+ */
 static bool looks_like_settings(const char *path)
 {
     static const char *const patterns[] = {"*/etc/*", "*[/.]conf", "*[/.]config", "*.cnf", "*.cfg",
@@ -78,5 +81,6 @@ void suspects_find(const struct manifest *good, const struct manifest *head, str
     manifest_compare(good, head, add_suspect, &s);
     sync_names_finish(&ret->names);
     if (!s.all_listed)
-        strcpy(ret->settings, "PATH"); /* a placeholder: a full restore would also revert state files */
+        /* The advised command gets a placeholder. Without any path it would also restore the state files. */
+        strcpy(ret->settings, "PATH");
 }

@@ -44,9 +44,13 @@ struct sync_names {
 
 /* What has changed between the snapshot of the last good start and the head. Begins as zero. */
 struct sync_suspects {
-    uint64_t since;                /* the snapshot of the last good start */
-    struct sync_names names;       /* the changed files; those that look like settings come first */
-    char settings[SYNC_TEXT_SIZE]; /* the settings files, space-separated; "PATH" if they fit no command */
+    uint64_t since;          /* the snapshot of the last good start */
+    struct sync_names names; /* the changed files; those that look like settings come first */
+    /*
+     * The changed settings files, space-separated, for an advised restore command. The placeholder "PATH" if
+     * they are too many or too long, or would need shell quoting.
+     */
+    char settings[SYNC_TEXT_SIZE];
 };
 
 /* What was changed on this host while no controller ran here. Begins as zero. */
@@ -57,7 +61,7 @@ struct sync_found_edits {
     uint64_t touched; /* in the first search after a start: a bit for each file that changed during it */
 };
 
-/* The ways in which the settings can keep data from the next leader. */
+/* The kinds of *gap*: data that the next leader would not get, because of the sync settings. */
 enum sync_gap_kind { SYNC_GAP_LINK, SYNC_GAP_PATH, SYNC_GAP_EXCLUDE, SYNC_GAP_DATABASE, SYNC_GAP_KINDS };
 
 /* The first gap of each kind; empty: none. A sentence, or for SYNC_GAP_PATH the path that is not stored. */

@@ -25,7 +25,10 @@ int raw_acl_from_text(const char *text, struct owners *owners, struct raw_acl *r
 
 bool xattr_supports_acls(int fd);
 
-/* Leaves exactly the ACLs of @text. Until a chmod() to @mode follows, the group may have the old mask. */
+/*
+ * Replaces the ACLs of @fd by those of @text. The caller must then chmod() to @mode: until then, the group
+ * bits may still hold the mask of the old ACL.
+ */
 int xattr_write_acl(int fd, const char *text, uint32_t mode, struct owners *owners);
 
 /* Copies the SELinux label of the entry @name, if any, to @fd. */
@@ -37,7 +40,10 @@ struct seen_acl {
     char text[ACL_TEXT_SIZE];
 };
 
-/* Call it right after the disk_stat() that gave @st. Fails like disk_open_entry(). */
+/*
+ * Reads the ACL of the entry @name. Call it right after the disk_stat() that gave @st. Fails like
+ * disk_open_entry().
+ */
 int xattr_see_acl(struct disk *disk, const struct folder *folder, const char *name, const struct statx *st,
                   struct owners *owners, struct seen_acl *ret);
 
@@ -76,7 +82,10 @@ struct parents_verdict {
     struct problem warning; /* the first difference that an apply would leave; empty: none */
 };
 
-/* Fails if a missing directory could not be given its owner, mode or ACL. */
+/*
+ * Finds what parents_apply() would change. Fails if a missing directory could not be given its owner, mode or
+ * ACL.
+ */
 enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
                                struct parents_verdict *ret, struct problem *problem);
 

@@ -10,7 +10,8 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-#define UNREAD_SIZE    (LINES_FILE_SIZE_MAX + 1) /* too large to be searched for ignore_lines */
+/* The size that is recorded for a file that was not read. It is so large that ignore_lines skips the file. */
+#define UNREAD_SIZE    (LINES_FILE_SIZE_MAX + 1)
 #define DRY_VISITS_MAX ((size_t)10 * SYNC_ENTRIES_MAX)
 #define PROGRESS_EVERY 256
 
@@ -45,7 +46,10 @@ bool aside_is_unread(const struct manifest_entry *entry)
     return entry->size == UNREAD_SIZE && sync_id_equal(&entry->chunks[0], &unread_chunks[0]);
 }
 
-/* Reads only a file that may equal @want, or may have lines of ignore_lines. A dry run compares mtimes. */
+/*
+ * Adds a local file to the survey. Reads only a file that may equal @want, or may have lines of ignore_lines.
+ * A dry run compares mtimes.
+ */
 static int add_file(struct aside *a, const struct manifest_entry *want, const struct statx *st, bool dry,
                     struct manifest_entry file)
 {
@@ -174,8 +178,9 @@ static int open_site(const struct mover *m, enum aside_site site, struct statx *
 }
 
 /*
- * Equal devices are not enough, because the sandbox has bind mounts. A rename of "." always fails, but with
- * EXDEV only across mounts.
+ * Can rename() move an entry from @from to @to? Both must be on one mount. Equal devices do not prove that,
+ * because the sidecar's sandbox has bind mounts. So try to rename ".": that always fails, but with EXDEV only
+ * across mounts.
  */
 static bool can_move_to(const struct folder *from, const struct folder *to)
 {
@@ -189,7 +194,10 @@ static struct aside_home *home_of(const struct mover *m)
     return &m->aside->homes[m->place - m->aside->tree->places];
 }
 
-/* The name contains letters, so it is never removed with the old backups. */
+/*
+ * Chooses an unused name for the directory of the moved files. The name has letters, because backup.c deletes
+ * old directories whose names have only digits and dots.
+ */
 static void choose_name(const struct mover *m, int fd, struct aside_home *home)
 {
     char path[PATH_MAX], shown[SYNC_TEXT_SIZE];
@@ -284,8 +292,8 @@ static bool count_visit(struct mover *m)
 }
 
 /*
- * A file that the plan replaces is hard-linked, not moved. So its SELinux label and this host's own lines
- * survive an interrupted apply.
+ * A file that the plan replaces is hard-linked, not moved. So it stays in place if the apply is interrupted,
+ * and the next try can still take its SELinux label and its ignore_lines from it.
  */
 static int move(struct mover *m, const struct folder *folder, const char *name, bool planned)
 {
@@ -440,7 +448,10 @@ static enum sync_result move_place(struct mover *m, const struct place *place)
 
     m->place = place;
     m->home.fd = m->target.fd = -1;
-    /* Surplus files are named first, but moved last: a journal must not be moved before its database. */
+    /*
+     * Planning visits the surplus files first, so that the message names them first. The real run moves them
+     * last: a surplus file may be a journal, which must not be moved before its database.
+     */
     enum sync_result r = m->kept ? move_all_surplus(m) : SYNC_OK;
 
     for (size_t i = 0; r == SYNC_OK && i < plan->count; i++)

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Moves this host's own files out of the way of an apply, if no backup can take a copy (R18). They stay on
- * their mount, so their size does not matter. Nothing ever removes them from there.
+ * Moves this host's own files out of the way of an apply, if no backup can take a copy (R18). They are
+ * renamed within their mount, so their size does not matter. galera-lease never deletes the moved files.
  */
 
 #include "optional/files/disk/internal.h"
@@ -27,13 +27,22 @@ struct aside {
     struct aside_home homes[SYNC_PATHS_MAX];
 };
 
-/* Takes the place of a disk_survey() that has failed. Its cost depends only on the manifest. */
+/*
+ * The fallback for a failed disk_survey(). It looks only at the paths that the manifest lists, so the number
+ * of other local files does not matter.
+ */
 enum sync_result aside_survey(struct aside *aside, bool dry, struct problem *problem);
 
-/* Did aside_survey() skip this file's content? Then it counts as unstored, despite the known manifest. */
+/*
+ * Did aside_survey() skip this file's content? Then it counts as unstored, even if the known manifest
+ * (disk.h) lists it.
+ */
 bool aside_is_unread(const struct manifest_entry *entry);
 
-/* Checks the moves of the surplus and of the steps that are `backed_up`. Adds to @kept. Writes nothing. */
+/*
+ * Checks that the surplus files, and those of the `backed_up` steps, can be moved. Adds their names to @kept.
+ * Writes nothing.
+ */
 enum sync_result aside_plan(struct aside *aside, uint64_t epoch, bool dry, struct disk_kept *kept,
                             struct problem *problem);
 

@@ -59,7 +59,10 @@ static int open_private_directory(const char *path)
 
 /* ------------------------------------------------------------------ exports */
 
-/* A user who can write there could put its own directories in the place of our private ones. */
+/*
+ * Opens the directory for an export. Refuses one that another user can write to: that user could replace our
+ * private subdirectories.
+ */
 static enum sync_result open_export(const char *directory, struct folder *ret, struct problem *problem)
 {
     _cleanup_(names_deinit) struct names names = {0};
@@ -141,7 +144,7 @@ static void remove_tree(int parent, const char *name)
     unlinkat(parent, name, fd >= 0 ? AT_REMOVEDIR : 0);
 }
 
-/* A backup's time gives its order: epochs go back when the database is restored. */
+/* Backups are ordered by their mtime, not by their epoch: epochs go back when the database is restored. */
 struct backup {
     const char *name;
     int64_t time_s;
@@ -180,7 +183,7 @@ static int list_backups(int fd, struct backups *ret)
     for (size_t i = 0; i < ret->names.count; i++) {
         const char *name = ret->names.items[i];
 
-        /* An operator may keep a backup by giving it another name. */
+        /* List only names of digits and dots. So an operator can rename a backup to prevent its removal. */
         if (name[strspn(name, "0123456789.")] == '\0' && disk_stat(fd, name, &st) == 0)
             ret->items[ret->count++] = (struct backup){.name = name, .time_s = st.stx_mtime.tv_sec};
     }

@@ -5,7 +5,10 @@
 #include "optional/files/disk/internal.h"
 #include "util/clocks.h"
 
-/* The kernel takes file times from a clock that ticks at least every 10 ms. */
+/*
+ * The kernel takes file times from a clock that ticks at least every 10 ms. Two writes within one tick can
+ * get the same time. So a stamp is trusted only once it is older than TICK_NS.
+ */
 #define TICK_NS        (20 * (int64_t)NS_PER_MS)
 #define COARSE_TICK_NS (2 * (int64_t)NS_PER_S + TICK_NS) /* for a file system without nanoseconds */
 

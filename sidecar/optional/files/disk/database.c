@@ -44,7 +44,7 @@ static const struct marker *find_marker(int fd, mode_t mode, bool for_worker)
 {
     struct statx st;
 
-    /* Any user can create such a file in /tmp. */
+    /* Ignore directories like /tmp: any user could create a marker file there. */
     if ((mode & (S_ISVTX | S_IWOTH)) == (S_ISVTX | S_IWOTH))
         return NULL;
     for (const struct marker *m = markers; m < markers + ARRAY_SIZE(markers); m++)
@@ -84,7 +84,10 @@ struct search {
     unsigned visits;
 };
 
-/* The pattern that matches @path. A configuration takes only printable ASCII. */
+/*
+ * Builds a sync_exclude pattern for @path. The configuration allows only printable ASCII, so any other byte
+ * becomes the wildcard '?'.
+ */
 static const char *pattern_for(const char *path, char ret[PATH_MAX])
 {
     struct strbuf s;
@@ -141,7 +144,10 @@ static bool report_server_above(const struct search *s)
 
 /* ------------------------------------------------------------------ SQLite */
 
-/* Returns 1, 0 or a negative errno. A database is empty before its first commit, so then its name decides. */
+/*
+ * Is @name a SQLite database? Returns 1, 0 or a negative errno. A database is empty before its first commit,
+ * so for an empty or missing file the extension decides.
+ */
 static int is_sqlite(const struct folder *folder, const char *name)
 {
     const char *extension = strrchr(name, '.') ?: "";
@@ -175,7 +181,10 @@ static bool is_below_synced(const struct search *s, const char *path)
     return false;
 }
 
-/* The configured path is a file, or missing. SQLite puts the journals beside the target of a link. */
+/*
+ * For a configured path that is a file, or missing: reports a SQLite database that is not synced together
+ * with its journals. For a link it looks beside the target, where SQLite puts the journals.
+ */
 static int search_single_file(const struct search *s, const struct place *place)
 {
     char database[PATH_MAX], real[PATH_MAX], reason[REASON_SIZE];
@@ -208,7 +217,10 @@ static int search_single_file(const struct search *s, const struct place *place)
     return r < 0 ? r : 0;
 }
 
-/* A file in a synced directory. It is read only if the excludes treat it and a journal differently. */
+/*
+ * For a file in a synced directory: reports a SQLite database if the excludes match the file but not its
+ * journal, or the reverse. Only in that case is the file read.
+ */
 static int search_file(const struct search *s, const struct folder *folder, const char *name, bool excluded)
 {
     const struct disk_list excludes = s->settings->excludes;
@@ -233,7 +245,10 @@ static int search_file(const struct search *s, const struct folder *folder, cons
 
 /* ------------------------------------------------------------------ links */
 
-/* Is @path, or a directory above it, excluded? Packages, devices and logs need no exclude. */
+/*
+ * Is the link target @path unsynced on purpose? Yes if it or a directory above it is excluded, or if it is in
+ * a system directory for programs, devices, logs and the like.
+ */
 static bool is_meant_to_stay(const struct search *s, const char *path)
 {
     static const char *const own[] = {"/bin",           "/dev",         "/etc/alternatives",
@@ -262,7 +277,10 @@ static bool is_below_real_synced(const struct search *s, const char *path)
     return false;
 }
 
-/* Never follows the link: the controller's user may have made it, and the sandbox may hide its target. */
+/*
+ * Reports a link whose target is not synced. Never follows the link: the controller's user may have made it,
+ * and the sandbox may hide its target.
+ */
 static int search_link(const struct search *s, const struct folder *folder, const char *name)
 {
     char text[PATH_MAX] = "", target[PATH_MAX];

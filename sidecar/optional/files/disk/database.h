@@ -2,7 +2,7 @@
 /*
  * Finds the databases that file sync would damage: the data directory of a server, and a SQLite file that is
  * not synced together with its journals. The worker reports them, and goes on syncing them. The same walk
- * finds the links whose data would stay behind.
+ * finds the symbolic links whose targets are not synced.
  */
 
 #include "optional/files/disk/disk.h"

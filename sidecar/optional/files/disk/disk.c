@@ -182,11 +182,12 @@ struct disk *disk_free(struct disk *disk)
 /* ------------------------------------------------------------------ users and groups */
 
 #define LOOKUP_BUFFER_MIN ((size_t)4 << 10)
-#define LOOKUP_BUFFER_MAX ((size_t)16 << 20) /* a group comes with all its members */
+#define LOOKUP_BUFFER_MAX ((size_t)16 << 20) /* a group's entry lists all its members, so it can be huge */
 
 struct owner {
     enum owner_kind kind;
-    bool by_name; /* an id may have several names, so an answer holds for one direction only */
+    /* The direction of the cached lookup. An id may have several names, so it cannot be reversed. */
+    bool by_name;
     uint32_t id;
     char *name;
 };

@@ -6,8 +6,9 @@
  * by descriptor, and only links that root alone can change are followed. Nothing outside the configured paths
  * is read or written, but for our own directory and the exceptions of R18.22, such as missing parents.
  *
- * That directory has the *known* manifest: what was here, and is safe in a snapshot or a backup. Anything
- * else is copied to a backup before it is replaced. If no copy can be made, it is moved aside.
+ * Our own directory holds the *known* manifest. It lists the local files that are safe to replace, because a
+ * snapshot or a backup has them. Any other file is copied to a backup before it is replaced. If no copy can
+ * be made, it is moved aside.
  *
  * All calls block. They return SYNC_OK, or fill @ret_problem.
  */
@@ -30,7 +31,8 @@ struct disk_settings {
     struct disk_list ignore_lines; /* extended regular expressions */
     struct disk_list reserved;     /* our own files and directories: no synced path may overlap them */
     const char *directory;         /* for the known manifest and the backups; it is made when needed */
-    bool without_enable;           /* `enable` does not manage this sidecar, so no remedy names it */
+    /* `galera-lease enable` does not manage this sidecar, so error messages do not advise that command. */
+    bool without_enable;
     const struct seal_key *key;
     void (*progress)(void *userdata, uint64_t done_bytes, uint64_t total_bytes); /* on writes; may be NULL */
     void (*pause)(void *userdata, bool begin);                                   /* for DISK_PAUSE */
@@ -52,7 +54,7 @@ enum disk_scan_flags {
     DISK_ACCEPT = 1 << 3,    /* a directory that has vanished is no fault */
     DISK_INSTANT = 1 << 4,   /* the scan shows one instant of all paths, unless it is unsteady */
     DISK_PAUSE = 1 << 5,     /* with DISK_INSTANT: calls `pause` around the read of the busy entries */
-    DISK_ANY_MOUNT = 1 << 6, /* as DISK_ACCEPT, and for a changed mount. Never store such a scan */
+    DISK_ANY_MOUNT = 1 << 6, /* like DISK_ACCEPT, and accepts a changed mount; never store this scan */
 };
 
 /* Begins as zero. */
@@ -60,7 +62,7 @@ struct disk_scan {
     struct manifest manifest;
     struct chunks contents; /* the files' chunks that @stored lacks, with data */
     bool unsteady;          /* something changed during the scan */
-    bool guessed_wrong;     /* only an entry that the pause left out has changed, maybe outside the pause */
+    bool guessed_wrong;     /* only a quiet entry has changed: see instant.h */
 };
 
 void disk_scan_deinit(struct disk_scan *scan);
@@ -69,8 +71,9 @@ void disk_scan_deinit(struct disk_scan *scan);
  * Reads @paths, which are among the configured ones. Replaces *@scan, and reuses its contents. A file is read
  * only if it may have changed since the last scan. @stored NULL: no contents are kept.
  *
- * Faults: a refused path or file system, a limit (names the largest files), a hard link that the directory's
- * user could not read, and a configured directory of the known manifest that is gone or on another mount.
+ * Fails for: a refused path or file system, an exceeded limit (the problem names the largest files), a hard
+ * link that the directory's user could not read, and a configured directory of the known manifest that is
+ * gone or on another mount.
  */
 enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const struct chunks *stored,
                            unsigned flags, struct disk_scan *scan, struct problem *ret_problem);
@@ -85,7 +88,7 @@ bool disk_take_changes(struct disk *disk);
 bool disk_watches_all(const struct disk *disk);
 void disk_stop_watching(struct disk *disk);
 
-/* @manifest is stored, and was read from this disk. It becomes the known one. */
+/* Makes @manifest the known manifest. It must have been read from this disk, and stored in the database. */
 enum sync_result disk_remember(struct disk *disk, const struct manifest *manifest,
                                struct problem *ret_problem);
 
@@ -101,8 +104,9 @@ struct disk_start {
 };
 
 /*
- * What was changed at the paths of @head since the first call for this @start? The baseline survives a
- * reboot. Call only while no controller runs here. Watches the paths, as DISK_WATCH does.
+ * What was changed at the paths of @head since the first call for this @start? That first call saves a
+ * baseline, which survives a reboot. Call only while no controller runs here. Watches the paths, as
+ * DISK_WATCH does.
  */
 enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
                                  const struct chunk_source *source, struct disk_start start,
@@ -110,7 +114,10 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
 
 /* ------------------------------------------------------------------ mounts */
 
-/* Records the mount of each synced path that has no mount record yet. The next call repeats a failure. */
+/*
+ * Records the mount of each synced path that has no mount record yet. If that fails, the next call tries
+ * again.
+ */
 void disk_record_new_mounts(const struct disk *disk);
 
 /* The present mount of a configured path. */

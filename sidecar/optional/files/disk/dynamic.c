@@ -69,7 +69,10 @@ int place_owner_id(const struct place *place, struct owners *owners, enum owner_
                    uint32_t *ret)
 {
     int r = owners_id(owners, kind, name, ret);
-    /* A snapshot of 0.3.0 has the dynamic user's name, or its id on the host that stored it. */
+    /*
+     * Release 0.3.0 did not store 65534, but the dynamic user's name, or its id on the leader. Accept those,
+     * too.
+     */
     bool dynamic = r == 0 ? is_dynamic(*ret) : r == -ESRCH && place->dynamic_id != 0;
 
     if (!dynamic || !is_hidden(place->real))
@@ -116,7 +119,10 @@ static int hide(const char *directory, const char *hidden, const char *target)
     return disk_sync(to.fd) ?: disk_sync(from.fd);
 }
 
-/* systemd would move the directory when the unit starts. Until then all users could read the files. */
+/*
+ * Moves the directory into the private one before the apply fills it. systemd would move it only when the
+ * unit starts, and until then all users could read the files.
+ */
 int dynamic_make_link(const struct manifest *manifest, const char *path)
 {
     const char *directory = find_directory(manifest, path), *rest = directory ? after_base(directory) : "";

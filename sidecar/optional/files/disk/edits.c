@@ -21,7 +21,7 @@
 /* Hashes of an entry's content and access rights. Zero: the entry does not exist. */
 struct hashes {
     uint64_t whole;
-    uint64_t shared; /* without the host's own lines, which an apply keeps */
+    uint64_t shared; /* without the lines that match ignore_lines, which an apply keeps */
 };
 
 struct search {
@@ -117,7 +117,10 @@ static enum sync_result equals_head(struct search *s, const char *path, struct h
 
 /* ------------------------------------------------------------------ the baseline */
 
-/* The tag ties a baseline to its epoch, key and options: with others, the same files give other entries. */
+/*
+ * Hashes the epoch, the key and the options. A baseline is valid only with the same tag, because another key
+ * or other options give other entries for the same files.
+ */
 static uint64_t make_tag(const struct search *s, uint64_t epoch)
 {
     const struct disk_settings *settings = &s->disk->settings;
@@ -215,7 +218,9 @@ static void take_baseline(struct search *s, struct disk_start start)
     }
 }
 
-/* A change that an apply would keep joins the baseline. So the leader's next change of that file is no edit.
+/*
+ * Compares one entry with the baseline. If an apply would keep the change, the baseline is updated. Otherwise
+ * the file would look edited here as soon as the leader changes it again.
  */
 static enum sync_result compare_entry(struct search *s, const char *path, struct hashes was,
                                       const struct manifest_entry *e)
@@ -265,7 +270,10 @@ static enum sync_result compare_with_baseline(struct search *s)
     return r;
 }
 
-/* Lists the local files. Fails if a mount has changed, because an unmounted disk is no edit. */
+/*
+ * Lists the local files. Fails if a mount has changed, so that an unmounted disk does not look like deleted
+ * files.
+ */
 static enum sync_result survey(struct search *s)
 {
     const struct manifest *head = s->head;
@@ -296,7 +304,8 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
     enum sync_result r = survey(&s);
 
     *ret = (struct sync_found_edits){0};
-    disk->dry_run.stable = false; /* a change may also be in the way of an apply */
+    /* Repeat the dry run soon: a local change may also make an apply fail. */
+    disk->dry_run.stable = false;
     if (r != SYNC_OK)
         return r;
     uint64_t tag = make_tag(&s, start.epoch);

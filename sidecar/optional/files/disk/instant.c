@@ -115,7 +115,10 @@ void quiet_deinit(struct quiet *quiet)
     *quiet = (struct quiet){0};
 }
 
-/* The cache lacks each file that has changed since this push began, also if its times do not show that. */
+/*
+ * A quiet file must also be in the cache. A file that has changed since this push began is not cached, even
+ * if its times do not show the change.
+ */
 bool quiet_guess(const struct quiet *quiet, const struct stat_cache *cache, struct stamp stamp, uint32_t mode)
 {
     int64_t now_s = quiet->began.tv_sec;
@@ -148,7 +151,10 @@ bool quiet_find_subtrees(struct quiet *quiet, const struct stat_cache *cache)
     return subtrees != NULL;
 }
 
-/* Compares the inodes: another directory may have taken the name just during the pause. */
+/*
+ * Is @folder the directory in which @subtree was noted? Compares the inodes, because another directory may
+ * have that name just during the pause.
+ */
 static bool is_in(const struct quiet *quiet, const struct quiet_subtree *subtree, const struct folder *folder)
 {
     return subtree->parent == NO_PARENT ||
@@ -174,7 +180,10 @@ bool quiet_leave_out(struct quiet *quiet, const char *path, const struct folder 
     return true;
 }
 
-/* Each stamp is older than a clock tick. So it also stands for a directory's names, and a link's target. */
+/*
+ * The stamp of a quiet entry was older than a clock tick, so any later change gives another stamp.
+ * Directories and links therefore need not be read again.
+ */
 bool quiet_is_unchanged(const struct quiet *quiet, struct disk_tree *tree,
                         uint8_t buffer[MANIFEST_CHUNK_SIZE])
 {

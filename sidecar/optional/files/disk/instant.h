@@ -1,7 +1,8 @@
 #pragma once
 /*
- * Shows that a scan is one instant (R23). A first walk notes each entry, and copies the changed files into
- * memory. A second walk compares. If nothing differs, all was as noted at the moment between the two.
+ * Proves that a scan shows all files at one instant (R23). A first walk notes each entry, and copies the
+ * changed files into memory. A second walk compares. If nothing differs, all was as noted at the moment
+ * between the two.
  *
  * The copies are compared byte by byte: file times may be coarse, and a write through mmap() need not change
  * them. Hashes and syncs come later, so the time in which nothing may change is short.
@@ -39,14 +40,15 @@ const struct seen_entry *instant_match(struct instant *instant, const struct man
 bool instant_same_bytes(const struct seen_entry *seen, const struct folder *folder, const char *name,
                         uint8_t buffer[MANIFEST_CHUNK_SIZE]);
 
-/* The copies are no longer needed up to @end. */
+/* Gives the memory of the copies before @end back to the kernel. */
 void instant_release(struct instant *instant, const uint8_t *end);
 
 /* ------------------------------------------------------------------ quiet entries */
 
 /*
- * Keeps the *quiet* entries out of a pause (R23). They are noted before it, and compared after it. The other
- * entries are noted and compared within it. If nothing differs, all was as noted at one moment of the pause.
+ * Shortens a pause of the controller (R23). *Quiet* entries, which have not changed for some seconds, are
+ * noted before the pause, and compared after it. The other entries are noted and compared within it. If
+ * nothing differs, all was as noted at one moment of the pause.
  *
  * That an entry is quiet is only a guess. A wrong guess costs another try. Nothing relies on inotify.
  */

@@ -19,7 +19,10 @@
 
 #define BASELINE_PATH(disk) FSIO_PATH((disk)->settings.directory, "baseline")
 
-/* The part of a mount that releases before 0.6.0 compare. A bind mount does not change it. */
+/*
+ * Describes a mount roughly. Releases before 0.6.0 compare only this; see disk/mounts.c for the full record.
+ * A bind mount does not change it.
+ */
 struct mount_summary {
     uint32_t depth; /* components of the mount point */
     uint32_t type;  /* the magic number of the file system; 0: the mount is unknown */
@@ -56,7 +59,7 @@ struct dry_run {
     uint64_t inputs;    /* a hash of the manifest's root, and of the stamps of its paths */
     size_t entries;     /* how many entries the run has looked at */
     struct space local; /* the size of this host's own files */
-    bool stable;        /* `local` has not grown since the previous run, as it does during a copy */
+    bool stable;        /* `local` has not grown since the previous run, so no files are being copied in */
     struct problem problem;
     struct problem access_warning;
 };
@@ -72,7 +75,11 @@ struct disk {
     struct line_matcher ignore_lines;
     struct mount_summary scanned[SYNC_PATHS_MAX]; /* where the last scan found each configured path */
     struct stat_cache cache;
-    struct owners owners;   /* cached from the last scan: the paused controller may be the name service */
+    /*
+     * Names from the last scan. A lookup in a pause could hang: the paused controller may be the name
+     * service.
+     */
+    struct owners owners;
     uint64_t copy_bytes;    /* what the next scan with DISK_INSTANT will probably copy */
     unsigned wrong_guesses; /* scans in a row in which only a quiet entry changed: see disk/instant.h */
     struct watches watches;
@@ -95,7 +102,7 @@ enum sync_result disk_fail(struct problem *problem, int error, const char *verb,
 /* Like disk_fail(), for an immutable or append-only entry. */
 enum sync_result disk_fail_locked(struct problem *problem, const struct statx *st, const char *path);
 
-/* Adds @path to the names, unless there are enough. */
+/* Adds @path to kept->names, unless that list is full. */
 void disk_name_kept(struct disk_kept *kept, const char *path);
 
 /* The position of @text; -1: none. */
@@ -145,7 +152,7 @@ struct place {
 struct disk_tree {
     struct place *places; /* in the order of a manifest */
     size_t count;
-    struct folder current; /* the last answer of disk_tree_enter() */
+    struct folder current; /* the directory that disk_tree_enter() opened last */
     char current_path[PATH_MAX];
 };
 
@@ -212,7 +219,10 @@ enum sync_result disk_refuse_database_in(const struct folder *folder, const char
 #define DISK_MOUNT_BELOW (-EREMOTE)   /* a mount below a synced path */
 #define DISK_NO_PROC     (-ENOMEDIUM) /* /proc is not mounted */
 
-/* May we read this file? The user of @folder may have linked a file there that it cannot read itself. */
+/*
+ * May we read this file? A user who can write to @folder could hard-link a file there that this user cannot
+ * read. We must not copy such a file.
+ */
 bool disk_may_read(const struct folder *folder, const struct statx *st);
 
 /* Opens an entry with O_PATH. -ESTALE: it is not of that @type, such as S_IFLNK. */
@@ -265,7 +275,7 @@ void cache_deinit(struct stat_cache *cache);
 /* Returns NULL if the file is not cached, or has changed since it was cached. */
 const struct cached *cache_find(const struct stat_cache *cache, const struct stamp *stamp);
 
-/* Would a change after @read_at give another stamp? */
+/* Would a change after @read_at give another stamp? Not if the ctime is within a clock tick of @read_at. */
 bool cache_can_trust(const struct stamp *stamp, const struct timespec *read_at);
 
 /* Without memory, it adds nothing. cache_sort() must follow before the next cache_find(). */
@@ -280,7 +290,7 @@ void watches_begin(struct watches *watches);
 /* Watches the directory @fd. @text: its path, or with @one_name the only name in it that counts. */
 void watches_add(struct watches *watches, int fd, const char *text, bool one_name);
 
-/* After a @whole scan, ends the watches that it did not add again. */
+/* If the scan was complete (@whole), removes the watches that it did not add again. */
 void watches_end(struct watches *watches, bool whole);
 
 /* ------------------------------------------------------------------ disk/scan.c */
@@ -367,7 +377,7 @@ struct space disk_backup_need(const struct disk *disk, const struct disk_tree *t
 /* Can our own directory be written, and take a backup of that size? */
 enum sync_result disk_check_backup(const struct disk *disk, struct space need, struct problem *problem);
 
-/* The position of the first entry from @at on that an apply to @tree does not leave out. */
+/* The position of the first entry from @at on that is within @tree, and not excluded. */
 size_t disk_next_applied(const struct disk *disk, const struct disk_tree *tree,
                          const struct manifest *manifest, size_t at);
 
@@ -411,9 +421,9 @@ struct step {
     uint32_t uid, gid;
     char *own_acl; /* want.acl, if the step has allocated it */
     bool wanted, changes;
-    bool loses_lines; /* the host's own lines in @have must not pass to @want */
+    bool loses_lines; /* @have has ignore_lines that are unsafe to copy: see lines_may_pass() */
     bool merged;      /* the step owns want.chunks */
-    bool covered;     /* @want has all of @have that a backup would keep */
+    bool covered;     /* @have needs no backup: @want has its content and access rights */
     bool backed_up;   /* @have goes to the backup */
     bool touched;     /* a directory whose entries have changed */
 };

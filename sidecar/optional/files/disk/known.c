@@ -329,7 +329,8 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
     r = known_replace(disk, &known, manifest) ? known_save(disk, &known, ret_problem)
                                               : sync_no_memory(ret_problem);
     known_deinit(&known);
-    malloc_trim(0); /* the worker idles next, and the entries may have taken some MB */
+    /* Give the memory back to the kernel: the entries may have taken some MB, and the worker idles next. */
+    malloc_trim(0);
     return r;
 }
 

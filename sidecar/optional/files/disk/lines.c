@@ -5,7 +5,11 @@
 #include "util/cleanup.h"
 #include "util/hash.h"
 
-/* Lines from other local files that match one pattern. Of two files, one is not the file being merged. */
+/*
+ * *Spare* lines for one pattern of ignore_lines. If the local file has no line to replace an incoming one, a
+ * line from another local file is used. Each array has lines of two files, so that one of them is not the
+ * file being merged. `public` has only lines of world-readable files.
+ */
 struct spare_line {
     struct spare {
         char *text;
@@ -89,7 +93,10 @@ static bool offer(struct spare spares[2], const struct text_line *line, const ch
     return spare->text != NULL;
 }
 
-/* The controller's user must not choose a line of a file that belongs to root. */
+/*
+ * Spare lines come only from such files. Otherwise the controller's user could get a line of its choice into
+ * a file of root.
+ */
 static bool only_root_can_write(const struct folder *folder, const struct statx *st)
 {
     return folder_trusted(folder) && disk_is_ours(st) && (st->stx_mode & (S_IWGRP | S_IWOTH)) == 0;

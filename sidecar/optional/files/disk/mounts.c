@@ -3,7 +3,7 @@
  *
  * Each path has a *mount record* in our directory, with one line: the type of its file system, and its mount
  * point. It names no device, because a boot may change that. The worker only adds a missing record, and only
- * an operator's verb replaces one.
+ * an operator's command replaces one.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -60,7 +60,10 @@ int mounts_hides_entry(const struct statx *parent, const struct statx *entry)
     }
     if (!inner.found || ferror(f))
         return -ESTALE;
-    /* The entry is bound to itself if both paths have the same suffix. In a chroot, `outer` may be empty. */
+    /*
+     * The entry is bound to itself if its source and its mount point are the same path, relative to the outer
+     * mount. In a chroot, mountinfo may lack the outer mount; `outer` is then empty.
+     */
     return !starts_with(inner.root, outer.root) || !starts_with(inner.point, outer.point) ||
            strcmp(inner.root + strlen(outer.root), inner.point + strlen(outer.point)) != 0;
 }

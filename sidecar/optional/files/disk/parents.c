@@ -45,7 +45,10 @@ static struct manifest_entry plain_directory(char *path)
 
 /* ------------------------------------------------------------------ the walk */
 
-/* Links may differ between hosts. So name the directory by a prefix of the configured path, if one fits. */
+/*
+ * Chooses the directory's name in the manifest. Prefers a prefix of the configured path that leads to it,
+ * because the resolved path may differ between hosts.
+ */
 static void choose_name(struct parent_walk *w)
 {
     const char *path = w->place->path, *tail = w->place->real + strlen(w->real);
@@ -146,7 +149,10 @@ static bool has_other_entries(const struct disk_tree *tree, const char *path)
     return errno != 0;
 }
 
-/* Also lists the directory by descriptor: the user of its parent can swap what its path leads to. */
+/*
+ * Does the directory hold only synced paths, and the directories that lead to them? The last check uses the
+ * descriptor, because a user who can write to the parent could swap the directory at that path.
+ */
 static bool holds_only_synced_paths(const struct parent_walk *w)
 {
     _cleanup_(names_deinit) struct names names = {0};
@@ -169,7 +175,10 @@ static bool holds_only_synced_paths(const struct parent_walk *w)
     return true;
 }
 
-/* Finds a parent that keeps other users out, and that only the leader passes, through a link; NULL: none. */
+/*
+ * Finds a directory that protects the files on the leader, but not here: it is closed to other users, and
+ * only the leader's path leads through it, by a link. NULL: there is none.
+ */
 static const char *find_bypassed(const struct disk_tree *tree, const struct manifest *manifest)
 {
     for (size_t i = 0; i < manifest->parent_count; i++) {
@@ -185,8 +194,9 @@ static const char *find_bypassed(const struct disk_tree *tree, const struct mani
 }
 
 /*
- * In these trees the sandbox lets us write only the nearest parent. `galera-lease check` runs outside the
- * sandbox, and must get the same answer.
+ * Is the directory read-only in the sidecar's sandbox? Below /etc, /usr and /boot, only the direct parent of
+ * a synced path is writable. This decides by the path, because `galera-lease check` runs outside the sandbox,
+ * and must get the same answer.
  */
 static bool is_protected(const struct parent_walk *w)
 {
@@ -215,7 +225,8 @@ static int set_access(struct parent_walk *w, const struct manifest_entry *want, 
     if (chown(path, geteuid() == 0 ? uid : STEP_ANY_OWNER, gid) < 0) {
         if (errno != EPERM)
             return -errno;
-        mode &= ~(uint32_t)S_IRWXG | (mode & S_IRWXO) << 3; /* another group: no more rights than others */
+        /* The directory keeps the wrong group. Give that group no more rights than the others have. */
+        mode &= ~(uint32_t)S_IRWXG | (mode & S_IRWXO) << 3;
     }
 
     int r = xattr_write_acl(w->folder.fd, want->acl, mode, w->owners);
@@ -225,7 +236,10 @@ static int set_access(struct parent_walk *w, const struct manifest_entry *want, 
     return r == 0 ? disk_sync(w->folder.fd) : r;
 }
 
-/* Renames the directory into place last. Otherwise a half-made one would count as this host's own. */
+/*
+ * Creates the directory under a temporary name, and renames it once it has its rights. After a crash, a
+ * half-made directory would otherwise look like one that this host already had.
+ */
 static int make_directory(struct parent_walk *w, const struct manifest_entry *want, uint32_t uid,
                           uint32_t gid)
 {

@@ -68,7 +68,7 @@ bool folder_trusted(const struct folder *folder)
     return folder->anchored && (folder->st.stx_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
-/* Can no other user have put @entry there, or take it away? */
+/* True if only root or our own user can have put @entry into @folder, or can remove it. */
 static bool entry_trusted(const struct folder *folder, const struct statx *entry)
 {
     return folder_trusted(folder) ||
@@ -96,7 +96,7 @@ int folder_open(const struct folder *parent, const char *name, struct folder *re
     return open_step(parent, name, O_RDONLY, ret);
 }
 
-/* Another user may have put an older directory in the place of the one that we made. */
+/* Checks a directory that we have just made. If it is not empty, another user may have swapped it. */
 static bool is_empty(int fd)
 {
     _cleanup_(names_deinit) struct names names = {0};

@@ -164,7 +164,10 @@ static int stat_entry(const struct checker *c, const struct manifest_entry *entr
     return r < 0 ? r : disk_stat(folder->fd, name, ret);
 }
 
-/* systemd's RestrictSUIDSGID= refuses a setgid mode before the kernel looks at the descriptor. */
+/*
+ * Fails if a directory needs the setgid bit, and systemd's RestrictSUIDSGID= forbids it. fchmod(-1) tests for
+ * that: the restriction gives EPERM before the kernel looks at the descriptor.
+ */
 static enum sync_result check_setgid(const struct checker *c)
 {
     struct statx st;
@@ -224,7 +227,7 @@ static enum sync_result check_writable(const struct checker *c, const struct pla
 
 /* ------------------------------------------------------------------ space */
 
-/* A total of 0 means that there is no limit. */
+/* The free space on @fs. A file system that reports a total of 0 blocks or inodes has no such limit. */
 static struct space room_on(const struct statvfs *fs)
 {
     uint64_t blocks = geteuid() == 0 ? fs->f_bfree : fs->f_bavail;
@@ -434,7 +437,10 @@ static enum sync_result check_own_directory(const char *path, const char *verb, 
 
     if (fd < 0 || faccessat(fd, ".", W_OK | X_OK, AT_EACCESS) < 0)
         return disk_fail(problem, fd < 0 ? fd : -errno, verb, path);
-    /* The next backup first removes an unfinished one, and that may free enough. */
+    /*
+     * Skip the check for space if an unfinished backup exists. The next backup removes it first, and that may
+     * free enough.
+     */
     if (need.inodes == 0 || fstatvfs(fd, &fs) < 0 || disk_stat(fd, DISK_UNFINISHED_BACKUP, &st) == 0)
         return SYNC_OK;
     return check_room(need, room_on(&fs), path, "a start with a backup of this host's files", problem);

@@ -9,7 +9,10 @@
 
 /* ------------------------------------------------------------------ files */
 
-/* The owner of a directory need not be in its group. So the group counts only if no one else can write. */
+/*
+ * Can the users who write to @folder read the file @st themselves? The file's group rights count only if that
+ * group is the only other writer: the owner of a directory need not be in its group.
+ */
 static bool readable_by_users_of(const struct folder *folder, const struct statx *st)
 {
     bool only_group = disk_is_ours(&folder->st) && !(folder->st.stx_mode & S_IWOTH);
@@ -23,7 +26,10 @@ bool disk_may_read(const struct folder *folder, const struct statx *st)
     return st->stx_nlink <= 1 || folder_trusted(folder) || readable_by_users_of(folder, st);
 }
 
-/* A user can remove its hard link after we have opened it. A link count of 1 then means the original name. */
+/*
+ * Is @fd still the file @name, with no other link? A user could hard-link a secret file, and remove that link
+ * just after we open it. The link count would then be 1, and the file would pass disk_may_read().
+ */
 static bool is_still_linked(const struct folder *folder, const char *name, int fd, const struct statx *st)
 {
     char path[2 * PATH_MAX];
@@ -61,12 +67,12 @@ int disk_open_file(const struct folder *folder, const char *name, struct statx *
         !is_still_linked(folder, name, fd, ret_st))
         return -ESTALE;
 
-    /* O_NONBLOCK: the file's owner may hold a lease on it, see fcntl(2). */
+    /* O_NONBLOCK: open() would otherwise wait if the file's owner has set F_SETLEASE on it. */
     int r = open(FORMAT(32, "/proc/self/fd/%d", fd), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 
     if (r >= 0)
         return r;
-    /* Without /proc, the file must not count as removed. */
+    /* ENOENT here means that /proc is missing. The caller must not think that the file was removed. */
     return errno == ENOENT ? DISK_NO_PROC : -errno;
 }
 
@@ -132,8 +138,6 @@ bool disk_split(const struct seal_key *key, const struct blob *blob, struct chun
     return file->chunks != NULL;
 }
 
-/* ------------------------------------------------------------------ directories */
-
 bool disk_assemble(const struct chunks *chunks, const struct manifest_entry *file, struct blob *ret)
 {
     *ret = (struct blob){.data = calloc(file->size + 1, 1), .size = file->size};
@@ -146,6 +150,8 @@ bool disk_assemble(const struct chunks *chunks, const struct manifest_entry *fil
     }
     return ret->data != NULL;
 }
+
+/* ------------------------------------------------------------------ directories */
 
 void names_deinit(struct names *names)
 {

@@ -5,11 +5,15 @@
 #include "util/cleanup.h"
 
 #define WRONG_GUESSES_MAX 2 /* after so many wrong guesses in a row, a pause covers all entries */
-#define UNFINISHED_FACTOR 4 /* multiplies the limits: each interrupted apply may have left a snapshot */
+/* Multiplies the size limits after an interrupted apply: files of several snapshots may be on the disk. */
+#define UNFINISHED_FACTOR 4
 
 /* ------------------------------------------------------------------ instants */
 
-/* An unsteady scan keeps unchanged files cached. Else each try on overlayfs would sync all files again. */
+/*
+ * Keeps a copied file in the cache if it was already synced to disk. If the scan was unsteady, the file's
+ * content must also be unchanged. Without this, each retry on overlayfs would fsync() all files again.
+ */
 static void cache_copy(struct scanner *s, const struct stamp *stamp, const struct manifest_entry *file)
 {
     const struct cached *cached = cache_find(&s->disk->cache, stamp);
@@ -85,7 +89,10 @@ static enum sync_result note_quiet(struct scanner *s, const struct disk_tree *tr
     return r != SYNC_OK || quiet_find_subtrees(&s->quiet, &s->disk->cache) ? r : sync_no_memory(s->problem);
 }
 
-/* Completes the manifest. The quiet entries are compared first, because the controller runs again. */
+/*
+ * Completes the manifest after the walks. Compares the quiet entries before the slow hashing, because the
+ * controller runs again and may soon change them.
+ */
 static enum sync_result finish_instant(struct scanner *s, struct disk_tree *tree)
 {
     s->guessed_wrong = !s->unsteady && !quiet_is_unchanged(&s->quiet, tree, s->buffer);

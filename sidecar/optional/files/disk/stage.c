@@ -6,10 +6,13 @@
 #include "util/hash.h"
 #include "util/macro.h"
 
-/* The pause between two dry runs, for each entry. An entry takes less than 10 microseconds. */
+/*
+ * The interval between two dry runs is this time multiplied by the number of entries. Checking one entry
+ * takes less than 10 microseconds.
+ */
 #define DRY_PAUSE_NS       (100 * NS_PER_MS)
 #define DRY_SHORT_PAUSE_NS NS_PER_MS        /* after a change or a failure */
-#define DRY_PAUSE_MAX_NS   (600 * NS_PER_S) /* for all entries */
+#define DRY_PAUSE_MAX_NS   (600 * NS_PER_S) /* the limit of the whole interval */
 
 struct stage *stage_free(struct stage *s)
 {
@@ -82,8 +85,8 @@ enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manife
 }
 
 /*
- * A database that is moved aside only for its journal must be written anew. Otherwise the controller's file
- * and the kept file would be hard links to one inode.
+ * An unchanged database is also moved aside if its journal is. The apply must then write the database anew.
+ * Otherwise the controller's file and the kept file would be hard links to one inode.
  */
 static enum sync_result replace_moved(struct stage *s, const struct chunk_source *source)
 {

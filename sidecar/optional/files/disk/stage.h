@@ -13,7 +13,7 @@ struct stage {
     struct owners owners;
     struct plan plan;
     struct aside aside;
-    bool moves; /* no backup can take a copy of this host's files */
+    bool moves; /* this host's files are moved aside, because no backup can take a copy */
     struct parents_verdict parents;
     bool dry; /* nothing is fetched or written */
     struct problem *problem;
@@ -39,19 +39,28 @@ enum sync_result stage_merge_lines(struct stage *s);
 enum sync_result stage_keep_changes(struct stage *s, struct disk_backup backup, struct disk_kept *ret_kept);
 
 /*
- * Syncs the entries that are correct, but not in the known manifest. They may come from a copy or an
- * interrupted apply that never reached the disk.
+ * Calls fsync() on the local entries that need no change, but are not in the known manifest. They may come
+ * from a manual copy or an interrupted apply, and may not have reached the disk yet.
  */
 enum sync_result stage_sync_unknown(struct stage *s);
 
-/* Makes all local files known. The recorded mounts stay: a vanished directory is a fault until it is back. */
+/*
+ * Records all local files in the known manifest. The recorded directories and mounts do not change, so a
+ * vanished directory remains a fault until it is back.
+ */
 enum sync_result stage_remember_local(struct stage *s, struct disk_backup backup, bool apply_follows);
 
-/* Empties the known manifest now: the later try that moves the files aside may no longer have backup.all. */
+/*
+ * With backup.all, empties the known manifest: the database may have lost those files. This must be saved
+ * now, because the later try that moves the files aside may run without backup.all.
+ */
 enum sync_result stage_forget_lost_snapshot(struct stage *s, struct disk_backup backup);
 
-/* Only a start may change the synced paths, so the files are not moved yet. */
+/*
+ * Reports that the files stay in place for now. Only a start may change the synced paths, and move them
+ * aside.
+ */
 enum sync_result stage_leave_in_place(struct stage *s, struct disk_backup backup, struct disk_kept *kept);
 
-/* Records the files that the apply leaves in the known manifest. */
+/* Updates the known manifest to the files as they are after the apply. */
 enum sync_result stage_remember_result(struct stage *s);

@@ -22,7 +22,10 @@ static bool needs_backup(const struct stage *s, const struct step *step, struct 
         return false;
     if (aside_is_unread(step->have))
         return true;
-    /* A retry must not make another backup: the first backup would then expire. */
+    /*
+     * These two cases back up even a known file, but only on the first try. Only a few backups are kept, so
+     * those of the retries would push out the first one.
+     */
     if ((backup.all && !s->known.backed_up) || (step->loses_lines && !s->known.unfinished))
         return true;
     return !is_listed(&s->known.here, step->have) && !is_listed(&s->known.staged, step->have);
@@ -61,7 +64,10 @@ static bool is_unstored(struct stage *s, const char *path)
            disk_stat(folder->fd, name, &st) == 0; /* the file exists only here, and will be moved aside */
 }
 
-/* A database is usable only with its journals. File names decide, so an encrypted database counts, too. */
+/*
+ * A SQLite database is usable only with its journals. So if one of these files is unstored, all are kept.
+ * Only the file names are checked, so this also works for an encrypted database.
+ */
 static bool is_part_of_kept_database(struct stage *s, const struct step *step)
 {
     const char *path = step->want.path;
@@ -102,7 +108,7 @@ static void choose_kept(struct stage *s, struct disk_backup backup, struct disk_
     }
 }
 
-/* A failure is no problem: the files are then moved aside. */
+/* Reports no problem if it fails, because the caller then moves the files aside. */
 static enum sync_result copy_to_backup(struct stage *s, uint64_t epoch, struct disk_kept *kept)
 {
     const struct manifest *local = &s->local.manifest;

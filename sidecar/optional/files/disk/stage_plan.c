@@ -27,7 +27,7 @@ static int localise_acl(struct stage *s, struct step *step)
     return step->own_acl ? 0 : -ENOMEM;
 }
 
-/* For a snapshot that records no ACLs. The leader's entry probably had the same ACL as ours. */
+/* Keeps the local ACL if the snapshot records no ACLs. The leader's entry probably had the same ACL. */
 static void keep_own_acl(struct step *step)
 {
     const struct manifest_entry *have = step->have;
@@ -56,7 +56,9 @@ static enum sync_result set_want(struct stage *s, struct step *step, const struc
         r = localise_acl(s, step);
     if (!entry->acl)
         keep_own_acl(step);
-    /* disk_set_aside() needs no owners, and disk_stage() has checked them. */
+    /*
+     * Ignore an unknown owner (-ESRCH): disk_set_aside() needs no owners, and disk_stage() has checked them.
+     */
     return r < 0 && r != -ESRCH ? disk_fail(s->problem, r, "look up the owner of", entry->path) : SYNC_OK;
 }
 
@@ -90,7 +92,7 @@ static enum sync_result add_step(struct stage *s, char *path, const struct manif
     step->have = have;
     step->stamp = have ? &s->local.stamps[have - s->local.manifest.entries] : NULL;
     step->inode = have && have->kind == MANIFEST_DIRECTORY ? step->stamp->inode : 0;
-    /* We never remove what we skip, so its directory stays. */
+    /* Keep a directory that holds an excluded or special file, because we never remove such files. */
     if (!want && skipped_within(s, path))
         want = have;
 
@@ -170,8 +172,9 @@ enum sync_result stage_reuse_local_contents(struct stage *s)
 }
 
 /*
- * The user of a directory can give any file in it the name of @step. That must neither show root's private
- * lines to that user, nor put the user's lines into a file of root.
+ * May the local file's own lines (ignore_lines) be copied into the new file? A user who can write to @folder
+ * can rename any file in it to the path of @step. That must neither show root's private lines to that user,
+ * nor put the user's lines into a file of root.
  */
 static bool lines_may_pass(const struct folder *folder, const struct statx *own, const struct step *step)
 {
@@ -243,7 +246,10 @@ static int merge_step(struct stage *s, struct lines *lines, struct step *step)
     return 0;
 }
 
-/* A dry run lacks the new content. It reports only certain failures, so assume that only own lines differ. */
+/*
+ * Replaces merge_step() in a dry run, which has not fetched the new content. A dry run must report only
+ * failures that are sure to happen. So assume the best case: the files differ only in their ignore_lines.
+ */
 static int assume_merged(struct step *step)
 {
     const struct manifest_entry *have = step->have;

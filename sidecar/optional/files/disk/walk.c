@@ -21,7 +21,7 @@
 
 /* The entry was replaced or changed: scan it again. This result never leaves this file. */
 #define LOOK_AGAIN SYNC_RETRY
-/* Ends WALK_COMPARE. */
+/* An entry differs from what WALK_COPY noted. This result ends WALK_COMPARE. */
 #define DIFFERS SYNC_FAILED
 
 static enum sync_result fail(const struct scanner *s, int error)
@@ -128,7 +128,10 @@ static enum sync_result skip(struct scanner *s, bool leftover)
     return SYNC_OK;
 }
 
-/* Reads by descriptor: otherwise a swap could combine a user's link target with the owner of root's link. */
+/*
+ * Reads the link's owner and target through one descriptor. Otherwise a user could swap the link in between,
+ * and we would store the user's target with root as its owner.
+ */
 static enum sync_result scan_link(struct scanner *s, const struct folder *folder, const char *name)
 {
     char target[PATH_MAX];
@@ -165,8 +168,9 @@ static bool is_needed(const struct scanner *s, const struct sync_id *id)
 }
 
 /*
- * A write through mmap() changes the times only if the page was clean. So they show each write after a sync,
- * but never on a file system that keeps its files in memory. An overlay may lie on one.
+ * Would each write change the file's times? A write through mmap() does so only if the page was clean. Pages
+ * are clean after an fsync() (@durable), but never on a file system in memory. An overlayfs may lie on such a
+ * file system.
  */
 static bool times_show_all_writes(const struct scanner *s, bool durable)
 {
@@ -200,8 +204,9 @@ static bool take_from_cache(struct scanner *s, const struct statx *st)
 }
 
 /*
- * A write sets the times when it begins. So one that is under way would change the file, but not its stamp.
- * SEEK_DATA takes the lock of the inode, which that write holds. On XFS, read() does that, too.
+ * Waits for a write() that is under way. That write has already set the file's times, so it would change the
+ * data without changing the stamp. SEEK_DATA waits for the inode's lock, which the write holds. On XFS,
+ * read() waits for it, too.
  */
 static int wait_for_writes(int fd)
 {
@@ -257,7 +262,8 @@ static enum sync_result read_file(struct scanner *s, const struct folder *folder
 
     if (fd < 0)
         return look_again_or_fail(s, fd);
-    if (!xattr_acl_fits(&s->acl, &st)) /* check before the copy, or the next entry would get that copy */
+    /* Check this before instant_copy(). A copy that is then abandoned would be noted for the next entry. */
+    if (!xattr_acl_fits(&s->acl, &st))
         return LOOK_AGAIN;
     if (!fits(s, &st))
         return add_entry(s, file_entry(s, &st), &st);
@@ -500,7 +506,9 @@ static enum sync_result scan_place(struct scanner *s, const struct place *place)
     return error < 0 && error != -EACCES ? fail(s, error) : SYNC_OK;
 }
 
-/* A directory that vanishes during the scan looks empty, in part or in whole. */
+/*
+ * Fails if a synced directory has vanished during the scan. Its files would otherwise be stored as deleted.
+ */
 static enum sync_result check_still_there(struct scanner *s, const struct place *place)
 {
     struct statx st;

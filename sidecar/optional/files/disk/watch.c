@@ -6,12 +6,12 @@
 #include "util/cleanup.h"
 #include "util/format.h"
 
-/* Reading causes none of these. IN_CLOSE_WRITE is the only sign of a write through mmap(). */
+/* Our own scans cause none of these events. IN_CLOSE_WRITE is the only sign of a write through mmap(). */
 #define EVENTS                                                                                               \
     (IN_MODIFY | IN_ATTRIB | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVE | IN_DELETE_SELF |             \
      IN_MOVE_SELF | IN_EXCL_UNLINK | IN_ONLYDIR)
 
-#define READS_MAX 64 /* a busy writer must not keep us here */
+#define READS_MAX 64 /* limits disk_take_changes(), which a busy writer could keep reading forever */
 
 /* A directory that holds several synced paths has one item for each. */
 struct watch {

@@ -1,9 +1,9 @@
 /*
  * Carries out a plan: for an apply, a backup or an export.
  *
- * No file changes in place, because it may be a hard link to any other. New files are written in batches:
- * one commit of the file system's journal then serves many of them. syncfs() would also wait for the
- * database.
+ * No file changes in place, because it may be a hard link to any other. New files are written in batches: one
+ * commit of the file system's journal then serves many of them. We avoid syncfs(), because it would also wait
+ * for the writes of a database on the same file system.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -156,8 +156,8 @@ void disk_tree_remove_leftovers(struct disk_tree *tree, const struct manifest *l
 }
 
 /*
- * The user of the parent can replace @folder. A new directory may get the same inode number, so compare the
- * owner, too.
+ * Is @folder still the directory that @step was planned for? A user who can write to its parent can replace
+ * it. The new directory may get the same inode number, so compare the owner, too.
  */
 static bool is_the_planned_one(const struct folder *folder, const struct step *step)
 {
@@ -200,7 +200,7 @@ static int check_unchanged(const struct folder *folder, const char *name, const 
     if (!was || now.inode != was->inode || now.size != was->size || now.mtime_s != was->mtime_s ||
         now.mtime_ns != was->mtime_ns)
         return -ESTALE;
-    /* We change the ctime ourselves, when we replace another name of the file. */
+    /* Ignore the ctime of a file with several hard links: replacing one of its other names changes it. */
     return was->links > 1 || (now.ctime_s == was->ctime_s && now.ctime_ns == was->ctime_ns) ? 0 : -ESTALE;
 }
 
@@ -231,8 +231,9 @@ static int set_owner(int fd, const struct statx *st, const struct step *step)
 }
 
 /*
- * If a snapshot records no ACLs, the inherited ACL stays, because the leader's entry got its ACL that way.
- * But not in an untrusted @parent: its user must not get access to the new entries of all other users.
+ * Removes the ACL that a new entry has inherited from @parent. If the snapshot records no ACLs, that ACL
+ * stays: the leader's entry inherited its ACL in the same way. In an untrusted @parent it is always removed,
+ * or the directory's owner could use a default ACL to read the new files of other users.
  */
 static int drop_inherited_acl(struct writer *w, const struct folder *parent, int fd, const struct step *step)
 {
@@ -263,7 +264,10 @@ static int fill_file(struct writer *w, int fd, const struct step *step)
     return r;
 }
 
-/* The user of @folder must not choose the SELinux label of another user's file. */
+/*
+ * Copies the SELinux label of the old entry to the new one. Skips that if an untrusted user may have put the
+ * old entry there: that user must not choose the label of another user's file.
+ */
 static int keep_label(const struct folder *folder, const char *name, int fd, const struct step *step)
 {
     const struct manifest_entry *have = step->have;
@@ -275,7 +279,10 @@ static int keep_label(const struct folder *folder, const char *name, int fd, con
     return xattr_copy_label(folder, name, fd);
 }
 
-/* By descriptor: the directory's user may have put a hard link in the place of our link. */
+/*
+ * Sets the label and the owner of a new symbolic link. Uses a descriptor, because a user who can write to
+ * @folder may have replaced our link by a hard link to another file.
+ */
 static int finish_link(const struct folder *folder, const char *temporary, const char *name,
                        const struct step *step)
 {
@@ -340,7 +347,7 @@ static bool changes_acl(const struct step *step)
     return step->want.acl && strcmp(step->want.acl, step->have ? step->have->acl : "") != 0;
 }
 
-/* Until its entries are right, a directory is open only to those who have access both before and after. */
+/* Restricts a directory during the apply, to the users whom both its old and its new rights allow. */
 static int narrow_directory(struct writer *w, const struct folder *folder, const struct step *step)
 {
     uint32_t mode = folder->st.stx_mode & 07777;
@@ -439,7 +446,10 @@ static void abandon_batch(struct writer *w)
 
 /* ------------------------------------------------------------------ all steps */
 
-/* rename() replaces a file by a link and a link by a file. It cannot do that with a directory. */
+/*
+ * rename() can replace a file or a link, but cannot exchange a directory for one of them, or the reverse. In
+ * those cases the old entry, and all below it, must be removed first.
+ */
 bool plan_is_in_the_way(const struct plan *plan, const struct step *step)
 {
     while (!step->wanted && step->parent != STEP_NO_PARENT)
@@ -523,7 +533,10 @@ enum sync_result write_plan_run(struct plan *plan, struct disk_tree *tree, struc
 
     int r = for_changed_directories(&w, narrow_directory);
 
-    /* Other removals come last: after an interruption, those files can still give this host's lines. */
+    /*
+     * First remove only what is in the way. Other old files go last: if the apply is interrupted, the next
+     * try may need this host's own lines (ignore_lines) from them.
+     */
     if (r == 0)
         r = remove_entries(&w, true);
     if (r == 0)

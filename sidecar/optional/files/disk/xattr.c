@@ -122,7 +122,10 @@ int raw_acl_to_text(const struct raw_acl *acl, struct owners *owners, char ret[A
     return acl_format(items, acl->count, ret) ? 0 : DISK_LONG_ACL;
 }
 
-/* A new ACL changes the ctime. So the hash of a stamp can stand for "no ACL", and saves four system calls. */
+/*
+ * disk->without_acl caches the hashed stamps of inodes that have no ACL. A hit saves four system calls. It
+ * cannot be stale, because setting an ACL changes the ctime, and so the stamp.
+ */
 int xattr_see_acl(struct disk *disk, const struct folder *folder, const char *name, const struct statx *st,
                   struct owners *owners, struct seen_acl *ret)
 {
@@ -243,6 +246,9 @@ int xattr_copy_label(const struct folder *folder, const char *name, int fd)
     if ((get_attribute(fd, XATTR_LABEL, own, sizeof own) == size && memcmp(own, label, (size_t)size) == 0) ||
         setxattr(FD_PATH(fd), XATTR_LABEL, label, (size_t)size, 0) == 0)
         return 0;
-    /* The label has no effect: SELinux is off, its policy lacks the label, or the mount sets all labels. */
+    /*
+     * Ignore the errors that mean the label has no effect: SELinux is off, its policy lacks the label, or the
+     * mount sets all labels.
+     */
     return errno == EPERM || errno == EINVAL || errno == EOPNOTSUPP ? 0 : -errno;
 }

@@ -25,7 +25,7 @@ struct transfer {
 };
 
 /*
- * A lookup cannot be cancelled, and curl waits for it when the transfer is freed. So another thread frees
+ * A DNS lookup cannot be cancelled, and curl waits for it when the transfer is freed. So another thread frees
  * such a transfer. The caller's next request waits for that thread, or lookups would pile up.
  */
 static _Thread_local struct {
@@ -110,8 +110,8 @@ static CURLcode set_options(struct transfer *t, const struct http_client_request
     SET(CURLOPT_NETRC, (long)CURL_NETRC_IGNORED);
     SET(CURLOPT_NOSIGNAL, 1L);
     /*
-     * Curl divides this time among the host's addresses. It must not run out before ours, because curl would
-     * then wait for a lookup that hangs.
+     * Curl divides this time among the host's addresses. It must not run out before q->timeout_ns, because
+     * curl would then wait for a lookup that hangs.
      */
     SET(CURLOPT_CONNECTTIMEOUT_MS, (long)(q->timeout_ns / NS_PER_MS * 3 / 2));
     SET(CURLOPT_SOCKOPTFUNCTION, on_socket);
@@ -215,7 +215,10 @@ static void *transfer_free(void *userdata)
 
 static void transfer_free_without_blocking(struct transfer *t)
 {
-    /* While the cleanup thread runs, this transfer has not begun. */
+    /*
+     * Free in a thread if a DNS lookup may still hang. If the previous cleanup thread still runs, this
+     * transfer has never begun, so freeing it here cannot block.
+     */
     if (!t->done && !t->resolved && !cleanup_thread.running &&
         pthread_create(&cleanup_thread.id, NULL, transfer_free, t) == 0)
         cleanup_thread.running = true;

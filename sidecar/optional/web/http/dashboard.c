@@ -6,7 +6,7 @@
 
 #define HISTORY_INTERVAL_NS (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
 #define HISTORY_FRESH_NS    (5 * LEASE_NS_PER_S) /* an open dashboard keeps the history younger than this */
-#define HISTORY_WAIT_MAX_NS LEASE_NS_PER_S       /* for the history */
+#define HISTORY_WAIT_MAX_NS LEASE_NS_PER_S       /* how long a reply waits for a fresh history */
 
 /* ---------------------------------------------------------------- in the sidecar's loop */
 

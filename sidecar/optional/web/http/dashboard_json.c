@@ -71,7 +71,10 @@ static const struct rows_member *find_member(const struct context *s, const char
     return NULL;
 }
 
-/* During a hold the members wait for its end, as asked. */
+/*
+ * The promised failover time. It uses the row's TTL if that is longer than the configured one, as during a
+ * hold: the operator has then asked the members to wait that long.
+ */
 static uint64_t failover_ms(const struct context *s)
 {
     struct lease_timing t = s->view->timing;
@@ -110,7 +113,7 @@ static const char *holder_state(const struct context *s)
 {
     const struct lease_row *row = &s->view->row;
     const struct rows_member *m = find_member(s, row->holder);
-    /* A member does not watch a row that it renews itself. */
+    /* Our own row never counts as silent: a member tracks only the renewals of other holders. */
     bool ours = strcmp(row->holder, s->view->constants.member) == 0 && s->view->role != LEASE_FOLLOWER;
 
     if (row->state == LEASE_ROW_HANDOVER)
@@ -179,7 +182,7 @@ static json_t *alarms_json(const struct context *s)
     return list;
 }
 
-/* null: they have not been read. */
+/* Returns JSON null if the handovers have not been read. */
 static json_t *handovers_json(const struct context *s)
 {
     const struct table *t = &s->dashboard->handovers.table;
@@ -207,7 +210,10 @@ static int compare_newest_first(const void *a, const void *b)
     return order != 0 ? order : (y->number > x->number) - (y->number < x->number);
 }
 
-/* Is the event in the history? An event older than all rows that were read was cut off by the row limit. */
+/*
+ * Is the event in the database's history? If the read hit its row limit, an event that is older than all rows
+ * counts as stored, too.
+ */
 static bool event_is_stored(const struct context *s, const char *at, const char *what)
 {
     const struct table *t = &s->dashboard->history.table;

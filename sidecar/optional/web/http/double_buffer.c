@@ -16,7 +16,7 @@ struct copy {
 };
 
 struct double_buffer {
-    _Atomic uint64_t versions[BUFFER_PARTS]; /* copies[part][version % 2] is whole */
+    _Atomic uint64_t versions[BUFFER_PARTS]; /* copies[part][version % 2] is the newest complete copy */
     struct copy copies[BUFFER_PARTS][2];
 };
 
@@ -57,7 +57,10 @@ int double_buffer_map(int fd, const struct double_buffer **ret)
 
 void double_buffer_write(struct double_buffer *b, enum double_buffer_part part, const void *data, size_t size)
 {
-    /* A read-modify-write, so that the copy is not written before the last post is visible. */
+    /*
+     * Adding 0 acts as a memory barrier. The reader must see the previous version before we overwrite the
+     * older copy.
+     */
     uint64_t next = atomic_fetch_add(&b->versions[part], 0) + 1;
     struct copy *copy = &b->copies[part][next % 2];
 

@@ -12,7 +12,7 @@
 struct keypair_reader {
     struct keypair_config config;
     struct thread thread;
-    char cert[PATH_MAX], key[PATH_MAX]; /* with the lock held, like the next field */
+    char cert[PATH_MAX], key[PATH_MAX]; /* the thread's lock protects these and paths_changed */
     bool paths_changed;
     bool has_posted;
     int error; /* of the last try */
@@ -25,7 +25,7 @@ static void read_and_post(struct keypair_reader *k, const char *cert, const char
 
     if (r == 0)
         r = fsio_read(key, k->last_read.key, sizeof k->last_read.key, NULL);
-    if (r == -ENOENT && k->has_posted) /* a renewal may be under way */
+    if (r == -ENOENT && k->has_posted) /* keep the old pair: a certificate renewal may be under way */
         return;
     if (r < 0 && r != k->error)
         k->config.on_error(k->config.userdata, r);

@@ -144,7 +144,7 @@ static void render_lease(struct metrics *m, const struct view *v, const struct v
                        "Remaining time of a hold that an operator asked for.");
 }
 
-/* Prometheus refuses a series that comes twice. */
+/* Finds a repeat of an earlier finding, which must be skipped: Prometheus refuses duplicate series. */
 static bool repeats_labels(const struct lease_report *report, const struct finding *finding)
 {
     for (const struct finding *earlier = report->list; earlier < finding; earlier++)
@@ -215,7 +215,6 @@ static void render_write_stalls(struct metrics *m, const struct view *v, const s
                "1: this member cannot read the pulse, so it cannot take over from a dead leader.");
 }
 
-/* Also on a member that lacks the option, because it cannot take over. */
 static void render_floating_ips(struct metrics *m, const struct view_floating_ips *f)
 {
     if (f->count == 0)
@@ -237,6 +236,7 @@ static void render_pauses(struct metrics *m, const struct counters *c)
     add_duration_gauge(m, "sync_pause_max_seconds", c->pauses.max_ns, "The longest pause.");
 }
 
+/* If the lease syncs files, a member without the option sync exports these, too: it cannot take over. */
 static void render_sync(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     const struct sync_status *s = &v->details.sync;
@@ -269,7 +269,7 @@ static void render_sync(struct metrics *m, const struct view *v, const struct vi
     add_metric(m, "sync_snapshot_torn", "gauge", s->torn, "1: they kept changing while they were read.");
 }
 
-/* These are about the lease, so all hosts have them. */
+/* These metrics describe the whole lease, not this host. So every member exports them. */
 static void render_sync_cost(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     _cleanup_(freep) struct sync_summary *files = malloc(sizeof *files);

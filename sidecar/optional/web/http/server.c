@@ -17,10 +17,13 @@
 #define SLOT_COUNT                                                                                           \
     (HTTP_CONNECTIONS_MAX + ACCEPT_BATCH) /* a closing connection keeps its slot one more iteration */
 #define BACKLOG            128
-#define POSTPONED_RETRY_MS 10 /* for a request without a reply */
+#define POSTPONED_RETRY_MS 10 /* how soon the handler is called again if it had no reply yet */
 #define CIPHERS            "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
-/* Without this flag, newer library versions queue added connections, as if another thread added them. */
+/*
+ * Without this flag, newer versions of libmicrohttpd queue added connections, as if another thread added
+ * them.
+ */
 #if MHD_VERSION >= 0x00097707
 #define SINGLE_THREAD_FLAG MHD_USE_NO_THREAD_SAFETY
 #else

@@ -3,9 +3,9 @@
  * A small HTTP server that runs in the caller's thread. It supports only GET, HEAD and OPTIONS.
  *
  * A fixed number of connection slots limits its memory. It stays reachable when all slots are taken: it
- * accepts sockets itself and passes them to the library. To make room, it closes the connection that has gone
- * longest without a completed request. It always closes such a connection after idle_ns. A request has a few
- * hundred bytes and is answered in one iteration, so a normal client is never the oldest for long.
+ * accepts sockets itself and passes them to libmicrohttpd. To make room, it closes the connection that has
+ * gone longest without a completed request. It always closes such a connection after idle_ns. A request has a
+ * few hundred bytes and is answered in one iteration, so a normal client is never the oldest for long.
  *
  * Nothing here logs, or opens a file.
  */
@@ -20,8 +20,9 @@
 #define HTTP_BODY_MAX        262144
 
 /*
- * For one connection: the request's line and headers, and the reply's headers. Browsers also send the cookies
- * of other ports. A longer request gets 431 or 414.
+ * The memory for one connection. It holds the request's line and headers, and the reply's headers. It is
+ * large because browsers also send the cookies of other services on this host. A longer request gets status
+ * 431 or 414.
  */
 #define HTTP_CONNECTION_MEMORY ((size_t)16384)
 

@@ -215,7 +215,8 @@ static bool add_matches_to_hash(const struct drift *d, const char *prefix, const
 
         if (is_synced(d, path))
             continue;
-        *count += !holds_synced(d, path); /* a follower lacks that directory until its first start */
+        /* Do not count a directory above a synced path: a follower may lack it until its first start. */
+        *count += !holds_synced(d, path);
         ok = *count <= DRIFT_MATCHES_MAX;
         if (ok && is_directory(path)) {
             ok = depth < DEPTH_MAX && add_matches_to_hash(d, path, "/*", text, depth + 1, count, hash);

@@ -25,7 +25,7 @@
 #define DRIFT_UNREAD "?"
 
 /*
- * Begins the hash of a directory that holds a synced path. It is compared only with another such
+ * The prefix for the hash of a directory that holds a synced path. It is compared only with another such
  * hash, because sidecars of 0.3.0 publish none for that directory.
  */
 #define DRIFT_PARTIAL "~"
@@ -37,7 +37,10 @@ int drift_new(const char *const *paths, size_t path_count, const char *const *pa
               struct drift **ret);
 struct drift *drift_free(struct drift *drift);
 
-/* R18: followers copy nothing, so a synced path differs by design. It is left out. 0 or -ENOMEM. */
+/*
+ * Leaves the synced @path out of the digest. It differs between members by design, because a follower gets
+ * the files only when it starts to lead (R18). 0 or -ENOMEM.
+ */
 int drift_skip_synced(struct drift *drift, const char *path);
 
 void drift_compute_digest(const struct drift *drift, char ret_digest[DRIFT_DIGEST_MAX + 1]);
