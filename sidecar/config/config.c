@@ -75,7 +75,10 @@ static bool parse(struct config_reader *r)
     return false;
 }
 
-/* Most of a configuration is unused list space. A page that is never written takes no memory. */
+/*
+ * Like memset() to 0, but writes only the bytes that are not 0 yet. Most of a configuration is unused list
+ * space, and a page that is never written takes no memory.
+ */
 static void clear_sparsely(struct config *c)
 {
     unsigned char *bytes = (unsigned char *)c;

@@ -63,7 +63,8 @@ struct config_list {
 struct config {
     char name[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
     char address[CONFIG_TEXT_MAX];
-    char address_network[CONFIG_TEXT_MAX]; /* if given as a network; address is empty if we are not in it */
+    /* The option address, if it names a network. `address` is then this host's address in it, or empty. */
+    char address_network[CONFIG_TEXT_MAX];
     struct config_list floating_ip, neighbours;
     char track_unit[CONFIG_UNITS_SIZE]; /* util/wordlist.h */
     uint64_t track_grace_ns;
@@ -107,9 +108,9 @@ struct config {
     char watchdog[CONFIG_TEXT_MAX], watchdog_device[CONFIG_PATH_MAX];
 
     enum driver_id driver;
-    bool is_shipped[SCRIPT_COMMANDS];                 /* for each of the four hooks */
-    char file[CONFIG_PATH_MAX];                       /* the main configuration file */
-    struct config_origin origins[CONFIG_OPTIONS_MAX]; /* in the order of the table */
+    bool is_shipped[SCRIPT_COMMANDS]; /* for each of the four hooks: it is one of ours (driver.h) */
+    char file[CONFIG_PATH_MAX];       /* the main configuration file */
+    struct config_origin origins[CONFIG_OPTIONS_MAX]; /* in the order of option_rows[] */
 };
 
 /* Each message is "file:line: text", or "file: text" when something is missing. */
@@ -150,7 +151,7 @@ const char *config_controller_endpoint(const struct config *config);
 /* The priority that prefer gives to @member. It is above all values of the option priority. 0: not listed. */
 uint32_t config_listed_priority(const struct config_list *prefer, const char *member);
 
-/* This member's priority, by both options. */
+/* This member's priority, from the options prefer and priority. */
 uint32_t config_priority(const struct config *config);
 
 /* What the core gets at the start, and after each reload. */
@@ -189,7 +190,7 @@ const struct driver *config_driver(const struct config *config);
 bool config_has_own_check(const struct config *config);
 bool config_has_own_fence(const struct config *config);
 
-/* Of the options that `drill --force-stop` proves (R33). Never 0. */
+/* A digest of the options that `drill --force-stop` tests: check, fence and kill_budget (R33). Never 0. */
 uint32_t config_fence_digest(const struct config *config);
 
 /* Has the lease no controller, so that only its addresses move (R26)? */

@@ -1,16 +1,16 @@
 #pragma once
 /*
  * The *drivers*: the kinds of controller. Each is an adapter over the four hooks. config_load() chooses one,
- * and other code asks its row, config_driver().
+ * and other code gets its properties from config_driver().
  *
  * A new driver needs a name here, a row in driver.c, a hook in hooks/, and the option that selects it.
  */
 #include <stdbool.h>
 
-/* If the options of several are set, the first one counts. */
+/* If a configuration sets the options of several drivers, the first in this order is chosen. */
 enum driver_id { DRIVER_HOOKS, DRIVER_UNIT, DRIVER_COMMAND, DRIVER_SCRIPTS, DRIVER_ADDRESS_ONLY, DRIVERS };
 
-/* How messages speak of what the lease moves. */
+/* The words that messages use for what the lease moves: a controller, or only a floating IP. */
 struct driver_words {
     const char *subject, *stops, *stopped, *stays, *runs;
 };
@@ -22,10 +22,11 @@ struct driver {
     bool address_only;     /* there is no controller (R26) */
     bool needs_drop_ins;   /* its units start only through their gate */
     bool prints_no_secret; /* the last line of a failed start may go into the database */
-    bool fits_sandbox;     /* it starts no program of the user below the sidecar */
+    bool fits_sandbox;     /* no program of the user would inherit the sidecar's sandbox (sandbox.h) */
     bool takes_run_as;
-    bool has_conf_file;    /* without @option, the hook reads the controller from its own file */
-    bool has_start_script; /* the user's script starts a daemon, and the check finds one that ran before */
+    bool has_conf_file; /* without @option, the hook reads the controller from its own file */
+    /* The user's script starts a daemon, and the check also finds a daemon that ran before the sidecar. */
+    bool has_start_script;
     bool
         wraps_scripts; /* our hook runs the user's commands, and prints notices (controller/hook/scripts.h) */
 };
@@ -38,5 +39,8 @@ extern const struct driver driver_rows[DRIVERS];
  */
 bool driver_hook_is_shipped(const char *hook, const char *libexec_dir);
 
-/* The driver of a shipped hook. A copy keeps that driver while its path ends with hooks/NAME. Can block. */
+/*
+ * The driver that @hook belongs to, or else DRIVER_HOOKS. A copy of a shipped hook is recognised, too, if its
+ * path ends with hooks/NAME. Can block.
+ */
 enum driver_id driver_of_hook(const char *hook, const char *libexec_dir);

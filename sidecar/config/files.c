@@ -113,7 +113,10 @@ static bool begins_block(const char *line, bool may_have_bom)
     return end && end[strspn(end, "- \t\r\n")] == '\0';
 }
 
-/* The libraries silently skip a damaged block, or refuse the whole file. NULL: no damage. */
+/*
+ * Finds a damaged PEM block, and its line. The libraries would silently skip it, or refuse the whole file.
+ * NULL: no damage.
+ */
 static const char *find_damage(BIO *file, unsigned *ret_line)
 {
     char line[1024];
@@ -156,7 +159,9 @@ static bool has_key(BIO *file, bool *ret_encrypted)
     return key != NULL;
 }
 
-/* NULL: it is fine. "%s" is for the path. */
+/*
+ * Says why @file holds no usable certificate or @key, as a format with "%s" for the path. NULL: it is fine.
+ */
 static const char *content_problem(BIO *file, bool key)
 {
     bool encrypted = false;
@@ -285,7 +290,7 @@ void config_check_option_file(struct config_reader *r, const struct option_row *
         check_secret(r, o, given);
 }
 
-/* A missing file may be created later, or exist only on other hosts. */
+/* A missing file is only a warning: it may be created later, or exist only on other hosts. */
 static void check_compared_file(struct config_reader *r, const config_setting_t *given, const char *path)
 {
     glob_t found = {0};
@@ -308,7 +313,10 @@ void config_check_drift_paths(struct config_reader *r)
         check_compared_file(r, config_find_setting(r, "files"), r->config->drift_paths.text[i]);
 }
 
-/* A socket path may contain almost any character, so it can hide a second endpoint. */
+/*
+ * Finds several endpoints in one string, like "unix:/a.sock, db2:3306". The parser takes that for one socket,
+ * because a path may contain almost any character.
+ */
 void config_check_sockets(struct config_reader *r)
 {
     const struct config *c = r->config;

@@ -15,7 +15,8 @@
 struct entry {
     const struct option_row *option;
     const config_setting_t *setting;
-    char text[CONFIG_TEXT_MAX + 1]; /* a truncated text is still too long for its field */
+    /* One byte more than a field holds, so that a text that is cut here is still refused as too long. */
+    char text[CONFIG_TEXT_MAX + 1];
 };
 
 #define reject(r, e, ...) config_error(r, (e)->setting, (e)->option->name, __VA_ARGS__)

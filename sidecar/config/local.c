@@ -19,7 +19,9 @@ static bool socket_directory_exists(const char *socket)
     return fsio_exists(directory[0] ? directory : "/");
 }
 
-/* Spreads the hosts without a local server over the nodes. */
+/*
+ * Picks the first node for a host without a local server. Hashing the name spreads such hosts over the nodes.
+ */
 static size_t spread_index(const char *member, size_t count)
 {
     size_t hash = 0;
@@ -58,7 +60,8 @@ static void put_own_node_first(struct config *c)
         if (i > 0 || !has_node || !has_socket || strcmp(text, c->controller_endpoint) == 0)
             strcpy(c->endpoints[c->endpoint_count++], text);
     }
-    if (c->endpoint_count == 0) { /* one socket, and no server yet */
+    /* Only sockets are listed, and their directories do not exist yet: keep the list as it was. */
+    if (c->endpoint_count == 0) {
         memcpy(c->endpoints, listed, sizeof listed);
         c->endpoint_count = count;
     }

@@ -3,8 +3,9 @@
 #include "config/config.h"
 
 /*
- * Keeps @address while this host has it. Otherwise replaces it by the first one in @network that does not
- * float, or by "". If the interfaces cannot be read, it stays. May block (optional/address/interfaces.h).
+ * Keeps @address while this host has it. Otherwise replaces it by this host's first address in @network that
+ * is not a floating IP, or by "". If the interfaces cannot be read, @address stays. May block
+ * (optional/address/interfaces.h).
  */
 void config_find_address(const char *network, const struct floating_ip_list *floating, const char *run_dir,
                          char address[CONFIG_TEXT_MAX]);

@@ -42,7 +42,11 @@ struct option_row {
     unsigned flags;
     size_t offset, size;      /* of the field in struct config */
     const char *default_text; /* as text; NULL: computed (timing from the ttl), or empty */
-    unsigned min, max;        /* OPTION_NUMBER; OPTION_DURATION in milliseconds, both 0: checked as a whole */
+    /*
+     * The range of an OPTION_NUMBER, or of an OPTION_DURATION in milliseconds. If both are 0, the duration is
+     * checked together with the others (OPTION_TIMING).
+     */
+    unsigned min, max;
     const char *help;
     const char *derived_from; /* for the help: what a computed default derives from */
 };

@@ -23,7 +23,7 @@ int config_refusal_save(const struct config *c, const struct config_refusal *ref
     return fsio_replace(RECORD(c), text, strlen(text), 0644, true);
 }
 
-/* On a read-only file system, unlink() also fails for a missing file. */
+/* Tests for the file first: on a read-only file system, unlink() gives EROFS even for a missing file. */
 int config_refusal_remove(const struct config *c)
 {
     return !fsio_exists(RECORD(c)) || unlink(RECORD(c)) == 0 ? 0 : -errno;

@@ -23,7 +23,8 @@ uint64_t config_option_digest(const struct config *c, const struct option_row *o
     const char *value = (const char *)c + o->offset;
     uint64_t digest = HASH_INIT;
 
-    if (value == c->address && c->address_network[0]) /* a new address in that network is no edit */
+    /* Hash the configured network: if the host gets a new address in it, the option has not changed. */
+    if (value == c->address && c->address_network[0])
         return hash_text(c->address_network);
     switch (o->type) {
     case OPTION_NAME:
@@ -43,7 +44,7 @@ uint64_t config_option_digest(const struct config *c, const struct option_row *o
     case OPTION_ADDRESSES:
     case OPTION_PATHS:
     case OPTION_PATTERNS:
-    case OPTION_WEBHOOKS: break; /* the struct was zeroed first */
+    case OPTION_WEBHOOKS: break; /* hash the raw bytes: the unused ones are zero */
     }
     return hash_bytes(digest, value, o->size);
 }
@@ -75,11 +76,14 @@ void config_running_save(const struct config *c, const struct config *loaded, co
         strbuf_add(&text, "%s %016" PRIx64 " %s\n", o->name, config_option_digest(c, o),
                    c->origins[o - option_rows].line ? "set" : "default");
     if (text.overflow ||
-        fsio_replace(path, buffer, text.length, 0600, false) < 0) /* a URL may have a secret */
+        fsio_replace(path, buffer, text.length, 0600, false) < 0) /* mode 0600: a URL may hold a secret */
         unlink(path);
 }
 
-/* An option that neither file sets has changed only because it derives from another one. */
+/*
+ * Does the option differ from its digest in @saved? Ignores an option that neither the old nor the new file
+ * sets: it can differ only because its default derives from another option.
+ */
 static bool option_differs(const struct config *c, const struct option_row *o, const char *saved)
 {
     const char *line = strstr(saved, FORMAT(LINE_SIZE, "\n%s ", o->name));

@@ -77,7 +77,11 @@ static bool is_in_system_directory(const char *directory)
     return false;
 }
 
-/* A synced path must not become a mount point: it could not be replaced. /usr and its like stand for "/". */
+/*
+ * Adds the parent of @path, if that is in a system directory. The sandbox makes each listed directory a mount
+ * point, and file sync could not replace @path if it were one. A path directly below "/", such as /usr, is
+ * added itself.
+ */
 static void add_parent(const char *path, struct sandbox_directories *list)
 {
     char parent[PATH_MAX], *real = list->path[list->count];

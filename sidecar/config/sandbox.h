@@ -10,7 +10,7 @@
 
 #define SANDBOX_VARIABLE "GALERA_LEASE_SANDBOX" /* the drop-in sets it for the sidecar */
 
-/* enable writes it for each lease with synced paths. %s: the lease */
+/* A drop-in for the sidecar's unit. `enable` writes it for each lease with synced paths. %s: the lease. */
 #define SANDBOX_MOUNTS_PATH "/etc/systemd/system/galera-lease@%s.service.d/mounts.conf"
 
 /* The first option with a custom program that starts, stops or checks the controller. NULL: none. */
@@ -28,7 +28,7 @@ bool sandbox_needs_system_write(const struct config *config);
 /* Resolves the links in as much of @path as exists, and keeps the rest. Returns @ret. */
 const char *sandbox_resolve(const char *path, char ret[PATH_MAX]);
 
-/* The system directories in which an apply of the synced paths creates and renames entries. */
+/* The system directories that must stay writable, because file sync creates and renames entries in them. */
 struct sandbox_directories {
     size_t count;
     char path[2 * CONFIG_LIST_MAX][PATH_MAX];

@@ -13,7 +13,9 @@ static struct disk_list list_of(const struct config_list *list, const char **ite
     return (struct disk_list){items, list->count};
 }
 
-/* On another host, its number would name another process. */
+/*
+ * Is the pid file in a synced path? It is then excluded: on another host, its pid would name another process.
+ */
 static bool syncs_pid_file(const struct config *c)
 {
     for (size_t i = 0; c->scripts.pid_file[0] && i < c->sync.count; i++)

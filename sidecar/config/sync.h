@@ -4,9 +4,9 @@
 #include "config/config.h"
 #include "optional/files/disk/disk.h"
 
-/* Points into itself, and into its configuration. */
+/* Has pointers into itself and into its struct config. So do not copy it, and keep that configuration. */
 struct config_sync {
-    struct disk_settings disk; /* without key and progress */
+    struct disk_settings disk; /* config_get_sync() does not set its key and progress */
     const char *paths[CONFIG_LIST_MAX], *excludes[CONFIG_LIST_MAX], *ignore_lines[CONFIG_LIST_MAX];
     const char *reserved[8];
     char directory[2 * CONFIG_PATH_MAX], key_file[2 * CONFIG_PATH_MAX];
@@ -14,5 +14,5 @@ struct config_sync {
 
 void config_get_sync(const struct config *config, struct config_sync *ret);
 
-/* Equal for equal values of the options that a reload gives to the worker. */
+/* A digest of the options that a reload passes on to the sync worker. It shows whether they have changed. */
 uint64_t config_sync_digest(const struct config *config);

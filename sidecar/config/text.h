@@ -10,7 +10,10 @@
 #define CONFIG_FILE_SIZE_MAX     (1u << 20)
 #define CONFIG_INCLUDE_DEPTH_MAX 10 /* maximum nesting of includes */
 
-/* Stands between two strings of a list that lack a comma. libconfig joins them silently. */
+/*
+ * We insert this byte between two strings of a list that lack a comma. libconfig joins such strings silently,
+ * and the byte lets lists.c report that.
+ */
 #define CONFIG_JOIN_BYTE '\x1f'
 
 struct config_reader;

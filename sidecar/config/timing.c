@@ -105,7 +105,7 @@ static void check_watchdog_ttl(struct config_reader *r)
     const struct feed_lease lease = config_watchdog_lease_times(t);
     char left[32], early[32];
 
-    /* A renew that is longer than the lease has its own message. */
+    /* Skip a renew that is longer than the lease: check_rules() has reported it. */
     if (valid_ns <= t->renew_ns || feed_min_timeout_limit_s(&lease, 1) > 0)
         return;
     format_duration(valid_ns - t->renew_ns, left, sizeof left);

@@ -73,7 +73,10 @@ static void check_scripts(struct config_reader *r)
             "needs pid_file or check_command, to find a copy that galera-lease did not start");
 }
 
-/* The members compare these names, so "haproxy" must equal "haproxy.service". */
+/*
+ * Adds the missing suffixes in track_unit. The members compare these names, so "haproxy" must equal
+ * "haproxy.service".
+ */
 static void complete_tracked_units(struct config_reader *r)
 {
     struct config *c = r->config;
@@ -92,7 +95,10 @@ static void complete_tracked_units(struct config_reader *r)
     strcpy(c->track_unit, names);
 }
 
-/* Without a controller, no restart and no long start can cure what health_url reports. */
+/*
+ * A lease that only moves an address has other defaults: no restarts, and a start_timeout of 1 s. It starts
+ * no controller, so neither a restart nor a long wait would cure a failing health_url.
+ */
 static void complete_address_only(struct config_reader *r)
 {
     struct config *c = r->config;
@@ -184,7 +190,9 @@ static void check_dependencies(struct config_reader *r)
         config_reject_option(r, "ignore_lines", "has no effect without files or sync");
 }
 
-/* All paths and their digests must fit into one published line. */
+/*
+ * A member publishes the paths of the option files and their digests in one line, so they must fit into it.
+ */
 static void check_drift_paths_length(struct config_reader *r)
 {
     const struct config_list *files = &r->config->drift_paths;

@@ -40,7 +40,8 @@ static void warn_about_address(struct config_reader *r, const struct option_row 
     unsigned bits;
     bool v6 = strchr(text, ':') != strrchr(text, ':');
 
-    if (strstr(text, "//") || address_parse_network(text, &network, &bits)) /* a URL has its own message */
+    /* A network is fine, and validate.c reports a URL. */
+    if (strstr(text, "//") || address_parse_network(text, &network, &bits))
         return;
     if (strpbrk(text, ",; /"))
         config_warn(r, where, o->name, "\"%s\" is neither one host nor one network", text);

@@ -6,8 +6,12 @@
 #include "util/format.h"
 #include "util/macro.h"
 
-#define TTL_MAX_S         3600
-#define ENOUGH_SILENCE_NS (10 * LEASE_NS_PER_S) /* outlasts the loss of a node at default timeouts */
+#define TTL_MAX_S 3600
+/*
+ * A leader that can wait this long for the database survives the loss of a node, at Galera's default
+ * timeouts.
+ */
+#define ENOUGH_SILENCE_NS (10 * LEASE_NS_PER_S)
 
 struct feed_lease config_watchdog_lease_times(const struct lease_timing *t)
 {
@@ -17,9 +21,9 @@ struct feed_lease config_watchdog_lease_times(const struct lease_timing *t)
 }
 
 /*
- * The shortest margin and ttl for the device. The database may then be silent for as long as before, up to
- * ENOUGH_SILENCE_NS: otherwise the advice would cost the leader its lease when a node dies. False: there are
- * none.
+ * Finds the shortest margin and ttl that fit the device. With them, the leader must survive as long a silence
+ * of the database as it does now, up to ENOUGH_SILENCE_NS. Otherwise our advice would cost the leader its
+ * lease when a node dies. False: no times fit.
  */
 static bool find_fitting_times(const struct config *c, uint32_t min_timeout_s, uint32_t expiries,
                                struct lease_timing *ret)
@@ -40,8 +44,9 @@ static bool find_fitting_times(const struct config *c, uint32_t min_timeout_s, u
 }
 
 /*
- * The old driver must go: with two of them, their order at boot decides which one is /dev/watchdog. It cannot
- * be unloaded if the firmware has left its timer running.
+ * Advises softdog in place of the present driver. That one must be blacklisted: with two drivers, their order
+ * at boot decides which is /dev/watchdog. The advice includes a reboot, because a driver cannot be unloaded
+ * if the firmware has left its timer running.
  */
 static void advise_driver(const char *verb, enum device_driver driver, char *buf, size_t size)
 {

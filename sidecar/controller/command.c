@@ -45,7 +45,10 @@ struct command_start command_read_start(const char *run_dir)
     return start;
 }
 
-/* Writes in place, which also works on a full file system. A reader that sees an empty file searches. */
+/*
+ * Writes in place, which also works on a full file system. A reader may then see an empty file, and falls
+ * back to a search of all processes.
+ */
 static int write_line(const char *run_dir, const char *name, const char *line)
 {
     _cleanup_(closep) int fd =
@@ -96,7 +99,10 @@ bool command_take_log_path(const char *run_dir, char ret_log[PATH_MAX])
     return ret_log[0] != '\0';
 }
 
-/* The kernel does not reuse a pid that is a session's id. So another start time means an empty session. */
+/*
+ * The session's id is the pid of its first process. The kernel does not reuse that pid while the session has
+ * a member. So if a different process has the pid now, the session is empty.
+ */
 pid_t command_session(const struct command_start *start)
 {
     uint64_t current = pidref_from_pid(pidref_pid(start->first_pidref));
@@ -114,7 +120,10 @@ bool command_rogue_possible(const char *role, const char *reason)
     return equals(role, "boot") || equals(role, "follower") || equals(reason, "rogue");
 }
 
-/* Another state_dir means another database with a lease of the same name. */
+/*
+ * state_dir is a tag, too: a process with another one belongs to a lease of the same name in another
+ * database.
+ */
 struct scan command_make_scan(const struct command *c, struct command_env_tags *m)
 {
     *m = (struct command_env_tags){.all = {"GALERA_LEASE_CONTROLLER=1", m->lease, m->member}};

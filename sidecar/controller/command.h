@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The command that hooks/process has started. It is one tree of the process driver; a directory of hooks can
- * start more. Earlier versions and copies of their hook use the same files in run_dir.
+ * The state files of the command that hooks/process has started. The command's processes form one tree
+ * (proc/tree.h); a directory of hooks can start more trees. Earlier versions, and users' copies of their
+ * hook, use the same files in run_dir.
  */
 #include <limits.h>
 #include <stdbool.h>
@@ -12,9 +13,11 @@
 
 /* "BOOT PID START PART". PART is the tree's number, empty without a supervisor, or "none" after the stop. */
 #define COMMAND_STARTED_FILE "process.started"
-/* Names the command's log, until a hook stops the command or reports its end. */
+/*
+ * Holds the path of the command's log. A hook removes this file when it stops the command or reports its end.
+ */
 #define COMMAND_UNREPORTED_LOG_FILE "process.output"
-/* Names the log for as long as run_dir lasts, for `check`. */
+/* Holds the same path, but is not removed at a stop, so that the sidecar can name the log in its reports. */
 #define COMMAND_LOG_PATH_FILE "process.log"
 
 struct command {
@@ -23,13 +26,14 @@ struct command {
     bool scan_rogue;    /* also search for a command that was started by hand (R13) */
 };
 
-/* From the variables of the hook contract. A missing variable gives an empty text. */
+/* Reads the GALERA_LEASE_* variables that each hook gets. A missing variable gives an empty text. */
 struct command command_from_environment(void);
 
 struct command_start {
     uint64_t first_pidref; /* pidref of the process that promote started; 0: none */
     bool supervised;       /* also true after the stop */
-    enum tree_state state; /* TREE_NONE, TREE_LOST: only a search can tell what is left */
+    /* With TREE_NONE or TREE_LOST, only a search (scan.h) can tell which processes are left. */
+    enum tree_state state;
     struct tree tree;
 };
 
@@ -38,16 +42,19 @@ struct command_start command_read_start(const char *run_dir);
 /* @part is the number of the command's tree, or -1. @log may be empty. Returns 0 or a negative errno. */
 int command_record_start(const char *run_dir, uint64_t first, int part, const char *log);
 
-/* Nothing is left, so later checks need no search. */
+/* Records that no process of the command is left, so that later checks need not search for one. */
 void command_record_stop(const char *run_dir);
 
 /* Gives the path of the log, once for each start. */
 bool command_take_log_path(const char *run_dir, char ret_log[PATH_MAX]);
 
-/* The session that promote began; 0 if it is known to be empty. */
+/* The id of the command's session, as from setsid(); 0 if that session is known to be empty. */
 pid_t command_session(const struct command_start *start);
 
-/* The supervisors know every controller except a rogue. Is one possible in this role? */
+/*
+ * Must a hook with this @role and @reason search for a rogue controller: one that no sidecar has started
+ * (R13)? Any other controller needs no search, because its supervisors track it.
+ */
 bool command_rogue_possible(const char *role, const char *reason);
 
 struct command_env_tags {
@@ -55,9 +62,15 @@ struct command_env_tags {
     const char *all[4];
 };
 
-/* The search for the tags in the command's environment. The result points into @storage. */
+/*
+ * Builds a search for the command's processes by their tags: the GALERA_LEASE_* variables that they inherit.
+ * The result points into @storage.
+ */
 struct scan command_make_scan(const struct command *command, struct command_env_tags *storage);
 
-/* For routine checks. False: only the check hook can tell. A search for a rogue can block. */
+/*
+ * Shortcuts that spare a routine check the run of the check hook. False means unknown: run the hook. They can
+ * block while they search for a rogue controller.
+ */
 bool command_known_running(const struct command *command);
 bool command_known_stopped(const struct command *command);

@@ -12,7 +12,10 @@
 
 #define POLL_MAX_MS 20 /* a stop that cannot be confirmed must not keep a CPU busy */
 
-/* Leaves out lost trees. The processes come first: while a promote lives, it can open a unit's gate. */
+/*
+ * Ignores lost trees, whose supervisors were killed. Checks the processes before the units: a promote hook
+ * that still runs could open the gate (unit.h) after we have found the units stopped.
+ */
 static enum controller_state probe_tracked(const struct controller_ref *ref)
 {
     return process_running(ref) ? CONTROLLER_RUNNING : unit_probe(ref->run_dir);
@@ -27,9 +30,10 @@ enum controller_state controller_probe(const struct controller_ref *ref)
 
 void controller_kill(const struct controller_ref *ref)
 {
-    process_kill(ref); /* first, as in the probe */
+    process_kill(ref); /* first, so that no promote hook can open the gate again */
     unit_kill(ref->run_dir);
-    freezer_thaw(ref->run_dir); /* R23: a frozen process dies, too, but a stop command would not run */
+    /* R23: SIGKILL also ends a frozen process, but a unit's stop command cannot run in a frozen cgroup. */
+    freezer_thaw(ref->run_dir);
 }
 
 enum controller_state controller_kill_wait(const struct controller_ref *ref, uint64_t timeout_ns)
@@ -47,7 +51,8 @@ enum controller_state controller_kill_wait(const struct controller_ref *ref, uin
     if (!process_any_tree_lost(ref))
         return state;
     state = process_kill_lost(ref);
-    controller_kill(ref); /* a lost promote may have opened a gate meanwhile */
+    /* Again: until the search killed it, an untracked promote hook could open the units' gate. */
+    controller_kill(ref);
     return controller_state_max(state, probe_tracked(ref));
 }
 
@@ -62,7 +67,7 @@ bool controller_confirm_stop(const struct controller_ref *ref)
 
 void controller_record_exit(const char *run_dir, uint64_t epoch, const char *text)
 {
-    /* If this fails, a warning lacks this detail. */
+    /* A failure is ignored: the sidecar's warning then only lacks the cause of the exit. */
     fsio_replace_printf(FSIO_PATH(run_dir, CONTROLLER_EXIT_FILE), 0644, "%" PRIu64 " %.200s\n", epoch, text);
 }
 

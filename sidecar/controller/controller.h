@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The one probe and the one kill of the controller. Sidecar, guardian, --orphan, the cleanup after a crash
- * and a failed promote all use them.
+ * The functions that tell whether the controller runs (the *probe*), and that kill it. Sidecar, guardian,
+ * --orphan, the cleanup after a crash and a failed promote all use them.
  *
  * Both always cover the processes of the promote hook (process.h) and the units (unit.h). A
  * custom hook may call a shipped one, and the configuration may have changed since the start.
@@ -24,10 +24,13 @@
 /* Only run_dir is required. The rest finds the controller even if its records are missing. */
 struct controller_ref {
     const char *run_dir;
-    const char *lease;           /* narrows a search */
+    const char *lease;           /* limits a search of the host to this lease's processes */
     const char *cgroup;          /* of the promote hook */
     struct tree trees[TREE_MAX]; /* the supervisors that the caller knows */
-    bool promote_begun;          /* a promote has begun: without a record, its processes count as lost */
+    /*
+     * If set, a missing record of the trees means that their processes are lost, not that none was started.
+     */
+    bool promote_begun;
 };
 
 enum controller_state controller_probe(const struct controller_ref *ref);
@@ -42,8 +45,9 @@ void controller_kill(const struct controller_ref *ref);
 enum controller_state controller_kill_wait(const struct controller_ref *ref, uint64_t timeout_ns);
 
 /*
- * Call when the check hook says stopped. True: the probe agrees (R5). The hook's answer settles a tree that
- * has lost its supervisors, because nothing else can.
+ * Call when the check hook says stopped. True: no process that we track is left, either (R5). If both
+ * supervisors of a tree were killed, we cannot see its processes. Then this trusts the hook, and removes the
+ * tree's record.
  */
 bool controller_confirm_stop(const struct controller_ref *ref);
 

@@ -19,7 +19,7 @@
 struct pass {
     struct copy_search *search;
     struct identities known;
-    uint64_t own_daemon; /* if it is untracked */
+    uint64_t own_daemon; /* pidref of the lease's own daemon, if that runs outside our trees; else 0 */
     int error;
 };
 
@@ -33,7 +33,10 @@ bool copies_contain(const struct copies *copies, uint64_t process)
 
 /* ---------------------------------------------------------------- one process */
 
-/* Other errors mean that the process is gone, or is not ours to read. */
+/*
+ * True if @r is an error. Only a lack of descriptors or memory makes the whole pass fail. Other errors mean
+ * that the process is gone, or that we may not read it.
+ */
 static bool has_failed(struct pass *p, int r)
 {
     if (r == -EMFILE || r == -ENFILE || r == -ENOMEM)
@@ -41,7 +44,10 @@ static bool has_failed(struct pass *p, int r)
     return r < 0;
 }
 
-/* Without CAP_SYS_PTRACE we cannot read the executable of another user's process. Then its name must do. */
+/*
+ * Does @pid match a known identity? Without CAP_SYS_PTRACE we cannot read the executable of another user's
+ * process. Then we compare the name of the process instead.
+ */
 static bool runs_daemon(struct pass *p, pid_t pid, struct identity *ret)
 {
     int r = identity_read_executable(pid, ret);
@@ -70,7 +76,10 @@ static bool differs_from_ours(pid_t pid, const char *name)
            (theirs.st_dev != ours.st_dev || theirs.st_ino != ours.st_ino);
 }
 
-/* A unit with PrivateTmp= has its own mounts, too, and a daemon may call chroot(). Neither has both. */
+/*
+ * A container has its own pid namespace, or both its own mounts and its own root. One of those two is not
+ * enough: a unit with PrivateTmp= has its own mounts, and a daemon may call chroot().
+ */
 static bool is_in_container(pid_t pid)
 {
     return differs_from_ours(pid, "ns/pid") ||
@@ -95,7 +104,8 @@ static bool belongs_to_another(struct pass *p, pid_t pid)
             (at != pid && (runs_daemon(p, at, &id) || strcmp(id.file, SUPERVISOR_FILE) == 0)))
             return true;
     }
-    return tree_find_part(p->search->run_dir, pid) >= 0; /* also if we cannot read our supervisor's file */
+    /* The loop misses a supervisor whose executable we may not read. The records still name ours. */
+    return tree_find_part(p->search->run_dir, pid) >= 0;
 }
 
 static void add(struct copies *found, uint64_t process, const struct identity *id)
@@ -116,7 +126,7 @@ static void examine(struct pass *p, pid_t pid)
 
 /* ---------------------------------------------------------------- a pass */
 
-/* Goes on where the last call has ended. */
+/* Examines the next @count entries of /proc. The directory stays open, so the next call continues there. */
 static void examine_listed(struct pass *p, size_t count)
 {
     struct copy_search *s = p->search;
@@ -147,7 +157,7 @@ static void examine_host(struct pass *p, pid_t last_pid, bool all)
         examine_listed(p, SIZE_MAX);
     } else {
         for (pid_t pid = first; pid < last_pid; pid++)
-            if (getsid(pid) >= 0 || errno != ESRCH) /* far cheaper than /proc */
+            if (getsid(pid) >= 0 || errno != ESRCH) /* tests for the pid far more cheaply than /proc */
                 examine(p, pid);
         examine_listed(p, OLDER_PER_PASS);
     }
@@ -155,7 +165,10 @@ static void examine_host(struct pass *p, pid_t last_pid, bool all)
     s->last_pids[COPIES_RECENT_PASSES - 1] = last_pid;
 }
 
-/* True: one has ended. Its workers may live on, as copies of their own. */
+/*
+ * Drops the copies that have ended, and returns true if there was one. The caller then examines all
+ * processes, because the workers of that copy may live on, and now count as copies.
+ */
 static bool forget_ended(struct copies *found)
 {
     size_t before = found->count;
@@ -187,7 +200,7 @@ int copies_search(struct copy_search *s, pid_t last_pid)
     if (s->may_be_untracked && is_outside)
         p.own_daemon = f.process;
     else if (s->may_be_untracked && tree_probe_all(s->run_dir) != TREE_RUNNING)
-        return 0; /* nothing tells the lease's own daemon from a copy */
+        return 0; /* we could not distinguish the lease's own daemon from a copy */
     else if (is_outside && f.evidence.program >= PID_PROGRAM_VERSION)
         add(&s->found, f.process, &f.identity);
     if (p.known.count > 0)

@@ -4,9 +4,9 @@
  * signal. A copy has the executable and the arguments of a known identity, or is in the pid file and has that
  * executable. Its workers and the processes of containers do not count.
  *
- * The cost of a pass must not grow with the number of processes. So only the first one examines all. Later
- * ones examine the pids that the kernel has given out lately, and a few older processes in turn: those can
- * become a copy only through exec().
+ * A *pass* is one call of copies_search(). Its cost must not grow with the number of processes. So only the
+ * first one examines all. Later ones examine the pids that the kernel has given out lately, and a few older
+ * processes in turn: those can become a copy only through exec().
  *
  * Any thread. The functions can block.
  */
@@ -14,8 +14,9 @@
 
 #include "controller/identity.h"
 
-#define COPIES_MAX           8
-#define COPIES_RECENT_PASSES 5 /* so often a new process is examined: a start script may call exec() late */
+#define COPIES_MAX 8
+/* A new process is examined in this many passes, because a start script may call exec() late. */
+#define COPIES_RECENT_PASSES 5
 
 #define COPIES_REMEDY                                                                                        \
     "stop that process, and find what has started it. Then, or if it may run: {alarm ack} --reason TEXT"
@@ -34,7 +35,11 @@ struct copy_search {
     const char *run_dir, *pid_file, *run_as; /* the last two may be empty */
     bool may_be_untracked; /* the lease's own daemon may run outside our trees, as after an adoption */
     struct copies found;
-    uint64_t known_digest; /* of what the last pass looked for. 0: the next one examines all processes */
+    /*
+     * A digest of the identities that the last pass looked for. If it is 0 or has changed, the next pass
+     * examines all processes.
+     */
+    uint64_t known_digest;
 
     /* Private; zero at first. */
     pid_t last_pids[COPIES_RECENT_PASSES]; /* of the earlier passes, the oldest first */

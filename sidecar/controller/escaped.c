@@ -13,7 +13,9 @@
 #include "util/fsio.h"
 #include "util/parse.h"
 
-/* Pidrefs and inodes mean nothing in another boot. */
+/*
+ * The directory's name includes the boot id, because pidrefs and inode numbers mean nothing in another boot.
+ */
 static const char *links_path(const char *run_dir, char ret[PATH_MAX])
 {
     char boot[CLOCKS_BOOT_ID_SIZE] = "";
@@ -82,8 +84,12 @@ static void write_link(const char *links, uint64_t number, const char *target)
     char path[PATH_MAX];
 
     snprintf(path, sizeof path, "%s/%" PRIu64, links, number);
+    /*
+     * A failure is harmless. Either the link exists, or run_dir is full, and a kill finds the process through
+     * its parent.
+     */
     if (symlink(target, path) < 0)
-        errno = 0; /* it exists. Or run_dir is full: a kill still finds the process through its parent */
+        errno = 0;
 }
 
 /* A scope with an older process is not the controller's: it may be an administrator's session. */

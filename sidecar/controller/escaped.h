@@ -6,7 +6,8 @@
  * the first in its scope, the whole scope is followed, and so is a daemon that forks twice there.
  *
  * Each is recorded as a symbolic link in a directory of run_dir, so that several processes can add some
- * without a lock. A link to "-" is named after the pidref, and a link to a scope after that scope's inode.
+ * without a lock. The link for a process has its pidref (proc/pidref.h) as the name, and "-" as the target.
+ * The link for a scope has the inode number of its cgroup as the name, and the path as the target.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,7 +18,10 @@
 /* Adds what has left @unit to @escaped. The search for descendants ends at @deadline_ns (CLOCK_BOOTTIME). */
 void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct pids *escaped);
 
-/* A copy that was started by hand (R32) shares its scope with an administrator's other processes. */
+/*
+ * Whether to follow only the processes, or their whole scopes. Use ESCAPED_PROCESSES for a daemon that was
+ * started by hand (R32): it shares its scope with an administrator's other processes.
+ */
 enum escaped_reach { ESCAPED_PROCESSES, ESCAPED_SCOPES };
 
 /* Adds the recorded processes and their descendants to @escaped, and records all of them. */

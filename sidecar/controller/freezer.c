@@ -8,7 +8,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 
-#define CGROUPS_MAX 65 /* of a unit set, and of the promote hook */
+#define CGROUPS_MAX 65 /* 64 units, and the promote hook */
 
 static bool is_ours_to_freeze(const struct record_entry *e)
 {

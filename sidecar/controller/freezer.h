@@ -3,7 +3,8 @@
  * Pauses the controller with the kernel's cgroup freezer (R23).
  *
  * Only the sidecar freezes. It first lists the cgroups in a record in run_dir, so any process can thaw them.
- * Only a sidecar removes that record: one that was suspended may still freeze what it has listed.
+ * Only a sidecar removes that record. It may be suspended between the listing and the freeze, so the record
+ * can still be needed after another process has thawed.
  *
  * No function waits for another process.
  */
@@ -18,7 +19,7 @@
  */
 int freezer_freeze(const char *run_dir, const char *cgroup);
 
-/* Have all listed processes come to rest? */
+/* Is the freeze complete in all listed cgroups? */
 bool freezer_holds(const char *run_dir);
 
 /* False: a cgroup may still be frozen. */

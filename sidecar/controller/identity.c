@@ -57,7 +57,10 @@ int identity_read_executable(pid_t pid, struct identity *ret)
     return r;
 }
 
-/* An interpreter gets "./appd" for the same script as "/opt/app/appd". */
+/*
+ * The first argument of an interpreter is its script. Expands "./" to the working directory, so that "./appd"
+ * and "/opt/app/appd" get the same digest.
+ */
 static uint64_t hash_first_argument(pid_t pid, const char *argument)
 {
     char directory[PATH_MAX];
@@ -71,8 +74,8 @@ static uint64_t hash_first_argument(pid_t pid, const char *argument)
 }
 
 /*
- * Argument 0 only says how the program was called, so it counts only if there is no other. That is the case
- * if the daemon has replaced its arguments with a title, which it pads with NULs or blanks.
+ * Argument 0 only says how the program was called, so it goes into the digest only if there is no other. That
+ * is the case if the daemon has replaced its arguments with a title, which it pads with NULs or blanks.
  */
 int identity_read_arguments(pid_t pid, struct identity *ret)
 {
@@ -196,7 +199,10 @@ void identity_learn(const char *run_dir, uint64_t process, uint64_t age_ms, enum
 
 /* ---------------------------------------------------------------- for messages */
 
-/* A daemon leaves its parent, but stays in the cgroup of what has started it. */
+/*
+ * Says what has started @pid. Looks at the cgroup first: a daemon detaches from its parent, but stays in the
+ * cgroup of the unit or login that started it.
+ */
 static void describe_origin(pid_t pid, char *ret, size_t size)
 {
     char cgroup[CGROUP_PATH_MAX] = "";

@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The *identity* of a daemon: what its main process runs, and as whom (R32.10). A member records that of its
- * own start, and that of the last holder. So a host knows the daemon before it has led.
+ * The *identity* of a daemon: what its main process runs, and as whom (R32.10). A member records two
+ * identities: that of the daemon which it has started, and the one that the last holder of the lease has
+ * published. So even a host that has never led can recognise the daemon.
  *
  * As text it is "USER NAME FILE PATH ARGUMENTS WRITER". Version 0.5.0 writes and reads the first three words.
  *
@@ -25,7 +26,9 @@ struct identity {
     char user[64];
     char name[20]; /* the process can change it, so it proves nothing */
     char file[64]; /* the last part of the executable's path */
-    /* Digests; 0: unknown. They are short, because the arguments can hold a password. */
+    /*
+     * Digests; 0: unknown. The arguments can hold a password, and a digest of 32 bits reveals little of it.
+     */
     uint32_t path, arguments;
     enum identity_writer writer; /* of the pid file */
     uid_t uid;                   /* not a part of the text */
@@ -46,13 +49,18 @@ int identity_read_arguments(pid_t pid, struct identity *ret);
 void identity_format(const struct identity *identity, char ret[IDENTITY_TEXT_SIZE]);
 bool identity_parse(const char *text, struct identity *ret);
 
-/* The identities in @run_dir, the own one first, and @holder_text, which may be empty. */
+/*
+ * Returns the identities that exist, in this order: this host's and the last holder's from @run_dir, and the
+ * one in @holder_text, which may be empty.
+ */
 struct identities identity_load_known(const char *run_dir, const char *holder_text);
 
 /*
- * Records the daemon's main @process (a pidref). In its first minute the record follows it: a daemon may
- * still change its user or title. Before IDENTITY_MIN_AGE_MS it may be the shell of a start that fails. Then
- * it replaces no known identity, and its record has no program.
+ * Records the identity of the daemon's main @process (a pidref). During the first minute of the process, each
+ * call updates the record, because a daemon may still change its user or title.
+ *
+ * A process younger than IDENTITY_MIN_AGE_MS may be only the shell of a start that will fail. It is recorded
+ * only if no identity is known, and without its executable and arguments.
  */
 void identity_learn(const char *run_dir, uint64_t process, uint64_t age_ms, enum identity_writer writer);
 bool identity_has_program(const struct identity *identity);

@@ -15,17 +15,22 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-#define BLANKS            " \t\r\n"
-#define START_SLACK_MS    2000 /* some file systems store only seconds */
-#define EXEC_MS           1000 /* a shell writes the file before its child has become the program */
+#define BLANKS         " \t\r\n"
+#define START_SLACK_MS 2000 /* some file systems store a file's time only in whole seconds */
+/* A younger process may not have called exec() yet: a shell writes the pid file right after its fork. */
+#define EXEC_MS           1000
 #define CLOCK_STEP_MAX_MS (UINT64_C(24) * 3600 * 1000)
-#define STEM_LENGTH       3 /* an upgrade may change the version in a name */
-#define LINKS_MAX         32
-#define ANY_USER          ((uid_t)-1)
+/* Names are similar if this many first characters match: an upgrade may change a version at the end. */
+#define STEM_LENGTH 3
+#define LINKS_MAX   32
+#define ANY_USER    ((uid_t)-1)
 
 /* ---------------------------------------------------------------- the file */
 
-/* The *author* is who decides what we read at a path: root alone (0), one more user, or ANY_USER. */
+/*
+ * The *author* of a path is the user, besides root, who can change the file or a link that leads to it. It is
+ * 0 if only root can, and ANY_USER if several users can. This adds @uid to those users.
+ */
 static void add_author(uid_t *author, uid_t uid)
 {
     if (uid != 0)
@@ -92,7 +97,11 @@ static int open_by_steps(const char *whole_path, struct stat *ret_stat, uid_t *a
     return -ELOOP;
 }
 
-/* Many users have a group of their own, and a umask of 002. Anybody may have made a hard link. */
+/*
+ * Could a user other than the owner have supplied this file's content? Group write access matters only for
+ * root's files, because many users have a group of their own and a umask of 002. A file of root with several
+ * links is shared, too: any user may have made the hard link.
+ */
 static bool is_shared(const struct stat *st)
 {
     return (st->st_mode & S_IWOTH) ||
@@ -145,7 +154,10 @@ static bool runs_as_user(const char *run_as)
     return run_as[0] && strcmp(run_as, "root") != 0;
 }
 
-/* -ENODATA: no identity tells. */
+/*
+ * Finds the user that writes the pid file, and leaves @ret unchanged for root. -ENODATA: neither run_as nor a
+ * recorded identity names that user.
+ */
 static int find_writer(const char *run_as, const char *run_dir, struct user *ret)
 {
     const struct identities known = identity_load_known(run_dir, "");
@@ -154,13 +166,16 @@ static int find_writer(const char *run_as, const char *run_dir, struct user *ret
         return user_find(run_as, ret);
     for (const struct identity *id = known.list; id < known.list + known.count; id++)
         if (id->writer == IDENTITY_WRITER_USER && sscanf(id->user, "%u%c", &ret->uid, &(char){0}) == 1)
-            return 0; /* a user from a name service */
+            return 0; /* the identity has a numeric uid if the user is not in /etc/passwd */
         else if (id->writer != IDENTITY_WRITER_UNKNOWN)
             return id->writer == IDENTITY_WRITER_USER ? user_find(id->user, ret) : 0;
     return -ENODATA;
 }
 
-/* A boot empties /run, and only root can make a directory there. The old start has usually done that. */
+/*
+ * A boot empties /run, and only root can create a directory there. Before galera-lease took over, the
+ * daemon's former way of starting usually did that.
+ */
 void pid_file_make_directory(const char *path, const char *run_as, const char *run_dir, bool start)
 {
     const char *directory = DIRECTORY_OF(path);
@@ -187,7 +202,11 @@ enum pid_owner pid_file_judge(struct pid_evidence e)
 
     if (e.program == PID_PROGRAM_OTHER)
         return PID_FOREIGN;
-    /* A step of the wall clock makes a process seem younger. Many others share an interpreter with it. */
+    /*
+     * A process that is younger than the pid file has usually just reused the pid. But a step of the wall
+     * clock can make the daemon seem younger, so a good match stays unknown. The executable alone is no good
+     * match: it may be an interpreter that many processes share.
+     */
     if (!e.start_fits)
         return e.user_fits && (is_unknown || (is_program && (e.same_arguments || e.same_name))) ? PID_UNKNOWN
                                                                                                 : PID_FOREIGN;
@@ -215,7 +234,7 @@ static enum pid_program compare_program(const struct pid_file *f, const struct i
     return is_similar ? PID_PROGRAM_SIMILAR : PID_PROGRAM_OTHER;
 }
 
-/* The identity that fits best counts. */
+/* Compares the process with one identity. f->evidence keeps the result for the identity that fits best. */
 static void compare(struct pid_file *f, const struct identity *known)
 {
     const struct identity *id = &f->identity;
@@ -231,7 +250,10 @@ static void compare(struct pid_file *f, const struct identity *known)
     e->same_arguments |= id->arguments != 0 && id->arguments == known->arguments;
 }
 
-/* The file's author must not make us, or a script, kill what the author could not kill. */
+/*
+ * Fills in the evidence about users. @author can write any pid into the file. That must not make us, or a
+ * script, kill a process that this user has no right to kill.
+ */
 static void compare_users(struct pid_file *f, uid_t author, const char *run_as, const char *run_dir)
 {
     struct pid_evidence *e = &f->evidence;

@@ -3,7 +3,8 @@
  * Whose process does the controller's pid file name (R32)? The file may be stale, and the controller's user
  * can write any number into it, or replace it with a link.
  *
- * Any process, any thread. The functions can block on a file system, and see controller/proc/user.h.
+ * Any process, any thread. The functions can block on a file system, or on a name service
+ * (controller/proc/user.h).
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -25,7 +26,7 @@ enum pid_owner {
 enum pid_program {
     PID_PROGRAM_UNKNOWN, /* no host has started the daemon yet */
     PID_PROGRAM_OTHER,
-    PID_PROGRAM_SIMILAR, /* it may not have called exec() yet */
+    PID_PROGRAM_SIMILAR, /* a similar name, or a process that may still exec() the daemon */
     PID_PROGRAM_VERSION, /* probably another version of the executable, or one that we cannot read */
     PID_PROGRAM_SAME,    /* the same executable */
 };
@@ -34,35 +35,43 @@ enum pid_program {
 struct pid_evidence {
     enum pid_program program;
     bool user_fits;
-    bool start_fits; /* it is not younger than the pid file */
+    bool start_fits; /* the process started before the pid file was written */
     bool is_root, same_arguments, same_name;
-    bool file_fits;       /* each user who can write the pid file could signal the process */
-    bool scripts_may_use; /* ... or do all that the scripts can do */
+    bool file_fits; /* each user who can write the pid file could signal the process */
+    /* The user's scripts may act on the pid file: file_fits, or its writer is the user who runs them. */
+    bool scripts_may_use;
 };
 
-/* Pure. */
+/* Decides from @evidence whose process it is. Pure. */
 enum pid_owner pid_file_judge(struct pid_evidence evidence);
 
 struct pid_file {
     enum pid_owner owner;
     uint64_t process; /* pidref; 0: none lives */
-    bool removable;   /* the file exists, and has at most a number */
+    bool removable;   /* the file exists, and holds nothing but a pid, or is empty */
     int error;        /* why the file or its process could not be read; else 0 */
     enum identity_writer writer;
     struct pid_evidence evidence;
     struct identity identity; /* of a process outside our trees */
 };
 
-/* @run_as and @holder_identity may be empty. The latter counts beside those in @run_dir. */
+/*
+ * @run_as and @holder_identity may be empty. The process is compared with @holder_identity, and with the
+ * identities that are recorded in @run_dir.
+ */
 struct pid_file pid_file_probe(const char *path, const char *run_as, const char *run_dir,
                                const char *holder_identity);
 
-/* Removes or empties a stale file. Root follows no link of another user for that. 0 or a negative errno. */
+/*
+ * Removes or empties a stale file. Root refuses if a user's link on the path leads into a directory of
+ * another owner. 0 or a negative errno.
+ */
 int pid_file_remove(const char *path);
 
 /*
- * Makes a missing directory directly in /run, for the user that writes the file (R32.12). With root's
- * scripts, that user is unknown until a host has started the daemon. Then only a @start makes it, for root.
+ * Creates the pid file's directory if it is missing and lies directly in /run. Its owner is the user that
+ * writes the file (R32.12). If root runs the scripts, that user is unknown until some host has started the
+ * daemon. Until then, the directory is created only if @start is set, and belongs to root.
  */
 void pid_file_make_directory(const char *path, const char *run_as, const char *run_dir, bool start);
 

@@ -37,7 +37,7 @@ void process_set_main(const char *run_dir, uint64_t main_process)
 {
     struct record_entry recorded = read_record(run_dir);
 
-    /* If this fails, a routine check sees the death. */
+    /* If this fails, the sidecar learns of the main process's death only at its next routine check. */
     process_write_record(run_dir, recorded.cgroup, main_process);
 }
 

@@ -30,7 +30,10 @@ struct pass {
     bool saw_exec; /* a process had no environment, as during an exec */
 };
 
-/* Clears the entry's bit in @missing. False: the optional tag has another value. */
+/*
+ * @missing has one bit for each tag that is not found yet. Clears the bit of the tag that equals @entry.
+ * False: @entry gives the optional tag another value.
+ */
 static bool match_entry(const struct scan *s, const char *entry, unsigned *missing)
 {
     for (unsigned i = 0; s->env_tags[i]; i++)
@@ -45,7 +48,7 @@ static bool match_entry(const struct scan *s, const char *entry, unsigned *missi
 static int read_env_tags(const struct scan *s, int fd)
 {
     char text[READ_SIZE + 1];
-    size_t partial = 0; /* the beginning of an entry */
+    size_t partial = 0; /* bytes of an incomplete entry that the last read has left in text */
     unsigned missing = 0;
     bool empty = true;
     ssize_t n;
@@ -61,7 +64,7 @@ static int read_env_tags(const struct scan *s, int fd)
                 return 0;
         partial = (size_t)(end - entry);
         if (partial > READ_SIZE / 2)
-            partial = READ_SIZE / 2; /* still too long for a tag */
+            partial = READ_SIZE / 2; /* cut a huge entry: it stays too long to match a tag */
         memmove(text, entry, partial);
     }
     if (n < 0 || empty)
@@ -78,7 +81,7 @@ static int match_env_tags(struct pass *p, pid_t pid)
     _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
     int r = fd < 0 ? -errno : read_env_tags(p->scan, fd);
 
-    /* Kernel threads (session 0) and zombies never have an environment. */
+    /* An empty environment suggests an exec, except in kernel threads (session 0) and zombies. */
     if (r == -ENODATA && !p->saw_exec)
         p->saw_exec = getsid(pid) > 0 && pidref_alive(pidref_from_pid(pid));
     return r;

@@ -9,10 +9,12 @@
 #include <sys/types.h>
 
 struct scan {
-    const char *const *env_tags;  /* "NAME=value", ended by NULL: the environment has all of them */
-    const char *optional_env_tag; /* optional: this tag may be missing, but must not have another value */
-    const char *name;             /* without tags: the process has this name, as far as the kernel keeps it */
-    pid_t session;                /* without both: the process is in this session */
+    const char *const *env_tags; /* "NAME=value", ended by NULL: the environment has all of them */
+    /* "NAME=value" or NULL. A process may lack this variable, but must not have another value for it. */
+    const char *optional_env_tag;
+    /* Used without env_tags: the name of the process. Only the first 15 characters are compared. */
+    const char *name;
+    pid_t session; /* used without env_tags and name: the process is in this session */
 };
 
 typedef void (*scan_fn)(pid_t pid, void *userdata);

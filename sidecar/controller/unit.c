@@ -20,7 +20,8 @@
 #define SUSPENDED_GATE "unit.suspended-gate"
 #define CANCELLED_FILE "unit.cancelled"
 #define DETACHED_FILE  "unit.detached"
-#define TRACK_MAX_NS   UINT64_C(100000000) /* the most that following escaped processes delays a kill */
+/* The time limit of the search for escaped processes, which delays a kill. */
+#define TRACK_MAX_NS UINT64_C(100000000)
 
 /* Iterates over the record's entries, then over the legacy record's cgroup unless it was among them. */
 struct cursor {
@@ -39,7 +40,10 @@ static struct cursor cursor_open(const char *run_dir)
 {
     struct cursor c = {0};
 
-    /* access() needs no free descriptor to tell that the controller is not a unit. */
+    /*
+     * Test for the record before opening it. That shows that there are no units even if descriptors have run
+     * out.
+     */
     int r =
         fsio_exists(FSIO_PATH(run_dir, UNIT_RECORD)) ? record_open(run_dir, UNIT_RECORD, &c.record) : -errno;
 
@@ -133,7 +137,10 @@ static void signal_cgroup(const char *cgroup, int signal)
     }
 }
 
-/* @signal 0 only records escaped processes. Find them first: after their parent's end they are lost. */
+/*
+ * Signals the units' processes, also those that have left the cgroups. With @signal 0, it only records the
+ * latter. It looks for them before it signals a cgroup, because they are found through their parents.
+ */
 static void signal_all(const char *run_dir, int signal)
 {
     _cleanup_(cursor_close) struct cursor c = cursor_open(run_dir);

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The driver for a controller that is a set of systemd units: what works without systemd's help.
+ * The driver for a controller that is a set of systemd units: the part that needs no answer from systemd.
  *
  * The units' processes are in their cgroups. galera-lease-unit writes these into a record before it starts
  * anything. Processes that leave the cgroups are followed (escaped.h).
@@ -8,7 +8,7 @@
  * The gate is a file in run_dir, and exists for one epoch. A unit can start only while it exists. systemd
  * reads the gate in each new process, after that process joins the cgroup and before it runs the unit's
  * command. So once we remove the gate and kill the cgroups, even a pending start fails.
- * controller/systemd/shape.c knows the commands for which it does not.
+ * controller/systemd/shape.c reports the unit commands that systemd starts without reading the gate.
  *
  * Any process, any thread. No function waits for another process.
  */
@@ -33,7 +33,7 @@ enum controller_state unit_probe_processes(const char *run_dir);
 /* Is there a record of this boot? */
 bool unit_has_record(const char *run_dir);
 
-/* For routine checks. False: only the check hook can tell. */
+/* Shortcuts that spare a routine check the run of the check hook. False means unknown: run the hook. */
 bool unit_known_running(const char *run_dir);
 bool unit_known_stopped(const char *run_dir);
 
@@ -70,8 +70,9 @@ void unit_record_start_cancelled(const char *run_dir, uint64_t epoch);
 bool unit_start_was_cancelled(const char *run_dir, uint64_t epoch);
 
 /*
- * The drop-in of 0.1.0 does not know UNIT_STARTED_DIR, so its gate is moved aside after the start. It can be
- * moved back once that drop-in is replaced, but not after unit_gate_close().
+ * The drop-in of version 0.1.0 does not know UNIT_STARTED_DIR, so an open gate would let a daemon start twice
+ * in an epoch. unit_gate_suspend() therefore renames the gate after the start. unit_gate_resume() renames it
+ * back once that drop-in is replaced. After unit_gate_close() it does nothing.
  */
 void unit_gate_suspend(const char *run_dir);
 void unit_gate_resume(const char *run_dir);

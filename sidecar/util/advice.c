@@ -10,7 +10,7 @@
 #include "util/parse.h"
 #include "util/strbuf.h"
 
-#define PATH_LENGTH_MAX 128 /* a message has room for that */
+#define PATH_LENGTH_MAX 128 /* a longer path might not fit into a message */
 #define PLAIN_CHARS     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+,-./:@_"
 
 struct kept {
@@ -37,7 +37,10 @@ bool advice_lease_of_config(const char *path, char *buf, size_t size)
     return parse_name_valid(buf);
 }
 
-/* The flag must be safe in a format and in a shell. For any other path, the reader replaces FILE. */
+/*
+ * The flag becomes part of printf formats and shell commands. So a path that is too long or has special
+ * characters is shown as the placeholder FILE.
+ */
 void advice_set_config(const char *path)
 {
     char lease[PATH_LENGTH_MAX];
@@ -52,7 +55,10 @@ void advice_set_config(const char *path)
         strcpy(flag, " --config FILE");
 }
 
-/* NULL: no memory. Two threads may both add the same text, which does no harm. */
+/*
+ * Returns a copy of @text that is never freed; equal texts share one. NULL: no memory. Two threads may both
+ * add the same text, which does no harm.
+ */
 static const char *keep(const char *text)
 {
     for (const struct kept *k = atomic_load(&kept_texts); k; k = k->next)

@@ -14,18 +14,18 @@
 void advice_set_lease(const char *name);
 void advice_set_config(const char *path);
 
-/* The NAME for which --lease means the configuration @path. False: there is none. */
+/* If @path is ADVICE_CONFIG_DIR/NAME.conf, writes NAME, as --lease takes it, to @buf. Otherwise false. */
 bool advice_lease_of_config(const char *path, char *buf, size_t size);
 
 /*
  * "run {alarm ack} --reason TEXT" gives "run galera-lease alarm ack --lease app --reason TEXT".
  *
- * As for gettext(), @text is a constant of ours, and may be a format. Fill values in afterwards, so that no
- * text of a user changes. The result lasts for good. Keeps errno. Thread: any.
+ * As for gettext(), @text is a constant of ours, and may be a format. Fill values in afterwards, so that
+ * braces in a user's text are not expanded. The result is never freed. Keeps errno. Thread: any.
  */
 __attribute__((format_arg(1), returns_nonnull)) const char *advise(const char *text);
 
-/* A constant problem, with advise() applied to its remedy. The result lasts for good. For one thread only. */
+/* A constant problem, with advise() applied to its remedy. The result is static. For one thread only. */
 #define ADVISED_PROBLEM(constant)                                                                            \
     ({                                                                                                       \
         static struct problem advised;                                                                       \

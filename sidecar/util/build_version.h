@@ -1,3 +1,6 @@
 #pragma once
-/* The version of this build, as packaging/version prints it. Only one object file changes with a commit. */
+/*
+ * The version of this build, as packaging/version prints it. It is a variable, not a macro, so that a new
+ * commit recompiles only one file.
+ */
 extern const char build_version[];

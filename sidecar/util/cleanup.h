@@ -1,5 +1,5 @@
 #pragma once
-/* Cleanup attributes and "steal": no goto ladders. */
+/* Frees resources at the end of their scope, so that error paths need no goto. steal_*() takes one out. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -15,7 +15,7 @@ static inline int close_range(unsigned first, unsigned last, int flags)
 #endif
 
 #if !HAVE_UNDERSCORE_FORK /* glibc 2.34 */
-/* fork() would take the locks of malloc and stdio, for which the event loop must not wait. */
+/* Calls clone directly: fork() would take the locks of malloc and stdio, and the event loop must not wait. */
 static inline pid_t _Fork(void)
 {
 #ifdef __s390__ /* the stack comes before the flags */

@@ -1,5 +1,5 @@
 #pragma once
-/* Checks program files. Mounts nothing: a follower must not touch the leader's storage. */
+/* Checks program files. It triggers no automount, because a follower must not mount the leader's storage. */
 #include <stdbool.h>
 
 /* Where hooks and systemd search for a program. */

@@ -21,7 +21,10 @@ const char *fsio_join(const char *dir, const char *name, char ret[PATH_MAX])
     return ret;
 }
 
-/* The kernel's files also use errors as answers, so their readers judge them. Returns 0, for glob(). */
+/*
+ * Notes a failed read for unreadable.h. Skips /proc and /sys, where an error can be a normal answer. Returns
+ * 0, so that it can be the error callback of glob().
+ */
 static int note_failure(const char *path, int error)
 {
     if (!starts_with(path, "/proc/") && !starts_with(path, "/sys/"))
@@ -189,8 +192,11 @@ int fsio_mkdir_p(const char *path, unsigned mode)
         char end = *p;
 
         *p = '\0';
+        /*
+         * The sync is best effort. Without it, a power cut could lose the new directory with all its files.
+         */
         if (mkdir(part, mode) == 0)
-            sync_parent(part); /* best effort: if the entry is lost, so are its files */
+            sync_parent(part);
         else if (errno != EEXIST)
             return -errno;
         if (end == '\0')

@@ -8,7 +8,10 @@
 #define HISTOGRAM_BOUNDS 19
 
 struct histogram {
-    uint64_t counts[HISTOGRAM_BOUNDS + 1]; /* at most histogram_bounds_ns[i]; the last one: more than all */
+    /*
+     * counts[i] is the bucket that ends at histogram_bounds_ns[i]. The last bucket has all longer durations.
+     */
+    uint64_t counts[HISTOGRAM_BOUNDS + 1];
     uint64_t sum_ns;
 };
 

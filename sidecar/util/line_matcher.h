@@ -1,7 +1,8 @@
 #pragma once
 /*
- * Splits a text into lines, and matches them with the patterns of ignore_lines. Drift and file sync must
- * agree on a host's own lines. So must all versions, because members compare their digests.
+ * Splits a text into lines, and matches them with the patterns of ignore_lines. Such lines may differ between
+ * hosts. The comparison of files (drift) and file sync both use this code, so that they skip the same lines.
+ * Its results must not change between versions, because members compare digests of the other lines.
  */
 #include <regex.h>
 #include <stdbool.h>
@@ -10,7 +11,7 @@
 
 #define LINE_NO_PATTERN SIZE_MAX
 
-/* Begins as zero. */
+/* Zero-initialise it. */
 struct line_matcher {
     regex_t *patterns;
     size_t count;
@@ -18,8 +19,9 @@ struct line_matcher {
 
 struct text_line {
     const char *text;
-    size_t length, end_length; /* without the line end; of the line end, which includes a last CR */
-    size_t pattern;            /* the first that matches */
+    /* length excludes the line end. end_length is the length of that end: LF, CR LF, or a final CR. */
+    size_t length, end_length;
+    size_t pattern; /* the index of the first pattern that matches, or LINE_NO_PATTERN */
 };
 
 /* Returns 0 for a valid POSIX extended regular expression. Otherwise 1, with a reason. */

@@ -60,7 +60,10 @@ void log_set_nonblocking(void)
     _cleanup_(closep) int fd =
         open("/proc/self/fd/2", O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 
-    /* Another user's pipe cannot be reopened: then poll before each write. Lines are below PIPE_BUF. */
+    /*
+     * Another user's pipe cannot be reopened: then poll before each write. A line is shorter than PIPE_BUF,
+     * so a writable pipe takes it whole.
+     */
     sink = fd >= 0 && dup2(fd, STDERR_FILENO) >= 0 ? SINK_PLAIN : SINK_POLL;
 }
 
@@ -87,7 +90,10 @@ static bool write_to_stderr(enum log_level level, const char *event, const char 
     return write_line(line, strlen(line));
 }
 
-/* In a container the journal's socket may queue only ten entries. Its stream takes the rest of a burst. */
+/*
+ * Falls back to stderr if the backend fails. In a container the journal's socket may queue only ten entries,
+ * so the rest of a burst reaches the journal through stderr.
+ */
 static bool write_entry(enum log_level level, const char *event, const char *message)
 {
     return (backend && backend(level, event, message)) || write_to_stderr(level, event, message);
@@ -120,7 +126,7 @@ void log_emit(enum log_level level, const char *event, const char *msg, const ch
     else
         snprintf(suffix, sizeof suffix, " msg=\"%s\"", msg);
     va_start(args, format);
-    /* Long fields are cut, the texts are not. */
+    /* Long fields are cut, so that msg and hint still fit. */
     vsnprintf(message, sizeof message - strlen(suffix), format, args);
     va_end(args);
     strcat(message, suffix);
@@ -139,7 +145,7 @@ const char *log_quote(const char *text, char *buf, size_t size)
         size_t length = utf8_printable_length(text), step = length > 0 ? length : 1;
         bool escaped = *text == '"' || *text == '\\';
 
-        if (at + step + 3 > size) /* with a backslash, the quote and the NUL */
+        if (at + step + 3 > size) /* keep room for a backslash, the closing quote and the NUL */
             break;
         if (escaped)
             buf[at++] = '\\';
@@ -154,13 +160,16 @@ const char *log_quote(const char *text, char *buf, size_t size)
 
 /* ------------------------------------------------------------------ the journal */
 
-#define ENTRY_MAX 4096 /* a message is at most 2 KB, see log.c */
+#define ENTRY_MAX 4096 /* room for a message of LINE_MAX_BYTES, and the other fields */
 
 static char lease_name[64];
 static struct sockaddr_un journal_address = {.sun_family = AF_UNIX};
 static int journal_fd = -1;
 
-/* One field per line; log.c replaces newlines. Each send has the address: the journal may restart. */
+/*
+ * The journal takes one field per line; log_emit() has replaced any newline in @message. The socket is not
+ * connected, so it still works after a restart of the journal.
+ */
 static bool send_to_journal(enum log_level level, const char *event, const char *message)
 {
     static const int priorities[] = {3, 4, 6, 7};

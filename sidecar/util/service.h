@@ -7,5 +7,8 @@
 /* Variables as in sd_notify(3), one a line. Never blocks. For the main thread only. */
 void service_notify(const char *variables);
 
-/* Call it regularly. The manager's queue can be full during a boot, and the boot waits for READY=1. */
+/*
+ * Sends again what service_notify() could not send. Call it regularly: the manager's queue can be full during
+ * a boot, and the boot waits for READY=1.
+ */
 void service_send_pending(void);

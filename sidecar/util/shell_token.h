@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Splits a shell's text into words and operators, and skips its comments. It expands nothing, so its result
- * is a guess: that may warn or refuse, and never allows anything (R32). Pure.
+ * is a guess. Callers may use it to warn or refuse, but never to allow an action (R32). Pure.
  */
 #include <stdbool.h>
 
@@ -9,7 +9,11 @@
 
 struct shell_token {
     const char *rest;
-    bool splits_quoted;          /* a quote counts as a blank: it may hold a command, or lack its end */
+    /*
+     * Set it to treat quotes as blanks. That finds the commands inside quotes, and survives an unclosed
+     * quote.
+     */
+    bool splits_quoted;
     char sign;                   /* an operator or a newline; 0: this token is a word */
     char word[SHELL_TOKEN_SIZE]; /* without its quotes; a longer word is cut */
 };

@@ -25,5 +25,7 @@ int strbuf_length_or_error(const struct strbuf *strbuf);
 __attribute__((format(printf, 3, 4))) void strbuf_append_or_cut(char *buf, size_t size, const char *format,
                                                                 ...);
 
-/* For messages. Appends @item to the list "a, b" in @buf. A list that lacks items ends with "...". */
+/*
+ * For messages. Appends @item to the list "a, b" in @buf. If an item does not fit, the list ends with "...".
+ */
 void strbuf_append_item(char *buf, size_t size, const char *item);

@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The local files that a verb could not read. Much code takes such a file for a missing one. So the reads of
- * fsio.h note it here, and the verb asks before it acts or judges. The sidecar keeps no such notes.
+ * The local files that a verb of the command line, such as `enable`, could not read. Much code treats an
+ * unreadable file as missing, which could lead to a wrong result. So the functions of fsio.h note each such
+ * file here, and the verb checks the notes before it acts or reports. The sidecar keeps no notes.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -17,7 +18,7 @@ struct unreadable_list {
     } list[UNREADABLE_MAX];
 };
 
-/* Call it before the first thread starts. */
+/* Turns the notes on. Call it before the first thread starts. */
 void unreadable_keep_notes(void);
 
 /* Ignores an @error that says "there is no such file". Leaves errno alone. */

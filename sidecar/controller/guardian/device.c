@@ -55,7 +55,8 @@ static bool is_ours(const char *run_dir, const char *device)
 
 /*
  * A pretimeout, such as hpwdt's 9 s, panics the host that long before the reset. So it cannot stay on with
- * our short time-outs, and the kernel switches it off. The next user of the device must find it again.
+ * our short time-outs, and the kernel switches it off. We save it here, so that device_stop() can restore it
+ * for the next user of the device.
  */
 static void save_settings(const char *run_dir, const struct device_facts *facts)
 {
@@ -136,7 +137,10 @@ static void read_facts(unsigned number, struct device_facts *facts)
         t->max_timeout_s = t->min_timeout_s > max_timeout_s ? t->min_timeout_s : max_timeout_s;
 }
 
-/* An old driver serves /dev/watchdog by itself. A device file may also be left without any driver. */
+/*
+ * For a device without attributes in sysfs: is there a watchdog at all? An old driver serves /dev/watchdog
+ * without an entry in /sys/class/watchdog. But a device file may also be left over without any driver.
+ */
 static enum device_state probe_undescribed(unsigned number, struct device_facts *facts)
 {
     char text[32];
@@ -180,7 +184,10 @@ enum device_state device_probe(const char *device, const char *run_dir, const st
     if (text[0] == '\0')
         return probe_undescribed(number, ret);
     read_facts(number, ret);
-    /* The times come first: every user can check them, also while a sidecar has the device. */
+    /*
+     * Check the time-outs first. So that fault also shows without access to the device, or while it is in
+     * use.
+     */
     if (ret->times.min_timeout_s > feed_min_timeout_limit_s(lease, ret->times.expiries))
         return DEVICE_TOO_SLOW;
     if (access(device, W_OK) < 0)
@@ -253,7 +260,11 @@ int device_start(const char *device, const char *run_dir, uint32_t limit_s, stru
                  enum device_state *ret_state)
 {
     const char *ownership = FSIO_PATH(run_dir, OWNERSHIP_FILE);
-    bool inherited = is_ours(run_dir, device); /* already running: only that file lets us feed it */
+    /*
+     * An earlier guardian may have left the device running. Then keep the ownership file even if open()
+     * fails: without it, the device would count as another program's.
+     */
+    bool inherited = is_ours(run_dir, device);
 
     if (!inherited && fsio_replace(ownership, device, strlen(device), 0600, false) < 0) {
         *ret_state = DEVICE_OWNERSHIP_FAILED;

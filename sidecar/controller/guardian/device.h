@@ -33,7 +33,7 @@ enum device_state {
     DEVICE_STATES
 };
 
-/* The drivers that need more than sysfs says. */
+/* The kernel drivers that need special handling, because sysfs does not show all their properties. */
 enum device_driver {
     DEVICE_DRIVER_OTHER,
     DEVICE_DRIVER_ITCO,
@@ -59,7 +59,7 @@ enum device_state device_probe(const char *device, const char *run_dir, const st
 /* The driver's kernel module; NULL: not known. */
 const char *device_driver_module(enum device_driver driver);
 
-/* For struct feed_device. */
+/* After how many expired time-outs, at most, this driver's device resets the host (struct feed_device). */
 uint32_t device_driver_expiries(enum device_driver driver);
 
 /* The device's problem, in a few words; "" if it has none. */

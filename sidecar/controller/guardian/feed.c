@@ -15,8 +15,13 @@ static uint32_t clamp(uint64_t value, uint32_t min, uint32_t max)
 struct feed feed_plan(uint64_t left_ns, const struct feed_device *d)
 {
     uint64_t left = sub_u64(left_ns, FEED_RESET_LEAD_NS);
-    uint64_t second = NS_PER_S * d->expiries;      /* how long a second of the time-out may last */
-    uint64_t last = 2 * second * d->min_timeout_s; /* a kill after the last feeding starts the time again */
+    /* The longest time to the reset for each second of time-out. */
+    uint64_t second = NS_PER_S * d->expiries;
+    /*
+     * The time that must be left at the last feeding. It is doubled, because the kernel feeds the device once
+     * more if the guardian is killed.
+     */
+    uint64_t last = 2 * second * d->min_timeout_s;
 
     if (left + FEED_DELAY_MAX_NS < last)
         return (struct feed){.wait_ns = POLL_NS};
@@ -32,7 +37,10 @@ struct feed feed_plan(uint64_t left_ns, const struct feed_device *d)
     return (struct feed){.timeout_s = timeout_s, .wait_ns = next};
 }
 
-/* From the last feeding to the deadline, less the first expiry: that one may already reset the host. */
+/*
+ * How many of the shortest time-outs the margin must cover. The last feeding comes 2 * @expiries of them
+ * before the deadline. The host may be reset once the first has expired, so the margin covers all others.
+ */
 static uint64_t timeouts_in_margin(uint32_t expiries)
 {
     return 2 * (uint64_t)expiries - 1;

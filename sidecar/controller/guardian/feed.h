@@ -9,7 +9,8 @@
  * the guardian has tried to fence the controller.
  *
  * Some chips reset the host at the first expiry or at the second, and their driver does not say which. The
- * plan holds for both: the deadline counts with the second expiry, and the margin with the first.
+ * plan holds for both: the second expiry comes before the deadline, and the first one not before the margin
+ * begins.
  *
  * Not covered: processes that are frozen first, and then killed before the reset. The reset then comes one
  * time-out later.
@@ -37,7 +38,7 @@ struct feed_lease {
 /* @left_ns: time until the deadline. */
 struct feed feed_plan(uint64_t left_ns, const struct feed_device *device);
 
-/* The margin M that gives a fence its full K before the host is reset. */
+/* The least value of the option margin that leaves a fence its whole kill_budget before the reset. */
 uint64_t feed_margin_ns(uint32_t min_timeout_s, uint32_t expiries);
 
 /*

@@ -52,7 +52,7 @@ static void join_cgroup(const char *dir, bool starts_controller)
     if (fsio_write_kernel_file(procs, "0") == 0)
         return;
     snprintf(parent, sizeof parent, "%s", dir);
-    mkdir(dirname(parent), 0755); /* a cleanup removes both */
+    mkdir(dirname(parent), 0755); /* a cleanup may have removed the parent, too */
     mkdir(dir, 0755);
     errno = -fsio_write_kernel_file(procs, "0");
     if (errno == 0)
@@ -129,7 +129,8 @@ static void die_with_parent(pid_t parent)
 }
 
 /*
- * Searches on behalf of the check hook: a shell would need several processes, and checks run all day. If the
+ * Puts the pids of the processes with the controller's tags (controller/command.h) into GALERA_LEASE_MARKED.
+ * This spares the check hook the search: a shell would need several processes, and checks run all day. If the
  * search fails, the variable stays unset and the hook must search itself. An empty value always means that a
  * complete search found nothing.
  */
@@ -214,8 +215,11 @@ int main(int argc, char *argv[])
         priority_raise_uninherited();
     else
         setpriority(PRIO_PROCESS, 0, o.nice); /* undo the supervisors' raised priority */
+    /*
+     * Only a fence keeps its protection from the OOM killer. Another hook could pass it on to a controller.
+     */
     if (strcmp(getenv_or_empty("GALERA_LEASE_HOOK"), "fence") != 0)
-        priority_oom_unprotect(); /* any other hook may leave a controller running */
+        priority_oom_unprotect();
     if (o.cgroup)
         join_cgroup(o.cgroup, o.page_fd >= 0);
     if (o.page_fd >= 0)

@@ -6,9 +6,10 @@
  *
  * Only the sidecar starts the guardian. SIGTERM, SIGINT and SIGHUP are blocked, so an early signal stays
  * pending. The guardian fences on the sidecar's order. While armed, it also fences when the sidecar dies, at
- * deadline-(K+M), and on SIGTERM. It repeats fence and check until the check confirms the stop. Until then it
- * keeps a copy of the lease's flock, so a new sidecar can only renew the lease (R7.7). If the sidecar is dead
- * and the check hook cannot tell, SIGTERM ends the guardian once no process of the controller is left.
+ * deadline-(K+M), and on SIGTERM. (K is kill_budget, and M is margin.) It repeats fence and check until the
+ * check confirms the stop. Until then it keeps a copy of the lease's flock, so a new sidecar can only renew
+ * the lease (R7.7). If the sidecar is dead and the check hook cannot tell, SIGTERM ends the guardian once no
+ * process of the controller is left.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -63,7 +64,7 @@ static void notify_sidecar(struct guardian *g)
     eventfd_write(g->notify_fd, 1);
 }
 
-/* Does not rely on wait_for_event(), which does not run during a fence. */
+/* Polls the sidecar's pidfd itself: wait_for_event() sets parent_dead, but does not run during a fence. */
 static bool sidecar_has_died(const struct guardian *g)
 {
     return g->parent_dead || poll(&(struct pollfd){.fd = g->parent_fd, .events = POLLIN}, 1, 0) > 0;
@@ -77,7 +78,10 @@ static void read_signal(struct guardian *g)
         g->got_stop_signal = true;
 }
 
-/* The exit code can hide these: Python exits with 1, and a shell goes on after an unknown command. */
+/*
+ * Does this line of a hook's output show a broken script? The exit code may not: Python just exits with 1,
+ * and a shell goes on after an unknown command.
+ */
 static bool is_script_error(const char *line)
 {
     static const char *const signs[] = {"syntax error",        "SyntaxError", "IndentationError",
@@ -97,7 +101,8 @@ static void on_line(void *userdata, const char *line)
     if (g->quiet)
         return;
     if (line[0] && !g->last_hook.script_error) {
-        const char *words = line[0] == '/' ? strstr(line, ": ") : NULL; /* a shell begins with the path */
+        /* A shell's message begins with "/path/to/script: ". Drop the directories. */
+        const char *words = line[0] == '/' ? strstr(line, ": ") : NULL;
 
         snprintf(g->last_hook.line, sizeof g->last_hook.line, "%s",
                  words ? (char *)memrchr(line, '/', (size_t)(words - line)) + 1 : line);
@@ -151,7 +156,7 @@ static struct controller_ref controller_of(const struct guardian *g)
     return ref;
 }
 
-/* A fence repeats five times a second. */
+/* Logs only some attempts, because an unconfirmed fence repeats five times a second. */
 static bool is_logged(unsigned attempt)
 {
     return attempt == 1 || attempt % 50 == 0;
@@ -165,7 +170,7 @@ static bool kill_and_confirm(const struct guardian *g)
     return controller_kill_wait(&ref, 0) != CONTROLLER_RUNNING && controller_confirm_stop(&ref);
 }
 
-/* R19. Detached units keep their addresses. 0 or -errno. */
+/* R19. The addresses stay if `disable` has left the units running without the lease. 0 or -errno. */
 static int remove_floating_ips(const struct page_config *c)
 {
     return unit_is_detached(c->run_dir) ? 0 : owned_remove_from_host(c->run_dir);
@@ -220,7 +225,10 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
     return check_outcome == HOOK_STOPPED && !kill_and_confirm(g) ? HOOK_FAILED : check_outcome;
 }
 
-/* R9: they come last, and need not end within K. Detached units keep what these hooks have set up. */
+/*
+ * Runs extra_hooks as the last step of a fence (R9). They need not end within K. They are skipped for
+ * detached units (controller/unit.h), which keep running and still need what these hooks have set up.
+ */
 static bool run_extra_hooks(struct guardian *g, const char *reason, unsigned attempt)
 {
     const struct page_config *c = &g->page->config;
@@ -285,7 +293,10 @@ static void count_renewals_of_next_sidecar(const struct guardian *g)
         atomic_store(&g->page->lease_end_ns, max_u64(end_ns, strtoull(text, NULL, 10)));
 }
 
-/* R5.14: the sidecar has ended, and has not raised this alarm. The next one does, also after a boot. */
+/*
+ * R5.14: if the fence has outlasted the lease, leaves a file in state_dir. Our sidecar has ended without
+ * raising the alarm for that. The next sidecar finds the file and raises it, even after a reboot.
+ */
 static void record_if_late(const struct guardian *g)
 {
     const struct page_config *c = &g->page->config;
@@ -367,7 +378,10 @@ static bool fence_until_stopped(struct guardian *g, struct page_view *view, cons
     return true;
 }
 
-/* Sleeps until something may be due. At most 90 % of the rest: CLOCK_BOOTTIME may be slewed. */
+/*
+ * Sleeps until an event comes, or for 90 % of @until_due_ns. It wakes early because the timer runs on
+ * CLOCK_BOOTTIME, which a time service may slow down.
+ */
 static void wait_for_event(struct guardian *g, uint64_t until_due_ns)
 {
     struct pollfd fds[] = {{.fd = g->wake_fd, .events = POLLIN},
@@ -403,7 +417,10 @@ static const char *fence_reason(const struct guardian *g, const struct page_view
     return view->until_fence_ns == 0 ? "deadline" : NULL;
 }
 
-/* R23: the sidecar ends a pause earlier, unless it hangs. Returns the time until the next thaw is due. */
+/*
+ * R23: thaws a paused controller when the pause is overdue. The sidecar normally does that first, but it may
+ * hang. Returns the time until the next thaw is due.
+ */
 static uint64_t thaw_if_due(const struct guardian *g)
 {
     uint64_t due_ns = atomic_load(&g->page->thaw_due_ns);
@@ -420,7 +437,10 @@ static uint64_t thaw_if_due(const struct guardian *g)
     return UINT64_MAX;
 }
 
-/* R34: for a fence that neither the times nor the lock of that file show. */
+/*
+ * R34: empties the file that `status --is-leader` reads, before a fence on a signal. If the sidecar hangs, it
+ * still locks that file, and the time in it has not run out. So a reader would take this host for the leader.
+ */
 static void void_leader_file(const struct guardian *g)
 {
     const char *path = FSIO_PATH(g->page->config.run_dir, CONTROLLER_LEADER_FILE);
@@ -536,8 +556,9 @@ int main(int argc, char *argv[])
         return 1;
     }
     g.watchdog = watchdog_start(g.page, g.notify_fd);
-    mlockall(MCL_CURRENT); /* best effort: a fence must not wait for a busy disk. 0.3 MB, see its test */
-    setsid();              /* a signal to the sidecar's group is not for us */
+    /* Lock our memory (0.3 MB) if we may, so that a fence need not wait for a busy disk. */
+    mlockall(MCL_CURRENT);
+    setsid(); /* a signal to the sidecar's group is not for us */
     priority_raise();
     notify_sidecar(&g); /* the previous guardian may have set "stopped" and died before notifying */
     run_guardian(&g);

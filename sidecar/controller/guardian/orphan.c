@@ -30,7 +30,10 @@ static int kill_controller(const char *lease, const char *run_dir)
     const struct controller_ref ref = {.run_dir = run_dir};
     enum controller_state state = CONTROLLER_RUNNING;
 
-    /* Leave the watchdog running: hooks may have started a controller that only their check can see. */
+    /*
+     * Nothing to kill. But leave a watchdog running: custom hooks may have started a controller that only
+     * their check hook can see.
+     */
     if (controller_probe(&ref) == CONTROLLER_STOPPED)
         return 0;
     log_warning("fence", "Sidecar and guardian have ended, and the controller may still run. It is killed",
@@ -57,7 +60,7 @@ int orphan_kill(const char *lease, const char *run_dir, const char *state_dir)
     int code = kill_controller(lease, run_dir);
     int r = unit_is_detached(run_dir) ? 0 : owned_remove_from_host(run_dir);
 
-    freezer_thaw(run_dir); /* R23: detached units are not killed */
+    freezer_thaw(run_dir); /* R23: detached units survive the kill, and must not stay frozen */
     if (r < 0)
         log_warning("floating-ip", "A floating IP cannot be removed. It expires before the lease does", NULL,
                     "lease=%s error=\"%s\"", lease, strerror(-r));

@@ -283,7 +283,10 @@ bool page_request_start(struct page *page, pid_t supervisor, uint64_t epoch)
     struct page_clock clock = {0};
     uint64_t pidref = pidref_from_pid(supervisor);
 
-    /* Register, then read; the guardian sets the bit, then reads the entries. One side sees the other. */
+    /*
+     * We register, and then read the state. The guardian sets FENCING_BIT, and then reads the supervisors. So
+     * either we see the fence and do not start, or the guardian sees our supervisor and kills its tree.
+     */
     bool registered = pidref != 0 && register_supervisor(page, pidref);
     struct page_view view = page_read(page, &clock);
 

@@ -1,6 +1,7 @@
 #pragma once
 /*
- * The page that the sidecar and its guardian share (a memfd).
+ * The *page*: the memory that the sidecar and its guardian share (a memfd). Below, K is kill_budget, M is
+ * margin, and the fast clock is that of util/clocks.h.
  *
  * All decisions depend on one atomic word. Both sides change it only by compare-and-exchange, and the loser
  * obeys. So the sidecar never believes that it extended a lease while the guardian stops the controller. With
@@ -40,14 +41,17 @@
 #define PAGE_FENCE_FILE "fenced"
 /* In state_dir: "EPOCH TIME_MS LATE_NS" of a late fence that no sidecar has reported (R5.14). */
 #define PAGE_LATE_FILE "late-fence"
-/* In run_dir: lease_end_ns of a lease that the next sidecar keeps during this guardian's fence (R7.8). */
+/*
+ * In run_dir. A new sidecar may renew the lease while the old guardian still fences (R7.8). It writes the new
+ * lease_end_ns here, so that the guardian does not report its fence as late.
+ */
 #define PAGE_KEPT_FILE "kept-until"
 
 #define PAGE_SUPERVISORS_MAX 32 /* parts of a promote: HOOK_PARTS_MAX */
 
 enum page_result {
     PAGE_OK = 0,
-    PAGE_FENCING,  /* the guardian has begun: obey */
+    PAGE_FENCING,  /* the guardian has begun a fence, so the request is refused */
     PAGE_DISARMED, /* there is nothing to extend */
 };
 
@@ -79,8 +83,8 @@ struct page_anchor {
 struct page_hook {
     unsigned outcome;  /* enum hook_outcome */
     int code;          /* the highest exit code of its parts */
-    bool script_error; /* an interpreter has complained, in this line: */
-    char line[160];    /* else the last one that it printed */
+    bool script_error; /* `line` is an interpreter's error message */
+    char line[160];    /* that message, or else the hook's last line */
     uint64_t took_ns;
 };
 
@@ -103,8 +107,9 @@ struct page {
     /* Counts fence attempts, and so shows that a fencing guardian is alive. Only the guardian writes it. */
     _Atomic uint64_t fence_attempts;
     /*
-     * R5.14, on CLOCK_BOOTTIME, only for reports. The deadline of the controller that may run, which also
-     * follows the renewals during a fence; 0: none runs. And when a fence first found it stopped; 0: not yet.
+     * Used only to report a fence that ends after the lease (R5.14). Both are on CLOCK_BOOTTIME. lease_end_ns
+     * is the deadline of the lease, including renewals during a fence; 0: no controller runs.
+     * found_stopped_ns is when a fence first found the controller stopped; 0: not yet.
      */
     _Atomic uint64_t lease_end_ns, found_stopped_ns;
     /* enum device_state, and the generation that it is for; changed by the guardian only */
@@ -113,12 +118,15 @@ struct page {
     _Atomic uint32_t watchdog_driver, watchdog_min_timeout_s;
     /* The sidecar has confirmed that nothing of an earlier start runs. */
     atomic_bool stop_confirmed;
-    /* That option, which a reload can change. The sidecar fills the unused copy, and then names it. */
+    /*
+     * The option extra_hooks. A reload can change it while the guardian reads it. So the sidecar writes the
+     * unused copy, and then sets the index to that copy.
+     */
     char extra_hooks[2][PAGE_PATH_MAX];
     _Atomic uint32_t extra_hooks_index;
     /* R23, on CLOCK_BOOTTIME: when the guardian must end a pause (0: there is none), and when it last did. */
     _Atomic uint64_t thaw_due_ns, thawed_ns;
-    /* R33: the first attempt of the last fence. The guardian writes it, and then counts it. */
+    /* R33: the first attempt of the last fence. The guardian writes it, and then increments `fences`. */
     struct page_fence last_fence;
     _Atomic uint64_t fences;
 };
@@ -128,7 +136,7 @@ int page_map(int fd, struct page **ret_page); /* -EBADMSG: not such a page */
 int page_map_read_only(int fd, const struct page **ret_page);
 struct page *page_unmap(struct page *page);
 
-/* Sidecar. */
+/* Only the sidecar calls these. */
 int page_arm(struct page *page, uint64_t epoch, uint64_t deadline_ns, const struct clocks *now);
 int page_extend(struct page *page, uint64_t deadline_ns, const struct clocks *now);
 void page_order_fence(struct page *page, uint64_t epoch);

@@ -28,4 +28,5 @@ void guardian_process_wake(struct guardian_process *process);
 
 /* Call when pidfd is readable. Returns the waitpid() status; 0 if no guardian ran. */
 int guardian_process_reap(struct guardian_process *process);
-void guardian_process_kill(struct guardian_process *process); /* for a new guardian that cannot be watched */
+/* For a guardian that has just started, if the sidecar cannot watch for its end. */
+void guardian_process_kill(struct guardian_process *process);

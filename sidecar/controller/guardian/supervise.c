@@ -41,9 +41,9 @@ struct supervisor {
     int output_fd; /* what the hook and all below it print */
     struct child_report report;
     bool exit_reported;
-    char pending[4 * READ_SIZE]; /* not passed on yet */
+    char pending[4 * READ_SIZE]; /* output that is read, but not yet written to stdout */
     size_t pending_length;
-    size_t unread_bytes; /* what is left of the output that the pipe had at the end of the hook */
+    size_t unread_bytes; /* bytes that were in the pipe when the hook ended, and are not read yet */
 };
 
 /* The supervisors must not keep a directory busy, or wait for a disk when they have to kill. */
@@ -79,7 +79,7 @@ static void drop_pending(struct supervisor *s, size_t count)
     memmove(s->pending, s->pending + count, s->pending_length);
 }
 
-/* Returns the number of new bytes. They displace the oldest ones. */
+/* Reads output into s->pending, and drops the oldest bytes there to make room. Returns the number read. */
 static size_t read_output(struct supervisor *s)
 {
     drop_pending(s, sub_u64(s->pending_length + READ_SIZE, sizeof s->pending));
@@ -118,7 +118,10 @@ static void forward_output(struct supervisor *s, size_t limit)
     }
 }
 
-/* The reader may be behind, and we must not wait for it. So its pipe grows for the last lines. */
+/*
+ * Forwards the controller's last lines. We must not wait for a slow reader, so if stdout's pipe is full, we
+ * enlarge it.
+ */
 static void forward_last_output(struct supervisor *s, size_t limit)
 {
     int bytes;
@@ -142,7 +145,7 @@ static _Noreturn void record_stop_and_exit(struct supervisor *s, size_t output_l
 static _Noreturn void kill_tree_and_exit(struct supervisor *s)
 {
     tree_kill_descendants();
-    record_stop_and_exit(s, PIPE_SIZE); /* a fence waits for this */
+    record_stop_and_exit(s, PIPE_SIZE); /* limit the output: a fence waits for our exit */
 }
 
 static void handle_signals(struct supervisor *s)
@@ -160,7 +163,7 @@ static void on_main_exit(struct supervisor *s, pid_t pid, int status)
 
     s->main_pidref = 0;
     if (successor == 0 && s->hook_pid == 0)
-        return; /* the tree ends */
+        return; /* no process is left: reap_children() records this exit */
     if (status != 0) {
         s->main_died = true;
         forward_last_output(s, SIZE_MAX);
@@ -171,7 +174,10 @@ static void on_main_exit(struct supervisor *s, pid_t pid, int status)
     process_set_main(s->run_dir, s->main_pidref);
 }
 
-/* A killed daemon's children outlive it, and then exit with 0. Its own end is the one to report. */
+/*
+ * Remembers the status of the oldest child that has failed lately, to report it when the tree ends. The last
+ * exit would mislead: the workers of a killed daemon outlive it, and then exit with 0.
+ */
 static void note_failure(struct supervisor *s, pid_t pid, int status)
 {
     uint64_t pidref = pidref_from_pid(pid), now_ns = clocks_boot_ns(); /* pidrefs sort by start time */
@@ -188,8 +194,9 @@ static void on_child_exit(struct supervisor *s, pid_t pid, int status)
 {
     int bytes;
 
+    /* The running hook may have recorded the main process by now. */
     if (s->hook_pid != 0 && s->run_dir)
-        s->main_pidref = process_read_main(s->run_dir); /* the hook may have named it by now */
+        s->main_pidref = process_read_main(s->run_dir);
     if (pid == s->hook_pid) {
         s->report.status = status;
         s->hook_pid = 0;
@@ -316,7 +323,8 @@ static int become_supervisor(const char *record, int record_fd, int report_fd, p
 
     if (s.outer_fd < 0 || s.signal_fd < 0 || getppid() != outer || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
-    tree_record_commit(record_fd, record, &tree); /* if this fails, the page still knows the tree */
+    /* A failure is ignored: the guardian also learns of this supervisor through its page. */
+    tree_record_commit(record_fd, record, &tree);
     s.hook_pid = start_hook(&s, cgroup);
     if (s.hook_pid > 0)
         run_supervisor(&s);

@@ -32,7 +32,7 @@ struct watchdog {
     enum device_state open_error; /* an error found only by opening the device; DEVICE_UNTRIED: none */
 };
 
-/* The sidecar writes the log: this thread must not wait for a disk. */
+/* Puts the device's state on the page. The sidecar logs it, because this thread must not wait for a disk. */
 static void publish(struct watchdog *w, const struct page_view *view, enum device_state state)
 {
     atomic_store(&w->page->watchdog_driver, w->facts.driver);
@@ -43,7 +43,10 @@ static void publish(struct watchdog *w, const struct page_view *view, enum devic
     w->published_state = state;
 }
 
-/* Keeps open_error until the device goes away. Else this member would be elected again and again. */
+/*
+ * Probes the device without opening it. An error from an earlier open stays until the device goes away.
+ * Otherwise the device would seem usable again, and this member would be elected and fail again and again.
+ */
 static enum device_state update_facts(struct watchdog *w)
 {
     const struct page_config *c = &w->page->config;
@@ -58,14 +61,20 @@ static enum device_state update_facts(struct watchdog *w)
     return state == DEVICE_USABLE && w->open_error != DEVICE_UNTRIED ? w->open_error : state;
 }
 
-/* For each start of a controller, and after the death of a guardian. Returns the time to sleep. */
+/*
+ * Starts the device: before each start of a controller, and when we replace a dead guardian. Returns the time
+ * to sleep.
+ */
 static uint64_t arm(struct watchdog *w, const struct page_view *view)
 {
     const struct page_config *c = &w->page->config;
     enum device_state state = update_facts(w);
 
     if (state == DEVICE_USABLE) {
-        /* Opening the device may feed it for the longest time-out that fits. */
+        /*
+         * Starting the device also feeds it, for up to limit_s. So wait if too little of the lease is left
+         * for that.
+         */
         uint32_t expiries = w->facts.times.expiries,
                  limit_s = feed_min_timeout_limit_s(&c->watchdog_lease, expiries);
         struct feed plan = feed_plan(view->left_ns, &(struct feed_device){limit_s, limit_s, expiries});

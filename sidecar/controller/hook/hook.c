@@ -116,10 +116,14 @@ static void hook_environment_set_budget(struct hook_run *run, uint64_t budget_ns
 
 static const struct {
     const char *name;
-    bool urgent;        /* runs with a raised priority */
-    bool keeps_going;   /* the other parts of a directory run after one has failed */
-    bool splits_budget; /* in case one part hangs. Not for a demote: the fence follows it */
-    bool optional;      /* is refused first when killed hooks pile up in the kernel */
+    bool urgent;      /* runs with a raised priority */
+    bool keeps_going; /* the other parts of a directory run after one has failed */
+    /*
+     * Each part gets a share of the budget, in case one hangs. A demote needs no shares: if it hangs, a fence
+     * follows.
+     */
+    bool splits_budget;
+    bool optional; /* is refused first when killed hooks pile up in the kernel */
 } kinds[HOOK_KINDS] = {
     [HOOK_PROMOTE] = {"promote"},
     [HOOK_DEMOTE] = {"demote", .urgent = true, .keeps_going = true},
@@ -242,7 +246,11 @@ static int list_parts(struct hook_run *run, const struct hook_spec *s)
     if (r < 0 || !has_extra || s->kind != HOOK_DEMOTE)
         return r;
     run->extra_part = run->part_count;
-    if (add_parts(run, s->extra) < 0) /* the controller still gets its graceful stop */
+    /*
+     * If the extra hooks cannot be listed, the demote will fail. But its own parts still run, so that the
+     * controller stops gracefully.
+     */
+    if (add_parts(run, s->extra) < 0)
         run->failed_code = CHILD_EXIT_EXEC;
     return 0;
 }
@@ -261,7 +269,7 @@ static bool explain_unlisted(const struct hook_run *run, const char *what, const
                            "merge some of them",
                            HOOK_PARTS_MAX);
     if (error != -ENOENT && error != -ENOTDIR && error != -EACCES && error != -ELOOP)
-        return false; /* it may pass, like a lack of memory */
+        return false; /* the error may be temporary, like a lack of memory */
     return problem_set(ret, "%s %s %s\nrestore %s, and make it executable", what, path,
                        error != -ENOENT      ? "cannot be read"
                        : hook_is_empty(path) ? "is an empty directory"
@@ -379,8 +387,9 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
     bool copied = run->run_dir && run->launcher && (run->cgroup || !s->cgroup);
     int r = copied ? list_parts(run, s) : -ENOMEM;
 
+    /* A failure is ignored: the guardian also finds the cgroup on its page. */
     if (r == 0 && s->kind == HOOK_PROMOTE)
-        process_write_record(run->run_dir, s->cgroup, 0); /* may fail: the page has the cgroup too */
+        process_write_record(run->run_dir, s->cgroup, 0);
     if (r == 0)
         r = start_part(run);
     if (r < 0) {
@@ -422,8 +431,9 @@ static enum hook_outcome finish_part(struct hook_run *run, int code, bool timed_
     }
     if (code != 0 && !kinds[run->kind].keeps_going)
         return HOOK_FAILED;
+    /* After a failed demote, skip the extra hooks: the controller may still use what they would remove. */
     if (run->failed_code != 0 && run->next_part == run->extra_part)
-        run->next_part = run->part_count; /* the controller may still use what the extra parts take away */
+        run->next_part = run->part_count;
     if (run->next_part < run->part_count) {
         int r = start_part(run);
 
@@ -472,7 +482,10 @@ static void reap_killed(struct child *child)
     close_child(child);
 }
 
-/* The last part may not have reported its supervisor yet. Closing the report pipe kills that tree too. */
+/*
+ * Reads the pending reports, to learn the supervisor of the running part, and closes the pipe. A supervisor
+ * that has not reported yet sees the closed pipe, and kills its tree by itself.
+ */
 static void close_report(struct child *outer)
 {
     int status;

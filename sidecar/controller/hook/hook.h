@@ -14,8 +14,8 @@
  * time, and is killed after that. So a hanging part does not block the other parts. GALERA_LEASE_BUDGET_MS
  * tells a part how much time it has.
  *
- * Each hook runs in its own session and, if cgroup v2 is writable, in its slot's cgroup. When the budget runs
- * out, all processes there are killed. After exit 0 they are left alone.
+ * Each hook runs in its own session and, if cgroup v2 is writable, in the cgroup that its spec names. When
+ * the budget runs out, all processes there are killed. After exit 0 they are left alone.
  *
  * A member that does not lead checks for a rogue controller (R13). The launcher searches the environment of
  * every process, and passes the pids to the check in GALERA_LEASE_MARKED. The variable is empty if there are
@@ -80,8 +80,9 @@ struct hook_spec {
     const char *path;
     const char *extra; /* more parts: before those of a promote, after those of a demote. NULL or "": none */
     const char *launcher;
-    const char *cgroup; /* of the slot; NULL: none */
-    int page_fd;        /* promote: the page to check; else -1 */
+    const char *cgroup; /* the hook runs in this cgroup; NULL: none */
+    /* promote: the guardian's page, where the launcher checks that this epoch may still start. Else -1. */
+    int page_fd;
     uint64_t budget_ns;
 };
 
@@ -94,15 +95,15 @@ struct hook_run {
     char *env[HOOK_ENV_MAX + 1];
     char *launcher, *cgroup, *run_dir;
     int page_fd;
-    bool scan_env_tags; /* GALERA_LEASE_MARKED */
+    bool scan_env_tags; /* the launcher is to set GALERA_LEASE_MARKED */
     uint64_t epoch, deadline_ns;
     uint64_t part_deadline_ns;          /* fence, notify: the end of this part's share of the budget */
     struct child child;                 /* pid 0: none */
     struct child trees[HOOK_PARTS_MAX]; /* promote: the parts that succeeded; pid 0: none */
     int code;
-    int highest_code;       /* of all parts. hook_run_blocking_into() leaves it in place */
-    int failed_code;        /* exit code of the first failed part of a stop; the other parts still ran */
-    bool part_timed_out;    /* ... because it was killed at the end of its share */
+    int highest_code;    /* the highest exit code of all parts; still valid after hook_run_blocking_into() */
+    int failed_code;     /* exit code of the first failed part of a stop; the other parts still ran */
+    bool part_timed_out; /* ... because it was killed at the end of its share */
     unsigned stopped_parts; /* parts of a check that exited with 3 */
     bool parts_disagree;    /* ... and another with 0 */
     struct hook_output output;
@@ -169,7 +170,10 @@ const char *hook_part_name(const struct hook_run *run);
 void hook_kill(struct hook_run *run);
 void hook_deinit(struct hook_run *run);
 
-/* Runs the whole hook, and blocks. @line_fn can call hook_part_name() on @run, which keeps its code. */
+/*
+ * Runs the whole hook, and blocks. @line_fn can call hook_part_name() on @run. Afterwards only run->code and
+ * run->highest_code are valid.
+ */
 enum hook_outcome hook_run_blocking_into(struct hook_run *run, const struct hook_spec *spec,
                                          const struct hook_facts *facts, hook_line_fn line_fn,
                                          void *userdata);

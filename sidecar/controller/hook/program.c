@@ -15,7 +15,7 @@
 
 #define HEAD_SIZE 256 /* what the kernel reads */
 
-/* Another kind of program may have a handler of its own (binfmt_misc), so only text is checked. */
+/* Only a text file is refused for a missing "#!" line. A binary file may have a handler (binfmt_misc). */
 static bool is_text(const char *head, size_t length)
 {
     for (size_t i = 0; i < length; i++)

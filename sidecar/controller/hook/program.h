@@ -15,7 +15,7 @@ int program_check_interpreter(const char *path, char *ret_reason, unsigned size)
 int program_check_line_ends(const char *path, char *ret_reason, unsigned size);
 
 /*
- * Would the kernel surely refuse this part of a hook? Unless it is the @first one, an earlier part may
- * provide the target of a link. @what begins the reason.
+ * Would the kernel surely refuse to run this part of a hook? A symbolic link is checked only for the @first
+ * part, because an earlier part may create its target. @what names the hook in the message.
  */
 bool program_would_fail(const char *what, const char *path, bool first, struct problem *ret);

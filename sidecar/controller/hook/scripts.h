@@ -6,7 +6,10 @@
 
 #define HOOK_COMMAND_SIZE 1024
 
-/* These begin the hook's own lines. Only they go into the database: the scripts may print secrets. */
+/*
+ * Prefixes of the lines that hooks/scripts itself prints. Only such lines go into the database, because the
+ * user's scripts may print secrets.
+ */
 #define SCRIPTS_NOTICE        "galera-lease: "
 #define SCRIPTS_ROGUE_NOTICE  SCRIPTS_NOTICE "rogue: "
 #define SCRIPTS_LOST_PID_FILE "the pid file does not name the daemon" /* follows SCRIPTS_NOTICE */
@@ -43,7 +46,10 @@ static inline const char *scripts_value(const struct hook_scripts *scripts, enum
 /* Removes the variables, so that the controller does not inherit them. */
 void scripts_take_from_environment(struct hook_scripts *ret);
 
-/* For root: can another user change a file that it would run? It sees only those that the line names. */
+/*
+ * For a @command that root runs: can another user change one of its programs? Checks only the programs in the
+ * command line itself, not those that they call.
+ */
 bool scripts_command_is_unsafe(const struct hook_scripts *scripts, enum script_option command,
                                struct problem *ret);
 

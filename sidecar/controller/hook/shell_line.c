@@ -24,11 +24,11 @@ enum expected { EXPECT_COMMAND, EXPECT_DIRECTORY, EXPECT_WRAPPED, EXPECT_SCRIPT,
 struct parser {
     struct shell_line *line;
     char directory[SHELL_LINE_WORD_SIZE];
-    char wrapper[WORDLIST_WORD_SIZE]; /* the name of the last one */
+    char wrapper[WORDLIST_WORD_SIZE]; /* the name of the last program that was found */
     size_t words;
 };
 
-/* Without its version: python3.11 is python. */
+/* Ignores a version at the end of the name: python3.11 counts as python. */
 static bool is_interpreter(const char *path)
 {
     char name[WORDLIST_WORD_SIZE];
@@ -99,7 +99,10 @@ static enum expected take_command(struct parser *p, const char *word)
     return add_program(p, path);
 }
 
-/* A user often has the name of its program. */
+/*
+ * Handles an argument of a wrapper such as su or env, and adds it if it is a program. Skips user names,
+ * because a daemon's user often has the same name as its program.
+ */
 static enum expected take_wrapped(struct parser *p, const char *word, const char *previous)
 {
     char path[SHELL_LINE_WORD_SIZE];

@@ -1,7 +1,8 @@
 #pragma once
 /*
  * Finds the programs that a line for /bin/sh runs, also behind wrappers such as env, su or an interpreter. It
- * runs nothing, and expands no variable. The line begins in the directory "/". Can block on a file system.
+ * runs nothing, and expands no variable. Relative paths are resolved from "/", or from the line's last cd.
+ * Can block on a file system.
  */
 #include <stdbool.h>
 #include <stddef.h>

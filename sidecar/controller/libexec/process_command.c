@@ -208,7 +208,10 @@ static void signal_all(const struct command *c, int signal)
         find_and_signal(c, &start, signal);
 }
 
-/* The outer supervisor is the last process of a tree, so its end cuts the wait short. */
+/*
+ * True: all processes have ended in time. Between probes it waits on the outer supervisor's pidfd. That
+ * process ends last in a tree, so we see the stop at once.
+ */
 static bool signal_and_wait(const struct command *c, int signal, uint64_t timeout_ms)
 {
     uint64_t end = clocks_boot_ns() + timeout_ms * NS_PER_MS;

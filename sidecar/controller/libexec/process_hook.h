@@ -9,7 +9,7 @@ int process_hook_promote(const struct command *command, const char *line, const 
 /* For a start script: records our tree as the command's. False: nothing may start. */
 bool process_hook_begin_start(const struct command *command);
 
-/* For a child. It exits if that fails. An empty @name changes nothing. */
+/* Switches a forked child to the user @name, or exits. An empty @name changes nothing. */
 void process_hook_become_user(const struct command *command, const char *name);
 
 /* Is anything of the command left? Searches the host only if no supervisor can tell. */

@@ -49,7 +49,7 @@ static int check(const struct command *c)
     const char *role = getenv_or_empty("GALERA_LEASE_ROLE");
     char log[PATH_MAX];
 
-    /* In the other roles the question is whether anything is left. */
+    /* On the leader, a dead main process is a failure. Other roles only ask whether any process is left. */
     if (strcmp(role, "leader") == 0 && process_main_died(c->run_dir)) {
         puts("the controller's main process has died, and has left other processes behind");
         return EXIT_FAILURE;
@@ -83,7 +83,7 @@ static int demote(const struct command *c, uint64_t budget_ms)
             c->run_dir, FORMAT(64, "it had not ended %.1f s after SIGTERM", (double)budget_ms * 0.7 / 1000));
     }
     if (died && unreported)
-        print_last_line(log); /* after the stop: its disk may hang */
+        print_last_line(log); /* only after the stop, because the log's disk may hang */
     return EXIT_SUCCESS;
 }
 
@@ -112,7 +112,7 @@ int main(int argc, char *argv[])
         return EXIT_FAILURE;
     }
     if (tagged && !tagged[0])
-        c.scan_rogue = false; /* the launcher has just searched */
+        c.scan_rogue = false; /* the launcher has just searched, and has found none */
     if (strcmp(hook, "promote") == 0 && argc == 4)
         return process_hook_promote(&c, argv[2], argv[3], scripts.run_as);
     if (strcmp(hook, "check") == 0)

@@ -1,9 +1,9 @@
 /*
  * hooks/scripts: the user's scripts start and stop the controller (R32).
  *
- * What the start script leaves is tracked, probed and killed as a command is. The pid file names the main
- * process, and finds a copy that we did not start. Such a copy is followed like a process that has left its
- * unit (controller/escaped.h).
+ * The processes that the start script leaves are tracked, probed and killed like those of controller_command.
+ * The pid file names the main process, and reveals a *copy*: an instance of the daemon that we did not start.
+ * Such a copy is followed like a process that has left its unit (controller/escaped.h).
  */
 #include <errno.h>
 #include <poll.h>
@@ -27,8 +27,12 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 
-#define POLL_MAX_MS   250
-#define LATE_COPY_NS  (2 * NS_PER_S) /* another daemon needs a moment to start what it was asked for */
+#define POLL_MAX_MS 250
+/*
+ * How long to wait for the daemon if the start script leaves no process: it may have asked another daemon to
+ * start it.
+ */
+#define LATE_COPY_NS  (2 * NS_PER_S)
 #define OTHER_RUN_NS  (15 * NS_PER_S)
 #define LEFTOVERS_MS  200 /* workers often end just after their main process */
 #define FOLLOW_MAX_NS (50 * NS_PER_MS)
@@ -42,7 +46,10 @@ struct scripts {
     int pause_ms;
 };
 
-/* False: the time is over. The end of @process cuts the pause short. */
+/*
+ * Sleeps between two polls, a little longer each time, or until @process ends. False: @end_ns or the end of
+ * the budget has passed.
+ */
 static bool pause_until(struct scripts *s, uint64_t end_ns, uint64_t process)
 {
     _cleanup_(closep) int fd = pidref_open(process);
@@ -80,7 +87,10 @@ static int await_exit(pid_t pid)
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-/* The line is no argument of the shell, because pgrep -f and pkill -f would find it there. */
+/*
+ * Runs one of the user's commands, and returns its exit code. The shell gets the line in the variable _L. If
+ * it were an argument, a pgrep -f or pkill -f in the script could match that shell.
+ */
 static int run(const struct scripts *s, enum script_option command)
 {
     const char *line = scripts_value(s->options, command);
@@ -134,7 +144,10 @@ static int report_unproved(const struct scripts *s, const struct pid_file *f)
     return EXIT_FAILURE;
 }
 
-/* Many scripts trust the file: they would refuse a start, or signal the process that has its number now. */
+/*
+ * Removes a stale pid file, because many scripts trust it. They would refuse to start, or signal the
+ * unrelated process that has the pid now.
+ */
 static void remove_if_stale(const struct scripts *s)
 {
     const struct pid_file f = probe(s);
@@ -148,7 +161,10 @@ static void remove_if_stale(const struct scripts *s)
     printf("%s is stale, %s\n", s->options->pid_file, await_exit(pid) == 0 ? "and was removed" : "but stays");
 }
 
-/* From now on each probe and kill of the controller covers a proved copy and its descendants. */
+/*
+ * Records a PID_COPY and its descendants, so that each later probe and kill of the controller covers them.
+ * Then sends @signal, unless it is 0, to all recorded processes.
+ */
 static void follow_copy(const struct scripts *s, const struct pid_file *f, int signal)
 {
     _cleanup_(pids_deinit) struct pids pids = {0};
@@ -160,7 +176,10 @@ static void follow_copy(const struct scripts *s, const struct pid_file *f, int s
         pids_signal(&pids, signal);
 }
 
-/* 0: none of these processes is left. A pid: one is. Negative: the record cannot be read. */
+/*
+ * Returns the pid of a live process that record_probable_copy() has listed, 0 if none is left, or a negative
+ * errno.
+ */
 static pid_t find_probable_copy(const struct scripts *s)
 {
     _cleanup_(fclosep) FILE *record = NULL;
@@ -177,7 +196,10 @@ static pid_t find_probable_copy(const struct scripts *s)
     return r;
 }
 
-/* It gets no signal, but its stop must be seen, also if the script removes the pid file first. */
+/*
+ * Lists a PID_PROBABLE process and its descendants in run_dir. We may not signal them, but must see when they
+ * end, even if the stop script removes the pid file first.
+ */
 static void record_probable_copy(const struct scripts *s, uint64_t process)
 {
     _cleanup_(pids_deinit) struct pids pids = {0};
@@ -194,7 +216,10 @@ static void record_probable_copy(const struct scripts *s, uint64_t process)
     free(entries);
 }
 
-/* R32: the stop script has ended a probable copy, which proves it. Its descendants are followed now. */
+/*
+ * R32: if the stop script has ended a probable copy, that process really was the daemon. So its remaining
+ * descendants are recorded as the controller's, and we may signal them.
+ */
 static void follow_descendants(const struct scripts *s, const struct pid_file *f)
 {
     _cleanup_(pids_deinit) struct pids pids = {0};
@@ -213,7 +238,10 @@ static void follow_descendants(const struct scripts *s, const struct pid_file *f
 
 /* ---------------------------------------------------------------- promote */
 
-/* The list of a process's children can miss one while it changes, so the caller asks again. */
+/*
+ * Has our supervisor another child than us? It adopts the processes that the start script leaves. The
+ * kernel's list of children can miss one while it changes, so the caller asks repeatedly.
+ */
 static bool script_left_process(void)
 {
     _cleanup_(pids_deinit) struct pids others = {.excluded_pid = getpid()};
@@ -229,7 +257,11 @@ static int accept_tracked(const struct scripts *s, const struct pid_file *f)
     return EXIT_SUCCESS;
 }
 
-/* R32: our fence could not stop it. With the user's own fence, the sidecar reports it. */
+/*
+ * R32: the exit code of a start that has left no daemon below our supervisors. Our fence could not stop such
+ * a daemon, so the start fails. With a fence_command it may succeed, and the sidecar reports the daemon as
+ * untracked.
+ */
 static int judge_untracked(const struct scripts *s, const struct pid_file *f)
 {
     char text[PROBLEM_TEXT_SIZE];
@@ -269,8 +301,9 @@ static int await_daemon(struct scripts *s)
 }
 
 /*
- * The crash may be an administrator's "ctl restart". If both starts ran at once, ours could overwrite the
- * only trace of the other daemon.
+ * Waits while another process runs the start script. What looked like a crash may be an administrator's
+ * restart with that script. If both starts ran at once, ours could overwrite the pid file, which is the only
+ * trace of the other daemon.
  */
 static void await_other_run(struct scripts *s)
 {
@@ -310,7 +343,10 @@ static int promote(struct scripts *s)
 
 /* ---------------------------------------------------------------- check */
 
-/* "Stopped" needs an empty tree. */
+/*
+ * The check's exit code, judged by processes alone: "stopped" only if our tree and all recorded copies have
+ * ended.
+ */
 static int check_what_is_left(const struct scripts *s)
 {
     pid_t probable = find_probable_copy(s);
@@ -324,15 +360,19 @@ static int check_what_is_left(const struct scripts *s)
     return state == CONTROLLER_STOPPED ? HOOK_EXIT_STOPPED : state == CONTROLLER_RUNNING ? 0 : EXIT_FAILURE;
 }
 
-/* The status of an init script is 1 for a dead daemon that has left its pid file. */
+/*
+ * Runs check_command. The status verb of an init script exits with 1, not 3, if a dead daemon has left its
+ * pid file. In that case this removes the stale file, and asks again.
+ */
 static int ask_own_check(const struct scripts *s, const struct pid_file *f)
 {
     int code = run(s, SCRIPT_CHECK);
 
     if (code != 1 || !f->removable)
         return code;
+    /* `galera-lease check` must not remove the file. Assuming a stop is safe here: no start depends on it. */
     if (strcmp(getenv_or_empty("GALERA_LEASE_REASON"), "doctor") == 0)
-        return HOOK_EXIT_STOPPED; /* a verb changes nothing, and its answer starts nothing */
+        return HOOK_EXIT_STOPPED;
     remove_if_stale(s);
     return run(s, SCRIPT_CHECK);
 }
@@ -364,11 +404,15 @@ static int check_leader(const struct scripts *s, const struct pid_file *f)
     }
     if (!tree_runs && !s->options->fence_command[0])
         return HOOK_EXIT_STOPPED;
-    follow_copy(s, f, 0); /* it was adopted, or another daemon has started it */
+    /* Track a daemon outside our tree: it was adopted, or another daemon has started it for us. */
+    follow_copy(s, f, 0);
     if (s->options->check_command[0]) {
         int code = run(s, SCRIPT_CHECK);
 
-        /* A daemon that is still starting has start_timeout. "Stopped" would kill it. */
+        /*
+         * While our tree runs, turn "stopped" into "unhealthy". The daemon may still be starting, and then
+         * gets start_timeout. After "stopped" the sidecar would kill it at once.
+         */
         return code == HOOK_EXIT_STOPPED && tree_runs ? EXIT_FAILURE : code;
     }
     if (f->owner == PID_TRACKED || is_copy(f))
@@ -416,7 +460,10 @@ static bool await_end(struct scripts *s, uint64_t until_ns)
     return true;
 }
 
-/* Many stop scripts return at once, and some remove the pid file. The extra hooks must not run yet. */
+/*
+ * Waits until the daemon has ended, because many stop scripts return at once, and the extra hooks must not
+ * run yet. Watches @process itself, because some scripts remove the pid file early.
+ */
 static bool await_daemon_end(struct scripts *s, uint64_t process)
 {
     while (s->options->pid_file[0] ? pidref_alive(process) : run(s, SCRIPT_CHECK) == 0)
@@ -425,7 +472,10 @@ static bool await_daemon_end(struct scripts *s, uint64_t process)
     return true;
 }
 
-/* Many scripts would signal any process that the pid file names. */
+/*
+ * False if the pid file names a foreign or unknown process, because many stop scripts would signal it. Also
+ * records a copy, so that its end can be seen.
+ */
 static bool may_run_stop_script(const struct scripts *s, struct pid_file *ret)
 {
     if (probe(s).owner == PID_FOREIGN)
@@ -437,7 +487,10 @@ static bool may_run_stop_script(const struct scripts *s, struct pid_file *ret)
     return ret->owner != PID_FOREIGN && ret->owner != PID_UNKNOWN;
 }
 
-/* Without a daemon, the script could only remove the pid file of a copy that starts meanwhile. */
+/*
+ * May there be a daemon to stop? If not, the stop script is skipped: all it could do is remove the pid file
+ * of a copy that starts meanwhile.
+ */
 static bool has_daemon(const struct scripts *s, const struct pid_file *f)
 {
     const char *run_dir = s->command->run_dir;
@@ -447,14 +500,20 @@ static bool has_daemon(const struct scripts *s, const struct pid_file *f)
            half_started || pidref_alive(process_read_main(run_dir));
 }
 
-/* The scripts' user cannot signal a copy of root. It gets SIGTERM from us, as a remaining process. */
+/*
+ * True if the copy runs as root, but the scripts do not, and so cannot signal it. demote() then skips the
+ * stop script, and sends SIGTERM itself.
+ */
 static bool is_beyond_scripts(const struct scripts *s, const struct pid_file *f)
 {
     return f->owner == PID_COPY && !f->evidence.user_fits && s->options->run_as[0] &&
            strcmp(s->options->run_as, "root") != 0;
 }
 
-/* R5.11: the script has probably signalled nothing. False: only the user's fence reaches this daemon. */
+/*
+ * R5.11: reports a stop script that could not run, and so has probably signalled nothing. True: we know of
+ * processes, and the caller sends them SIGTERM instead. False: only the user's fence can reach the daemon.
+ */
 static bool replace_stop_script(const struct scripts *s, int code)
 {
     const char *why =

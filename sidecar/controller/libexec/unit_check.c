@@ -13,13 +13,19 @@
 #define LEGACY_RECORD_SIZE  (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
 #define LEGACY_REMAINS_FILE "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
 
-/* `galera-lease check --hooks` runs beside the sidecar, maybe with another configuration. */
+/*
+ * `galera-lease check --hooks` must not change the records or the gate. It runs beside the sidecar, maybe
+ * with another configuration.
+ */
 static bool is_read_only_check(const struct unit_hook *h)
 {
     return strcmp(h->reason, "doctor") == 0;
 }
 
-/* The second line names the configured units. For one unit it is what 0.1.0 wrote. */
+/*
+ * The text of UNIT_LEGACY_RECORD: the cgroup, and a line with the configured units. For one unit, it is the
+ * same as in version 0.1.0.
+ */
 static void format_legacy_record(const struct unit_hook *h, const char *cgroup, char ret[LEGACY_RECORD_SIZE])
 {
     snprintf(ret, LEGACY_RECORD_SIZE, "%s\n%s%s\n", cgroup, h->unit_names,
@@ -86,7 +92,7 @@ static int report_probe(const struct unit_hook *h, enum controller_state state)
     return state == CONTROLLER_STOPPED ? HOOK_EXIT_STOPPED : 0;
 }
 
-/* Also a timer or socket that waits. */
+/* An active timer, socket or RECORD_EXTERNAL unit counts as running, although it has no process. */
 static bool any_unit_runs(const struct unit_hook *h)
 {
     for (size_t i = 0; i < h->set.count; i++) {
@@ -100,7 +106,10 @@ static bool any_unit_runs(const struct unit_hook *h)
     return false;
 }
 
-/* Promotes, checks and stops of one sidecar never run at once, so this closes no gate during a start. */
+/*
+ * If no unit runs, closes the gate, because the probe says "stopped" only behind a closed gate. That cannot
+ * break a start: a sidecar never runs a check during its promote.
+ */
 static enum controller_state close_gate_and_probe(const struct unit_hook *h)
 {
     if (any_unit_runs(h))
@@ -124,7 +133,10 @@ int unit_hook_check(struct unit_hook *h)
         return report_probe(h, unit_hook_record_matches(h) ? unit_probe(h->run_dir) : CONTROLLER_UNKNOWN);
     if (h->health.state == HEALTH_RUNNING && (leads || unit_info_active(&h->set.units[0])))
         return 0;
-    /* "Stopped" would count as a crash. The sidecar's watch is about to report this stop (R9). */
+    /*
+     * If the units were stopped on request, answer "unhealthy": the sidecar would take "stopped" for a crash.
+     * Its own watch (controller/systemd/watch.h) is about to report the requested stop (R9).
+     */
     if (strcmp(h->role, "leader") == 0 && !is_read_only_check(h) &&
         stop_request_read(&h->manager, &h->set, &h->health, 0) == STOP_REQUESTED) {
         printf(advise("%s. " HEALTH_RESTART_HINT "\n"), h->health.text);

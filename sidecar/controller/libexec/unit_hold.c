@@ -1,4 +1,7 @@
-/* ExecStopPost= of a unit with synced files: holds a package's stop until those are stored (R25). */
+/*
+ * Runs as ExecStopPost= of a unit with synced files (R25). When apt or rpm stops the unit for an upgrade,
+ * this delays the stop until the sync worker has stored the files. The upgrade may change them afterwards.
+ */
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
@@ -18,7 +21,7 @@
 #define POLL_MS     10
 #define WORKER_FIFO "sync.fifo" /* optional/files/local.h */
 
-/* True: a unit other than @own has a process. */
+/* Writes the names of the recorded units to @ret. True: a unit other than @own has a process. */
 static bool list_units(const char *run_dir, const char *own, char ret[UNIT_SET_NAMES_SIZE])
 {
     _cleanup_(fclosep) FILE *record = NULL;
@@ -34,7 +37,10 @@ static bool list_units(const char *run_dir, const char *own, char ret[UNIT_SET_N
     return others_run;
 }
 
-/* Without a worker, the FIFO does not open. The worker's end is an error on it. */
+/*
+ * Wakes the sync worker through its FIFO, and waits until the files are stored. Gives up at once if there is
+ * no worker (the open fails), or if it ends (poll() reports an error).
+ */
 static void await_worker(const char *run_dir, uint64_t deadline_ns)
 {
     _cleanup_(closep) int fd = open(FSIO_PATH(run_dir, WORKER_FIFO), O_WRONLY | O_NONBLOCK | O_CLOEXEC);
@@ -55,9 +61,12 @@ void unit_hook_hold_stop(struct unit_hook *h, const char *unit)
     char names[UNIT_SET_NAMES_SIZE] = "";
     struct stat st;
 
-    clearenv();            /* it is the controller's */
-    alarm(HOLD_MAX_S + 1); /* for a disk that hangs */
-    /* The sidecar closes the gate before its own stops. Root writes into no other user's directory. */
+    clearenv();            /* we have inherited the unit's environment, which is meant for the controller */
+    alarm(HOLD_MAX_S + 1); /* ends this process even if a disk hangs */
+    /*
+     * Delay only a package manager's stop. A closed gate means that the sidecar itself stops the unit. Also
+     * return if run_dir belongs to another user: root must not write there.
+     */
     if (!unit_gate_is_open(h->run_dir) || stat(h->run_dir, &st) < 0 || st.st_uid != geteuid() ||
         !package_manager_runs())
         return;
@@ -71,7 +80,7 @@ void unit_hook_hold_stop(struct unit_hook *h, const char *unit)
     if (!own || !package_stop_can_be_held(&h->set, own) ||
         (others_run && !package_stop_set(h->run_dir, PACKAGE_OTHERS_RUN)))
         return;
-    int lock_fd = package_stop_hold(h->run_dir); /* another unit of the set may have it */
+    int lock_fd = package_stop_hold(h->run_dir); /* may fail: another unit of the set may hold the lock */
     uint64_t hold_ms = min_u64(HOLD_MAX_S * UINT64_C(1000), own->timeout_stop_us / 1000 / 2);
 
     if (package_stop_set(h->run_dir, PACKAGE_STOPPED))

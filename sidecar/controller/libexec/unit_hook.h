@@ -18,7 +18,7 @@ int unit_hook_demote(struct unit_hook *hook);
 int unit_hook_fence(struct unit_hook *hook);
 int unit_hook_check(struct unit_hook *hook);
 
-/* systemd runs this one, in @unit. It has only run_dir and started_ns. */
+/* Not a hook: systemd runs it as ExecStopPost= of @unit. Only run_dir and started_ns of @hook are set. */
 void unit_hook_hold_stop(struct unit_hook *hook, const char *unit);
 
 /* Reads set and health from systemd, and updates the records. 0, or a negative errno and manager.error. */

@@ -21,7 +21,10 @@ static const struct {
     {"check", unit_hook_check},
 };
 
-/* The last member's disable leaves the units running, and ends the sidecar. */
+/*
+ * On the last member, `galera-lease disable` ends the sidecar, but leaves the units running. So the hooks do
+ * not touch them: a stop succeeds, a promote fails, and a check answers what the role expects.
+ */
 static int run_for_detached_units(const struct unit_hook *h, const char *hook)
 {
     if (strcmp(hook, "check") == 0)

@@ -37,7 +37,10 @@ static bool may_start(struct unit_hook *h)
     return true;
 }
 
-/* A fence can leave units active without a process. systemd would not start them again. */
+/*
+ * Stops the units that still count as active. A fence can leave a unit active without a process, and systemd
+ * would ignore a start of that unit.
+ */
 static int reset_units(struct unit_hook *h)
 {
     bool any_active = false;
@@ -47,7 +50,8 @@ static int reset_units(struct unit_hook *h)
     if (any_active)
         unit_hook_stop_units(h);
     UNIT_SET_FOREACH (u, &h->set)
-        manager_reset_failed(&h->manager, u->id); /* also its limits on starts; fails if it is not loaded */
+        /* This also resets the unit's start rate limit. It fails, harmlessly, if the unit is not loaded. */
+        manager_reset_failed(&h->manager, u->id);
     return any_active ? unit_hook_refresh(h) : 0;
 }
 
@@ -84,7 +88,10 @@ static const char *list_dependencies(const struct unit_info *u, char ret[UNIT_SE
     return ret;
 }
 
-/* Queues @u and its dependencies one by one, without the stopped ones. */
+/*
+ * Queues start jobs for @u and its dependencies one by one. Leaves out the dependencies that an administrator
+ * has stopped: an ordinary start would start them again.
+ */
 static int queue_selectively(struct unit_hook *h, const struct unit_info *u)
 {
     char list[UNIT_SET_NAMES_SIZE], stopped[UNIT_NAME_SIZE];
@@ -114,7 +121,10 @@ static bool wants_stopped_service(struct unit_hook *h)
     return false;
 }
 
-/* A stop can be over between two queries. So only systemd's signal shows each stop during the start. */
+/*
+ * Notes that a unit's start job was cancelled, as by a stop. This uses systemd's D-Bus signal, because
+ * polling would miss a stop that begins and ends between two queries.
+ */
 static void on_job_cancelled(void *userdata, const char *name)
 {
     struct unit_hook *h = userdata;
@@ -137,7 +147,10 @@ static void record_cancelled_start(struct unit_hook *h, const struct unit_info *
     h->cancelled_starts &= ~bit;
 }
 
-/* A start script may run su. systemd reports its new scope, and that wakes us. */
+/*
+ * Waits for the start job of @u, and meanwhile records the processes that leave the cgroup, as through su.
+ * systemd announces the new scope of such a process, which wakes this loop.
+ */
 static int await_start(struct unit_hook *h, const struct unit_info *u)
 {
     while (manager_has_job(&h->manager, u->id) > 0 && manager_await_change(&h->manager)) {
@@ -155,7 +168,7 @@ static int start_units(struct unit_hook *h)
     int r = 0;
 
     unit_set_sort_by_start_order(&h->set);
-    manager_process_signals(&h->manager); /* these are about earlier jobs */
+    manager_process_signals(&h->manager); /* discard the signals about earlier jobs */
     h->manager.on_job_cancelled = on_job_cancelled;
     h->manager.userdata = h;
     UNIT_SET_FOREACH (u, &h->set)
@@ -167,7 +180,11 @@ static int start_units(struct unit_hook *h)
     return r;
 }
 
-/* With Type=simple the job ends before the new process has read the gate. Wait until it has called exec. */
+/*
+ * Waits until the main process has executed the unit's program, so that the gate can be removed. With
+ * Type=simple, the start job ends before that process has read the gate. Until the exec, it has a name that
+ * systemd gave it.
+ */
 static void await_exec(const struct unit_hook *h, const struct unit_info *u)
 {
     char path[64], name[32];
@@ -180,7 +197,7 @@ static void await_exec(const struct unit_hook *h, const struct unit_info *u)
         poll(NULL, 0, 2);
 }
 
-/* A daemon's next start needs a new epoch (R9). */
+/* Keeps systemd from starting the daemons again, because each start needs a new epoch (R9). */
 static void forbid_restarts(const struct unit_hook *h)
 {
     UNIT_SET_FOREACH (u, &h->set)
@@ -199,7 +216,10 @@ int unit_hook_promote(struct unit_hook *h)
 
     if (r == 0 && !may_start(h))
         return 1;
-    /* The sidecar ends this hook. Only it knows for how long a write stall has paused the budget (R15). */
+    /*
+     * Wait far beyond the budget, and leave it to the sidecar to kill this hook. The budget pauses while the
+     * database commits nothing (R15), and only the sidecar knows for how long.
+     */
     h->manager.deadline_ns = h->started_ns + h->budget_ns + STALL_MAX_NS;
     if (r == 0)
         r = reset_units(h);

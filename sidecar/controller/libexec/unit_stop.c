@@ -16,7 +16,8 @@
 #define KILL_PHASE_NS UINT64_C(2000000000) /* the end of a long budget is for SIGKILL ... */
 #define TERM_PHASE_NS UINT64_C(5000000000) /* ... and the time before it for SIGTERM to unfinished jobs */
 #define POLL_MAX_MS   16
-#define YIELD_NS      UINT64_C(500000000) /* for a start job that the closed gate will end */
+/* How long a stop waits for a queued start job, which soon ends at the closed gate. */
+#define YIELD_NS UINT64_C(500000000)
 
 /* Calls @action, if given, at each poll. True: no process is left. */
 static bool await_empty(const struct unit_hook *h, uint64_t deadline_ns, void (*action)(const char *run_dir))
@@ -32,8 +33,9 @@ static bool await_empty(const struct unit_hook *h, uint64_t deadline_ns, void (*
 }
 
 /*
- * R25: a script's start may follow its stop at any moment. If our stop replaced that job, the script would
- * fail, and we would wait for its start in vain. Call this behind a closed gate. False: @u needs no stop.
+ * Queues a stop of @u, but until @until_ns does not replace a queued start job (R25). A package's script may
+ * start the unit at any moment after it has stopped it. If we cancelled that job, the script would fail, and
+ * we would wait for its start in vain. Close the gate first. False: no stop was queued.
  */
 static bool stop_beside_starts(struct unit_hook *h, const struct unit_info *u, uint64_t until_ns)
 {
@@ -42,13 +44,17 @@ static bool stop_beside_starts(struct unit_hook *h, const struct unit_info *u, u
     if (drop_in_state(u) == DROP_IN_CURRENT && manager_get_active_state(&h->manager, u->id, state) == 0 &&
         wordlist_has("inactive failed", state))
         return false;
-    while (manager_stop_unit(&h->manager, u->id, "fail") < 0) /* a stop spreads to dependent units */
+    /* The mode "fail" also spares the jobs of dependent units, to which a stop spreads. */
+    while (manager_stop_unit(&h->manager, u->id, "fail") < 0)
         if (clocks_boot_ns() >= until_ns || !manager_await_change(&h->manager))
             return manager_stop_unit(&h->manager, u->id, "replace") == 0;
     return true;
 }
 
-/* A slice stops after the others, which may stop their containers in order. */
+/*
+ * Stops the units in reverse start order. Slices come last, so that the services can first stop the
+ * containers in them gracefully.
+ */
 static void stop_units(struct unit_hook *h, bool spare_starts)
 {
     uint64_t until_ns = clocks_boot_ns() + min_u64(YIELD_NS, h->budget_ns / 10);
@@ -86,7 +92,10 @@ static bool job_runs(struct unit_hook *h, const struct unit_info *job)
            !(job->remain_after_exit && strcmp(state, "active") == 0);
 }
 
-/* The gate stays open meanwhile: each further command of a job reads it. */
+/*
+ * Lets running jobs (UNIT_JOB) finish, and forbids new runs. The gate must stay open meanwhile, because each
+ * further command of a job reads it.
+ */
 static void await_jobs(struct unit_hook *h)
 {
     UNIT_SET_FOREACH (u, &h->set)
@@ -101,7 +110,10 @@ static void await_jobs(struct unit_hook *h)
     }
 }
 
-/* Our stop would cancel an administrator's systemctl restart, which then fails. Its start skips a daemon. */
+/*
+ * Waits for an administrator's `systemctl restart`, which would fail if our stop cancelled it. It cannot
+ * start a daemon again: the drop-in allows only one start in an epoch.
+ */
 static void await_restarts(struct unit_hook *h)
 {
     UNIT_SET_FOREACH (u, &h->set) {
@@ -112,7 +124,10 @@ static void await_restarts(struct unit_hook *h)
     }
 }
 
-/* cron and atd use KillMode=process so that their jobs can finish. A leftover daemon gets SIGTERM. */
+/*
+ * Waits for the processes that outlive their unit's stop. cron and atd use KillMode=process so that their
+ * jobs can finish. A main process that is left gets SIGTERM first.
+ */
 static void await_leftover_children(const struct unit_hook *h, uint64_t deadline_ns)
 {
     bool keeps_children = false;
@@ -141,7 +156,9 @@ static int kill_rest(struct unit_hook *h)
                : unit_hook_report_unknown(h);
 }
 
-/* systemd kills a unit by itself if that has a shorter time-out than we have. */
+/*
+ * Reports a forced stop if systemd has killed a unit, because its TimeoutStopSec= is shorter than our budget.
+ */
 static void record_timeouts(struct unit_hook *h)
 {
     UNIT_SET_FOREACH (u, &h->set)

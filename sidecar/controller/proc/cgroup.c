@@ -79,7 +79,10 @@ int cgroup_create_slot(const char *base, const char *slot, char ret_path[CGROUP_
     return make_writable_dir(ret_path);
 }
 
-/* Some kernels kill such a child at once if cgroup.kill was ever used there. So it reports via a pipe. */
+/*
+ * Some kernels kill a child of CLONE_INTO_CGROUP at once if cgroup.kill was ever used in that cgroup. So the
+ * child writes a byte to a pipe, to prove that it runs.
+ */
 pid_t cgroup_fork(const char *path)
 {
     _cleanup_(closep) int cgroup = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

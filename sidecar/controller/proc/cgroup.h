@@ -38,7 +38,7 @@ bool cgroup_populated(const char *path);
 int cgroup_set_frozen(const char *path, bool frozen);
 bool cgroup_freeze_is_set(const char *path);
 
-/* Have all of them come to rest? A process in a system call such as fsync() first completes it. */
+/* Are all processes in @path frozen by now? A process in a system call such as fsync() first completes it. */
 bool cgroup_is_frozen(const char *path);
 
 /* Removes @base and its slots, if they are empty. */

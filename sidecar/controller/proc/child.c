@@ -42,10 +42,10 @@ static _Noreturn void exec_launcher(const struct child_request *request, const s
     static const char message[] = "the launcher cannot be executed: see libexec_dir\n";
 
     close(0);
-    open("/dev/null", O_RDONLY); /* the lowest number that is free */
+    open("/dev/null", O_RDONLY); /* becomes stdin, the lowest free descriptor */
     inherit_fd(ends->out, 1);
     inherit_fd(ends->out, 2);
-    /* Do not overwrite either descriptor before it is copied. */
+    /* Move the report pipe out of the way first: it may have the number PAGE_FD. */
     int report = request->record ? fcntl(ends->report, F_DUPFD_CLOEXEC, REPORT_FD + 1) : -1;
 
     if (request->page_fd >= 0)

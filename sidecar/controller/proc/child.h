@@ -18,7 +18,7 @@
 #include <sys/types.h>
 
 /* Exit codes of the launcher itself. */
-#define CHILD_EXIT_FORBIDDEN 125 /* the page says that this start is too late */
+#define CHILD_EXIT_FORBIDDEN 125 /* the guardian's page no longer allows this epoch to start */
 #define CHILD_EXIT_SETUP     126
 #define CHILD_EXIT_EXEC      127
 
@@ -41,8 +41,8 @@ struct child_request {
     const char *record; /* of its tree (controller/proc/tree.h); NULL: it is not supervised */
     bool urgent;        /* it stops a controller, or says whether one runs: see controller/proc/priority.h */
     bool scan_env_tags; /* sets GALERA_LEASE_MARKED: see controller/hook/hook.h */
-    int page_fd;        /* >= 0: check on this page first ... */
-    uint64_t epoch;     /* ... whether this epoch may start */
+    int page_fd;        /* the guardian's page (controller/guardian/page.h); -1: none */
+    uint64_t epoch;     /* with page_fd: the launcher goes on only if this epoch may still start */
 };
 
 struct child {

@@ -32,7 +32,10 @@
 #define REFUSE         RETURN(SECCOMP_RET_ERRNO | EPERM)
 #define ALLOW(call)    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_##call, 0, 1), RETURN(SECCOMP_RET_ALLOW)
 
-/* Other calls fail, and do not kill: a newer library may try one that it can do without. */
+/*
+ * Allows only the listed system calls. Any other fails with EPERM, and does not kill the process: a newer
+ * library may try a call that it can do without.
+ */
 static bool install_filter(void)
 {
     /* clang-format off */
@@ -74,7 +77,7 @@ static bool install_filter(void)
 
 #endif
 
-/* A container may have no other user, or may not allow a change. */
+/* False: we are still root. A container may have no other user, or may not allow a change. */
 static bool drop_root(void)
 {
     const struct passwd *user = getpwnam(CONFINE_USER);

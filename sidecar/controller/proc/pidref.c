@@ -25,7 +25,7 @@ int pidref_read_stat(pid_t pid, struct pidref_stat *ret)
 
     if (r < 0)
         return r;
-    const char *after = strrchr(text, ')'); /* the name may hold anything */
+    const char *after = strrchr(text, ')'); /* the last one: the name of the process may contain ')' */
 
     if (!after || sscanf(after + 1,
                          " %c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %d %*d %" SCNu64,

@@ -9,7 +9,7 @@
 struct pidref_stat {
     pid_t parent;
     uint64_t start_ticks; /* in ticks since boot */
-    bool is_zombie;       /* a zombie */
+    bool is_zombie;       /* all its threads have ended, but it is not reaped yet */
 };
 
 /* 0 or a negative errno. */

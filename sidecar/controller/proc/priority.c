@@ -51,7 +51,7 @@ bool priority_raised(int *ret_nice)
     return raised;
 }
 
-/* Both scores end with a newline. */
+/* Sets the score to @to only if it is @from now. Both must end with a newline. */
 static void change_oom_score(const char *from, const char *to)
 {
     char score[16];

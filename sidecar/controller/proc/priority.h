@@ -21,8 +21,9 @@ void priority_raise_uninherited(void);
 bool priority_raised(int *ret_nice);
 
 /*
- * The same processes must survive a lack of memory; of the hooks, only the fence. The OOM killer takes a
- * process with this score last. It is also in the sidecar's unit, for a sidecar that is not root.
+ * The OOM killer takes a process with this score last. The sidecar, the guardian, the supervisors and the
+ * fence hook have it. The sidecar's unit sets it, too, because a sidecar that is not root cannot lower its
+ * own score.
  */
 #define PRIORITY_OOM_SCORE "-999"
 
@@ -32,5 +33,5 @@ bool priority_raised(int *ret_nice);
  */
 void priority_oom_protect(void);
 
-/* Ends that protection. Another score stays. */
+/* Resets the caller's score to 0, but only if it is PRIORITY_OOM_SCORE. */
 void priority_oom_unprotect(void);

@@ -72,7 +72,10 @@ enum tree_state tree_probe(const char *run_dir, unsigned part, struct tree *ret)
     return tree_probe_path(tree_record_path(run_dir, part, path), ret);
 }
 
-/* An ancestor can end during the walk. Its children then have a new parent. */
+/*
+ * Walks up the parents of @pid to a supervisor of @tree. Starts again if an ancestor ends during the walk,
+ * because its children then have a new parent.
+ */
 static bool is_below(pid_t pid, const struct tree *tree)
 {
     struct pidref_stat stat;
@@ -230,7 +233,8 @@ pid_t tree_find_only_child(pid_t ended, pid_t hook)
         else
             zombie = pid;
     }
-    return alive != 0 ? alive : zombie; /* a fresh zombie may have left a child that the list lacks */
+    /* Without a live child, return a zombie: it may just have left us a child that the list lacks. */
+    return alive != 0 ? alive : zombie;
 }
 
 static void kill_children(void)

@@ -57,7 +57,7 @@ enum tree_state tree_probe_path(const char *path, struct tree *ret_tree);
 /* The number of the running tree that has the process @pid. -1: none. */
 int tree_find_part(const char *run_dir, pid_t pid);
 
-/* The worst of all parts. A running part is the worst: it must be waited for. */
+/* The highest state of all trees. TREE_RUNNING ranks above TREE_LOST, because the caller must wait for it. */
 enum tree_state tree_probe_all(const char *run_dir);
 bool tree_any_lost(const char *run_dir);
 
@@ -71,8 +71,9 @@ void tree_remove_records(const char *run_dir);
 /* ------------------------------------------------ for the supervisors, which are single-threaded */
 
 /*
- * The record is created in two steps, because both supervisors write to it. Returns the descriptor, or a
- * negative errno. Without a record, only the page and the sidecar know the tree.
+ * The outer supervisor opens the record before it forks, so that both supervisors can write to it. The inner
+ * one then commits it. tree_record_open() returns the descriptor, or a negative errno. Without a record, only
+ * the guardian's page and the sidecar know the tree.
  */
 int tree_record_open(const char *path);
 int tree_record_commit(int fd, const char *path, const struct tree *tree);

@@ -39,7 +39,10 @@ static const struct pattern container_names[] = {{"podman", "--name", "--replace
 static const struct pattern login_programs[] = {
     {"su"}, {"runuser", "- -l --login"}, {"sudo", "-i --login"}, {0}};
 
-/* Lists the words of a line, so that "$DOCKER" is docker. Returns the next line. */
+/*
+ * Copies the words of one line to @ret, without the shell's punctuation. With @lower, "$DOCKER" thus becomes
+ * docker. Returns the next line.
+ */
 static const char *normalise_line(const char *text, char ret[LINE_SIZE], bool lower)
 {
     struct shell_token t = {.rest = text, .splits_quoted = true};
@@ -48,7 +51,8 @@ static const char *normalise_line(const char *text, char ret[LINE_SIZE], bool lo
     while (shell_token_next(&t) && t.sign != '\n')
         strbuf_append_or_cut(ret, LINE_SIZE, "%s ", t.word);
     for (char *c = ret; *c; c++)
-        if (strchr("${}\"'`;&|()", *c)) /* of a variable, or escaped for an inner shell */
+        /* These are left from a variable, or were escaped for an inner shell. */
+        if (strchr("${}\"'`;&|()", *c))
             *c = ' ';
         else if (lower && *c >= 'A' && *c <= 'Z')
             *c = (char)(*c - 'A' + 'a');
@@ -127,7 +131,10 @@ bool command_line_opens_session(const char *commands, bool in_scripts)
                        : search_text(commands, login_programs)) != NULL;
 }
 
-/* The shared functions of the distribution do that. With a masked unit, Debian's exit at once. */
+/*
+ * Does this init script pass its work on to systemd? It does if it loads the distribution's init functions.
+ * Masking the unit does not help: Debian's functions then exit at once.
+ */
 static bool init_script_redirects(const char *path)
 {
     char text[SCRIPT_SIZE];

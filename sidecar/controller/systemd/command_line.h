@@ -4,7 +4,9 @@
 
 #include "util/wordlist.h"
 
-/* The name of a program that has another daemon do the work, also in a shell script that it names; or NULL.
+/*
+ * Finds a program that hands its work to another daemon, such as docker or systemd-run. Also searches the
+ * shell scripts that @commands name. Returns the program's name, or NULL.
  */
 const char *command_line_find_delegator(const char *commands);
 
@@ -15,7 +17,8 @@ bool command_line_reuses_container_name(const char *commands);
 bool command_line_opens_session(const char *commands, bool in_scripts);
 
 /*
- * What in @text has systemd start a unit, or else stop one: "systemctl", "service" or "an init script". NULL:
- * nothing. @ret_unit is "NAME" if a variable hides it. It reads no other script but an init script.
+ * Finds a command in the shell text @text that makes systemd start a unit (with @starts) or stop one
+ * (without). Returns "systemctl", "service", "an init script" or NULL. @ret_unit gets the unit's name, or
+ * "NAME" if that is in a variable. Of the scripts that @text calls, only init scripts are read.
  */
 const char *command_line_find_unit(const char *text, bool starts, char ret_unit[WORDLIST_WORD_SIZE]);

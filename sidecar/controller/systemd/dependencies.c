@@ -8,7 +8,10 @@
 #include "util/fsio.h"
 #include "util/wordlist.h"
 
-/* The first sidecar writes this file, and later ones leave it as it is (daemon/directories.c). */
+/*
+ * When a sidecar first used @run_dir, in wall time. The first sidecar writes the file "owner", and later ones
+ * leave it as it is (daemon/directories.c).
+ */
 static uint64_t run_dir_first_use_us(const char *run_dir)
 {
     struct stat st;
@@ -42,7 +45,10 @@ static bool stopped_with_another(struct manager *m, const struct unit_set *set, 
     return false;
 }
 
-/* systemd does not record why a unit ended. A daemon does not end cleanly by itself; a script may. */
+/*
+ * Was @u stopped on request after @since_us, or is it being stopped? systemd does not record why a unit
+ * ended. We take a daemon's clean end for a stop, but not a script's, because a script also ends by itself.
+ */
 static bool was_stopped(const struct unit_info *u, uint64_t since_us)
 {
     bool end_means_stop = wordlist_has("notify notify-reload forking", u->type) || u->remain_after_exit ||
@@ -50,7 +56,8 @@ static bool was_stopped(const struct unit_info *u, uint64_t since_us)
 
     if (u->job != 0)
         return strcmp(u->job_type, "restart") != 0 && wordlist_has("active deactivating", u->active_state);
-    if (strcmp(u->active_state, "failed") == 0) /* the stop took too long, or ended a JVM */
+    /* A stop can also leave the unit failed: it times out, or SIGTERM makes a JVM exit with 143. */
+    if (strcmp(u->active_state, "failed") == 0)
         end_means_stop = strcmp(u->result, "timeout") == 0 || u->exec_main_status == 128 + SIGTERM;
     return unit_info_inactive(u) && end_means_stop && u->active_exit_timestamp > since_us;
 }

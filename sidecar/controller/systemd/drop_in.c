@@ -62,7 +62,10 @@ static void print_service_settings(FILE *f, const struct drop_in_settings *s, en
               f);
 }
 
-/* "-": its failure is not the unit's. "+": the unit's user and sandbox could not reach run_dir. */
+/*
+ * Adds the ExecStopPost= of controller/libexec/unit_hold.c. With the prefix "-", its failure does not fail
+ * the unit. With "+" it runs as root and outside the unit's sandbox, so that it can reach run_dir.
+ */
 static void print_hold(FILE *f, const struct drop_in_settings *s, const struct unit_info *u,
                        enum unit_role role)
 {
@@ -110,7 +113,7 @@ static bool read_spare(const char *unit, char ret[DROP_IN_SIZE])
     return fsio_read(path, ret, DROP_IN_SIZE, NULL) == 0;
 }
 
-/* The one that systemd reads. */
+/* Reads the drop-in that systemd uses: the one in /etc, or else the spare. */
 static bool read_drop_in(const char *unit, char ret[DROP_IN_SIZE])
 {
     char path[PATH_MAX];
@@ -203,7 +206,10 @@ bool drop_in_accepts_risk(const struct unit_info *u)
            (read_drop_in(u->id, text) && strstr(text, ACCEPT_RISK_LINE));
 }
 
-/* An empty value resets a list. */
+/*
+ * Returns the setting of ours that the drop-in @path undoes, or NULL. An assignment without a value does so,
+ * because systemd then clears the whole list.
+ */
 static const char *find_overriding_setting(const char *path, bool daemon)
 {
     _cleanup_(fclosep) FILE *f = fopen(path, "re");
@@ -273,7 +279,8 @@ int drop_in_stamp_timer(const struct unit_info *timer)
     mkdir(TIMER_STAMP_DIRECTORY, 0755);
     _cleanup_(closep) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
 
-    clock_gettime(CLOCK_REALTIME, &now[0]); /* the file system's own clock lags */
+    /* An explicit time: the file system's own time stamps lag behind this clock. */
+    clock_gettime(CLOCK_REALTIME, &now[0]);
     now[1] = now[0];
     return fd < 0 || futimens(fd, now) < 0 ? -errno : 0;
 }

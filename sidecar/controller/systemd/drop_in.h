@@ -2,8 +2,9 @@
 /*
  * The drop-in that puts a unit behind the gate (controller/unit.h). A slice gets none: it runs nothing.
  *
- * On a host that has left, a block replaces it under the same name, so the unit is never without one. A block
- * needs nothing of galera-lease, and so outlasts a purge.
+ * When `disable` takes a host out of the lease, it writes a *block*: a drop-in that forbids each start. The
+ * block has the same file name, so the unit is never without one of the two. It needs nothing of
+ * galera-lease, and so still works after our package is purged.
  *
  * The gate's drop-in has a spare below /usr/lib. It has the same name, so systemd reads it only while the one
  * in /etc is missing. /usr/local would not do: it may be mounted after systemd has loaded the units.
@@ -27,7 +28,10 @@ enum drop_in_state {
 struct drop_in_settings {
     const char *lease, *run_dir;
     bool accept_risk;
-    const char *libexec_dir; /* NULL: no files are synced, so a package's stop is not held (R25) */
+    /*
+     * For the ExecStopPost= that stores the synced files before an upgrade (R25). NULL: no files are synced.
+     */
+    const char *libexec_dir;
 };
 
 void drop_in_format_path(const char *unit, char ret[PATH_MAX]);
@@ -35,7 +39,10 @@ void drop_in_format_spare_path(const char *unit, char ret[PATH_MAX]);
 void drop_in_format_gate(const struct drop_in_settings *settings, const struct unit_set *set,
                          const struct unit_info *unit, char ret[DROP_IN_SIZE]);
 
-/* A block holds while the file @key exists. That is the block of the set's first unit. */
+/*
+ * The block forbids starts while the file @key exists. @key is the block of the set's first unit, so removing
+ * that one file frees all units.
+ */
 void drop_in_format_block(const char *lease, const char *key, char ret[DROP_IN_SIZE]);
 
 enum drop_in_file { DROP_IN_FILE_NONE, DROP_IN_FILE_GATE, DROP_IN_FILE_BLOCK, DROP_IN_FILE_OTHER_LEASE };
@@ -59,7 +66,9 @@ bool drop_in_any_legacy(const struct unit_set *set);
 /* Does each new process of this service read the gate? */
 bool drop_in_has_credential(const struct unit_info *service);
 
-/* Has `enable` accepted this unit whatever its shape? 0.1.0 accepted every unit. */
+/*
+ * Was this unit enabled with --accept-risk (shape.h)? Also true for version 0.1.0, which accepted every unit.
+ */
 bool drop_in_accepts_risk(const struct unit_info *unit);
 
 /* Finds a later drop-in that undoes ours, or would. Returns the setting's name, or NULL. */
@@ -70,12 +79,15 @@ const char *drop_in_find_override(const struct unit_set *set, const struct unit_
 void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE]);
 
 /*
- * A timer catches up on the times since its stamp, but the previous leader may have run them. A timer without
- * a calendar must have no stamp, or it skips OnBootSec=. Call this before the start. 0 or a negative errno.
+ * Sets the stamp file, in which systemd keeps a persistent timer's last run, to now. Otherwise the timer
+ * would catch up on runs that the previous leader may have done. For a timer without OnCalendar= it removes
+ * the stamp, which would make systemd skip OnBootSec=. Call this before the start. 0 or a negative errno.
  */
 int drop_in_stamp_timer(const struct unit_info *timer);
-int drop_in_check_stamp(const struct unit_info *timer); /* the same, without its effect */
+int drop_in_check_stamp(const struct unit_info *timer); /* would that succeed? Changes nothing */
 
-/* The drop-in runs a command as root, and the unit no longer allows that (controller/systemd/environment.h).
+/*
+ * True if the drop-in has our ExecStopPost=, which runs as root, and the unit's settings have since made that
+ * unsafe (controller/systemd/environment.h).
  */
 bool drop_in_has_unsafe_hold(const char *run_dir, const struct unit_info *unit);

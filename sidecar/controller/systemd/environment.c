@@ -8,13 +8,13 @@
 #include "util/cleanup.h"
 #include "util/wordlist.h"
 
-/* The loader obeys these before our program can clear them. */
+/* With these variables, the dynamic loader would load foreign code before our program can clear them. */
 static bool chooses_libraries(const char *text)
 {
     return strstr(text, "LD_PRELOAD") || strstr(text, "LD_LIBRARY_PATH") || strstr(text, "LD_AUDIT");
 }
 
-/* A link has all permissions, so it fails. */
+/* Can only root write @file and its parents? A symbolic link on the path gives false: its mode is 0777. */
 static bool only_root_changes(const char *file)
 {
     char path[PATH_MAX];

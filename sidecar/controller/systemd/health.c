@@ -109,7 +109,11 @@ static enum health_state assess_without_main(const struct unit_set *set, const s
 
     if (pidref_alive(e->main))
         return HEALTH_RUNNING;
-    /* The process of a oneshot service that needs none may have been a helper. */
+    /*
+     * Two kinds of service may stay active without a process: one whose recorded process was only a start
+     * command that exited with 0, and a oneshot service with --accept-risk. Processes that we saw in the
+     * latter may have been mere helpers.
+     */
     if (launcher_done || (e->kind == RECORD_DAEMON && e->main == 0 && strcmp(u->type, "oneshot") == 0 &&
                           drop_in_accepts_risk(u)))
         e->kind = RECORD_PASSIVE;
@@ -132,7 +136,10 @@ static enum health_state assess_without_main(const struct unit_set *set, const s
     return drop_in_accepts_risk(u) ? HEALTH_RUNNING : HEALTH_DEAD;
 }
 
-/* Did one of the unit's own conditions fail? It was not our gate, which was open at its last start. */
+/*
+ * Has systemd skipped the unit for one of its own Condition settings? Our gate was open at its last start,
+ * and so is not the cause.
+ */
 static bool condition_failed(const struct unit_info *u)
 {
     return u->condition_timestamp != 0 && !u->condition_result;
@@ -150,7 +157,10 @@ static bool worker_may_idle(const struct unit_set *set, const struct unit_info *
     UNIT_SET_FOREACH (other, set)
         if (unit_name_has_type(other->id, "service") && unit_set_role(set, other) != UNIT_GROUP &&
             !condition_failed(other))
-            return condition_failed(u); /* an optional worker */
+            /*
+             * Another service was not skipped, so a worker that its own condition skips counts as optional.
+             */
+            return condition_failed(u);
     return false;
 }
 
@@ -178,14 +188,21 @@ static enum health_state assess_service(const struct unit_set *set, const struct
     return starting || (!unit_info_inactive(u) && pidref_alive(e->main)) ? HEALTH_RUNNING : HEALTH_DEAD;
 }
 
-/* An engine may need a while to start its container. From then on the slice must not be empty. */
+/*
+ * A slice may be empty at first, because a container engine needs a while. Once it has had a process, an
+ * empty slice means that the controller is dead.
+ */
 static enum health_state assess_slice(const struct unit_set *set, struct record_entry *e)
 {
     bool serves_daemon = false;
 
     UNIT_SET_FOREACH (u, set)
         serves_daemon = serves_daemon || (u->remain_after_exit && unit_info_active(u));
-    if (!serves_daemon) /* a foreground client exits when its container ends */
+    /*
+     * Without RemainAfterExit=, a client such as `docker run` exits with its container, so its service shows
+     * the end.
+     */
+    if (!serves_daemon)
         e->kind = RECORD_PASSIVE;
     else if (cgroup_populated(e->cgroup))
         e->kind = RECORD_DAEMON;
@@ -195,9 +212,10 @@ static enum health_state assess_slice(const struct unit_set *set, struct record_
 }
 
 /*
- * A failed ExecStop= proves nothing about work outside the cgroup. But most units without a process have only
- * lost their daemon at the start. And the guardian of 0.1.0 makes the command fail, and counts that as a
- * stop.
+ * Does this unit without a process count as stopped only after a successful ExecStop=? Yes if it may work
+ * outside its cgroup, because nothing else proves that the work has ended. Most other such units have only
+ * lost their daemon at the start. Units with the drop-in of 0.1.0 are exempt: that version's guardian makes
+ * ExecStop= fail, and counts that as a stop.
  */
 static bool needs_successful_stop(const struct unit_info *u)
 {
@@ -225,8 +243,9 @@ static enum health_state assess_unit(const struct unit_set *set, const struct un
     }
     if (role == UNIT_DAEMON || role == UNIT_WORKER)
         return assess_service(set, u, e);
+    /* 0.1.0 gave no gate to the units that this one starts, so systemd must confirm its stop. */
     if (unit_info_active(u) && drop_in_state(u) == DROP_IN_LEGACY)
-        e->kind = RECORD_EXTERNAL; /* what it starts has no gate, so systemd must confirm its stop */
+        e->kind = RECORD_EXTERNAL;
     return unit_info_inactive(u) && u->job == 0 ? HEALTH_DEAD : HEALTH_RUNNING;
 }
 
@@ -283,7 +302,7 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
     for (size_t i = 0; i < set->count; i++) {
         const struct unit_info *u = &set->units[i];
         struct record_entry *e = &h->entries[i], before = *e;
-        /* After an edit of Slice=, the processes are still in the old place. */
+        /* Keep the recorded cgroup while it has processes: an edit of Slice= does not move them. */
         int r = e->cgroup[0] && cgroup_populated(e->cgroup) ? 0 : unit_info_cgroup(u, e->cgroup);
 
         if (r < 0)
@@ -292,7 +311,7 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
         enum health_state state = assess_unit(set, u, e);
 
         h->dead_units |= (uint64_t)(state != HEALTH_RUNNING) << i;
-        /* A failure is the cause; other units may have been stopped for it. */
+        /* Prefer to describe a failed unit: units that stopped cleanly may only have followed it. */
         if (state > h->state || (state == HEALTH_DEAD && h->stopped_cleanly && unit_info_has_failed(u))) {
             h->state = state;
             describe_end(u, e, h);
@@ -327,7 +346,10 @@ int health_read(struct manager *m, const char *names, const char *run_dir, struc
 {
     int r = read_and_assess(m, names, run_dir, set, h);
 
-    /* We look at the processes after systemd has answered. It may have stopped the unit in between. */
+    /*
+     * Read again if a unit is active but has lost its process. We look at the processes after systemd has
+     * answered, and it may have stopped the unit in between.
+     */
     for (size_t i = 0; r == 0 && h->state == HEALTH_DEAD && i < set->count; i++)
         if ((h->dead_units >> i & 1) && unit_info_active(&set->units[i]))
             return read_and_assess(m, names, run_dir, set, h);

@@ -21,7 +21,7 @@ static bool is_inside(const char *path, const char *directory)
            (path[length] == '\0' || path[length] == '/');
 }
 
-/* The directory need not exist yet. */
+/* True unless @directory is on a tmpfs. If it does not exist yet, its nearest parent decides. */
 static bool is_on_disk(const char *directory)
 {
     char path[PATH_MAX];
@@ -84,7 +84,10 @@ bool inspect_find_similar_unit(const char *name, char ret[UNIT_NAME_SIZE])
     return ret[0] != '\0';
 }
 
-/* A package gives its unit and its cron file the same name. This only chooses the advice. */
+/*
+ * Finds a cron file that may do the unit's real work. A package usually gives both the same name. That is a
+ * guess, which shape.c uses to choose its advice.
+ */
 static void find_cron_file(const struct unit_info *u, char *buf, size_t size)
 {
     snprintf(buf, size, "/etc/cron.d/%.*s", (int)(strrchr(u->id, '.') - u->id), u->id);
@@ -109,7 +112,10 @@ void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
         f->main_outside_cgroup = u->main_pid != 0 && cgroup_of_pid((pid_t)u->main_pid, main_cgroup) == 0 &&
                                  !is_inside(main_cgroup, cgroup);
         f->holds_database = runs_database(u) || is_inside(database_cgroup, cgroup);
-        /* A job's script waits for its su, which is then followed. A start script may leave it behind. */
+        /*
+         * Ignore su inside a job's script: the script waits for it, so we can track it as a child. A daemon's
+         * start script may exit, and leave the processes of su behind.
+         */
         f->opens_session = command_line_opens_session(u->exec_start, unit_set_role(s->set, u) != UNIT_JOB);
         f->delegator = command_line_find_delegator(u->exec_start);
         if (!f->delegator)

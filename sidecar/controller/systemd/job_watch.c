@@ -26,8 +26,10 @@ static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *err
 }
 
 /*
- * Only the daemon gets the match: sd-bus cannot match an argument that follows a number. Daemons differ in
- * how they read a backslash, so a name with one matches all jobs. The reference ends with the connection.
+ * Subscribes to the JobNew signals of @u, and keeps @u loaded until the connection closes (RefUnit).
+ *
+ * It calls the D-Bus daemon's AddMatch directly, because sd-bus cannot match an argument that follows a
+ * number. D-Bus daemons differ in how they read a backslash, so for a name with one we subscribe to all jobs.
  */
 static int watch_one_unit(struct job_watch *w, const struct unit_info *u)
 {

@@ -3,8 +3,9 @@
  * Hears of new jobs of the units, and keeps the units loaded. systemd unloads a disabled unit as soon as
  * it has stopped, and forgets how it stopped.
  *
- * This uses the D-Bus daemon, which queues the signals for a frozen sidecar. On systemd's private socket,
- * systemd itself would do that. No function waits, and nothing but stop_request.h depends on the daemon.
+ * This connects to the D-Bus daemon, not to systemd's private socket. So if the sidecar is frozen, its unread
+ * signals pile up in that daemon, and not in systemd. No function waits, and nothing but stop_request.h
+ * depends on the daemon.
  */
 #include <poll.h>
 

@@ -64,7 +64,10 @@ static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *err
     return 0;
 }
 
-/* sd_bus_call() would wait 90 s for the handshake, whatever its own time limit. */
+/*
+ * Connects, and completes the handshake within our deadline. sd_bus_call() would wait 90 s for it, whatever
+ * its own time limit.
+ */
 static int connect_bus(struct manager *m)
 {
     int r = geteuid() == 0 ? open_private_bus(&m->bus) : sd_bus_open_system(&m->bus);
@@ -97,7 +100,9 @@ static int call_once(struct manager *m, const struct call *c, sd_bus_message **r
     return r < 0 ? manager_set_error(m, r, "%s", error.message ? error.message : strerror(-r)) : 0;
 }
 
-/* systemd drops its connections when it executes itself anew. All our calls can be repeated. */
+/*
+ * Reconnects and retries if the connection is lost, as in a daemon-reexec. All our calls are safe to repeat.
+ */
 static int call(struct manager *m, const struct call *c, sd_bus_message **ret)
 {
     if (!fsio_exists("/run/systemd/system"))

@@ -11,12 +11,16 @@ typedef struct sd_bus_message sd_bus_message;
 
 #define MANAGER_STATE_SIZE 32
 
-/* Begins with only the deadline set. The first call connects; after that it must not move. */
+/*
+ * Initialise it with only the deadline set. The first call connects; after that, its address must not change.
+ */
 struct manager {
     uint64_t deadline_ns; /* CLOCK_BOOTTIME */
     sd_bus *bus;
     char error[512]; /* why the last call failed */
-    /* May be NULL. Hears of each job that another one has replaced, when the signals are processed. */
+    /*
+     * May be NULL. Called for each job that another job has replaced, when systemd's signals are processed.
+     */
     void (*on_job_cancelled)(void *userdata, const char *unit);
     void *userdata;
 };

@@ -44,7 +44,10 @@ static int query(const char *line, char ret[LINE_SIZE])
     return status == 0 ? 1 : -1;
 }
 
-/* The last line is "PACKAGE: PATH", or "PACKAGE:ARCH, ...". Those before it may tell of diversions. */
+/*
+ * Finds the Debian package that owns the file @pattern. The last line of dpkg-query is "PACKAGE: PATH", or
+ * "PACKAGE:ARCH, ...". Earlier lines may be about diversions.
+ */
 static int find_deb(const char *pattern, char ret[LINE_SIZE])
 {
     char found[LINE_SIZE], *rest = NULL;
@@ -59,7 +62,7 @@ static int find_deb(const char *pattern, char ret[LINE_SIZE])
     return 1;
 }
 
-/* An instance has the file of its template. */
+/* The name of the unit's file. An instance uses its template: a@b.service gives a@.service. */
 static const char *format_unit_file(const char *unit, char ret[UNIT_NAME_SIZE])
 {
     const char *suffix = strrchr(unit, '.'), *at = strchr(unit, '@');
@@ -68,7 +71,10 @@ static const char *format_unit_file(const char *unit, char ret[UNIT_NAME_SIZE])
     return ret;
 }
 
-/* By the unit's name, because an administrator's copy in /etc may hide the package's file. */
+/*
+ * Searches by the unit's name, not by the file that systemd has loaded. That may be an administrator's copy
+ * in /etc, which no package owns.
+ */
 static int find_deb_of_unit(const char *unit, char ret[LINE_SIZE])
 {
     char file[UNIT_NAME_SIZE];
@@ -102,14 +108,17 @@ bool package_read_version(const char *name, char *ret, size_t size)
 
 /* ---------------------------------------------------------------- the wait */
 
-/* Its conditions held at its last start. So if they have failed, the gate has refused a later one. */
+/*
+ * The unit has run, so its conditions held at that start. If they show as failed now, a later start was
+ * tried, and our drop-in has refused it.
+ */
 bool package_start_was_requested(const struct unit_info *u)
 {
     return wordlist_has("start restart", u->job_type) ||
            (u->condition_timestamp != 0 && !u->condition_result);
 }
 
-/* Workers and jobs come and go while the controller runs. */
+/* Does the controller end when @u stops? Not for workers and jobs, which come and go while it runs. */
 static bool is_essential(const struct unit_set *set, const struct unit_info *u)
 {
     enum unit_role role = unit_set_role(set, u);
@@ -159,7 +168,10 @@ static bool list_debs(struct debs *d, const struct unit_set *set)
     return true;
 }
 
-/* A small package is configured before our first query. */
+/*
+ * Has dpkg rewritten the package's file list since @since_us? This shows the upgrade of a small package,
+ * which can be over before we first query its status.
+ */
 static bool was_unpacked_since(const char *deb, uint64_t since_us)
 {
     struct stat st;
@@ -192,7 +204,10 @@ static bool debs_were_configured(struct debs *d, const struct unit_set *set)
     return configured && d->touched;
 }
 
-/* The units may come from several packages, and they start only together. */
+/*
+ * Is the upgrade over for all essential units? They may come from several packages, and we start them only
+ * together.
+ */
 static bool package_is_done(struct debs *debs, const struct unit_set *set)
 {
     bool any = false, all_requested = true;

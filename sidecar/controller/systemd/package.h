@@ -1,5 +1,8 @@
 #pragma once
-/* What dpkg and rpm do to the units (R25). Every function blocks. */
+/*
+ * During an upgrade of the controller's package, dpkg or rpm stops its units, and later starts them again.
+ * These functions follow such an upgrade (R25). They block, unless they are marked as pure.
+ */
 #include <stddef.h>
 
 #include "controller/systemd/unit_set.h"
@@ -16,11 +19,15 @@ bool package_read_version(const char *name, char *ret, size_t size);
 /* Has a start followed the stop of @unit, or is one queued? Pure. */
 bool package_start_was_requested(const struct unit_info *unit);
 
-/* In ExecStopPost= of @unit: does a stop end the controller, and can no such stop have returned yet? Pure. */
+/*
+ * For ExecStopPost= of @unit: does a delay here also delay the package manager? True if @unit has a stop job,
+ * the controller as a whole is being stopped, and none of its essential units has finished its stop. Pure.
+ */
 bool package_stop_can_be_held(const struct unit_set *set, const struct unit_info *unit);
 
 /*
- * Returns when the package has started the units @names, its manager has ended, or @cancel_fd is hung up.
- * Debian's scripts start only enabled units. Any other one counts as started once its package is configured.
+ * Waits until the package's script has tried to start the units @names, the package manager has ended, or
+ * @cancel_fd is hung up. Debian's scripts start only enabled units. For any other unit, the wait ends once
+ * dpkg has configured its package.
  */
 void package_await_start(const char *names, int cancel_fd);

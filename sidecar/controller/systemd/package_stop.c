@@ -12,7 +12,7 @@ static const char *const files[] = {
     [PACKAGE_AWAITED] = "package.awaited",
 };
 
-/* An empty file fits into a full run_dir. */
+/* A flag is an empty file, so it can be created even if run_dir is full. */
 static int create(const char *run_dir, enum package_flag flag)
 {
     return open(FSIO_PATH(run_dir, files[flag]), O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC,

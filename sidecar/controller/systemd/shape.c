@@ -18,7 +18,10 @@
 #define SYSTEM_TARGETS                                                                                       \
     "network*.target nss-*.target time-*.target *-fs.target sysinit.target basic.target multi-user.target"
 
-/* --accept-risk overrides a MISTAKE as it does a RISK. But it does not help there, so we do not offer it. */
+/*
+ * --accept-risk overrides both a RISK and a MISTAKE. We suggest it only for a RISK: with a MISTAKE, the lease
+ * would still not control the work.
+ */
 enum severity { REFUSED, MISTAKE, RISK, ADVICE };
 
 enum { SHOW_PRE = 1, SHOW_START = 2, SHOW_POST = 4, SHOW_STOP = 8 };
@@ -32,7 +35,7 @@ struct unit_check {
     unsigned shown; /* SHOW_*: the commands that a problem quotes */
 };
 
-/* The check @m, for a problem that quotes some commands of the unit. */
+/* A copy of the check @m with which add_problem() also quotes the commands in @settings (SHOW_*). */
 #define SHOWING(m, settings)                                                                                 \
     (&(struct unit_check){(m)->shape, (m)->unit, (m)->facts, (m)->role, (m)->problems, settings})
 
@@ -72,7 +75,7 @@ static void quote_commands(const struct unit_info *u, unsigned shown, char ret[S
         memcpy(ret + utf8_fit_length(ret, SHAPE_TEXT_SIZE - sizeof cut), cut, sizeof cut);
 }
 
-/* @format has two lines: the reason and the recipe. */
+/* @format has two lines: the reason and the remedy. */
 __attribute__((format(printf, 3, 4))) static void add_problem(const struct unit_check *m,
                                                               enum severity severity, const char *format, ...)
 {
@@ -142,7 +145,7 @@ static void report_unloaded(const struct unit_check *m)
             "correct the name, or install that unit. This lists the names: systemctl list-unit-files");
 }
 
-/* False: the other rules would add nothing. */
+/* False: the unit is refused or not loaded, so the other checks are skipped. */
 static bool check_unit_is_eligible(const struct unit_check *m)
 {
     const struct unit_info *u = m->unit;
@@ -166,7 +169,10 @@ static bool check_unit_is_eligible(const struct unit_check *m)
     return false;
 }
 
-/* These may or may not do the controller's work. A unit that the gate skips still satisfies Requires=. */
+/*
+ * Adds the related services that may do the controller's work, so that the user must include or exclude them.
+ * One that requires this unit could run on a follower: a unit that the gate skips still satisfies Requires=.
+ */
 static void add_possible_units(const struct unit_check *m, char missing[UNIT_SET_NAMES_SIZE])
 {
     const char *const lists[] = {m->role == UNIT_SLICE ? "" : m->unit->required_by, m->unit->upholds,
@@ -240,7 +246,10 @@ static void check_job(const struct unit_check *m)
                     (int)(strrchr(u->id, '.') - u->id), u->id, how_to_add(m));
 }
 
-/* munin's unit only makes directories. A lease on it would leave the cron jobs running on every host. */
+/*
+ * For a unit whose real work is done by cron. munin's unit, for example, only makes directories. A lease on
+ * it would leave the cron jobs running on every host.
+ */
 static void report_cron_jobs(const struct unit_check *m, enum severity severity)
 {
     add_problem(
@@ -284,7 +293,10 @@ static void check_unit_without_process(const struct unit_check *m)
             u->id);
 }
 
-/* A unit that does not run here has no processes to check. The first host and each start check them. */
+/*
+ * Checks that the unit's work stays in its cgroup. If the unit does not run here, there are no processes to
+ * look at. They are checked by `enable` on the first host, and at each start.
+ */
 static void check_processes(const struct unit_check *m)
 {
     const struct unit_info *u = m->unit;
@@ -330,15 +342,19 @@ static void check_gate(const struct unit_check *m)
                     u->id);
 }
 
-/* Earlier releases load credentials only for the first line of a setting. So does RHEL 9's 252. */
+/*
+ * Does this systemd read the gate, which is a credential, also for a second ExecStartPre= or ExecStart=?
+ * Earlier releases load credentials only for the first line of a setting. So does RHEL 9's 252.
+ */
 static bool gates_later_lines(struct manager_version v)
 {
     return v.major >= 254 || (v.major == 253 && v.minor >= 4) || (v.major == 252 && v.minor >= 10);
 }
 
 /*
- * A fence may come between two commands of a start, and systemd then runs the next one. So each must read the
- * gate. From 256 on, systemd reuses what the first ExecStart= has read. An ExecCondition= only tests.
+ * Finds a start command that this systemd runs without reading the gate. A fence may come between two
+ * commands, and systemd would still run such a one. From version 256 on, a second ExecStart= reuses what the
+ * first has read. ExecCondition= is ignored, because it only tests.
  */
 static const char *find_ungated_command(const struct unit_info *u, struct manager_version version)
 {

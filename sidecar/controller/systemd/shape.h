@@ -15,13 +15,13 @@ struct shape_facts {
     const char *delegator;          /* command_line.h */
     const char *overridden_setting; /* drop_in_find_override() */
     char overriding_path[256];
-    char cron_file[UNIT_NAME_SIZE + 16]; /* the one that has the unit's name; or empty */
+    char cron_file[UNIT_NAME_SIZE + 16]; /* the file in /etc/cron.d with the unit's name; or empty */
     char similar_unit[UNIT_NAME_SIZE];   /* for a unit that is not found; or empty */
 };
 
 struct shape {
     const struct unit_set *set;
-    const char *excluded; /* a list */
+    const char *excluded; /* the units of controller_exclude, as a word list */
     const char
         *unit_arguments; /* the list of --unit on the first host; NULL: the configuration has the set */
     struct manager_version systemd_version;
@@ -30,13 +30,13 @@ struct shape {
 };
 
 struct shape_problem {
-    bool is_acceptable_risk; /* with controller_accept_risk */
-    bool is_mistake;         /* it can be accepted, but that does not make the lease control the work */
+    bool is_acceptable_risk; /* controller_accept_risk overrides it */
+    bool is_mistake;         /* it can be overridden, but the lease then does not control the work */
     bool is_advice;          /* it is no reason to refuse */
     char unit[UNIT_NAME_SIZE];
-    char reason[SHAPE_TEXT_SIZE]; /* follows the unit's name */
+    char reason[SHAPE_TEXT_SIZE]; /* the rest of a sentence that begins with the unit's name */
     char remedy[SHAPE_TEXT_SIZE];
-    char commands[SHAPE_TEXT_SIZE]; /* those that the user must judge, as indented lines; or empty */
+    char commands[SHAPE_TEXT_SIZE]; /* the unit's Exec lines for the user to review, indented; or empty */
 };
 
 /* If there are too many, the last entry is replaced by any later problem that is not acceptable. */

@@ -118,7 +118,7 @@ static bool is_below_inactive_mount(struct manager *m, const char *path)
     return false;
 }
 
-/* Other paths than ours: the unit has its own mounts, or its own search path. */
+/* Does the unit have its own mounts or search path? Then we cannot tell whether it finds its programs. */
 static bool has_own_paths(const struct unit_info *u)
 {
     return u->root_directory[0] || u->root_image[0] || u->bind_paths[0] || u->bind_read_only_paths[0] ||
@@ -153,7 +153,10 @@ enum startable startable_check_programs(struct manager *m, const struct unit_set
         return STARTABLE_YES;
     problem_set(ret, "%s runs %s, which %s\ninstall %s on this host, and make it executable", u->id, program,
                 error, program);
-    /* An earlier command may provide the program. A promote does not run a job. */
+    /*
+     * The start may still succeed: an earlier command, another unit or a mount may provide the program. And a
+     * promote does not run a job, so it does not need a job's program.
+     */
     if (program != first || unit_set_role(set, u) == UNIT_JOB || waits_for_inactive_unit(m, set, u) ||
         is_below_inactive_mount(m, program))
         return STARTABLE_UNCERTAIN;

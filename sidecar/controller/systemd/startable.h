@@ -13,7 +13,10 @@ enum startable {
 /* True if systemd has not loaded @unit: it is masked, not installed or has a bad setting. Pure. */
 bool startable_find_load_problem(const struct unit_info *unit, struct problem *ret);
 
-/* Does the promote hook refuse the set, or what it requires? Includes the above. 1, 0 or a negative errno. */
+/*
+ * Would the promote hook refuse to start the set, because of one of its units or a service that they require?
+ * Includes the check above. 1: yes. 0: no. Else a negative errno.
+ */
 int startable_find_refusal(struct manager *manager, const struct unit_set *set, const char *run_dir,
                            struct problem *ret);
 

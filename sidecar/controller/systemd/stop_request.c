@@ -52,7 +52,10 @@ enum stop_request stop_request_of(const struct unit_info *u)
     return STOP_REQUESTED_IF_JOB;
 }
 
-/* systemd also stops or restarts a unit when a service that it requires has crashed. Skips @set. */
+/*
+ * Has a service outside @set crashed that @u depends on? systemd then stops or restarts @u, too, which looks
+ * like a requested stop.
+ */
 static bool requires_failed_unit(struct manager *m, const struct unit_set *set, const struct unit_info *u)
 {
     _cleanup_(unit_info_deinit) struct unit_info other = {0};

@@ -12,8 +12,9 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-#define TIMEOUT_NS      NS_PER_S
-#define EXIT_PENDING_NS (200 * NS_PER_MS) /* systemd may name another main process, or a job */
+#define TIMEOUT_NS NS_PER_S
+/* After the end of a process, systemd gets this long to show a new main process or a job. */
+#define EXIT_PENDING_NS (200 * NS_PER_MS)
 #define TICK_MS         500
 #define BUSY_TICK_MS    100   /* while a unit has a job */
 #define IDLE_TICK_MS    10000 /* while pidfds and signals would show each change */
@@ -39,7 +40,10 @@ enum track_state track_assess(const struct unit_info *u, enum track_state before
         return TRACK_RELOADING;
     if (unit_info_active(u) && !restarts)
         return has_process ? TRACK_UP : TRACK_DOWN;
-    /* Restart= has the same jobs as a requested restart. */
+    /*
+     * An automatic restart after a crash (Restart=) has the same jobs as a requested one, so rule it out
+     * first.
+     */
     if (before == TRACK_DOWN || strstr(u->sub_state, "auto-restart"))
         return TRACK_DOWN;
     if (restarts)
@@ -47,7 +51,10 @@ enum track_state track_assess(const struct unit_info *u, enum track_state before
     return strcmp(u->job_type, "start") == 0 ? TRACK_RESTARTING : TRACK_DOWN;
 }
 
-/* The unit of a SysV script stays active when its daemon dies. */
+/*
+ * False if @u lacks a process that it should have. For a forking service this looks into the cgroup, because
+ * the unit of a SysV script stays active when its daemon dies.
+ */
 static bool has_process(const struct unit_info *u)
 {
     char cgroup[CGROUP_PATH_MAX];
@@ -87,7 +94,10 @@ static bool look_for_processes(struct track *t)
     return pending;
 }
 
-/* A restart may begin right after an answer. So only a later answer can explain the end of a process. */
+/*
+ * Reads the units from systemd, and repeats that for a moment while a process is missing. A restart may have
+ * begun just after systemd answered, and would look like a crash. False: systemd does not answer.
+ */
 static bool read_units(struct track *t)
 {
     _cleanup_(manager_close) struct manager m = {0};

@@ -17,7 +17,7 @@ struct track_report {
     enum track_state state; /* of the worst unit */
     char unit[UNIT_NAME_SIZE];
     const char *how; /* a constant text, such as "has failed" */
-    bool leased;     /* another lease starts each unit that is not up */
+    bool leased;     /* all units that are not up belong to the controller of another lease */
 };
 
 /* @before: its last state. @has_process: false if it should have one, but has none. Pure. */

@@ -9,7 +9,10 @@
 #include "util/strbuf.h"
 #include "util/wordlist.h"
 
-/* A generator gives the same state as `systemctl enable --runtime`, but does so again at each boot. */
+/*
+ * Was @u enabled with `systemctl enable --runtime`? Looks for the link itself. A generator gives a unit the
+ * same UnitFileState, but enables it again at each boot.
+ */
 static bool is_enabled_until_boot(const struct unit_info *u)
 {
     _cleanup_(globfree) glob_t found = {0};
@@ -45,7 +48,9 @@ static void check_process(const struct unit_set *tracked, const struct unit_info
     bool is_target = unit_name_has_type(u->id, "target"), has_tracked_part = false;
     char parts[PROBLEM_TEXT_SIZE / 2] = "";
 
-    /* track.c watches the cgroup of a forking service. */
+    /*
+     * Only a target or an exited service lacks a process. A forking one is fine: track.c watches its cgroup.
+     */
     if (!is_target && (strcmp(u->sub_state, "exited") != 0 || strcmp(u->type, "forking") == 0))
         return;
     const char *names = u->consists_of[0] || !is_target ? u->consists_of : u->wants;

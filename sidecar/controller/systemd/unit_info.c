@@ -174,7 +174,10 @@ static int read_command(sd_bus_message *m, struct exec_command *ret)
     return r < 0 ? r : 1;
 }
 
-/* Writes the first program of a list of commands. A list of words would lose the blanks in its path. */
+/*
+ * Writes the first program of a list of commands to @out, and notes a failed command in @u. read_flattened()
+ * would not do: its words do not show where a path with blanks ends.
+ */
 static int read_commands(sd_bus_message *m, const struct property *p, FILE *out, struct unit_info *u)
 {
     bool is_pre = p->offset == FIELD(pre_program), is_post = p->offset == FIELD(post_program);
@@ -254,7 +257,7 @@ static int read_properties(sd_bus_message *m, struct unit_info *u)
 
     if (!out)
         return -ENOMEM;
-    putc('\0', out); /* for the missing ones */
+    putc('\0', out); /* offset 0 is the empty text, for the properties that the unit lacks */
     int r = sd_bus_message_enter_container(m, 'a', "{sv}");
 
     while (r >= 0 && (r = sd_bus_message_enter_container(m, 'e', "sv")) > 0) {
@@ -290,7 +293,10 @@ static int read_once(struct manager *m, const char *name, struct unit_info *ret)
     return 0;
 }
 
-/* The job's type takes a second call. If the job has ended by then, the state is out of date, too. */
+/*
+ * The type of the unit's job takes a second call. If the job has ended by then, the state from the first call
+ * is out of date, so this reads both again.
+ */
 int unit_info_read(struct manager *m, const char *name, struct unit_info *u)
 {
     for (unsigned tries = 1;; tries++) {

@@ -20,7 +20,10 @@ struct unit_info {
     const char *wants, *upholds, *on_success, *requires_, *required_by, *wanted_by, *fragment_path, *after,
         *before;
     const char *exec_start_pre, *exec_start, *exec_start_post, *exec_stop;
-    /* The first program of each list of commands, such as ExecStartPre=; after a "-" if it may fail. */
+    /*
+     * The first program of each list of commands, such as ExecStartPre=; it has the prefix "-" if it may
+     * fail.
+     */
     const char *condition_program, *pre_program, *start_program, *post_program;
     const char *root_directory, *root_image, *bind_paths, *bind_read_only_paths, *mount_images;
     const char *extension_images, *extension_directories, *exec_search_path;
@@ -52,5 +55,5 @@ bool unit_info_has_failed(const struct unit_info *unit); /* also while it still 
 bool unit_info_has_stop_job(const struct unit_info *unit); /* also the first half of a restart */
 bool unit_info_is_volatile(const struct unit_info *unit);  /* it is gone after a boot */
 
-/* The directory in which it runs or will run; empty if its type has none. 0 or a negative errno. */
+/* The cgroup directory in which @unit runs or will run; empty if its type has none. 0 or a negative errno. */
 int unit_info_cgroup(const struct unit_info *unit, char ret[CGROUP_PATH_MAX]);

@@ -81,7 +81,10 @@ void unit_set_list_missing(const struct unit_set *set, const struct unit_info *u
     const char *const relatives[] = {u->triggered_by, u->consists_of, u->bound_by};
 
     ret[0] = '\0';
-    /* What a unit triggers does its work, and cannot be excluded. Connections have no lasting name. */
+    /*
+     * A unit that @u triggers does the work of @u, so it cannot be excluded. Skip a socket with Accept=yes:
+     * its services, one for each connection, have no lasting names.
+     */
     WORDLIST_FOREACH (name, u->accept ? "" : u->triggers)
         if (!unit_set_find(set, name.word))
             wordlist_add(ret, UNIT_SET_NAMES_SIZE, name.word);

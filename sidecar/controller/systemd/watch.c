@@ -19,9 +19,10 @@
 #define TIMEOUT_NS          UINT64_C(400000000) /* for systemd, and a tenth of it more for each unit */
 #define REFRESH_TICKS       120
 #define TRACK_ESCAPED_TICKS 20
-#define GUESS_MAIN_TICKS    6                   /* a daemon may write its pid file after its start */
-#define JOB_SIGNAL_NS       UINT64_C(100000000) /* the D-Bus daemon may be slower than we are */
-#define SESSIONS_DIRECTORY  "/run/systemd/sessions"
+/* For this many ticks we keep looking for a main process: a daemon may write its pid file late. */
+#define GUESS_MAIN_TICKS   6
+#define JOB_SIGNAL_NS      UINT64_C(100000000) /* the D-Bus daemon may be slower than we are */
+#define SESSIONS_DIRECTORY "/run/systemd/sessions"
 
 struct watch {
     const char *names, *run_dir;
@@ -33,7 +34,7 @@ struct watch {
     struct health *health;
     bool read_ok;                 /* set and health are from the last attempt to read them */
     bool is_daemon[UNIT_SET_MAX]; /* by the last answer of systemd */
-    unsigned ticks_until_track;   /* ticks */
+    unsigned ticks_until_track;   /* until the next search for escaped processes */
     unsigned idle_ticks;          /* ticks since the record changed */
 };
 
@@ -55,7 +56,7 @@ static bool has_ended(const struct record_entry *e)
     return e->main != 0 ? !pidref_alive(e->main) : e->kind == RECORD_DAEMON && !cgroup_populated(e->cgroup);
 }
 
-/* Far cheaper than health_read(). */
+/* A cheap test of whether the unit needs a full health_read(). */
 static bool may_have_changed(struct watch *w, const struct unit_info *u, const struct record_entry *e)
 {
     char state[MANAGER_STATE_SIZE];
@@ -93,7 +94,10 @@ static void set_deadline(struct watch *w)
     w->manager.deadline_ns = clocks_boot_ns() + TIMEOUT_NS + wordlist_count(w->names) * TIMEOUT_NS / 10;
 }
 
-/* The units run, so a job that has ended explains no later stop. */
+/*
+ * Keeps in had_job only the units that have a stop job now. The units still run, so a job that has ended must
+ * not make a later crash look like a requested stop.
+ */
 static void forget_ended_jobs(struct watch *w)
 {
     w->stopping = false;
@@ -158,7 +162,10 @@ static bool is_restart(const struct watch *w)
     return false;
 }
 
-/* The package of a required service, such as the database, would not start these units again. */
+/*
+ * Has a package manager stopped the units to upgrade them? Not if they only stopped with a required service,
+ * such as the database: that service's package would not start them again.
+ */
 static bool is_upgrade(struct watch *w)
 {
     char required[UNIT_NAME_SIZE];
@@ -201,7 +208,10 @@ static void await_event(const struct watch *w)
         closep(&fds[--count].fd);
 }
 
-/* logind writes there when su opens a session. Once that su exits, its daemon cannot be found any more. */
+/*
+ * Records escaped processes now and then, and at once when logind writes to SESSIONS_DIRECTORY, as when su
+ * opens a session. That is urgent: once su exits, the daemon that it has started cannot be found any more.
+ */
 static void track_escaped_if_due(struct watch *w)
 {
     char events[4096];
@@ -216,7 +226,8 @@ static void track_escaped_if_due(struct watch *w)
 
 static enum watch_result watch_legacy_record(const char *run_dir, int cancel_fd)
 {
-    if (unit_probe_processes(run_dir) != CONTROLLER_RUNNING) /* other hooks, or a unit without a process */
+    /* Nothing to watch: custom hooks have started the controller, or its unit has no process. */
+    if (unit_probe_processes(run_dir) != CONTROLLER_RUNNING)
         return WATCH_CANCELLED;
     while (!await_cancel(cancel_fd, TICK_MS))
         if (unit_probe_processes(run_dir) == CONTROLLER_STOPPED)

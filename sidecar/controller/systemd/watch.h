@@ -23,9 +23,12 @@ struct watch_spec {
     const char *names; /* a list */
     const char *run_dir, *sidecar_unit;
     int cancel_fd;
-    /* A unit that still runs has got a stop job, or none has one any more. */
+    /* Called with true when a running unit gets a stop job, and with false when no unit has one any more. */
     void (*on_stopping)(const struct watch_spec *spec, bool stopping);
-    /* With WATCH_UPGRADING it keeps the units loaded, so that systemd remembers a start. Only close it. */
+    /*
+     * With WATCH_UPGRADING, this gets the connection that keeps the units loaded, so that systemd remembers
+     * an attempt to start them. The caller may only pass it to job_watch_close().
+     */
     struct job_watch *ret_references;
 };
 
