@@ -240,7 +240,7 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
 {
     int r;
 
-    do /* an applier that needs a lock can abort any statement, even a read */
+    do /* retry: a Galera applier thread that needs a lock can abort any statement, even a read */
         r = run_for_table(db, db->end_ns, WORKER_READ, causal, sql, ret_table, ret_error);
     while (r == BLOCKING_FAILED &&
            (db->waits_for_locks ? blocking_is_conflict(ret_error) : ret_error->error == ER_LOCK_DEADLOCK));
@@ -404,9 +404,10 @@ int blocking_read_members(struct blocking *db, bool causal, const char *lease,
 }
 
 /*
- * A write that got a deadlock error is applied if its node lost the cluster meanwhile
- * (database/link/answer.c). That shows as a node without a quorum, or as a causal read that times out. A
- * procedure retries by itself, so a timeout may follow a deadlock error that we never saw.
+ * Calls a procedure, and retries after a conflict. A write that got a deadlock error may still be applied if
+ * its node lost the cluster meanwhile (database/link/answer.c). So the outcome is UNKNOWN if a retry finds
+ * the node without a quorum. It is also UNKNOWN after a lock timeout: a procedure retries by itself, so its
+ * causal read may have timed out after a deadlock error that we never saw.
  */
 static int call(struct blocking *db, const char *sql, bool until_done, uint64_t *ret_number,
                 struct blocking_error *ret_error)
@@ -415,7 +416,7 @@ static int call(struct blocking *db, const char *sql, bool until_done, uint64_t 
     unsigned tries = 0;
     int r;
 
-    do { /* the procedures of an earlier schema give up at their first conflict */
+    do { /* retry here, too: the procedures of an older schema give up at their first conflict */
         r = run_for_table(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
         tries++;
     } while (r == BLOCKING_FAILED &&

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Blocking database access for the verbs and for file sync; the daemon's loop never uses it.
- * Same connection rules as worker.h, same time limits, in the caller's thread.
+ * Blocking database access for the verbs (the subcommands of galera-lease) and for file sync; the daemon's
+ * loop never uses it. Same connection rules as worker.h, same time limits, in the caller's thread.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -26,19 +26,20 @@ struct blocking_config {
     struct endpoint endpoints[LEASE_ENDPOINTS_MAX];
     size_t endpoint_count;
     const char *user;
-    const char *lease, *member;   /* for the admission tag (admission.h); NULL: no limit */
+    /* These name our statements for the limit in admission.h. NULL: that limit does not apply. */
+    const char *lease, *member;
     struct endpoint local_socket; /* see struct worker_config */
     const char *run_dir;          /* for backoff.h; NULL: no back-off */
     const char *password;         /* NULL: none (unix_socket authentication) */
     struct endpoint_tls tls;
-    uint64_t limit_ns;          /* for everything together: connecting and all queries */
-    bool require_lease_support; /* demand a Galera node with a schema that this program knows */
-    bool standalone;            /* ... but accept a server without Galera */
-    bool experimental_pxc;      /* accept Percona XtraDB Cluster */
-    bool dirty_reads;           /* read also where there is no quorum; what is read may be old */
-    bool prefer_writable;       /* prefer an endpoint that is writable and has caught up */
-    bool bulk;                  /* for file sync: see struct worker_config. It has its own admission lane. */
-    bool for_sidecar;           /* back off as the sidecar does, not as a command */
+    uint64_t limit_ns;             /* for everything together: connecting and all queries */
+    bool require_lease_support;    /* demand a Galera node with a schema that this program knows */
+    bool standalone;               /* ... but accept a server without Galera */
+    bool experimental_pxc;         /* accept Percona XtraDB Cluster */
+    bool dirty_reads;              /* read also where there is no quorum; what is read may be old */
+    bool prefer_writable;          /* prefer an endpoint that is writable and has caught up */
+    bool bulk;                     /* for file sync: large statements, and its own lane in admission.h */
+    bool for_sidecar;              /* pause after a refused login, which commands do not (backoff.h) */
     struct blocking_error *errors; /* NULL, or one entry per endpoint: why it failed */
 };
 
@@ -69,7 +70,10 @@ static inline void blocking_closep(struct blocking **db)
 
 uint64_t blocking_time_left_ns(const struct blocking *db);
 
-/* From now on, reads of the lease and the members extend the local sidecar's observations (sightings.h). */
+/*
+ * Loads the local sidecar's record of when the lease row and each heartbeat changed (sightings.h). Later
+ * reads of the lease and the members on @db add to the loaded copy.
+ */
 void blocking_keep_sightings(struct blocking *db, const char *run_dir, uint64_t heartbeat_ns,
                              uint64_t renew_ns);
 const struct sightings *blocking_sightings(const struct blocking *db);
@@ -91,26 +95,36 @@ void blocking_wait_for_locks(struct blocking *db);
 
 /*
  * A failed read must not count as an empty answer. As with ferror(), the connection remembers the first
- * failure of blocking_query_or_null(), and of a read of the lease, the members or the crash loop. What is
- * absent (answer_absent()) is no failure. Ask before you act on what you have read, or report it.
+ * failure of blocking_query_or_null(), and of a read of the lease, the members or the crash loop. A missing
+ * or denied table, column or procedure (answer_absent()) is no failure. Call this before you use or report
+ * what you have read.
  *
- * Returns BLOCKING_OK and leaves @ret_error alone, or returns the result of that read.
+ * Returns the result of the failed read. If none has failed, returns BLOCKING_OK and leaves @ret_error alone.
  */
 int blocking_failed_read(const struct blocking *db, struct blocking_error *ret_error);
 /* Like blocking_failed_read(), and clears the failure. For a caller that reports it. */
 int blocking_take_failed_read(struct blocking *db, struct blocking_error *ret_error);
-/* While @required, a missing or denied object is a failed read, too. For reads that fit every schema. */
+/*
+ * While @required is true, a missing or denied table, column or procedure is a failed read, too. Set it
+ * around reads that must work with every revision of the schema.
+ */
 void blocking_require_objects(struct blocking *db, bool required);
 
-/* A plain read. NULL: an object is missing, or see blocking_failed_read(). The caller frees the table. */
+/*
+ * A non-causal read. The caller frees the table. Returns NULL if the schema lacks something that the query
+ * names, or if the read has failed. blocking_failed_read() tells the two apart.
+ */
 struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* A procedure that writes, and answers with a row that begins with a number. */
+/* Calls a procedure that writes. @ret_number gets the first cell of its answer. */
 int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
                   struct blocking_error *ret_error);
 
-/* Like blocking_call(), but retries conflicts until the time limit. For a row that renewals write, too. */
+/*
+ * Like blocking_call(), but retries conflicts until the time limit. Use it for a procedure that writes the
+ * lease row, where it can conflict with each renewal.
+ */
 int blocking_call_until_done(struct blocking *db, const char *sql, uint64_t *ret_number,
                              struct blocking_error *ret_error);
 
@@ -141,13 +155,13 @@ struct blocking_request_args {
     uint64_t hold_s;    /* for a hold */
     uint64_t epoch;     /* for a release: the epoch of the stopped controller */
     const char *reason; /* for all actions except unhold */
-    bool starts;        /* this hold ends a stop */
+    bool starts;        /* for a hold: also start the stopped lease (start_with_hold) */
 };
 int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
                             uint64_t *ret_request, struct blocking_error *ret_error);
 /* Did the database refuse a submitted request because the lease is free? */
 bool blocking_request_found_no_holder(int result, const struct blocking_error *error);
-/* Calls stop, start or files_off. @reason may be NULL. */
+/* Calls @procedure, which is "stop", "start" or "files_off". @reason may be NULL. */
 int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,
                            uint64_t *ret_changed, struct blocking_error *ret_error);
 /* Removes a dead member from the list. The database first checks for some seconds that it is dead. */
@@ -172,13 +186,19 @@ struct blocking_successor {
     uint64_t gap_ms;      /* from stop to start; each host uses its own wall clock */
     uint64_t downtime_ms; /* for the result of blocking_read_downtime() */
 };
-/* Waits at most @limit_ns. A member leads as soon as its promote hook has ended. */
+/*
+ * Reads who leads after @request. The query waits at most @limit_ns. A member counts as the leader as soon as
+ * its promote hook has ended.
+ */
 int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
                             struct blocking_successor *ret, struct blocking_error *ret_error);
 
-/* The downtime of the view handovers, also for a restart or across failed starts. 0: it is not known. */
+/*
+ * Reads for how long no controller served during @outage; 0: unknown. It measures as the SQL view `handovers`
+ * does, but also works for a restart, and across failed starts.
+ */
 int blocking_read_downtime(struct blocking *db, const char *lease, const struct rows_outage *outage,
                            uint64_t limit_ns, uint64_t *ret_ms, struct blocking_error *ret_error);
 
-/* The procedures record @login beside the account, for the rest of this connection. */
+/* For the rest of this connection, our procedures record the name @login beside the database account. */
 int blocking_set_login(struct blocking *db, const char *login, struct blocking_error *ret_error);

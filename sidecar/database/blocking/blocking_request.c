@@ -107,10 +107,13 @@ int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_
     return BLOCKING_OK;
 }
 
-/* Only equalities let a subquery use the whole index event_kind. */
+/* Each use must add only `=` conditions. Otherwise the subquery cannot use the whole index event_kind. */
 #define EVENTS_SQL "FROM galera_lease.event e WHERE e.lease = l.name AND "
 
-/* The gap is -1 if the old epoch never led because its start was aborted. */
+/*
+ * Columns: the new holder, its epoch, the ms between the old controller's stop and the new one's start, and
+ * the old epoch. The third is -1 if the old controller never led, because its start was aborted.
+ */
 #define SUCCESSOR_SQL                                                                                        \
     "SELECT l.holder, l.epoch, "                                                                             \
     "IF((SELECT COUNT(*) " EVENTS_SQL "e.what = 'promoting' AND e.epoch = r.epoch) > "                       \
@@ -147,7 +150,10 @@ int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limi
 
 #define EVENT_TIME_SQL SHARED_TIME_OF("at")
 
-/* These queries take the lease, the epoch and the member. Stopping an aborted start begins no downtime. */
+/*
+ * When a controller went down, and when one came up. Both queries take the lease, the epoch and the member.
+ * DOWN_AT_SQL is NULL after an aborted start, because that controller never served.
+ */
 #define OF_START_SQL " AND lease = '%s' AND epoch = %" PRIu64 " AND member = '%s'"
 #define DOWN_AT_SQL                                                                                          \
     SHARED_TIME_QUERY(                                                                                       \

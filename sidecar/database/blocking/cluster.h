@@ -1,8 +1,9 @@
 #pragma once
 /*
- * The cluster that the leases belong to, as init accepted it (sql/90_cluster.sql). The row is copied with
- * the data. So its uuid differs from the node's in a restored copy, or on a node that was bootstrapped as a
- * new cluster. An ordinary restart of the whole cluster keeps the uuid.
+ * `galera-lease init` stores the uuid of the Galera cluster in a row (sql/90_cluster.sql). The leases belong
+ * to this *accepted* cluster. The row is copied with the data. So the stored uuid differs from the node's in
+ * a restored copy, or on a node that was bootstrapped as a new cluster. An ordinary restart of the whole
+ * cluster keeps the uuid.
  */
 #include "database/blocking/blocking.h"
 #include "database/link/cluster_uuid.h"
@@ -13,5 +14,8 @@ void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_U
 /* True if the server is in the accepted cluster, or in no cluster. Then init has nothing to do. */
 bool cluster_is_accepted(struct blocking *db);
 
-/* True if the leases belong to another cluster. Reads once: another init may write the row at any time. */
+/*
+ * True if the leases belong to another cluster. Also returns the stored uuid, because a second read could
+ * give another one: another init may write the row at any time.
+ */
 bool cluster_is_other(struct blocking *db, char ret_accepted[static WORKER_CLUSTER_UUID_SIZE]);

@@ -14,7 +14,10 @@
 #define SAMPLE_PAUSE_MS 200
 #define WATCH_PAUSE_MS  100
 
-/* A pulse from the future, after the clock was set back, has a negative age. That decodes as no pulse. */
+/*
+ * The ages in ms of the last renewal, the newest heartbeat and the last pulse (database/sql/pulse.h). If the
+ * clock was set back, the pulse's age may be negative. Below -1 s it is decoded as "no pulse".
+ */
 #define AGES_SQL                                                                                             \
     "SELECT (SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, renewed_at, UTC_TIMESTAMP(3)) DIV 1000) "         \
     "FROM galera_lease.leader WHERE lease = '%s'), "                                                         \
@@ -23,7 +26,10 @@
     "(SELECT IF(age BETWEEN -1000 AND 0, 0, age) FROM "                                                      \
     "(SELECT ROUND(UNIX_TIMESTAMP(NOW(6)) * 1000 - " PULSE_READ_SQL " / 1000) AS age) p)"
 
-/* Many applier threads keep the queue empty while they wait. The sidecars' hanging statements still show. */
+/*
+ * Reads a struct backlog. Galera's queues are not enough: with many applier threads, the write sets wait in
+ * those threads, and the queue stays empty. So we also count our statements that have hung for 2 s.
+ */
 #define BACKLOG_SQL                                                                                          \
     "SELECT MAX(IF(variable_name = 'wsrep_last_committed', variable_value, NULL)), "                         \
     "SUM(IF(variable_name LIKE '%%queue', CAST(variable_value AS UNSIGNED), variable_value = 'true')) + "    \
@@ -88,12 +94,15 @@ struct freshness freshness_read(struct blocking *db, const char *lease, const st
                                 uint64_t ttl_ms)
 {
     struct freshness_ages stamps = read_stamp_ages(db, lease), ages = correct_ages(db, lease, stamps);
-    /* Rows also change on a node that is far behind. There only the timestamps show how old they are. */
+    /*
+     * A node that is far behind still applies old writes, so we see its rows change and take them for fresh.
+     * Only the timestamps show their real age. So use the greater age in case the node is blocked.
+     */
     const struct freshness_ages oldest = {max_u64(stamps.renewal_ms, ages.renewal_ms),
                                           max_u64(stamps.heartbeat_ms, ages.heartbeat_ms), ages.pulse_ms};
     struct freshness if_blocked = freshness_classify(row, ttl_ms, oldest, true);
 
-    /* The samples take time, so they are taken only if the result depends on them. */
+    /* node_blocked() may sleep, so call it only if the result depends on it. */
     if (freshness_leader_unknown(&if_blocked) && node_blocked(db))
         return if_blocked;
     return freshness_classify(row, ttl_ms, ages, false);
@@ -136,7 +145,8 @@ struct freshness freshness_read_watched(struct blocking *db, const char *lease, 
     struct blocking_error error;
     bool found;
 
-    if (freshness.stale_ms > 0 || !freshness_watch(db, lease, limit_ns)) /* a stall has no heartbeats */
+    /* Stale rows mean that writes do not arrive, so it is useless to wait for heartbeats. */
+    if (freshness.stale_ms > 0 || !freshness_watch(db, lease, limit_ns))
         return freshness;
     blocking_read_lease(db, false, lease, row, &found, &error);
     return freshness_read(db, lease, row, ttl_ms);

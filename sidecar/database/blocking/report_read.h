@@ -1,17 +1,17 @@
 #pragma once
 /*
- * Reads the input of db/report. All reads are plain, so they answer during a write stall.
- * Their results count only if blocking_failed_read() has no error afterwards.
+ * Reads the facts for the report on a lease (sidecar/report). No read is causal, so all of them answer during
+ * a write stall. Their results are valid only if blocking_failed_read() has no error afterwards.
  */
 #include "database/blocking/blocking.h"
 #include "database/facts/freshness.h"
 #include "database/facts/selftest_record.h"
 #include "database/facts/sync_summary.h"
 
-/* The mode stays unknown if the schema is too old, or if the database does not answer. */
+/* Reads the state of file sync. ret->mode is SYNC_MODE_UNKNOWN if the schema is too old, or a read fails. */
 void sync_summary_read(struct blocking *db, const char *lease, struct sync_summary *ret);
 
-/* Works with every schema revision. A query that fails gives no evidence. */
+/* Finds out whether this node's rows are current. Works with every schema revision. */
 struct freshness freshness_read(struct blocking *db, const char *lease, const struct lease_row *row,
                                 uint64_t ttl_ms);
 
@@ -25,5 +25,5 @@ bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns);
 struct freshness freshness_read_watched(struct blocking *db, const char *lease, struct lease_row *row,
                                         uint64_t ttl_ms, uint64_t limit_ns);
 
-/* A missing table counts as empty. */
+/* Reads the stored results of `galera-lease selftest`. Without their table, the verdict is "not run". */
 void selftest_record_read(struct blocking *db, struct selftest_record *ret);

@@ -10,9 +10,11 @@
 #include "database/sql/version.h"
 #include "util/clocks.h"
 
-#define RETRIES_MAX    60 /* for an event or outcome that a working server refuses, about a second apart */
-#define SILENCE_MIN_NS (1500 * LEASE_NS_PER_MS) /* since_ns is up to a tick early */
-#define RESERVED_SLOTS 8                        /* slots that low-priority entries may not use */
+/* How often we retry an event or a request's outcome that a working server refuses; about once a second. */
+#define RETRIES_MAX 60
+/* The shortest timeout. Times are taken at the tick, once a second, so a silence can seem 1 s too long. */
+#define SILENCE_MIN_NS (1500 * LEASE_NS_PER_MS)
+#define RESERVED_SLOTS 8 /* slots that low-priority entries may not use */
 
 void background_queue_init(struct background_queue *queue, struct route *route, client_callback callback,
                            void *userdata)
@@ -36,8 +38,9 @@ static struct background_queue_entry take_first(struct background_queue *queue)
 }
 
 /*
- * Low-priority entries go last; with @again, before the other low-priority entries. A running entry stays
- * first. The caller ensures that there is room.
+ * Inserts a normal entry before all low-priority ones, and a low-priority entry at the end. With @again, a
+ * retried entry also goes before all low-priority ones. A running entry stays first. The caller ensures that
+ * there is room.
  */
 static void insert(struct background_queue *queue, const struct background_queue_entry *entry, bool again)
 {
@@ -61,7 +64,10 @@ static bool is_queued_only_once(enum client_kind kind)
            kind == CLIENT_ABANDON_REQUESTS || is_read(kind);
 }
 
-/* Updates an unsent heartbeat or detail. The last heartbeat of a sidecar must say that it has ended. */
+/*
+ * Replaces an unsent heartbeat or member detail by the newer one. The newer one must not be dropped: it may
+ * be the last heartbeat, which says that the sidecar has ended.
+ */
 static int replace_sql(struct background_queue_entry *entry, const char *sql)
 {
     char *copy = strdup(sql);
@@ -96,7 +102,10 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
         queue->dropped++;
         return -ENOBUFS;
     }
-    /* A verb reads the history once it sees its outcome. So the outcome must not overtake deferred events. */
+    /*
+     * A command such as `switchover` reads the history as soon as its request has an outcome. So deferred
+     * events get normal priority, and are stored before that outcome.
+     */
     if (queue->deferred && kind == CLIENT_EVENT && !queue->low_priority_paused)
         entry.low_priority = false;
     entry.sql = strdup(sql);
@@ -236,7 +245,10 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
             queue->has_conditions = false;
     if (answer_absent(result->error) && queue->entries[0].kind == CLIENT_MEMBERS)
         queue->has_details = false;
-    /* The query for these columns needs the server's tmpdir. If it fails, trust the revision (R36.8). */
+    /*
+     * The query that detects these parts of the schema needs the server's tmpdir. After a fault such as a
+     * full tmpdir, assume that they exist if the schema's revision is new enough (R36.8).
+     */
     if (remedy_for_server_fault(result->error) && result->facts.revision >= SCHEMA_REVISION_FOR_EVENT_CODES)
         queue->has_details = queue->has_event_codes = true;
     if (worker_result_suspects_node(result) || moves) {
@@ -247,7 +259,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
         route_stall_move_away(queue->route, CLIENT_BACKGROUND);
     } else if (result->error == ER_LOCK_WAIT_TIMEOUT && queue->first_sent &&
                queue->entries[0].kind == CLIENT_HEARTBEAT) {
-        /* A donor or a backup locks the whole node. If we stayed, this member would seem gone. */
+        /* A state transfer or a backup locks the whole node. Move: without heartbeats we would seem dead. */
         route_stall_set_suspect(queue->route, endpoint);
         route_stall_move_away(queue->route, CLIENT_BACKGROUND);
     }

@@ -16,9 +16,10 @@ struct background_queue_entry {
     enum client_kind kind;
     uint64_t request;
     unsigned tries;
-    bool causal;       /* a read that waits for what was committed before it on any node */
-    bool low_priority; /* events, retried outcomes or those of an earlier run, history reads */
-    bool deferred;     /* queued during client_defer_background() */
+    bool causal; /* a read that waits for what was committed before it on any node */
+    /* Set for events, pruning, reads of the history, and outcomes that are retried or from an earlier run. */
+    bool low_priority;
+    bool deferred; /* queued during client_defer_background() */
     char *sql;
 };
 
@@ -34,7 +35,7 @@ struct background_queue {
     bool deferred;                                  /* see client_defer_background() */
     bool paused;                                    /* send nothing until the next tick */
     bool low_priority_paused;                       /* the same, for low-priority entries only */
-    uint64_t dropped;                               /* queue full, or timed out */
+    uint64_t dropped;                               /* statements that found the queue full, or timed out */
     struct lease_member members[LEASE_MEMBERS_MAX]; /* as last read */
     struct rows_member member_rows[LEASE_MEMBERS_MAX];
     size_t member_count;

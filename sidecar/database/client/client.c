@@ -32,9 +32,10 @@ static void hedge_set_timer(struct client *client, uint64_t ns)
 }
 
 /*
- * A follower may read through the leader's host. If that host dies, the follower must soon see the last
- * renewal on another node, because it counts the ttl from then (R4). A plain read does not wait for the
- * cluster, so a slow answer means a problem with the endpoint.
+ * Starts the timer for a *hedged* read: if the answer is late, the same read also goes to the spare
+ * connection. A follower may read through the leader's host. If that host dies, the follower must soon see
+ * the last renewal on another node, because it counts the ttl from that read (R4). Only non-causal reads are
+ * hedged. They do not wait for the cluster, so a late answer means a problem with the endpoint.
  */
 static void hedge_begin(struct client *client)
 {
@@ -86,10 +87,11 @@ static void set_malformed(struct client_answer *answer)
 static void op_send(struct client *client);
 
 /*
- * A change of server can restart a follower's watch, if the row is marked for pulses (R15) or the server has
- * just started (R4). That would delay a failover (R17). So a follower returns to the first endpoint only with
- * a read that shows a renewal, which restarts the watch anyway. A causal read stays, because it may be meant
- * for the controller's node (R9).
+ * Moves back to the first endpoint and repeats the read there, but only if @answer shows a renewal. Before a
+ * takeover, a follower must see an unchanged row for a ttl. A change of server restarts that wait if the row
+ * is marked for pulses (R15) or the server has just started (R4), which would delay a failover (R17). A
+ * renewal restarts the wait anyway, so the move then costs nothing. A causal read is never moved, because it
+ * may be meant for the controller's node (R9).
  */
 static bool repeat_on_first_endpoint(struct client *client, const struct client_answer *answer)
 {
@@ -202,12 +204,14 @@ static void on_lease_result(struct client *client, enum client_connection_role r
         rehearsal_suspect(&client->rehearsal, endpoint);
     if (role == CLIENT_CONTROLLER)
         controller_node_record_read(&client->controller_node, &client->route, result);
-    if (role == CLIENT_LEASE && result->connected) /* a conflict on a ping is harmless */
+    /* The lease connection has won any race with the spare if it is still open, even after a conflict. */
+    if (role == CLIENT_LEASE && result->connected)
         client->route.racing_with_spare = false;
     if (ours && client->op.sent)
         client->outcome_unknown = result->outcome == LEASE_RESULT_UNKNOWN;
     if (ours && !client->op.sent && !result->error) {
-        op_send(client); /* the statement waited for this connect, or a former spare's ping */
+        /* The result is that of a connect, or of a ping from this connection's time as the spare. */
+        op_send(client);
         return;
     }
     if (result->error == WORKER_ERROR_STALLED) {
@@ -235,7 +239,10 @@ static void on_spare_result(struct client *client, struct worker_result *result)
     }
 }
 
-/* No lease statement runs or has an unknown outcome, and no marked row is being watched (R15). */
+/*
+ * May the lease connection change its server? Not while a statement runs or has an unknown outcome. Nor while
+ * we wait for a row that is marked for pulses to expire: that wait would restart (R15).
+ */
 static bool can_switch_safely(const struct client *client)
 {
     return !client->op.active && !client->outcome_unknown && !awaits_mark_expiry(client);
@@ -291,7 +298,8 @@ int client_dispatch(struct client *client)
     }
     if (client->op.active && client->op.submit_failed)
         op_report_submit_failure(client);
-    if (can_switch_safely(client) && !client->pulse_mark.held) /* else see repeat_on_first_endpoint() */
+    /* While we follow a held lease, repeat_on_first_endpoint() chooses the moment to move back. */
+    if (can_switch_safely(client) && !client->pulse_mark.held)
         route_fail_back(&client->route);
     hedge_send_if_due(client);
     pulse_sender_dispatch(&client->pulse_sender);
@@ -402,7 +410,10 @@ void client_set_endpoints(struct client *client, const struct client_config *con
     route_renumber(route, indexes);
     pulse_sender_renumber(&client->pulse_sender, indexes);
     rehearsal_renumber(&client->rehearsal, indexes);
-    /* R4: an unsent claim must not go to another server than its read. */
+    /*
+     * End a statement whose connection was closed, even an unsent one. A claim must not go to another server
+     * than the read on which it is based (R4).
+     */
     if (op->active && !route->connections[op->role].worker) {
         struct worker_result result = worker_cut_off_result(op->is_write && op->sent);
 
@@ -506,14 +517,15 @@ void client_get_rehearsal_result(const struct client *client, struct client_rehe
 
 void client_read_for_dashboard(struct client *client)
 {
-    /* The table member_detail came with the view handovers, in 0.4.0. */
+    /* has_details also tells whether the view `handovers` exists: both were added in 0.4.0. */
     dashboard_reads_start(&client->dashboard_reads, client->background.has_details);
 }
 
 /*
- * Is the lease connection only slow? Then another login would add to the load, and take longer than the
- * core waits. Another server would also restart the watch on a marked row (R15). A late plain read is
- * harmless. A write or a causal read may wait for something that another node does not wait for.
+ * Should the lease connection stay open after a timeout? Yes, if it may be only slow: a new login would add
+ * to the load, and would take longer than the core waits. Another server would also restart the wait for the
+ * expiry of a row that is marked for pulses (R15). But after a write or a causal read we leave, because those
+ * may wait for something that blocks only this node.
  */
 static bool is_worth_keeping(const struct client *client)
 {

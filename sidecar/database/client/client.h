@@ -4,12 +4,13 @@
  *
  * There is one connection for the lease row, a connected spare on the next endpoint, one connection for the
  * background queue (members, requests, events), and one to the controller's endpoint (controller_node.h).
- * Surveys and rounds have their own connections (pulse_sender.h), and so have rehearsals and the dashboard.
+ * Further connections serve pulses (pulse_sender.h), test takeovers (rehearsal.h) and the dashboard.
  *
- * Endpoints are in order of preference. After an endpoint error, an UNKNOWN or a cancel, the next lease
- * statement goes to another endpoint at once. Two endpoints are tried, including the spare's, and the first
- * to answer is used. The client never repeats a lease write. When idle, it returns to the first endpoint if
- * that node is Primary, Synced and writable. It waits longer each time that the node fails again.
+ * Endpoints are in order of preference. After an endpoint error, a write with an unknown outcome, or a
+ * cancel, the next lease statement goes to another endpoint at once. Two endpoints are tried, including the
+ * spare's, and the first to answer is used. The client never repeats a lease write. When idle, it returns to
+ * the first endpoint if that node is Primary, Synced and writable. It waits longer each time that the node
+ * fails again.
  *
  * The client decides nothing about the lease and never logs. The core runs one lease statement at a time
  * (otherwise client_read_lease and client_write_lease return -EBUSY), and calls client_cancel() on a timeout.
@@ -36,7 +37,8 @@
 #include "database/sql/statement.h"
 #include "lease/core/lease.h"
 
-#define CLIENT_PING_INTERVAL_NS (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
+/* An idle spare connection is pinged this often. If it died unnoticed, a move to it would cost a timeout. */
+#define CLIENT_PING_INTERVAL_NS (10 * LEASE_NS_PER_S)
 
 #define CLIENT_ENDPOINTS_MAX LEASE_ENDPOINTS_MAX
 #define CLIENT_QUEUE_MAX     64
@@ -56,7 +58,8 @@ struct client_config {
     char password_file[ENDPOINT_PATH_MAX]; /* read at each connect; empty: none */
     struct endpoint_tls tls;
     char run_dir[ENDPOINT_PATH_MAX]; /* for backoff.h; empty: no back-off */
-    uint64_t silence_ns;    /* per endpoint: connect and background timeout; fallback for lease statements */
+    /* For how long an endpoint may be silent in a connect or a background statement. */
+    uint64_t silence_ns;
     uint64_t hedge_ns;      /* a plain read over TCP goes to the spare, too, after this time; 0: never */
     uint64_t probe_idle_ns; /* an unused probe connection is closed after this time */
 };
@@ -109,14 +112,15 @@ struct client_answer {
     const struct lease_member *members; /* during the callback only */
     size_t member_count;
     bool causal;        /* for members: the read waited for all earlier commits of the cluster */
-    bool lacks_details; /* ... this read has just found the table of details; the next read includes them */
+    bool lacks_details; /* ... the table member_detail was just found; only the next read has its data */
     bool foreign_incarnation; /* ... another incarnation wrote the row of our name */
     const char
         *duplicate_address; /* address of another sidecar with our name, or NULL; during the callback only */
-    const char *drift;      /* for members: our files that differ (see rows_member); NULL: we have no row */
+    const char *drift;      /* for members: how our files differ from the leader's; NULL: we have no row */
     const struct rows_request *requests; /* unclaimed or unfinished, oldest first; during the callback only */
     size_t request_count;
-    struct table **table; /* raw result of members and history. To keep it, take it and store NULL */
+    /* The raw result of a read. To keep it after the callback, copy the pointer and set *table to NULL. */
+    struct table **table;
 };
 
 typedef void (*client_callback)(const struct client_answer *answer, void *userdata);
@@ -158,7 +162,7 @@ struct client_status {
 /* Decides when and how this member rehearses a takeover (R36). */
 struct client_rehearsal_plan {
     bool paused, holds;
-    bool often; /* this member leads, or is among the first candidates */
+    bool often; /* rehearse often, because this member leads or is among the first candidates */
     size_t members;
     uint32_t others_failing; /* the other live members with a failed rehearsal */
     bool marks;              /* set by the client: a claim also writes the columns for pulses (R15) */
@@ -208,14 +212,15 @@ int client_write_lease(struct client *client, uint32_t id, enum lease_write kind
                        const char *hold_reason);
 
 /*
- * Cancels a lease statement. It gets no callback, and the next statement uses another connection, unless all
- * are slow (route_slow.h). Unknown ids are ignored. Returns the silent endpoint, or NULL.
+ * Cancels a lease statement. It gets no callback, and the next statement uses another connection, unless this
+ * one may be only slow (route_slow.h). Unknown ids are ignored. Returns the silent endpoint, or NULL.
  */
 const char *client_cancel(struct client *client, uint32_t id);
 
 /*
- * Sends a *probe* to @endpoints (one bit each): a round of pulses for @nonce, or with NULL a survey of the
- * nodes (R15). It replaces the last probe. Each endpoint gives at most one callback. 0 or -errno.
+ * Sends a *probe* to @endpoints (one bit each); see pulse_sender.h (R15). With the holder's @nonce, it raises
+ * each node's pulse counter. With NULL, it only asks each node for its view of the cluster. It replaces the
+ * last probe. Each endpoint gives at most one callback. Returns 0 or -errno.
  */
 int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
 
@@ -246,7 +251,7 @@ int client_read_alarms(struct client *client);         /* for open_alarms_decode
 int client_read_failback_facts(struct client *client); /* see database/sql/failback.h */
 int client_request_failback(struct client *client, bool has_procedure);
 
-/* Asks for the answers CLIENT_HANDOVERS and CLIENT_HISTORY. Either may be left out: see dashboard_reads.h. */
+/* Starts the reads CLIENT_HANDOVERS and CLIENT_HISTORY. Either may be skipped, and then has no callback. */
 void client_read_for_dashboard(struct client *client);
 
 /* Is the schema known to have the column for a member's conditions? */
@@ -261,7 +266,7 @@ bool client_awaits_answer(const struct client *client);
 /* While @defer is true, new entries of the background queue wait. client_retry_now() ends that, too. */
 void client_defer_background(struct client *client, bool defer);
 
-/* Runs pending retries now, because there may be no next tick. */
+/* Runs pending retries at once. A sidecar that is exiting calls this, because it has no next tick. */
 void client_retry_now(struct client *client);
 
 /* How much longer to wait between routine statements, because the nodes are overloaded; mostly 0. */

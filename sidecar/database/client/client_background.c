@@ -8,7 +8,7 @@
 #include "util/build_version.h"
 #include "util/clocks.h"
 
-/* Sent by the next dispatch: a callback never comes from the call itself. */
+/* Only queues the statement. client_dispatch() sends it, so no callback can come from this call. */
 static int enqueue(struct client *client, enum client_kind kind, uint64_t request, bool causal,
                    const char *sql)
 {

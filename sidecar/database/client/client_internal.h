@@ -43,7 +43,7 @@ struct client {
     enum server server;  /* the kind of server that answered last */
     bool lacks_selftest; /* the cluster needs a passed selftest, and has none (R21) */
     uint64_t selftest_read_ns;
-    bool has_all_columns; /* the last read found all its columns */
+    bool has_all_columns; /* the last read of the lease showed that the schema lacks none of its columns */
 };
 
 static inline void client_wake(struct client *client)

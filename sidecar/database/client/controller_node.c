@@ -7,7 +7,7 @@
 #include "database/link/session.h"
 
 #define TEST_SQL     "SELECT MAX(version), @@read_only FROM galera_lease.schema_version"
-#define TEST_COLUMNS 2 /* a read of the lease has more columns */
+#define TEST_COLUMNS 2 /* tells the test's result from a read of the lease, which has more columns */
 
 #define TEST_INTERVAL_NS (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
 #define COMMIT_VALID_NS  (4 * LEASE_NS_PER_S)  /* how long a commit replaces the test, plus one tick */
@@ -48,13 +48,16 @@ void controller_node_tick(struct controller_node *node, struct route *route, boo
         return;
     }
     if (c->worker && worker_busy(c->worker)) {
-        /* Keep the connection: a late answer then counts at once. */
+        /* Keep the connection after a timeout, so that a late answer shows at once that the node is back. */
         if (route_slow_silence_ns(route, c) > route_slow_timeout_ns(route))
             record_timeout(node);
         return;
     }
     if (!route_stall_has_room(route, CLIENT_CONTROLLER, route->config->controller)) {
-        /* The background connection is on that server. Its next commit replaces the test. */
+        /*
+         * The server is stalled, so we may open no further connection to it. The background connection is
+         * already there, so judge the node by that connection's last commit.
+         */
         if (route->now_ns - node->committed_ns > COMMIT_VALID_NS + route_slow_timeout_ns(route))
             record_timeout(node);
         return;

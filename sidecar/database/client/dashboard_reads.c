@@ -7,7 +7,11 @@
 #include "util/macro.h"
 
 #define IDLE_CLOSE_NS (10 * LEASE_NS_PER_S)
-#define PAUSE_FACTOR  4 /* times the last read's duration: the slow view of 0.4.0 must not hog a core */
+/*
+ * After a read of the handovers, we pause this many times as long as it took. The view of schema 0.4.0 is
+ * slow, and would otherwise keep one of the server's CPUs busy.
+ */
+#define PAUSE_FACTOR 4
 
 /* CLIENT_ENDPOINT_GONE: no endpoint may be used now. */
 static size_t choose_endpoint(const struct route *route)
@@ -38,7 +42,7 @@ static void send_read(struct dashboard_reads *reads, enum client_kind kind)
     reads->sent_ns = clocks_boot_ns();
 }
 
-/* The history comes last, because the dashboard's first reply waits for it. */
+/* Reads the handovers first. The dashboard's first reply waits only for the history, and then has both. */
 void dashboard_reads_start(struct dashboard_reads *reads, bool has_handovers)
 {
     struct route_connection *c = &reads->route->connections[CLIENT_DASHBOARD];
@@ -69,7 +73,10 @@ void dashboard_reads_on_result(struct dashboard_reads *reads, struct worker_resu
     reads->callback(&answer, reads->userdata);
 }
 
-/* A silent read ends by the connector's time-out, or when the other connections leave its node. */
+/*
+ * Closes the connection if it is idle, or if a server has no free connections. A hanging read needs no
+ * timeout here: it ends by the connector's timeout, or when dashboard_reads_start() moves to another node.
+ */
 void dashboard_reads_tick(struct dashboard_reads *reads)
 {
     struct route *route = reads->route;

@@ -2,7 +2,7 @@
 
 #include "database/link/answer.h"
 
-/* The errors that a stall causes. Waiting applications may use up all connections. */
+/* The errors that a write stall causes. That includes a full server: waiting applications may fill it. */
 static bool is_stall_error(unsigned error)
 {
     return error == WORKER_ERROR_STALLED || error == ER_LOCK_WAIT_TIMEOUT || error == ER_LOCK_DEADLOCK ||
@@ -30,7 +30,10 @@ bool pulse_mark_is_stagnant(const struct pulse_mark *mark, uint64_t now_ns, uint
     return mark->marked && now_ns - mark->counter_changed_ns > silence_ns / 2;
 }
 
-/* A hanging statement counts as accepted when cancelled, after silence_ns. Our times are a tick early. */
+/*
+ * The limit must not be reached in a mere stall. There, last_accepted_ns is updated only when a hanging
+ * statement is cancelled, after silence_ns. The 2 s allow for our times being taken only once a second.
+ */
 bool pulse_mark_locked_out(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns)
 {
     return now_ns - mark->last_accepted_ns > 2 * silence_ns + 2 * LEASE_NS_PER_S;

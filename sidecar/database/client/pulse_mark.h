@@ -1,5 +1,8 @@
 #pragma once
-/* Tracks whether the lease row is marked for pulses (R15), and whether all nodes reject our writes. Pure. */
+/*
+ * Tracks whether the lease row is *marked*, and whether all nodes reject our writes. The mark lets the holder
+ * extend its lease by pulses (database/sql/pulse.h) while writes are stalled (R15). Pure.
+ */
 #include "database/client/client.h"
 
 struct pulse_mark {
@@ -17,7 +20,8 @@ void pulse_mark_record_answer(struct pulse_mark *mark, const struct client_answe
 bool pulse_mark_is_stagnant(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns);
 
 /*
- * All nodes reject our writes, as after a change of the password. That is no stall, and a leader must not
- * hide it by pulses on connections that are still logged in.
+ * True if our lease statements have only been rejected for a while, as after a change of the password. The
+ * client then sends no pulses. They would still work on connections that are logged in already, but they may
+ * only bridge a write stall.
  */
 bool pulse_mark_locked_out(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns);

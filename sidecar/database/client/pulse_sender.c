@@ -49,7 +49,7 @@ int pulse_sender_send(struct pulse_sender *sender, uint32_t id, uint32_t endpoin
     return r < 0 ? r : 0;
 }
 
-/* The survey counts only the first endpoint that answers for a node. */
+/* Does another connection lead to the same node? We need only one: the first that has answered. */
 static bool is_duplicate(const struct pulse_sender *sender, size_t endpoint,
                          const struct worker_result *result)
 {
@@ -92,7 +92,7 @@ void pulse_sender_tick(struct pulse_sender *sender)
         struct route_connection *c = &sender->connections[i];
         uint64_t limit_ns = is_busy(c) ? route_slow_timeout_ns(sender->route) : config->probe_idle_ns;
 
-        /* since_ns is up to a tick early. */
+        /* Add a second: the start of the silence was taken at the tick before, up to 1 s too early. */
         if (route_slow_silence_ns(sender->route, c) > limit_ns + LEASE_NS_PER_S)
             route_close(sender->route, c);
     }

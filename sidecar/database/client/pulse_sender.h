@@ -1,9 +1,12 @@
 #pragma once
 /*
- * Sends the core's node surveys and rounds of pulses (R15), on one connection for each endpoint they name.
+ * Sends the two kinds of probe (R15), on one connection for each endpoint. A *survey* asks which node is
+ * behind each endpoint. A *round* raises the pulse counter on each node (database/sql/pulse.h), which extends
+ * the lease while writes are stalled.
  *
- * A connection stays open while surveys use it, because waiting applications may fill max_connections in a
- * stall. Rounds name one endpoint for each node, and close the other connections. Thread: the loop's.
+ * Connections stay open between surveys. In a stall we might get no new ones, because waiting applications
+ * may fill max_connections. A round uses one endpoint for each node, and closes the other connections.
+ * Thread: the loop's.
  */
 #include "database/client/client.h"
 #include "database/client/route.h"

@@ -13,15 +13,23 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-/* A failure must show within 20 s (claim) or 60 s (login), despite a late tick and a second rehearsal. */
+/*
+ * A broken claim must be reported within 20 s, and a broken login within 60 s. These intervals leave time for
+ * a late tick, and for the second rehearsal that confirms a failure.
+ */
 #define CLAIM_INTERVAL_NS (17 * NS_PER_S)
 #define LOGIN_INTERVAL_NS (3 * CLAIM_INTERVAL_NS)
 
-#define NEXT_TICK_NS    1
-#define FIRST_DELAY_NS  (5 * NS_PER_S) /* by then a new member knows its rank */
-#define QUICK_RETRY_NS  (3 * NS_PER_S)
-#define LOGIN_RETRY_NS  (11 * NS_PER_S) /* longer than the interval at which an idle spare is pinged */
-#define NS_PER_MEMBER   (6 * NS_PER_S)  /* all later candidates together log in about this often */
+#define NEXT_TICK_NS 1
+/* The least time before the first rehearsal. By then the member knows its rank, which sets the interval. */
+#define FIRST_DELAY_NS (5 * NS_PER_S)
+#define QUICK_RETRY_NS (3 * NS_PER_S)
+#define LOGIN_RETRY_NS (11 * NS_PER_S) /* longer than the interval at which an idle spare is pinged */
+/*
+ * Low-ranked members wait this long per member, so their total rate of logins does not grow with their
+ * number.
+ */
+#define NS_PER_MEMBER   (6 * NS_PER_S)
 #define REMEDY_BY_CHECK "run {check} on that host"
 #define REMEDY_PASSWORD                                                                                      \
     "if the password was changed, copy password_file to that host. Else run {check} there. The next try "    \
@@ -48,8 +56,9 @@ static bool has_passed(const struct rehearsal_endpoint *e)
 }
 
 /*
- * True: @e is rehearsed only at its logins, because another endpoint passes in its place. The local node is
- * usually listed twice, and a leader restarts through the node on which it renews.
+ * True if another endpoint has passed in place of @e, so that @e is rehearsed less often. For the holder,
+ * that is the endpoint on which it renews, because a restart would claim there. For other members, it is an
+ * earlier endpoint of the same server: the local node is usually listed twice.
  */
 static bool is_covered(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
@@ -109,7 +118,8 @@ static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struc
     if (!refused && !confirmed)
         e->failure.error = 0;
     else if (result->error != e->failure.error || result->connected)
-        e->failure = *result; /* a repeated login error differs only in a number: do not publish it again */
+        /* Not for a repeated login error: its text differs only in a number, and would be published again. */
+        e->failure = *result;
     e->lost_ns = lost ? r->route->now_ns : 0;
     e->lost_instance = r->route->servers[e->connection.endpoint].instance;
     if (refused && !confirmed)
@@ -118,7 +128,7 @@ static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struc
         e->retry_ns = retries_soon ? QUICK_RETRY_NS : LOGIN_RETRY_NS;
 }
 
-/* If connections are limited, close this one: a real connection may need its slot. */
+/* May the connection stay open for the next rehearsal? Not if a real connection may need its slot. */
 static bool keeps_connection(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
     return r->plan.often && !is_covered(r, e) && !e->facts.limits_connections &&
@@ -159,7 +169,10 @@ static void send_step(struct rehearsal *r, struct rehearsal_endpoint *e, enum st
         r->route->status.statements++;
 }
 
-/* As in write_plan.h, a claim needs no procedure if the lease table has triggers (R31). */
+/*
+ * Sends the next step, or finishes. If the procedure write_lease is missing, we read the lease table's
+ * layout. A table with triggers needs no procedure for a claim (R31), so the rehearsal then passes.
+ */
 static void on_result(struct rehearsal *r, struct rehearsal_endpoint *e, const struct worker_result *result)
 {
     if (result->connected)
@@ -216,8 +229,9 @@ static uint64_t interval_ns(const struct rehearsal *r, const struct rehearsal_en
 }
 
 /*
- * R36.6: a node blocks the account of all members after max_password_errors refusals in a row. The members
- * whose rehearsals fail share all but the last of these. Each may reach the node by several endpoints.
+ * How many refused passwords the rehearsals on @e may cause (R36.6). After max_password_errors refusals in a
+ * row, a node blocks the account that all members use. So one less than that is divided among the members
+ * whose rehearsals fail, and then among our endpoints for that node.
  */
 static uint32_t password_tries(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
@@ -239,7 +253,7 @@ static void begin(struct rehearsal *r, size_t index)
 
     e->began_ns = now_ns;
     e->retry_ns = 0;
-    /* After a failure, the back-off decides (database/link/backoff.h). */
+    /* After a failure, ask for a login even if `tries` is 0: database/link/backoff.h then limits them. */
     if (e->login_ns == 0 || (wants_login && (tries > 0 || e->failure.error))) {
         e->login_ns = now_ns;
         route_open_rehearsal(r->route, &e->connection, index, tries);
@@ -329,7 +343,10 @@ static bool has_failed_with(const struct rehearsal_endpoint *e, unsigned error)
     return e->verdict == REHEARSAL_FAILED && e->failure.error == error;
 }
 
-/* One problem names all endpoints with the error of @first. False: an earlier endpoint has it. */
+/*
+ * Describes the error of endpoint @first, and lists all endpoints that have it. Returns false if an earlier
+ * endpoint has that error, because it is then described already.
+ */
 static bool describe_failure(const struct rehearsal *r, size_t first, struct problem *ret)
 {
     const struct worker_result *failure = &r->endpoints[first].failure;

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Rehearses a takeover on each endpoint (R36): a lookup, a new login, and the statements of a claim. The
- * procedure write_lease claims a scratch lease, and rolls that back.
+ * Rehearses a takeover on each endpoint (R36): a lookup of the host name, a new login, and the statements of
+ * a claim. The procedure write_lease claims a scratch lease, and rolls that back.
  *
  * A login costs several times as much as a claim. So the leader and the first candidates keep a connection
  * for three rehearsals. These connections have their own back-off, and their errors move no other connection.
@@ -40,7 +40,10 @@ bool rehearsal_is_running(const struct rehearsal *rehearsal); /* on any endpoint
 /* The next tick rehearses on all endpoints, with new logins. */
 void rehearsal_repeat(struct rehearsal *rehearsal);
 
-/* A real lease write was refused at @endpoint: rehearse there at the next tick, unless that fails already. */
+/*
+ * A real lease write was refused at @endpoint: rehearse there at the next tick, unless the rehearsal is
+ * already known to fail there.
+ */
 void rehearsal_suspect(struct rehearsal *rehearsal, size_t endpoint);
 
 /* Has the rehearsal failed on @endpoint, and passed on another one? */

@@ -11,9 +11,13 @@
 #include "database/sql/version.h"
 #include "util/macro.h"
 
-#define LEASE_IO_TIMEOUT_S     86400 /* route_replace_suspect() may keep a connection through a whole stall */
+/* A day, because route_replace_suspect() may keep a hanging connection through a whole write stall. */
+#define LEASE_IO_TIMEOUT_S     86400
 #define FAILBACK_DOUBLINGS_MAX 4
-#define EARLY_FAILBACKS        3 /* a node may answer reads a moment before it is synced */
+/*
+ * Tries to return to a recovered node without a pause. One is too few: it answers reads before it is synced.
+ */
+#define EARLY_FAILBACKS 3
 
 static uint64_t shortest_failback_pause_ns(const struct route *route)
 {
@@ -113,7 +117,8 @@ int route_open_rehearsal(struct route *route, struct route_connection *c, size_t
 
     config.for_rehearsal = true;
     config.password_tries = password_tries;
-    config.connect_timeout_s += 2; /* the connector's time-out would look like a refused connection */
+    /* Let our own timeout expire first. That of the connector would look like a refused connection. */
+    config.connect_timeout_s += 2;
     config.io_timeout_s = config.connect_timeout_s;
     return open_connection(route, c, endpoint, &config);
 }
@@ -163,11 +168,13 @@ static bool is_established(const struct route *route, enum client_connection_rol
     return route->connections[role].worker && worker_connected(route->connections[role].worker);
 }
 
-/* Opens the spare, if possible not on the lease connection's endpoint. */
+/*
+ * Opens the spare, if possible not on the lease connection's endpoint. That endpoint is allowed while the
+ * spare races with an established lease connection, because only that connection may be dead.
+ */
 static void open_spare(struct route *route, size_t endpoint)
 {
-    bool replaces_suspect =
-        route->racing_with_spare && is_established(route, CLIENT_LEASE); /* the suspect may be dead */
+    bool replaces_suspect = route->racing_with_spare && is_established(route, CLIENT_LEASE);
 
     if (endpoint == route->connections[CLIENT_LEASE].endpoint && !replaces_suspect)
         endpoint = route_next_endpoint(route, endpoint);
@@ -183,7 +190,7 @@ static void swap_roles(struct route *route, enum client_connection_role a, enum 
 
 /* ------------------------------------------------------------------ away from an endpoint */
 
-/* Not SELECT 1: a node without quorum answers that. */
+/* The ping reads a table. SELECT 1 would also succeed on a node without a quorum. */
 static void ping(struct route *route, enum client_connection_role role)
 {
     route_submit(route, role, 0, WORKER_READ, false, SCHEMA_VERSION_SQL);
@@ -284,7 +291,7 @@ void route_replace_suspect(struct route *route)
 {
     if (route_stall_any_full(route) && is_established(route, CLIENT_LEASE) &&
         !is_established(route, CLIENT_SPARE)) {
-        /* Only a busy connection may race: an idle one gets the next statement at once. */
+        /* Keep the connection: we may get no new one. If it is idle, no race is needed to use it again. */
         route->racing_with_spare = worker_busy(route->connections[CLIENT_LEASE].worker);
         return;
     }
@@ -333,7 +340,10 @@ bool route_fail_back(struct route *route)
 void route_on_failback_result(struct route *route, const struct worker_result *result)
 {
     const struct worker_facts *facts = &result->facts;
-    /* Through a server that has just started, we would have to wait a ttl before taking a free row (R4.3). */
+    /*
+     * Do not return early to a server that has just started. It may have lost commits, so there we would have
+     * to wait a ttl before taking a free lease (R4.3).
+     */
     bool too_early = route->early_failbacks > 0 && facts->up_ns < shortest_failback_pause_ns(route);
 
     route->early_failbacks -= route->early_failbacks > 0;
@@ -344,9 +354,10 @@ void route_on_failback_result(struct route *route, const struct worker_result *r
 }
 
 /*
- * R17.8: a follower returns to its recovered node without a pause. Its current node may be on the leader's
- * host, whose loss would restart our watch (R15.4). A node that failed right after our last return keeps the
- * pause.
+ * Lets a follower return to its first endpoint without the usual pause, once that node has recovered (R17.8).
+ * Its current node may be on the leader's host. If that host died, the follower would have to change servers,
+ * which restarts its wait for the lease's expiry (R15.4). The pause stays if the first endpoint failed right
+ * after our last return.
  */
 void route_track_recovery(struct route *route, bool is_down, bool follows)
 {
@@ -401,8 +412,9 @@ static void tick_spare(struct route *route)
 }
 
 /*
- * The background connection follows the lease connection back to the first endpoint. It has its own pause:
- * a node with read_only answers a follower's reads, but each return there costs a heartbeat.
+ * The background connection follows the lease connection back to the first endpoint. It pauses between its
+ * own tries, because that node may have read_only on. A follower's reads of the lease then work there, but
+ * each try loses a heartbeat.
  */
 static void tick_background(struct route *route, bool background_queue_busy)
 {

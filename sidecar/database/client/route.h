@@ -23,7 +23,7 @@ struct route_connection {
 struct route_unusable {
     unsigned error;       /* 0: no such problem */
     bool on_write;        /* a write failed; a successful read does not clear this */
-    bool on_lease;        /* the cause may be the lease table or its privileges; no heartbeat clears this */
+    bool on_lease;        /* the cause may be the lease table, so only a good lease write clears this */
     uint64_t at_ns;       /* as of the last tick */
     size_t prefix_length; /* length of the endpoint prefix that was added to text */
     char text[ENDPOINT_TEXT_MAX + 2 + WORKER_TEXT_MAX + 1];
@@ -89,8 +89,9 @@ int route_submit(struct route *route, enum client_connection_role role, uint32_t
 bool route_connected(const struct route *route, enum client_connection_role role);
 
 /*
- * Is another endpoint worth trying after an error that all nodes probably share? Only if the spare found a
- * valid schema and the lease connection has not moved recently. This avoids constant switching.
+ * Is another endpoint worth trying after an error that all nodes probably share? Only if the spare is
+ * connected, which proves a valid schema there, and the lease connection has not moved recently. This avoids
+ * constant switching.
  */
 bool route_worth_switching(const struct route *route);
 
@@ -109,7 +110,10 @@ void route_swap_with_spare(struct route *route);
  */
 void route_defer_reconnect(struct route *route);
 
-/* The spare answered a read first, and becomes the lease connection. The old one closes if still silent. */
+/*
+ * The spare answered a read first, and becomes the lease connection. The old lease connection becomes the
+ * spare, and is closed later if it stays silent.
+ */
 void route_replace_with_spare(struct route *route);
 
 /* Can a ping of the spare show whether only the lease connection's endpoint is silent? Not during a race. */
@@ -131,7 +135,7 @@ void route_fill_answer(const struct route *route, size_t endpoint, const struct 
 /* Handles a result from the spare. True: the spare is now the lease connection. */
 bool route_on_spare_result(struct route *route, const struct worker_result *result);
 
-/* Handles the first endpoint's test result. A good connection waits a while for route_fail_back(). */
+/* Handles the test of the first endpoint. If it passed, its connection stays open for route_fail_back(). */
 void route_on_failback_result(struct route *route, const struct worker_result *result);
 
 /*
@@ -146,7 +150,10 @@ bool route_fail_back(struct route *route);
  */
 void route_tick(struct route *route, uint64_t now_ns, bool can_move, bool background_queue_busy);
 
-/* Before each tick. @is_down: the controller's node fails its test. @follows: another member has the row. */
+/*
+ * Call before each tick, to notice when the first endpoint recovers. @is_down: the controller's node fails
+ * its test (controller_node.h). @follows: another member holds the lease.
+ */
 void route_track_recovery(struct route *route, bool is_down, bool follows);
 
 void route_get_status(const struct route *route, struct client_status *ret_status);

@@ -5,7 +5,10 @@
 #define ROUND_TRIPS    16 /* a login and a first write need about so many round trips */
 #define TIMEOUT_FACTOR 4
 
-/* The read estimate rises at once, and falls slowly: a node is quick for a moment when all members pause. */
+/*
+ * The estimated time of a read rises at once, but falls only by half with each result. One quick answer
+ * proves little: even an overloaded node is quick for a moment when all members pause.
+ */
 void route_slow_record_result(struct route *route, const struct worker_result *result)
 {
     struct route_latency *l = &route->latency;
@@ -16,7 +19,8 @@ void route_slow_record_result(struct route *route, const struct worker_result *r
         l->earlier_write_ns = l->write_ns;
         l->write_ns = result->took_ns;
     }
-    if (result->kind == WORKER_WRITE || result->kind == WORKER_LEASE_WRITE) /* a time-out has no kind */
+    /* This skips timeouts, whose result has no kind. They use route_slow_set_write_hangs(). */
+    if (result->kind == WORKER_WRITE || result->kind == WORKER_LEASE_WRITE)
         l->write_hangs = result->error == WORKER_ERROR_STALLED;
 }
 
@@ -25,7 +29,10 @@ void route_slow_set_write_hangs(struct route *route, bool hangs)
     route->latency.write_hangs = hangs;
 }
 
-/* A write counts as two round trips. One slow write alone is the end of a stall. */
+/*
+ * Estimates a round trip. A write takes two of them. We use the faster of the last two writes, because a
+ * single slow one may only have waited for the end of a stall.
+ */
 static uint64_t round_trip_ns(const struct route_latency *l)
 {
     return max_u64(l->read_ns, min_u64(l->write_ns, l->earlier_write_ns) / 2);

@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The route's choices while the nodes are overloaded. A login costs a node more than ten statements. So a
- * member that replaces slow connections makes the nodes slower, and then no login ends in time.
+ * Lengthens timeouts and pauses while the nodes are overloaded. A login costs a node more than ten
+ * statements. So a member that replaces slow connections makes the nodes slower, and then no login ends in
+ * time.
  *
  * A plain read waits for no lock and no other node. If it is answered late, the node is alive but overloaded.
  * The same holds if two writes in a row commit late. A dead node, a cut network and a write stall give no
@@ -23,7 +24,10 @@ uint64_t route_slow_extra_ns(const struct route *route);
 /* The time after which a silent connection is given up. */
 uint64_t route_slow_timeout_ns(const struct route *route);
 
-/* For how long a busy connection has had no answer, as of the last tick. Each step of a login counts. */
+/*
+ * For how long a busy connection has had no answer, as of the last tick. During a login, each answered step
+ * restarts this time.
+ */
 uint64_t route_slow_silence_ns(const struct route *route, const struct route_connection *c);
 
 /*

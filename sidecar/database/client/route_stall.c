@@ -5,7 +5,10 @@
 static const enum client_connection_role roles_by_priority[CLIENT_CONNECTIONS] = {
     CLIENT_LEASE, CLIENT_BACKGROUND, CLIENT_CONTROLLER, CLIENT_SPARE, CLIENT_FAILBACK, CLIENT_DASHBOARD};
 
-/* "Recent" is longer than the time between two refusals of one connection, which includes a tick. */
+/*
+ * The limit must exceed the time between two refusals on one connection, including a tick. Otherwise we would
+ * forget a stall while it lasts.
+ */
 static bool is_recent(const struct route *route, uint64_t at_ns)
 {
     return at_ns != 0 && route->now_ns - at_ns < 4 * route->config->silence_ns + 2 * LEASE_NS_PER_S;

@@ -1,6 +1,7 @@
 #pragma once
 /*
- * The route's choices while writes are stalled. A member holds at most eight threads on a stalled server:
+ * Limits and moves our connections while writes are stalled, so that we do not use up a server's connections.
+ * A member holds at most eight threads on a stalled server:
  *
  *   3  wait for the cluster, with or without a client (admission.h);
  *   2  connections of the route, in this order: lease, background, controller, spare, failback, dashboard;
@@ -9,8 +10,9 @@
  *
  * File sync adds two: its worker's connection, and one statement that waits in its own lane.
  *
- * A sidecar learns of a stall by its first timeout or refusal there, and then closes the surplus.
- * A refused connection stays open. It moves only to an endpoint that has not failed lately.
+ * A sidecar learns of a stall by its first timeout or WORKER_ERROR_STALLED on that server. It then closes the
+ * connections above the limit. That error itself closes no connection. A connection moves only to an endpoint
+ * that has not failed lately.
  *
  * Thread: the loop's.
  */
@@ -22,7 +24,7 @@
 /* Learns from each result which server an endpoint leads to, and whether it is stalled or full. */
 void route_stall_record_result(struct route *route, size_t endpoint, const struct worker_result *result);
 
-/* A statement got no answer in time, so its server thread may stay. */
+/* Marks the server as stalled after a timeout: the statement may still occupy a thread there. */
 void route_stall_set_suspect(struct route *route, size_t endpoint);
 
 bool route_stall_known(const struct route *route, size_t endpoint);

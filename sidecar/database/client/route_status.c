@@ -13,7 +13,10 @@ static bool is_replication_error(unsigned error)
            error == WORKER_ERROR_OTHER_CLUSTER;
 }
 
-/* Excludes lost connections and lost quorum. Those are temporary, and the core sees them. */
+/*
+ * Has the server rejected us for a reason that an operator must fix? A lost connection or quorum does not
+ * count: it is temporary, and the core sees it anyway.
+ */
 static bool is_rejection(const struct worker_result *result)
 {
     return !result->non_primary && !answer_disconnected(result->error) &&
@@ -21,8 +24,9 @@ static bool is_rejection(const struct worker_result *result)
 }
 
 /*
- * Sets or clears the reason why an endpoint is unusable. Members and history may replicate while the lease
- * table does not. Connecting to another cluster always fails, so any success clears that error.
+ * Sets or clears the reason why an endpoint is unusable. Only a success of the kind that has failed clears
+ * it. For example, heartbeats may replicate while the lease table does not. Any success clears the error
+ * "other cluster", because every connect to such a node fails.
  */
 static void update_unusable(struct route *route, size_t endpoint, const struct worker_result *result)
 {

@@ -1,15 +1,17 @@
 #pragma once
 /*
- * Chooses the statement for one write of the lease (R31). The sidecar does not know the table's layout. It
- * sends the next statement only if the answer proves that the last one has changed nothing:
+ * Chooses the statement for one write of the lease (R31). The sidecar does not know whether the lease table
+ * has triggers, and takes claims by UPDATE, or needs the procedure write_lease. It sends the next statement
+ * only if the answer proves that the last one has changed nothing:
  *
  *   a renewal ──► UPDATE, unless blocked ── no match ──┐
  *   a claim ────► UPDATE of no row ─────── allowed ───┴─► CALL write_lease ── no such procedure ──┐
  *   a release ────────────────────────────────────────────────────────────────────────────────────┴─► UPDATE
  *
- * The procedure needs neither the account's privilege to UPDATE, nor its quota of updates. Without the probe,
- * a member could start a controller whose lease it cannot renew. A plain lease table refuses a claim by the
- * last UPDATE.
+ * A claim begins with an UPDATE of no row (WRITE_STEP_PROBE), which tests that the account could renew. The
+ * procedure works even without the UPDATE privilege, or when the quota of updates is used up. So without that
+ * test, a member could start a controller whose lease it cannot renew. The final UPDATE is safe as a
+ * fallback: a lease table without triggers refuses a claim that is sent that way.
  *
  * Pure. Thread: any.
  */

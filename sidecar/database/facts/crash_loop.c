@@ -13,11 +13,15 @@
 #define CRASHES_READ_MAX 100
 #define EVENTS_READ_MAX  2000 /* the newest events; a time limit would not work, because clocks may differ */
 #define CURE_MIN_MS      30000
-#define RETRY_TTLS       18 /* the core's longest back-off, and a ttl each to release and to acquire */
+/* The most ttls between two starts: the longest back-off (16), one to release and one to acquire. */
+#define RETRY_TTLS 18
 
 enum { COLUMN_AGE_MS, COLUMN_FAILED_START, COLUMN_EPOCH, COLUMN_MEMBER, COLUMN_REASON };
 
-/* After failed starts, all members may back off for longer than restart_window. That is no recovery. */
+/*
+ * Failed starts get a longer window. After them, all members may back off for longer than restart_window, and
+ * that quiet time must not count as the end of the loop.
+ */
 struct crash_loop_window crash_loop_window(const struct lease_timing *timing, uint64_t restart_window_ns)
 {
     uint64_t window_ms = restart_window_ns / LEASE_NS_PER_MS;
@@ -29,7 +33,10 @@ struct crash_loop_window crash_loop_window(const struct lease_timing *timing, ui
 
 #define CRASH_TIME_SQL SHARED_TIME_QUERY(SHARED_TIME_OF("at"), "galera_lease.event WHERE id = e.id")
 
-/* An event without a clock offset may be dated in the future. It must not warn for years. */
+/*
+ * The query skips crashes that are dated far in the future, as by a host with a wrong clock. Otherwise they
+ * would count as recent, and could cause a warning for years.
+ */
 int crash_loop_statement(char *buffer, size_t size, const char *lease, struct crash_loop_window window)
 {
     if (!rows_name_ok(lease))

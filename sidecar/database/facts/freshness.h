@@ -1,8 +1,9 @@
 #pragma once
 /*
  * How current a node's rows are. In a write stall, and on a node that is behind, live members have old
- * heartbeats. The ages come from database/facts/sightings.h. This serves displays and refusals, never the
- * lease. The view stalled_leases does the same in SQL, with database/sql/shared_time.h.
+ * heartbeats. The ages come from database/facts/sightings.h. The result is used for display and to refuse
+ * commands, never for the lease's expiry. The view stalled_leases does the same in SQL, with
+ * database/sql/shared_time.h.
  *
  * Pure. Thread: any.
  */

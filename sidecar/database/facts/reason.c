@@ -42,7 +42,7 @@ const char *reason_origin_label(enum action_origin origin)
     return origin == ORIGIN_FAILBACK ? " (failback)" : origin == ORIGIN_DRILL ? " (drill)" : "";
 }
 
-/* The request's own reason begins after the first ": ", and may be any text. */
+/* The label must stand right before the first ": ". The rest is free text, which could contain it, too. */
 static bool has_label(const char *reason, enum action_origin origin)
 {
     const char *label = reason_origin_label(origin), *found = strstr(reason, label);
@@ -50,7 +50,7 @@ static bool has_label(const char *reason, enum action_origin origin)
     return found && found + strlen(label) == strstr(reason, ": ");
 }
 
-/* A leader of 0.3.0 does not write the label " (failback)". */
+/* Recognises a failback by its text, because a leader of version 0.3.0 writes no label " (failback)". */
 static bool is_unlabelled_failback(const char *reason)
 {
     static const char prefix[] = ": " ACTION_FAILBACK_PREFIX;
@@ -60,7 +60,7 @@ static bool is_unlabelled_failback(const char *reason)
            strcmp(strchrnul(text + strlen(prefix), ' '), ACTION_FAILBACK_SUFFIX) == 0;
 }
 
-/* Only a sidecar or schema before 0.5.0 leaves @origin empty. */
+/* A sidecar or schema before 0.5.0 leaves @origin empty. Then the text of @reason decides. */
 static bool has_origin(const char *reason, const char *origin, enum action_origin wanted)
 {
     if (origin[0])

@@ -17,7 +17,7 @@ struct selftest_row {
     uint64_t revision; /* the schema's revision */
 };
 
-/* A row of another cluster or of another series of the server does not count. */
+/* Only the results for this cluster and for this release series of the server, such as 10.11. */
 struct selftest_record {
     struct selftest_row decided;      /* the last run that passed or failed */
     struct selftest_row inconclusive; /* a later run without a clear result */

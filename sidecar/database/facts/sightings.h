@@ -3,11 +3,12 @@
  * When this host saw each heartbeat and the lease row change, on its own monotonic clock.
  *
  * A row is stamped by the node that wrote it, and is read on another node. The age of that stamp is wrong if
- * their wall clocks differ. A sighting gives the least and the greatest age that the row can have. The age of
- * the stamp only chooses a value between them.
+ * their wall clocks differ. But we know that the row changed between two of our reads. That gives its least
+ * and greatest possible age, and we clamp the stamp's age to that range.
  *
  * A sidecar stores its sightings in run_dir, so a verb on its host has them at once. Other verbs watch the
- * rows themselves (freshness_watch()). This serves displays and refusals, never the lease.
+ * rows themselves (freshness_watch()). The ages are used for display and to refuse commands, never for the
+ * lease's expiry.
  *
  * Times are ms of CLOCK_BOOTTIME. Only loading and saving do I/O. Thread: the owner's.
  */
@@ -18,7 +19,7 @@
 /* When this host saw one value of a heartbeat or lease counter. */
 struct sighting {
     char name[LEASE_NAME_MAX + 1];
-    uint64_t series, count;     /* series: a member's incarnation, with which its count begins again */
+    uint64_t series, count;     /* series identifies one run of a sidecar; count restarts with each */
     uint64_t first_ms, last_ms; /* the first and the last read that showed this value; 0: none */
     uint64_t before_ms;         /* the last read that showed the value before; 0: no change was seen */
 };

@@ -1,8 +1,8 @@
 #pragma once
 /*
- * The state of the synced files (R18), for the verbs and the dashboard. Nothing here is authenticated,
- * so it serves only displays. An old snapshot is healthy: what a failover loses are the unstored changes.
- * Pure. Thread: any.
+ * The state of the synced files (R18), for the verbs and the dashboard. Nothing here is authenticated, so it
+ * serves only displays. The age of a snapshot is no problem by itself: a failover loses only the changes that
+ * are not stored yet. Pure. Thread: any.
  */
 #include "database/sql/rows.h"
 
@@ -11,7 +11,10 @@
 /* Unstored changes count as late after this time. A usual push ends much sooner. */
 #define SYNC_SUMMARY_LATE_MS 10000
 
-/* An owner reports only the changes that have waited for this long. */
+/*
+ * The *owner*, which is the host of the last start, reports changes only once they are unstored for this
+ * long.
+ */
 #define SYNC_SUMMARY_USUAL_MS 3000
 
 #define SYNC_SUMMARY_SEED_REMEDY "run {files seed} on the host that has the right files"
@@ -47,8 +50,9 @@ struct sync_summary {
     bool torn, restore_asked;
     char owner[LEASE_NAME_MAX + 1];
     struct sync_usage usage;
-    char busiest[ROWS_TEXT_MAX + 1]; /* the most written file; empty: none, or no key. Never sent by HTTP */
-    size_t member_count;             /* only those with a problem or with unstored changes */
+    /* The most written file; empty: there is none, or we lack the key to decrypt it. Never sent by HTTP. */
+    char busiest[ROWS_TEXT_MAX + 1];
+    size_t member_count; /* only those with a problem or with unstored changes */
     struct sync_member members[LEASE_MEMBERS_MAX];
 };
 

@@ -39,8 +39,9 @@ static bool is_own_account(const struct table *threads, size_t row, const struct
 }
 
 /*
- * The server hides the statement of a "Busy" thread for a moment. With many members, each list may have such
- * a thread. So a thread counts only if it was Busy in every list of this wait.
+ * Returns true if a thread of our account may hide a statement with our tag. SHOW PROCESSLIST sometimes shows
+ * a thread as "Busy", without its statement. With many members, each list may have such a thread, and we
+ * would wait forever. So we keep only the threads that were Busy in every list of this wait.
  */
 static bool narrow_hidden(struct lane *lane, const struct table *threads, const struct worker_config *config)
 {
@@ -64,7 +65,10 @@ static bool narrow_hidden(struct lane *lane, const struct table *threads, const 
     return count > 0;
 }
 
-/* A thread that writes to a dead client does not wait for the cluster. */
+/*
+ * The lane is occupied if a thread of our account runs a statement with our tag. A thread that is sending its
+ * answer is ignored: it may hang on a dead client, but it does not wait for the cluster.
+ */
 static void update_lane(struct lane *lane, const struct table *threads, const struct link *link)
 {
     const struct worker_config *config = link->config;
@@ -82,7 +86,7 @@ static void update_lane(struct lane *lane, const struct table *threads, const st
     }
 }
 
-/* Not information_schema.processlist: that needs a temporary table, and the disk may be full. */
+/* Uses SHOW PROCESSLIST: information_schema.processlist needs a temporary table, and the disk may be full. */
 static bool read_lane(struct link *link, struct worker_result *result, struct lane *lane)
 {
     _cleanup_(table_freep) struct table *threads = NULL;
@@ -96,7 +100,10 @@ static bool read_lane(struct link *link, struct worker_result *result, struct la
     return !answer_disconnected(result->error) && link_ignore_error(result);
 }
 
-/* The first refusal comes at once if the node has been stalled for long: another node may work. */
+/*
+ * Gives up after admission_wait_ns. If the statement in the lane is already older than that, gives up at
+ * once, so that the caller can try another node. After such a refusal, the next call waits the full time.
+ */
 static bool wait_expired(const struct link *link, const struct lane *lane, uint64_t waited_ns)
 {
     uint64_t limit_ns = link->config->admission_wait_ns;

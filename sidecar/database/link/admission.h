@@ -3,19 +3,20 @@
  * Limits the server threads that a member leaves behind in a write stall.
  *
  * A write or a causal read waits for the cluster. Its server thread stays when we close the connection, and
- * KILL does not end it. So each such statement carries a *tag*, a comment that names member and lane. It is
- * sent only when SHOW PROCESSLIST shows no statement with that tag. The server keeps that list, so the limit
- * also holds across restarts, commands, and endpoints that lead to one node.
+ * KILL does not end it. So each such statement carries a *tag*, an SQL comment that identifies the member and
+ * the *lane*, which is a group of its connections. The statement is sent only when SHOW PROCESSLIST shows no
+ * statement with that tag. The server keeps that list, so the limit also holds across restarts, commands, and
+ * endpoints that lead to one node.
  *
- * A write skips the query if the previous write of its connection has just succeeded. So the limit costs
- * no statement at rest, and a node has these waiting threads:
+ * A write skips SHOW PROCESSLIST if the previous write of its connection has just succeeded. So the limit
+ * costs no extra query in normal operation. In a stall, a member has at most these waiting threads on a node:
  *
  *   1  in the lease lane, which has one statement at a time;
  *   2  in the other lane: one that has run the query, and one of the background queue that has not;
  *   1  in the lane of file sync, if that is on.
  *
  * The list shows no tag for a statement inside a procedure. A claim that waits for its commit keeps the lease
- * row locked, so a node has at most one such claim besides.
+ * row locked, so at most one such untagged claim per node adds to these numbers.
  *
  * Query and statement are not atomic: commands that query within the same round trip can all pass. If the
  * server refuses the list, the statement is sent. The lease never depends on this file for its safety.

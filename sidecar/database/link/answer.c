@@ -76,7 +76,7 @@ static const struct {
     {ER_CON_COUNT_ERROR, SERVER_FULL},
     {ER_TOO_MANY_USER_CONNECTIONS, SERVER_FULL},
     /* the write may be applied, now or seconds later: never class these as refused */
-    {ER_ERROR_DURING_COMMIT, UNCERTAIN}, /* one of two such writes had committed (measured) */
+    {ER_ERROR_DURING_COMMIT, UNCERTAIN}, /* in a test, one of two writes with this error had committed */
     {ER_QUERY_INTERRUPTED, UNCERTAIN},   /* KILL QUERY does not stop a waiting commit */
     {ER_SERVER_SHUTDOWN, UNCERTAIN},
     {ER_CONNECTION_KILLED, UNCERTAIN},

@@ -86,7 +86,7 @@ static inline bool answer_column_missing(unsigned error)
     return error == ER_BAD_FIELD_ERROR || error == ER_COLUMNACCESS_DENIED_ERROR;
 }
 
-/* An account with few privileges is also denied a procedure that does not exist. */
+/* Includes "denied": an account with few privileges gets that error for a missing procedure, too. */
 static inline bool answer_procedure_missing(unsigned error)
 {
     return error == ER_SP_DOES_NOT_EXIST || error == ER_PROCACCESS_DENIED_ERROR;

@@ -15,11 +15,13 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 
-#define RECORD_PREFIX  "backoff."
-#define FIRST_PAUSE_NS (250 * LEASE_NS_PER_MS) /* a crash can break a handshake; a restart takes longer */
-#define TRY_MAX_NS     (30 * LEASE_NS_PER_S)   /* the process of a try may end before it records a result */
-#define FAILURES_MAX   20
-#define REPEATED_TEXT  " (from the last try)"
+#define RECORD_PREFIX "backoff."
+/* The first pause is shorter than a server's restart, because a crash can also break a handshake. */
+#define FIRST_PAUSE_NS (250 * LEASE_NS_PER_MS)
+/* The longest time for which a running try blocks others. Its process may die before it records a result. */
+#define TRY_MAX_NS    (30 * LEASE_NS_PER_S)
+#define FAILURES_MAX  20
+#define REPEATED_TEXT " (from the last try)"
 
 static const uint64_t pause_max_ns[BACKOFF_KINDS] = {
     [BACKOFF_HANDSHAKE] = 3600 * LEASE_NS_PER_S,
@@ -47,8 +49,8 @@ static pthread_mutex_t records_lock = PTHREAD_MUTEX_INITIALIZER;
 /* ------------------------------------------------------------------ the record */
 
 /*
- * Only the owner of run_dir creates a record, because the sidecar must be able to write it. Root must not
- * write through a link that this owner has made.
+ * Only the owner of run_dir creates a record, because the sidecar must be able to write it. Symbolic and hard
+ * links are refused: with one, that owner could make root overwrite another file.
  */
 static int open_record(int dir_fd, const char *name)
 {
@@ -67,7 +69,9 @@ static int open_record(int dir_fd, const char *name)
     return -1;
 }
 
-/* A command with other certificates gets its own record. */
+/*
+ * The name is a hash of the endpoint and its settings, so a command with other certificates has its own file.
+ */
 static int open_endpoint_record(const struct worker_config *c, bool of_rehearsals)
 {
     _cleanup_(closep) int dir_fd = open(c->backoff_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -96,7 +100,10 @@ static void lock_and_load(int fd, struct record *ret)
     }
 }
 
-/* Also stores an empty record: run_dir may be full later. @record NULL: nothing has changed. */
+/*
+ * @record NULL: nothing has changed. Even an empty record is written, to reserve its space in case run_dir
+ * fills up later.
+ */
 static void store_and_unlock(int fd, const struct record *record)
 {
     ssize_t written = record ? pwrite(fd, record, sizeof *record, 0) : 0;
@@ -136,7 +143,9 @@ static uint64_t pause_length_ns(const struct worker_config *config, const struct
     return min_u64(doubled_ns, pause_max_ns[kind]);
 }
 
-/* A start in the future is from an earlier boot. The difference then wraps, and the pause is over. */
+/*
+ * If since_ns is in the future, it is from an earlier boot. The subtraction then wraps, which ends the pause.
+ */
 static bool is_paused(const struct worker_config *config, const struct pause *p, size_t kind, uint64_t files,
                       uint64_t now_ns)
 {

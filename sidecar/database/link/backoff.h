@@ -4,8 +4,8 @@
  *
  * A server blocks a host, with all its applications, after max_connect_errors (100) failed handshakes in a
  * row. So the pause doubles up to an hour: 37 tries on the first day, then 24 a day. A refused login does not
- * count there. Its pause doubles up to 8 s, and commands ignore it. A server that is down, silent or full
- * causes no pause.
+ * count towards that limit. Its pause doubles up to 8 s, and commands ignore it. A server that is down,
+ * silent or full causes no pause.
  *
  * Each endpoint has a record in run_dir. All connections of the sidecar, its successors and commands share
  * it. A process that cannot write the record still obeys it. No process waits for another one: a race between
@@ -45,7 +45,10 @@ void backoff_record_result(const struct worker_config *config, uint64_t now_ns,
                            const struct backoff_attempt *attempt, enum backoff_kind failed,
                            const struct worker_result *result);
 
-/* Allows one try: the server may restart with a new certificate. Call only after a successful login. */
+/*
+ * Ends this endpoint's pause. Call it only when a connection that had logged in is lost: the server may be
+ * restarting with a new certificate.
+ */
 void backoff_allow_one_try(const struct worker_config *config);
 
 /* Ends the current pauses of all endpoints. */

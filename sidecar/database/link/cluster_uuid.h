@@ -9,7 +9,8 @@
 
 /*
  * During DDL, Galera erases the uuid in grastate.dat. If all nodes crash then, they recover as a cluster
- * without a uuid. They transfer no state, although each has stopped at another commit.
+ * without a uuid. They then skip the state transfer, although they stopped at different commits. So their
+ * data may differ.
  */
 static inline bool cluster_lacks_uuid(const struct worker_facts *facts)
 {

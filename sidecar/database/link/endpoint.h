@@ -30,8 +30,8 @@ struct endpoint {
 struct endpoint_tls {
     char ca[ENDPOINT_PATH_MAX];                           /* the trusted CA; empty: no TLS */
     char cert[ENDPOINT_PATH_MAX], key[ENDPOINT_PATH_MAX]; /* client certificate; empty: none */
-    char fingerprint[ENDPOINT_FINGERPRINT_SIZE]; /* of the server's certificate; empty: it must name its host
-                                                  */
+    /* The fingerprint of the server's certificate. If it is empty, the certificate must name the host. */
+    char fingerprint[ENDPOINT_FINGERPRINT_SIZE];
 };
 
 /* SHA-1, as OpenSSL prints it. Connectors before 3.4 know no other hash. */

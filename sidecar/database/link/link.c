@@ -102,7 +102,10 @@ bool link_set_error(struct link *link, enum answer_stage stage, struct worker_re
         return fill_error(
             result, outcome, ER_NO_SUCH_USER,
             "the account galera_lease_owner@localhost is missing: the views run with its rights");
-    /* A statement that was interrupted while it opened the table can leave this error in one node's cache. */
+    /*
+     * The trigger itself is intact. If a statement is interrupted while it opens the table, that node can
+     * cache a false parse error. It gets its own number, because ER_PARSE_ERROR would count as permanent.
+     */
     if (error == ER_PARSE_ERROR && strstr(mysql_error(link->mysql), "has an error in its body"))
         error = WORKER_ERROR_BROKEN_TRIGGER;
     return fill_error(result, outcome, error, mysql_error(link->mysql));
@@ -239,8 +242,9 @@ static bool may_be_mysql(const struct worker_config *c)
 }
 
 /*
- * A fake server must not be able to ask for the password in clear text. MySQL's plugin gives it to any server
- * that sends an RSA key, so it needs TLS or a unix socket. False: the connector is too old.
+ * Limits the login plugins, so that a fake server cannot ask for the password in clear text. MySQL's
+ * caching_sha2_password gives the password to any server that sends an RSA key, so allow it only with TLS or
+ * a unix socket. Returns false if the connector is too old for this option.
  */
 static bool restrict_auth(MYSQL *mysql, bool with_mysql_plugin)
 {
@@ -266,14 +270,16 @@ static void set_options(struct link *link)
     mysql_options(link->mysql, MYSQL_OPT_LOCAL_INFILE, &local_infile);
     mysql_options(link->mysql, MYSQL_OPT_MAX_ALLOWED_PACKET, &packet);
     mysql_options(link->mysql, MYSQL_SET_CHARSET_NAME, "utf8mb4");
-    /* Connector 3.4 and later verifies by default, even on a unix socket. Only set_tls_options() enables it.
+    /*
+     * From 3.4 on, the connector verifies the server's certificate by default, even on a unix socket. Turn
+     * that off; set_tls_options() turns it on where we want it.
      */
     mysql_options(link->mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &no);
 }
 
 /*
- * Without restricted authentication we must know who the server is. That rules out loopback without TLS, too:
- * any local user can listen on the port while the server is down.
+ * Decides whether to use TLS. If restrict_auth() fails, a fake server could get the password, so TCP then
+ * needs TLS. That includes loopback: any local user can listen on the port while the server is down.
  */
 static bool choose_transport(struct link *link, bool *ret_tls, struct worker_result *result)
 {
@@ -310,9 +316,9 @@ static bool read_password(const struct link *link, char *password, struct worker
 }
 
 /*
- * A server refuses a host before TLS begins. Newer connectors then report CR_CONNECTION_ERROR, with the
- * server's error in its text. Anyone on the network could have sent that, so we accept only what a server
- * says this early.
+ * Extracts the error of a server that has refused this host before TLS began. Newer connectors then report
+ * CR_CONNECTION_ERROR, with the server's error in its text. Anyone on the network could have sent that, so we
+ * accept only the three errors that a real server sends this early.
  */
 static bool parse_early_error(const char *message, struct worker_result *result)
 {
@@ -377,8 +383,9 @@ static bool handshake(struct link *link, const char *password, bool use_tls, str
 }
 
 /*
- * A handshake has failed if the server has greeted us, and one side then broke off. A timeout does not
- * count, nor does a lost connection without TLS. A server never blocks its own host.
+ * Chooses the back-off after a connect. A handshake has failed if the server has greeted us, and one side
+ * then broke off. A timeout does not count, nor does a lost connection without TLS. A local endpoint gets
+ * only the short pause of a failed login, because a server never blocks its own host.
  */
 static enum backoff_kind failure_kind(const struct link *link, unsigned error, uint64_t took_ns)
 {

@@ -20,7 +20,7 @@ struct link {
     struct worker_facts facts;          /* from the last login */
     bool causal;                        /* the session waits before each read (causal_switch in dialect.h) */
     bool replication_proven;            /* its writes are replicated (replication.h) */
-    char last_gtid[64];                 /* GTID of its last write; empty: another write followed */
+    char last_gtid[64];                 /* the GTID of its last write; empty: not read since that write */
     uint64_t admitted_until_ns;         /* until then, a write needs no admission (admission.h) */
     bool admission_refused;             /* the last admission was refused */
     _Atomic uint64_t login_step_ns;     /* when a running login last got an answer; 0: none runs */

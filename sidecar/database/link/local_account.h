@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Gives a member one account on the node of its own host.
+ * Makes a member use a single database account on the node of its own host.
  *
  * That node may be listed twice: by its socket, and by its address. With init --account-host, the two logins
  * belong to different accounts. An account sees only its own threads, so the limit of admission.h would apply

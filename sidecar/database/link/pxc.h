@@ -2,9 +2,9 @@
 /*
  * What a node of Percona XtraDB Cluster must show before we use it (R21).
  *
- * By its source, PXC replicates a transaction whose rows the binary log has filtered out, and its appliers
- * obey replicate-* options. So a GTID does not prove that the other nodes have a write, and any filter is
- * refused.
+ * According to its source code, PXC gives a transaction a GTID even if a binary log filter has removed its
+ * rows. Its appliers also obey the replicate-* filters. So a GTID does not prove that the other nodes have a
+ * write, and we refuse a node with any filter.
  *
  * On other servers the checks do nothing. False: the node must not be used, and @result says why.
  * Thread: the worker's.

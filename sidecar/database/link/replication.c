@@ -64,7 +64,10 @@ static bool check_options(const struct options *o, struct worker_result *result)
     return true;
 }
 
-/* The event table is not writable for us, or not InnoDB. Skip the test write; lease writes are checked. */
+/*
+ * Only reads the current GTID, without a test write. For PXC, and for an event table that we may not write or
+ * that is not InnoDB. Each lease write is still checked afterwards.
+ */
 static bool skip_proof(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -98,7 +101,10 @@ static bool run_proof(struct link *link, struct worker_result *result)
     return link_set_refused(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_FILTER_TEXT);
 }
 
-/* On PXC a test write proves nothing. A lost certification may move the GTID, so it is read each time. */
+/*
+ * On PXC a test write proves nothing, so we check the node's filters instead (pxc.h). We also read the GTID
+ * before each lease write, because a write that lost a conflict may have changed it.
+ */
 static bool check_pxc(struct link *link, bool is_lease, struct worker_result *result)
 {
     if (is_lease)
@@ -122,7 +128,10 @@ bool replication_test_before_write(struct link *link, bool is_lease, struct work
     return true;
 }
 
-/* If the extra condition fails, repeats the query without it. The proof must not depend on it. */
+/*
+ * Reads the GTID, and config->extra_condition in the same round trip. If that query fails, reads the GTID
+ * alone: an error in the extra condition must not make a lease write fail.
+ */
 static bool read_last_gtid(struct link *link, struct worker_result *result, struct worker_result *query,
                            struct table **ret_table)
 {
@@ -161,7 +170,7 @@ bool replication_confirm_write(struct link *link, struct worker_result *result)
 
     if (answered && !explained && result->changed_rows == 0)
         return true; /* the row has another version: an ordinary mismatch */
-    /* The session's GTID also stays the same if Galera had to replay the write. */
+    /* No option explains the unchanged GTID. Galera may have replayed the write, but we cannot be sure. */
     if (answered && !explained)
         link_set_refused(&query, WORKER_ERROR_NOT_REPLICATED,
                          "this node does not confirm that the write reached the cluster: it does not count");

@@ -9,8 +9,9 @@
  * Reading the options at each connect would not work: that needs privileges, and they can change while the
  * connection is open.
  *
- * Before its first write, a connection also makes a test write that leaves no rows. Rows that exist on only
- * one node would force nodes out of the cluster once the option is corrected.
+ * Before its first write, a connection also makes a test write that leaves no rows. So no real row is written
+ * on a node that does not replicate. Such a row would exist only there, and would force nodes out of the
+ * cluster once the option is corrected.
  *
  * Thread: the worker's.
  */
@@ -30,9 +31,9 @@
 /*
  * One transaction that inserts a row and deletes it: it is replicated and leaves nothing. It returns the last
  * written GTID before and after. Equal values mean that it was not replicated. The handler rolls back on
- * errors, because a session with an open transaction would never commit the lease. The process list
- * shows only the current part of the block, so the commit needs its own @tag (admission.h).
- * A commit that Galera replays keeps the GTID, too, so it is tried three times.
+ * errors, because a session with an open transaction would never commit the lease. The process list shows
+ * only the current part of the block, so the commit needs its own @tag (admission.h). The GTID also stays the
+ * same if Galera replays the commit after a conflict, so the test makes up to three tries.
  */
 #define REPLICATION_PROOF_SQL(insert, remove, tag)                                                           \
     "BEGIN NOT ATOMIC DECLARE before_it TEXT DEFAULT WSREP_LAST_WRITTEN_GTID(); DECLARE tries INT DEFAULT "  \

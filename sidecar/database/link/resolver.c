@@ -21,7 +21,7 @@
 #define ADDRESSES_SIZE 512
 #define PATIENCE_NS    (250 * NS_PER_MS)
 
-/* Never freed: a lookup cannot be cancelled. */
+/* One host name. It is never freed, because its lookup thread cannot be cancelled and may still use it. */
 struct name {
     struct name *next;
     char host[ENDPOINT_TEXT_MAX + 1];
@@ -40,7 +40,10 @@ static _Thread_local struct {
     char addresses[ADDRESSES_SIZE];
 } connecting;
 
-/* Gives the connector the stored addresses. glibc frees each entry by itself, so its lists can be joined. */
+/*
+ * Overrides the C library's function, to give the connector the stored addresses. We may chain the results of
+ * several calls, because glibc's freeaddrinfo() frees each entry separately.
+ */
 // NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's names are reserved
 int getaddrinfo(const char *host, const char *service, const struct addrinfo *hints, struct addrinfo **ret)
 {
@@ -62,7 +65,9 @@ int getaddrinfo(const char *host, const char *service, const struct addrinfo *hi
 #define RECORD_PATH(name)                                                                                    \
     FSIO_PATH((name)->run_dir, FORMAT(32, "addresses.%016" PRIx64, hash_text((name)->host)))
 
-/* Root neither trusts nor writes a file in the directory of a sidecar with User=. */
+/*
+ * Only the owner of run_dir uses the record. Root must not trust or write a file of an unprivileged sidecar.
+ */
 static bool owns_run_dir(const struct name *name)
 {
     struct stat st;
@@ -81,7 +86,8 @@ static void store_record(const struct name *name, const char *addresses)
     char stored[ADDRESSES_SIZE];
 
     load_record(name, stored);
-    if (owns_run_dir(name) && strcmp(stored, addresses) != 0) /* a login must not depend on the result */
+    /* A failed write is ignored: it must not prevent a login. */
+    if (owns_run_dir(name) && strcmp(stored, addresses) != 0)
         fsio_replace(RECORD_PATH(name), addresses, strlen(addresses), 0644, false);
 }
 

@@ -17,8 +17,8 @@
 
 /*
  * A lower bound of the server's age. Uptime follows the wall clock. InnoDB's master timer loops once at the
- * start, then about once a second (measured: at most age + 1 loops). It re-arms from "now", so a clock jump
- * adds only one loop. We subtract 10 %, because a slewed clock may run up to 8 % fast.
+ * start, then about once a second (measured: at most age + 1 loops). A clock jump adds only one loop. So we
+ * take the smaller of the two. We subtract 10 %, because a slewed clock may run up to 8 % fast.
  */
 static uint64_t min_uptime_ns(uint64_t uptime_s, uint64_t loops)
 {
@@ -29,8 +29,9 @@ static uint64_t min_uptime_ns(uint64_t uptime_s, uint64_t loops)
 }
 
 /*
- * Plain MySQL does not show InnoDB's loop counters. If a crash of that single server loses no commit, Uptime
- * is enough. Otherwise only the age of our connection counts.
+ * May Uptime alone give the server's age? Plain MySQL does not show InnoDB's loop counters. The age matters
+ * only because a restart may lose commits (R4). So Uptime is enough if this server's settings lose no commit
+ * in a crash. Otherwise the server counts as only as old as our connection.
  */
 static bool trusts_uptime(struct link *link)
 {
@@ -164,8 +165,9 @@ static bool check_cluster(struct link *link, struct worker_result *result)
 }
 
 /*
- * We cannot detect a restart of a standalone server, so each connection counts as a new instance. The lease
- * row is then watched again, unless the server's age makes that unnecessary (R4).
+ * We cannot detect a restart of a standalone server, so each connection counts as a new instance. After a
+ * reconnect, the core then restarts its wait before a takeover, unless the server's age rules out lost
+ * commits (R4).
  */
 static bool accept_standalone(struct link *link)
 {
@@ -193,7 +195,10 @@ static bool call_log_less(struct link *link, struct worker_result *result)
            (!answer_disconnected(result->error) && link_ignore_error(result));
 }
 
-/* Only MariaDB clears CLIENT_MYSQL. A proxy in front of it may set the flag again. */
+/*
+ * Finds the kind of server. A greeting without the flag CLIENT_MYSQL proves MariaDB. With the flag we must
+ * query the server, because a proxy in front of MariaDB may set it, too.
+ */
 static bool detect_server(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *table = NULL;
@@ -209,7 +214,7 @@ static bool detect_server(struct link *link, struct worker_result *result)
             link_set_refused(result, WORKER_ERROR_MYSQL, "%s", refusal));
 }
 
-/* MariaDB 10.5 rejects this setting while wsrep is off. Nothing is streamed then. */
+/* Turns streaming replication off. MariaDB 10.5 rejects that while wsrep is off, but then streams nothing. */
 static bool disable_streaming(struct link *link, struct worker_result *result)
 {
     return link_run_auxiliary(link, "SET SESSION wsrep_trx_fragment_size = 0", result, NULL) ||
@@ -220,7 +225,7 @@ static bool set_up_session(struct link *link, struct worker_result *result)
 {
     const char *const statements[] = {
         link_dialect(link)->settings,
-        /* Ends a transaction that init_connect has left open. Without a quorum, ROLLBACK is refused. */
+        /* Ends a transaction that init_connect has left open. Unlike ROLLBACK, this needs no quorum. */
         "SET SESSION autocommit = 0, autocommit = 1",
         "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ WRITE",
     };

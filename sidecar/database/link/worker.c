@@ -38,7 +38,8 @@ struct worker {
     uint32_t op_id;
     enum worker_kind op_kind;
     bool op_causal;
-    char *op_sql; /* the thread reads it until the result is there; PREFIX_SIZE bytes before it are free */
+    /* The thread uses this until it has the result. It puts a prefix into the PREFIX_SIZE bytes before it. */
+    char *op_sql;
     struct worker_result result;
 
     /* used only by the owner */
@@ -213,7 +214,10 @@ int worker_new(const struct worker_config *config, struct worker **ret_worker)
     return 0;
 }
 
-/* An idle connection is closed by its thread, with COM_QUIT. Otherwise the server logs a warning. */
+/*
+ * Cuts the connection only if an operation runs. The thread closes an idle one properly, with COM_QUIT,
+ * because the server logs a warning for each cut connection.
+ */
 static void cancel_op(struct worker *worker)
 {
     thread_lock(&worker->thread);

@@ -57,7 +57,7 @@ struct worker_config {
     char tag[WORKER_TAG_SIZE];   /* from admission_format_tag(); empty: every statement is sent at once */
     uint64_t admission_wait_ns;  /* a statement is refused after this wait; 0: it waits until cancelled */
     uint64_t admission_poll_ns;  /* the longest pause between two queries of that wait, if above 0.1 s */
-    uint64_t admission_valid_ns; /* a successful write admits the next one for this long */
+    uint64_t admission_valid_ns; /* after a good write, writes skip that wait for this long */
     char backoff_dir[ENDPOINT_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
     bool for_command;                    /* the connection belongs to a command, not to the sidecar */
     bool for_rehearsal;                  /* the connection commits nothing, and has its own back-off */
@@ -177,7 +177,10 @@ static inline struct worker_result worker_timeout_result(bool writes)
                                   .text = WORKER_TIMEOUT_TEXT};
 }
 
-/* May the write still wait on its node? Then the next write needs another node. A conflict ends the wait. */
+/*
+ * True if the write may still hang on its node, so that the next write should use another node. A write that
+ * has lost a conflict also has an unknown outcome, but it no longer hangs.
+ */
 static inline bool worker_result_suspects_node(const struct worker_result *result)
 {
     return result->outcome == LEASE_RESULT_UNKNOWN &&

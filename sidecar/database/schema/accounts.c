@@ -66,7 +66,7 @@ static bool account_matches(const struct sink *sink, const char *format, const s
            count_is_positive(blocking_query_or_null(sink->db, format, account->user, account->host, role));
 }
 
-/* True if the account is used for something else. */
+/* True if the account serves another purpose: it has privileges, but init did not give it @role. */
 static bool is_foreign(const struct sink *sink, const struct schema_account *account, const char *role)
 {
     return account_matches(sink, sink_dialect(sink)->accounts->count_foreign, account, role);
@@ -130,7 +130,10 @@ static bool lacks_socket_plugin(const struct sink *sink)
                                                      sink_dialect(sink)->accounts->socket_plugin));
 }
 
-/* Never change a login as a side effect: sidecars of other leases may use the account. */
+/*
+ * Refuses the plan if an account has other credentials, unless the plan says to change them. Sidecars of
+ * other leases may use that account, and would be locked out.
+ */
 int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *plan)
 {
     for (size_t i = 0; i < PLAN_ACCOUNTS; i++) {
@@ -160,7 +163,10 @@ bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *pl
     return schema_password_others_ready(sink, plan);
 }
 
-/* In MariaDB a role belongs to the account that first ran init. A missing role passes: we will create it. */
+/*
+ * Checks that our account may grant @role. In MariaDB, that right belongs to the account that created the
+ * role, in the first init. A role that does not exist passes, because we will create it.
+ */
 int schema_accounts_check_grantable(struct sink *sink, const char *role)
 {
     _cleanup_(table_freep) struct table *own =

@@ -60,7 +60,10 @@ static void wait_for_legacy_init(struct sink *sink)
     }
 }
 
-/* Records the cluster's uuid. Even a complete schema may need that: an older version, or a restored copy. */
+/*
+ * Records the cluster's uuid. Even a complete schema needs that if an older version made it, or if it was
+ * restored into another cluster.
+ */
 static int accept_cluster(struct sink *sink)
 {
     char accepted[WORKER_CLUSTER_UUID_SIZE];
@@ -150,7 +153,8 @@ static int install(struct schema_work *w)
         r = schema_work_grant_triggers(w);
     if (r == 0 && !w->skip_schema && !schema_layout_ready(w))
         r = schema_layout_set(w);
-    return r == 0 ? install_log_less(w) : r; /* last, because a refusal reconnects */
+    /* This comes last, because the server may refuse it, and that error can replace our connection. */
+    return r == 0 ? install_log_less(w) : r;
 }
 
 static bool is_up_to_date(const struct schema_work *w)
@@ -182,7 +186,10 @@ static int try_lock(struct sink *sink, struct schema_lock *lock)
     return sink_result(r);
 }
 
-/* Only an operator can know whether the other cluster still runs a controller. */
+/*
+ * Refuses leases that belong to another cluster, unless --accept-cluster is given. Only an operator can know
+ * whether that cluster still runs a controller.
+ */
 static int check_cluster(struct schema_work *w)
 {
     char accepted[WORKER_CLUSTER_UUID_SIZE];
@@ -193,7 +200,7 @@ static int check_cluster(struct schema_work *w)
     return SCHEMA_WRONG_CLUSTER;
 }
 
-/* The nodes of a cluster without a uuid may have different data, and no option overrides this. */
+/* Refuses a cluster without a uuid, even with --accept-cluster: its nodes may have different data. */
 static int check_uuid(const struct schema_work *w)
 {
     struct blocking *db = w->sink->db;
@@ -202,7 +209,10 @@ static int check_uuid(const struct schema_work *w)
     return refused ? SCHEMA_WRONG_CLUSTER : 0;
 }
 
-/* A damaged schema may not show the lease. An account that may repair it may also insert the row. */
+/*
+ * If init repairs the schema, we assume that the lease row exists. A damaged schema may be unreadable, and an
+ * account that may repair it may also insert the row.
+ */
 static int check_lease_privileges(struct schema_work *w)
 {
     bool repairs = !w->skip_schema && (w->parts_missing || w->parts_differ || w->older_revision);
@@ -300,7 +310,9 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
     blocking_wait_for_locks(db); /* another init may have locked what we read */
     int r = schema_lock_init(&lock, db);
 
-    /* Needed even if the schema exists: accounts must be created on every node. */
+    /*
+     * TOI runs DDL on every node. That is needed even if the schema exists, because we may create accounts.
+     */
     if (r == 0 && sink_dialect(&sink)->has_wsrep)
         r = sink_run(&sink, "session", "SET SESSION wsrep_OSU_method = 'TOI'");
     if (r == 0)

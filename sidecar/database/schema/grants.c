@@ -20,7 +20,7 @@ static bool normalise(const char *text, char ret[static GRANT_MAX])
     for (size_t skip = 0; *text; text++) {
         bool space = *text == ' ' || *text == '\n';
 
-        if (skip_prefix(text, "@`%`")) /* the host of a role in MySQL */
+        if (skip_prefix(text, "@`%`")) /* drop the host that MySQL appends to a role */
             skip = strlen("@`%`");
         if (skip > 0) {
             skip--;

@@ -1,6 +1,7 @@
 /*
- * Changes the layout of the lease table (R31). After each statement a claim has its fence, so init may be
- * killed at any time. No DDL here can fail on a valid row: Galera's nodes would vote on that error.
+ * Changes the layout of the lease table (R31). init may be killed at any time: after each statement, a claim
+ * still locks out the transactions of the old epoch. No DDL here can fail on a valid row. That matters
+ * because Galera's nodes vote on a failed DDL, and evict those that disagree.
  *
  * DDL on another table can abort a reader while it parses the triggers, and leave them broken in that node's
  * cache (link_set_error()). So that DDL comes first, and an ALTER of lease then empties the cache.
@@ -139,7 +140,7 @@ static int block_old_claims(struct schema_work *w)
     bool lacks_block = w->survey.layout == SCHEMA_LAYOUT_TRIGGERS;
     int r = 0;
 
-    /* The columns are left if the CHECK was dropped by hand. */
+    /* If the CHECK was dropped by hand, its columns still exist. Drop them, so that we can add all again. */
     if (lacks_block && schema_names_have(w->survey.columns, "lease.claimed_nonce"))
         r = alter(w, "lease", DROP_CLAIM_COLUMNS);
     if (r == 0 && lacks_block)
@@ -164,7 +165,10 @@ static int drop_triggers(struct schema_work *w)
     return r;
 }
 
-/* The foreign keys go first: with them, DDL on lease waits for the locks of guarded transactions. */
+/*
+ * Drops the foreign keys first. While they exist, DDL on the lease table must wait for the locks of the
+ * controller's transactions that have called guard().
+ */
 static int change_to_plain(struct schema_work *w)
 {
     int r = refuse_if_any(w->sink, OLD_MEMBERS_SQL, SCHEMA_OLD_MEMBERS);
@@ -179,8 +183,8 @@ static int change_to_plain(struct schema_work *w)
 }
 
 /*
- * Also adds the foreign keys. Otherwise the init of 0.4.0 would add them while sidecars run. Like that init,
- * we skip the table `writer` while it is in use.
+ * Adds the triggers, and also the foreign keys of linked_tables. Otherwise the init of 0.4.0 would add these
+ * keys later, while sidecars run. Like that init, we skip the table `writer` while it has rows.
  */
 static int change_to_triggers(struct schema_work *w)
 {
@@ -207,8 +211,9 @@ static bool has_init_block(const struct schema_work *w)
 }
 
 /*
- * The constraints against old inits and old claims must both exist, or both be absent. They can disagree,
- * because a dump and a schema of the first release lack the table schema_lock.
+ * INIT_BLOCK locks out an init before 0.5.0, and CLAIM_BLOCK the claims of such a sidecar. True if both
+ * exist, or neither. They can disagree because INIT_BLOCK is on the table schema_lock, which a dump and a
+ * schema of the first release lack.
  */
 static bool init_block_fits(const struct schema_work *w)
 {

@@ -8,7 +8,7 @@
  */
 #include "database/blocking/blocking.h"
 
-/* With Galera's defaults, a node failure blocks all writes for 6.5 s, including the holder's. */
+/* Longer than the 6.5 s for which a node failure blocks the holder's writes, with Galera's defaults. */
 #define SCHEMA_LOCK_TIMEOUT_NS (10 * LEASE_NS_PER_S)
 #define SCHEMA_LOCK_NONCE_SIZE (2 * LEASE_NONCE_SIZE + 1) /* in hexadecimal digits */
 

@@ -33,5 +33,8 @@ bool login_read_tcp_host(struct blocking *db, const char *user, char ret[static 
 /* The host pattern of the account that @db has logged in with. False: the query has failed. */
 bool login_read_own_host(struct blocking *db, char ret[static LOGIN_HOST_SIZE]);
 
-/* On a unix socket the server prefers an anonymous account for localhost to that of @user for any host. */
+/*
+ * True if @user cannot log in on the unix socket: an anonymous account ''@localhost exists, but @user has no
+ * account for localhost. The server then picks the anonymous one.
+ */
 bool login_is_hidden_on_socket(struct blocking *db, const char *user);

@@ -32,7 +32,7 @@ enum schema_part_kind {
     SCHEMA_PART_SESSION, /* a setting of the connection */
     SCHEMA_PART_DATABASE,
     SCHEMA_PART_TABLE,
-    SCHEMA_PART_COLUMNS, /* for a run by hand: init takes missing columns from CREATE TABLE */
+    SCHEMA_PART_COLUMNS, /* adds columns in the printed script; init derives them from CREATE TABLE */
     SCHEMA_PART_CODE,    /* a view, procedure, function or trigger: it is replaced as a whole */
     SCHEMA_PART_INDEX,
     SCHEMA_PART_ACCOUNT,

@@ -20,7 +20,10 @@
 
 /* ---- printed SQL: the server that runs it makes the hash ---- */
 
-/* No quotes: an unedited script must fail before its first change, and not set a publicly known password. */
+/*
+ * The placeholder has no quotes, so an unedited script fails with a syntax error before its first change.
+ * With quotes, it would set a publicly known password.
+ */
 void schema_password_print_placeholder(const struct sink *sink)
 {
     fputs("SET SESSION sql_mode = ''; -- a backslash in the password is an escape\n"
@@ -59,7 +62,7 @@ int schema_password_print_variables(struct sink *sink, const struct schema_accou
                     "    QUOTE(@galera_lease_password), CONCAT('PASSWORD ', QUOTE(@galera_lease_hash))))");
 }
 
-/* MySQL has no SQL function that computes its password hash. */
+/* For MySQL the statement carries the password itself, because no SQL function computes MySQL's hash. */
 static int print_login(struct sink *sink, const char *verb, const struct schema_account *account)
 {
     if (sink->server == SERVER_MARIADB)
@@ -154,7 +157,9 @@ static struct table *read_accounts(const struct sink *sink, const struct schema_
 
 enum password_state { PASSWORD_CURRENT, PASSWORD_OUTDATED, PASSWORD_UNMANAGED };
 
-/* An account with only unix_socket has no password. Another lease may rely on it. */
+/*
+ * An account that logs in by unix_socket counts as current, so it is not changed: another lease may use it.
+ */
 static enum password_state classify_password(const struct sink *sink, const struct table *accounts,
                                              size_t row, const char *password)
 {

@@ -53,7 +53,8 @@ static bool is_needed_on_replica(const struct schema_part *part)
 
 void replicas_print_step(FILE *file, enum server server, const char *prefix)
 {
-    fprintf(file, "%sSET SESSION sql_log_bin = 0;\n", prefix); /* a GTID of its own could stop the replica */
+    /* Keep these statements out of the replica's binary log: a GTID of its own could stop replication. */
+    fprintf(file, "%sSET SESSION sql_log_bin = 0;\n", prefix);
     SCHEMA_FOREACH_PART (part, server) {
         if (!is_needed_on_replica(part))
             continue;

@@ -89,7 +89,10 @@ bool schema_roles_are_unsafe(struct blocking *db)
     return !table_equals(validator, 0, 0, "0") && would_create_role(db);
 }
 
-/* MySQL has no conditional SIGNAL in a script. But it quotes an invalid sql_mode, up to its first comma. */
+/*
+ * MySQL has no conditional SIGNAL in a script. So the check fails by setting sql_mode to our message, which
+ * the server quotes in its error. The message must have no comma, because the quote ends there.
+ */
 void schema_roles_print_check(FILE *file)
 {
     fprintf(file,

@@ -25,7 +25,7 @@ struct schema_account {
 struct schema_plan {
     const char *lease; /* NULL: no lease row */
     uint32_t ttl_ms;
-    /* sidecar_local: for unix sockets, if sidecar.host excludes them. */
+    /* sidecar_local is a second account for logins on a unix socket, if sidecar.host does not allow those. */
     struct schema_account sidecar, sidecar_local;
     struct schema_account operator_, reader;
     bool change_logins;  /* also change the logins of existing accounts */
@@ -76,7 +76,7 @@ enum schema_change {
     SCHEMA_CHANGE_FIRST_INSTALLATION,
 };
 
-/* Only reads. Returns each refusal of schema_apply() that needs no write. */
+/* Finds out what schema_apply() would change. Refuses as that would, as far as reads alone can tell. */
 int schema_preview(struct blocking *db, const struct schema_plan *plan, enum schema_change *ret,
                    char *ret_step, struct blocking_error *ret_error);
 

@@ -81,7 +81,10 @@ static void stretch(struct hasher *h, const char *password, const char *salt, un
     explicit_bzero(of_password, sizeof of_password);
 }
 
-/* Ten groups of three bytes that are ten apart, and then the last two; the lowest six bits come first. */
+/*
+ * The base 64 of SHA-256 crypt. It encodes ten groups of three bytes, whose indexes are ten apart, and then
+ * the last two bytes. In each group the lowest six bits come first.
+ */
 static void encode(const uint8_t d[DIGEST_SIZE], char *ret)
 {
     static const char digits[] = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";

@@ -29,8 +29,9 @@ int sink_require_reads(struct sink *sink)
 }
 
 /*
- * A replica's replicate-ignore-db and replicate-do-db judge DDL by the default database. It is set before
- * each statement, because any error can replace the connection. Before CREATE DATABASE there is none to set.
+ * Sets the default database, because a replica's replicate-ignore-db and replicate-do-db filter DDL by it. We
+ * do so before each statement, because any error can replace the connection. A missing database is no error:
+ * the next statement may be our CREATE DATABASE.
  */
 static int use_our_database(struct sink *sink)
 {
@@ -104,8 +105,8 @@ int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows)
 }
 
 /*
- * Some administrators may only insert the row. The first claim then adds its epoch. Not INSERT IGNORE: that
- * would hide real errors.
+ * Creates the lease by the procedure add_lease. If this account may not call that, inserts only the lease
+ * row; the first claim then adds the row in the table `epoch`. INSERT IGNORE would hide real errors.
  */
 int sink_insert_lease(struct sink *sink, const struct schema_plan *plan)
 {

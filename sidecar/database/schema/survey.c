@@ -11,7 +11,10 @@
 #include "util/format.h"
 #include "util/macro.h"
 
-/* While an ALTER swaps a table for its copy, the server lists neither that table nor its constraints. */
+/*
+ * We list the objects again if some seem to be missing. While an ALTER swaps a table for its copy, the server
+ * lists neither that table nor its constraints.
+ */
 #define LIST_TRIES    3
 #define LIST_PAUSE_NS (100 * LEASE_NS_PER_MS)
 
@@ -30,7 +33,10 @@
     "SELECT CONCAT(table_name, '.', column_name) FROM information_schema.columns WHERE table_schema = "      \
     "'galera_lease'" EXCEPT_PULSE_TABLES
 
-/* If the owner account was dropped, it lost its privileges, and all writes to protected tables fail. */
+/*
+ * A *protected* table is a user's table with our triggers. These queries find those on which our owner
+ * account lacks the TRIGGER privilege, as after it was dropped. All writes to such a table fail.
+ */
 #define WRITERS_SQL "SELECT 1 FROM galera_lease.writer LIMIT 1" /* empty if no table is protected */
 #define UNGRANTED_TABLES_SQL                                                                                 \
     "SELECT t.s, t.t FROM (SELECT DISTINCT event_object_schema AS s, event_object_table AS t FROM "          \
@@ -39,7 +45,10 @@
     "1 FROM mysql.tables_priv p WHERE p.User = 'galera_lease_owner' AND p.Host = 'localhost' AND p.Db = "    \
     "t.s AND p.Table_name = t.t AND FIND_IN_SET('Trigger', p.Table_priv)) LIMIT 1000"
 
-/* A restore can remove the row that add_exempt_epoch has inserted. */
+/*
+ * Accounts that are exempt from the guard need a special row in the table `epoch` (sql/37_protect.sql). This
+ * query finds out whether that row is missing, as after a restore.
+ */
 #define LACKS_EXEMPT_EPOCH_SQL                                                                               \
     "SELECT 1 FROM galera_lease.writer WHERE member = '' AND NOT EXISTS "                                    \
     "(SELECT 1 FROM galera_lease.epoch WHERE name = '' AND epoch = 0) LIMIT 1"
@@ -84,8 +93,9 @@ static int survey_exempt_epoch(struct blocking *db, struct schema_survey *ret, s
 }
 
 /*
- * During an ALTER the list may lack the CHECK of the lease table, and init would then add the triggers. A
- * causal read waits for the end of that ALTER.
+ * Lists the objects, and tries again if the lease table seems to have neither its CHECK nor its triggers. A
+ * running ALTER can hide the CHECK, and init would then wrongly add the triggers. The retry is a causal read,
+ * which waits for the end of that ALTER.
  */
 static int survey_objects(struct blocking *db, const char *sql, struct table **ret,
                           struct blocking_error *error)
@@ -100,7 +110,10 @@ static int survey_objects(struct blocking *db, const char *sql, struct table **r
     }
 }
 
-/* With an old or damaged mysql.proc, our DDL would fail on this node, and succeed on the others. */
+/*
+ * Tests that the server can read mysql.proc, by asking for a procedure that does not exist. If that table is
+ * old or damaged, our DDL would fail on this node, and succeed on the others.
+ */
 static int survey_routine_table(struct blocking *db, struct blocking_error *error)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -113,7 +126,7 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
 {
     *ret = (struct schema_survey){0};
     const struct dialect *dialect = blocking_dialect(db);
-    /* Digests detect manual edits. The server rewrites the text of a view, so we cannot compute them. */
+    /* Digests detect manual edits. The server computes them, because it stores a view in its own wording. */
     const char *sql = FORMAT(WORKER_SQL_MAX, "%s UNION ALL %s UNION ALL %s", dialect->schema->digests,
                              dialect->schema->accounts, OTHER_OBJECTS_SQL);
     int r = survey_routine_table(db, error);

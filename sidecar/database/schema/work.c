@@ -139,7 +139,7 @@ int schema_work_check_privileges(struct schema_work *w)
     return 0;
 }
 
-/* Some administrators have only this privilege in our schema. */
+/* May the account insert into the lease table? Some administrators have no other privilege in our schema. */
 static bool may_insert_lease(const struct table *grants)
 {
     char object[GRANT_OBJECT_SIZE];
@@ -196,7 +196,10 @@ static int add_columns(struct schema_work *w, const struct schema_part *table)
     return 0;
 }
 
-/* On MySQL a routine is dropped first, and loses its grants: also those that an administrator has made. */
+/*
+ * Replaces a view, routine or trigger. On MySQL a routine must be dropped first, and loses all its grants,
+ * including those that an administrator has added. So we read the grants before, and restore them after.
+ */
 static int replace_code(struct sink *sink, const struct schema_part *part)
 {
     const struct dialect_schema *d = sink_dialect(sink)->schema;
@@ -223,7 +226,10 @@ static int replace_code(struct sink *sink, const struct schema_part *part)
 static int run_part(struct schema_work *w, const struct schema_part *part)
 {
     bool exists = schema_survey_has_object(&w->survey, part->name);
-    /* The other rows are written by apply.c. */
+    /*
+     * Write the schema's version here if it is missing. apply.c inserts the rows for the lock and the
+     * cluster.
+     */
     bool sets_version = w->version != SCHEMA_VERSION && strcmp(part->name, "ROWS schema_version") == 0;
 
     if (part->kind == SCHEMA_PART_SESSION || sets_version)

@@ -47,5 +47,8 @@ void schema_layout_choose(struct schema_work *work);
 bool schema_layout_must_change(const struct schema_work *work);
 bool schema_layout_ready(const struct schema_work *work);
 int schema_layout_set(struct schema_work *work);
-/* Call before DDL on the table `request`. If the lease table has triggers, each renewal locks `request`. */
+/*
+ * Call before DDL on the table `request`. If the lease table has triggers, each renewal locks `request`. This
+ * adds a foreign key between the two, which makes Galera order that DDL and the renewals.
+ */
 int schema_layout_link_requests(struct schema_work *work);

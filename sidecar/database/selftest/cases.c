@@ -2,8 +2,9 @@
  * Plays one round of each test case. Node A writes first, and node B is tested. The caller rolls back what a
  * round leaves open. If the run has stopped, the caller ignores the round, unless its failure is certain.
  *
- * A control takes the same steps as its case, but without the cause, and must get the opposite result. That
- * shows that the case can fail. So both share one function, which judges the control first.
+ * A *control* is a control experiment. It takes the same steps as its case, but leaves out the step that
+ * causes the expected result, and must get the opposite result. That shows that the case can fail. One
+ * function plays both.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -82,7 +83,10 @@ static enum round play_arrival(struct run *run, struct test_node *a, struct test
 {
     const char *sql = SQL(SELFTEST_READ_SQL, run->id, a->number);
 
-    /* A connection tests before its first write whether the node replicates. This statement starts that. */
+    /*
+     * A connection tests before its first write whether the node replicates. This empty statement triggers
+     * that test.
+     */
     if (!step_write(run, a->db, SELFTEST_NOTHING_SQL) && run->error == WORKER_ERROR_NOT_REPLICATED) {
         a->faulty = true;
         return found(run, ROUND_BROKEN, "node %u does not replicate its writes", a->number);
@@ -106,9 +110,11 @@ static enum round play_arrival(struct run *run, struct test_node *a, struct test
 }
 
 /*
- * B's conflicting row must never be replicated. If a faulty server let it commit, the other nodes could not
+ * Begins B's transaction with a harmless write and a savepoint, so that B can undo its conflicting row before
+ * the commit. That row must never be replicated. If a faulty server let it commit, the other nodes could not
  * apply it: they would hang, or vote a node out. A rollback to a savepoint removes the row from the write
- * set, and keeps its keys. A savepoint before the first write would lose the keys, too.
+ * set, but keeps its keys, so Galera still detects the conflict. A savepoint before the first write would
+ * lose the keys, too.
  */
 static bool begin_with_savepoint(struct run *run, const struct test_node *b)
 {
@@ -126,7 +132,10 @@ static bool raise_with_lag(struct run *run, const struct test_node *a)
 
 /* ---- race (R2) ---- */
 
-/* Only a refusal of the COMMIT counts: an earlier one comes from a lock, and not from certification. */
+/*
+ * A and B update the same row, and Galera's certification must refuse B's COMMIT. If B fails earlier, it has
+ * only met a local lock, and the round proves nothing.
+ */
 static enum round play_race(struct run *run, struct test_node *a, struct test_node *b, bool control)
 {
     const char *own_sql = SQL(SELFTEST_READ_SQL, run->id, b->number);

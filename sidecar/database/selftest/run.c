@@ -11,15 +11,16 @@
 #include "util/format.h"
 #include "util/macro.h"
 
-#define ROUNDS           5
-#define VOID_ROUNDS_MAX  20 /* for one case on one node */
-#define SUSPECT_ROUNDS   3  /* so many suspect rounds in a row count as a failure */
-#define BALLAST_MAX      16
-#define FLOW_CONTROL_NS  LEASE_NS_PER_S /* the longest wait for flow control; short pauses are normal */
-#define FLOW_POLL_NS     (20 * LEASE_NS_PER_MS)
-#define CLEAN_UP_NS      (5 * LEASE_NS_PER_S)
-#define CLEAN_UP_TRIES   5
-#define ABANDONED_RUN_US (UINT64_C(86400) * 1000000) /* a run's id is its wall time */
+#define ROUNDS          5
+#define VOID_ROUNDS_MAX 20 /* for one case on one node */
+#define SUSPECT_ROUNDS  3  /* so many suspect rounds in a row count as a failure */
+#define BALLAST_MAX     16
+#define FLOW_CONTROL_NS LEASE_NS_PER_S /* the longest wait for flow control; short pauses are normal */
+#define FLOW_POLL_NS    (20 * LEASE_NS_PER_MS)
+#define CLEAN_UP_NS     (5 * LEASE_NS_PER_S)
+#define CLEAN_UP_TRIES  5
+/* The rows of a run that began this long ago are deleted. A run's id is its start time in microseconds. */
+#define ABANDONED_RUN_US (UINT64_C(86400) * 1000000)
 
 /* Sets the verdict. A failure replaces any other verdict; otherwise the first one stays. */
 static void conclude(struct selftest_result *result, enum selftest_verdict verdict, const char *detail)
@@ -122,7 +123,10 @@ static void connect_nodes(struct run *run, const struct blocking_config *all, st
         connect_node(run, &k, result);
     }
     const struct node_status *s = &run->nodes[0].first_status;
-    /* A node without an address counts as an arbitrator, unless a node that we reach has none either. */
+    /*
+     * Arbitrators hold no data, and are recognised by their empty address. But if we reach more nodes than
+     * have an address, that sign is unreliable, and all members of the cluster count as data nodes.
+     */
     unsigned data_nodes = s->data_nodes < run->node_count ? s->cluster_size : s->data_nodes;
 
     if (run->node_count == 0)
@@ -210,7 +214,10 @@ static void run_case(struct run *run, size_t number, struct selftest_result *res
         shown->verdict = SELFTEST_PASSED;
 }
 
-/* Call only after the case "arrival" has passed: a node that lacks a row is voted out at its update. */
+/*
+ * Call only after the case "arrival" has passed. A node that missed these rows could not apply a later update
+ * of them, and the cluster would evict it.
+ */
 static void insert_shared_rows(struct run *run)
 {
     struct blocking *db = run->nodes[0].db;

@@ -3,10 +3,10 @@
  * Tests on a running cluster what the rules assume about Galera (R21). It writes only its own scratch rows.
  * It runs no DDL, locks no table and sets no global variable.
  *
- * Each node is B once, and its neighbour is A. Most cases need a B that *lags*: A commits its change in one
- * transaction behind many other row changes, and B acts while it still applies those. A round in which B was
- * too quick proves nothing, and is repeated with more of them. Each case has a *control*: the same steps
- * without the protection, which must go the other way.
+ * A case uses two nodes: A writes first, and B is tested. Each node is B once. Most cases need a B that
+ * *lags*: A commits its change in one transaction behind many other row changes, and B acts while it still
+ * applies those. A round in which B was too quick proves nothing, and is repeated with more row changes. Each
+ * case has a *control*: the same steps without the protection, which must give the opposite result.
  */
 #include "database/blocking/blocking.h"
 #include "database/facts/selftest_record.h"

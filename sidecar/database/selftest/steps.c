@@ -106,7 +106,7 @@ struct node_status step_read_status(struct run *run, const struct test_node *nod
     s.bytes_sent = find_number(t, "Bytes_sent");
     s.flow_control = strcmp(table_find_value(t, "wsrep_flow_control_active") ?: "", "true") == 0;
     utf8_copy(s.provider, sizeof s.provider, table_find_value(t, "wsrep_provider_version") ?: "");
-    /* An arbitrator's entry is empty. */
+    /* Count the non-empty entries of this comma-separated list. An arbitrator's entry is empty. */
     for (const char *at = table_find_value(t, "wsrep_incoming_addresses") ?: ""; *at; at++)
         s.data_nodes += at[0] != ',' && (at[1] == ',' || at[1] == '\0');
     return s;

@@ -39,8 +39,9 @@ static const struct action_spec action_specs[] = {
 };
 
 /*
- * The table request stores a restart as a step_down whose epoch has bit 63 set, which a released leader
- * refuses. These decode a row like the view decoded_requests, which an older schema lacks.
+ * The table `request` stores a restart as a step_down whose epoch has bit 63 set. A leader that is too old to
+ * know restarts sees a wrong epoch, and refuses the request. These macros decode such a row. The view
+ * decoded_requests does the same, but an older schema lacks it.
  */
 #define ACTION_IS_RESTART_SQL "action = 'step_down' AND epoch >> 63"
 #define ACTION_NAME_SQL       "IF(" ACTION_IS_RESTART_SQL ", 'restart', action)"
@@ -75,7 +76,10 @@ static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop"
 #define ACTION_FAILBACK_PREFIX "failback: "
 #define ACTION_FAILBACK_SUFFIX " is preferred"
 
-/* A column of the request r. NULL if the schema lacks it: the name is then found in "absent". */
+/*
+ * Reads a column of the request r, or NULL if an older schema lacks that column. SQL looks for an unknown
+ * name in the outer query, where the derived table "absent" supplies it.
+ */
 #define ACTION_COLUMN_SQL(name)                                                                              \
     "(SELECT (SELECT " name " FROM galera_lease.request p WHERE p.id = r.id) FROM (SELECT NULL AS " name     \
     ") absent)"

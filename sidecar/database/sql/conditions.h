@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The *conditions* of a member: all that is wrong with it, in one list (R35). Its fitness, its log, its
- * status and the findings on every host come from that list.
+ * The *conditions* of a member: all that is wrong with it, in one list (R35). That list decides whether the
+ * member may be elected. It also feeds the member's log and status, and the findings that reports show on
+ * every host.
  *
  * To add a condition, give it a name here and a row in conditions.c, and call condition_set()
  * (daemon/status/condition.h). Pure. Thread: any.
@@ -32,7 +33,10 @@ enum condition_code {
     CONDITION_START_UNCHECKED,
     CONDITION_PRECHECK_UNCHECKED,
     CONDITION_PRECHECK,
-    CONDITION_OTHER_LEASE, /* a tracked unit follows another lease (R26.7). No fault, so it comes last */
+    /*
+     * A tracked unit runs only where another lease is held (R26.7). That is no fault, so it ranks last here.
+     */
+    CONDITION_OTHER_LEASE,
 
     CONDITION_ROGUE,       /* a copy of the daemon runs outside the lease (R13.5) */
     CONDITION_COPY_SEARCH, /* ... or the search for one has failed */
@@ -43,15 +47,18 @@ enum condition_code {
     CONDITION_ADDRESS_GONE, /* the host has lost its own address (R10.3) */
     CONDITION_ADDRESS_STALE,
 
-    CONDITION_WITHHELD,    /* floating IPs are not in use (R19); first here, as other members act on it */
+    /*
+     * The member does not add a new floating IP (R19). First of this group, because other members act on it.
+     */
+    CONDITION_WITHHELD,
     CONDITION_CORRECTION,  /* the configuration has an error */
-    CONDITION_ENABLE,      /* enable has refused the options, or has not run */
-    CONDITION_REFUSED,     /* ... and a start has taken them anyway */
+    CONDITION_ENABLE,      /* `galera-lease enable` has refused the options, or has not run */
+    CONDITION_REFUSED,     /* ... and a starting sidecar has applied the refused options anyway */
     CONDITION_FILES_OFF,   /* the option sync was removed, but the files still move */
     CONDITION_SEED,        /* a synced path is not stored */
     CONDITION_DECLARATION, /* the promote hook has left no process, without controller_untracked (R32) */
     CONDITION_PID_FILE,    /* the pid file does not name the daemon that runs */
-    CONDITION_DATABASE,    /* this, EXCLUDE and LINK: the settings keep data from the next leader */
+    CONDITION_DATABASE,    /* like EXCLUDE and LINK: file sync would lose or damage data (R18.28) */
     CONDITION_EXCLUDE,
     CONDITION_SIDECAR_RESTART,
     CONDITION_CONTROLLER_RESTART, /* new extra hooks have not run yet */
@@ -64,13 +71,13 @@ enum condition_code {
 
 enum condition_effect {
     EFFECT_WARNS = 1 << 0, /* it becomes a finding, with its text and remedy unchanged */
-    EFFECT_STEP = 1 << 1,  /* an operator has a step to do; its finding puts a sentence around the text */
-    EFFECT_RANKS_LAST = 1 << 2,      /* the member is not ready, but still competes */
+    EFFECT_STEP = 1 << 1,  /* an operator must do something; the report builds a sentence from the text */
+    EFFECT_RANKS_LAST = 1 << 2,      /* the member ranks after the others, but may still be elected */
     EFFECT_UNFIT = 1 << 3,           /* the member is not eligible (R11) */
-    EFFECT_SPARES_ADOPTION = 1 << 4, /* ... except for an adoption, which starts nothing (R14) */
+    EFFECT_SPARES_ADOPTION = 1 << 4, /* ... except to adopt a controller that already runs (R14) */
     EFFECT_CANNOT_START = 1 << 5,    /* even a restart in place would fail (R9.9) */
-    EFFECT_START_PROBLEM = 1 << 6,   /* the member's reason has the code cannot-start */
-    EFFECT_UNPUBLISHED = 1 << 7,     /* not written to the database: the member only awaits a first result */
+    EFFECT_START_PROBLEM = 1 << 6,   /* the member's heartbeat gives the reason code "cannot-start" */
+    EFFECT_UNPUBLISHED = 1 << 7,     /* not written to the database: it only means that a check is pending */
 };
 
 /* The log messages of a condition. If conditions share them, @cleared is logged when the last one ends. */
@@ -90,7 +97,7 @@ struct condition {
     char text[PROBLEM_TEXT_SIZE], remedy[PROBLEM_TEXT_SIZE]; /* sanitised; both may be empty */
 };
 
-/* Sorted by rank. */
+/* Sorted by code, so the most important condition is first. */
 struct conditions {
     size_t count;
     struct condition list[CONDITIONS_MAX];
@@ -115,10 +122,17 @@ void conditions_remove(struct conditions *conditions, enum condition_code code);
 const struct condition *conditions_find(const struct conditions *conditions, enum condition_code code);
 const struct condition *conditions_first(const struct conditions *conditions, unsigned effects);
 
-/* Is the member eligible (R11)? If it @adopts, conditions that only block a start do not count (R14). */
+/*
+ * Is the member eligible (R11)? If it @adopts a controller that already runs, conditions that only block a
+ * start do not count (R14).
+ */
 bool conditions_allow_election(const struct conditions *conditions, bool adopts);
 
-/* Would a start surely fail (R9.9)? @after_package: ignore start problems, which may be over (R25). */
+/*
+ * Would a start of the controller surely fail (R9.9)? @after_package: apt has stopped the controller to
+ * upgrade its package, and we have not restarted it yet (R25). Conditions with EFFECT_START_PROBLEM are then
+ * ignored, because they may date from the middle of that upgrade.
+ */
 bool conditions_prevent_start(const struct conditions *conditions, bool after_package);
 
 /* A JSON array; "" for an empty list. If it is too long, all texts are shortened, and no entry is lost. */

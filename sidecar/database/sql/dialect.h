@@ -15,7 +15,7 @@ enum server { SERVER_MARIADB, SERVER_MYSQL, SERVER_PXC, SERVER_KINDS };
 
 /* For init: how the schema is read and changed. */
 struct dialect_schema {
-    const char *digests;    /* columns object and shown: each view, routine and trigger as it is stored */
+    const char *digests;    /* a query for the name and a hash of each stored view, routine and trigger */
     const char *accounts;   /* our owner and roles, in the same columns */
     const char *add_column; /* format: table, definition */
     const char *privilege_facts; /* may SUPER set a definer? Is SUPER needed? Does the table lease exist? */
@@ -24,7 +24,7 @@ struct dialect_schema {
     const char *has_body; /* format: name, SHA-256. Counts the procedures with our definer and that body */
 };
 
-/* For init: formats that take user, host and role, unless they say otherwise. */
+/* SQL for init, as printf formats. Their arguments are user, host and role, unless a comment names others. */
 struct dialect_accounts {
     const char *hosts;          /* takes only the user */
     const char *login;          /* user and quoted host; for login_compare() */
@@ -80,9 +80,11 @@ bool dialect_detect(const struct table *variables, struct dialect_allowed allowe
                     char ret_refusal[static DIALECT_REFUSAL_SIZE]);
 
 /*
- * The server, the account or init_connect may have changed these, and init_connect runs after the connection
- * options. completion_type CHAIN would keep a transaction open: lease writes would get OK and never commit.
- * Lock waits are short: a blocked takeover moves to another node, whose write set aborts the blocker.
+ * Each session sets these itself, because the server's defaults, the account or init_connect may have changed
+ * them. Connection options would not do, because init_connect runs after them. For example, completion_type
+ * CHAIN would keep a transaction open: lease writes would get OK and never commit. Lock waits are short, so
+ * that a blocked takeover soon moves to another node. Its write, replicated from there, aborts the
+ * transaction that has the lock.
  */
 #define DIALECT_COMMON_SETTINGS                                                                              \
     "SET SESSION sql_mode = 'STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', "       \

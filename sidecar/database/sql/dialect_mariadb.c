@@ -22,7 +22,7 @@ static const struct dialect_schema schema = {
     .definer_privilege = "SET USER",
 };
 
-/* The creator of a role also has it, as its administrator. That does not count. */
+/* MariaDB also gives a role to its creator. Admin_option = 'N' leaves out that grant. */
 static const struct dialect_accounts accounts = {
     .hosts = "SELECT Host FROM mysql.global_priv WHERE User = '%s'",
     .login = "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = %s",
@@ -68,7 +68,10 @@ const struct dialect dialect_mariadb = {
     .identity = DIALECT_WSREP_IDENTITY ", @@max_password_errors",
     .causal_prefix = "SET STATEMENT wsrep_sync_wait = 1 FOR ",
     .sending_state = "Writing to net",
-    /* An earlier schema lacks the procedures (1305, 1370). The server adds up the rows of all parts. */
+    /*
+     * The handler ignores the errors of an older schema that lacks the procedures (1305, 1370). The server
+     * reports the sum of the rows that all three statements have changed.
+     */
     .prune = "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1305, 1370 BEGIN END; "
              "DELETE FROM galera_lease.event WHERE lease = '%s' AND at < UTC_TIMESTAMP(3) - INTERVAL %u DAY "
              "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; CALL galera_lease.prune_receipts(); "

@@ -3,7 +3,8 @@
 
 /*
  * The columns of the data dictionary have several collations, so they are joined as bytes. A view that was
- * loaded without its definer stays marked as invalid, and stops each dump. So it counts as edited.
+ * loaded without its definer stays marked as invalid, and stops each dump. So its digest leaves out the
+ * definition, which makes init replace the view.
  */
 static const struct dialect_schema schema = {
     .digests = "SELECT CONCAT('VIEW ', CAST(table_name AS BINARY)) AS object, MD5(JSON_ARRAY(definer, "
@@ -63,7 +64,7 @@ static const struct dialect_accounts accounts = {
     .identified_by_socket = " IDENTIFIED WITH auth_socket",
 };
 
-/* By default information_schema shows a table's counter and times as they were a day ago. */
+/* Turns off the cache of information_schema, whose table counters and times can be a day old. */
 #define SETTINGS DIALECT_COMMON_SETTINGS ", max_execution_time = 0, information_schema_stats_expiry = 0"
 
 #define SHARED_FIELDS                                                                                        \

@@ -21,7 +21,10 @@ struct drill_facts {
     char sync_problem[ROWS_TEXT_MAX + 1]; /* the holder's problem with file sync; empty: none */
 };
 
-/* The columns of drill_failures_statement(): the unplanned stops. A crash comes first: it says more. */
+/*
+ * The columns of drill_failures_statement(): it lists the controller's unplanned stops. Crashes are sorted
+ * first, because their reason is more informative.
+ */
 enum { DRILL_FAILURE_MEMBER, DRILL_FAILURE_REASON };
 
 /* Both return the length, or -E2BIG / -EINVAL. @epoch: the epoch in which the drill began. */

@@ -27,11 +27,17 @@
     "AND NOT EXISTS (SELECT 1 FROM (" DRILLS_SQL ") d WHERE a.epoch BETWEEN first_epoch AND last_epoch) "    \
     "ORDER BY epoch DESC LIMIT 1), 0)"
 
-/* A claim whose answer was lost has only the second event, and an adoption only the first. */
+/*
+ * A change of leader may have only one of these events. A claim whose answer was lost has no "acquired", and
+ * the adoption of a running controller has no "promoting".
+ */
 #define LAST_ACQUIRED_SQL LAST_OF_OTHERS_SQL("acquired")
 #define LAST_PROMOTED_SQL LAST_OF_OTHERS_SQL("promoting")
 
-/* An operator's choice lasts until a member other than the holder has acquired the lease, outside a drill. */
+/*
+ * True if an operator's switchover or step-down has chosen the holder. That choice lasts until a member other
+ * than the holder has acquired the lease, outside a drill.
+ */
 #define CHOSEN_SQL                                                                                           \
     "COALESCE((SELECT MAX(epoch) FROM galera_lease.request r WHERE lease = l.name "                          \
     "AND action IN ('step_down', 'switchover') AND epoch < l.epoch AND claimed_by NOT IN ('', l.holder) "    \
@@ -47,8 +53,8 @@
     "AND what = 'released' AND SUBSTRING_INDEX(reason, ',', 1) IN ('shutdown', 'step-down', 'switchover')))"
 
 /*
- * Tests for a column that came with failback(), because MySQL does not list a role's procedures. The revision
- * read at our login may be outdated: init may have run since.
+ * Does the procedure failback() exist? MySQL does not list the procedures that a role may call, so we look
+ * for a column that was added with it. The revision read at our login may be outdated by a later init.
  */
 #define HAS_PROCEDURE_SQL                                                                                    \
     "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' "                  \

@@ -35,7 +35,10 @@ const char *start_result_name(enum start_result result)
     return names[result];
 }
 
-/* The column counts up to the last heartbeat, which may be older than the fault. */
+/*
+ * Returns for how long the controller has been down. @text has the ms from the fault to the member's last
+ * heartbeat, and is negative if the fault came later. We add @seen_ms, the age of that heartbeat.
+ */
 static uint64_t decode_down_ms(const char *text, uint64_t seen_ms)
 {
     long long ms = text ? strtoll(text, NULL, 10) : 0;
@@ -146,7 +149,7 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
     };
     size_t count = ARRAY_SIZE(all) - (d->start.result == START_NEVER ? START_COLUMNS : 0);
 
-    count -= d->start.result == START_NEVER && d->down_ms == 0; /* down_since belongs to the stored start */
+    count -= d->start.result == START_NEVER && d->down_ms == 0; /* then keep the stored down_since, too */
     strbuf_init(&s, buffer, size);
     strbuf_add(&s, "INSERT INTO galera_lease.member_detail SET lease = '%s', member = '%s'", lease, member);
     for (size_t i = 0; i < count; i++) {

@@ -45,7 +45,7 @@ struct member_sync {
 /* The first condition with EFFECT_STEP. Before 0.6.0, members publish and read no other one. */
 struct member_pending {
     enum condition_code step;
-    char what[DETAIL_TEXT_SIZE]; /* options, or a path; empty: only the sandbox */
+    char what[DETAIL_TEXT_SIZE]; /* its text, such as the options or the path concerned; may be empty */
 };
 
 /* Which networks of the floating IPs answer this member (R27). */
@@ -56,7 +56,7 @@ struct member_network {
 
 struct member_detail {
     bool known; /* false: the schema or the member's sidecar is too old, or that sidecar has just started */
-    uint64_t digest; /* tells the writer whether the row is current */
+    uint64_t digest; /* a hash of the details; tells their sidecar whether the stored row is current */
     uint64_t failover_ms;
     struct member_setting settings[SETTINGS];
     struct member_start start;
@@ -70,8 +70,8 @@ struct member_detail {
 };
 
 /*
- * With the aliases m for member and d for member_detail. After a downgrade the row does not count. HEX():
- * tables of different age may have different collations.
+ * Joins member_detail (d) to member (m). A row that another version of the sidecar wrote, as before a
+ * downgrade, does not match. HEX() is needed because the two tables may have different collations.
  */
 #define MEMBER_DETAIL_JOIN_SQL                                                                               \
     "LEFT JOIN galera_lease.member_detail d ON d.lease = m.lease AND d.member = m.name AND "                 \
@@ -89,7 +89,7 @@ struct member_detail {
     "(SELECT (SELECT conditions FROM galera_lease.member_detail p WHERE p.lease = m.lease AND "              \
     "p.member = m.name) FROM (SELECT NULL AS conditions) absent)"
 
-/* Also false until the account has a privilege on the table. */
+/* Does the table exist? Also false while our account has no privilege on it. */
 #define MEMBER_DETAIL_EXISTS_SQL                                                                             \
     "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' AND "              \
     "table_name = 'member_detail' AND column_name = 'ip_conflict')"
@@ -99,8 +99,9 @@ void member_detail_decode(const struct table *table, size_t row, size_t first, u
                           struct member_detail *ret);
 
 /*
- * With START_NEVER the stored start stays: it may be that of an earlier run of the sidecar. @shared_ms: see
- * database/sql/shared_time.h. Returns the length, or -E2BIG / -EINVAL.
+ * Builds the write of the member's row. With START_NEVER it leaves the start_* columns alone: they may
+ * describe a start by an earlier run of the sidecar. @shared_ms: see database/sql/shared_time.h. Returns the
+ * length, or -E2BIG / -EINVAL.
  */
 int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
                             const char *sidecar, const struct member_detail *detail, uint64_t shared_ms);
@@ -113,13 +114,17 @@ bool member_detail_has(const struct member_detail *detail, enum condition_code c
 void member_setting_set(struct member_setting *setting, const char *items[], size_t count);
 
 /*
- * The controller of a member with promote_command. Its identity (controller/pid_file.h) may be empty, and
- * does not count as a difference. member_setting_identity() returns NULL for another kind of controller.
+ * These write and read SETTING_CONTROLLER for a member that uses promote_command. @identity describes the
+ * daemon's process (controller/pid_file.h), and may be empty. member_detail_differences() ignores it.
+ * member_setting_identity() returns NULL for another kind of controller.
  */
 void member_setting_set_scripts(struct member_setting *setting, const char *identity);
 const char *member_setting_identity(const struct member_setting *setting);
 
-/* Adds the member's floating IPs to @list (util/wordlist.h), without prefixes. A cut text lacks the last. */
+/*
+ * Adds the member's floating IPs to @list (util/wordlist.h), without their prefix lengths. If the published
+ * text was cut to fit, the last addresses are missing.
+ */
 void member_detail_list_addresses(const struct member_detail *detail, char *list, size_t size);
 
 /* Has the member published @address as a floating IP, and surely does not withhold it? */

@@ -34,13 +34,19 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
         statement_add_nonce(&s, nonce);
     else
         strbuf_add(&s, "mark");
-    /* Without the CHECK, a sidecar that does not read pulses could take a marked row. */
+    /*
+     * Pulse only if the server enforces CHECK constraints. One of them keeps an old sidecar, which does not
+     * read pulses, from taking a lease that pulses have extended (R15.9).
+     */
     strbuf_add(&s, " AND @@GLOBAL.check_constraint_checks; IF ours THEN START TRANSACTION; ");
     if (nonce) {
         add_insert(&s, "", lease, "VALUES (UNIX_TIMESTAMP(NOW(6)) * 1000000)");
         add_insert(&s, "", lease, "VALUES (NULL)"); /* also rises if the wall clock went back */
     } else {
-        /* Surveys and commands ask every endpoint. On a locked donor their threads would add up. */
+        /*
+         * Only test the INSERT, and wait for no lock. This test goes to every endpoint, so waiting threads
+         * would pile up on a node that is locked for a state transfer.
+         */
         add_insert(&s, NO_WAIT, lease, "SELECT NULL FROM DUAL WHERE FALSE");
     }
     strbuf_add(&s,

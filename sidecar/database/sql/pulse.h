@@ -1,11 +1,12 @@
 #pragma once
 /*
- * The pulse in SQL (R15): the AUTO_INCREMENT of an empty InnoDB table, one for each lease. An INSERT that is
- * rolled back raises it. That is not replicated, so it does not wait in a write stall.
+ * A leader whose renewals hang shows that it is alive by raising a counter on each node: the *pulse* (R15).
+ * That counter is the AUTO_INCREMENT of an empty InnoDB table, one for each lease. An INSERT that is rolled
+ * back raises it. That is not replicated, so it does not wait in a write stall.
  *
- * Measured: FLUSH TABLES, OPTIMIZE and a rebuild keep the counter. A table that is loaded again may lose a
- * part of the last increment, but no pulse. TRUNCATE resets it. read_only and FLUSH TABLES WITH READ LOCK
- * refuse the INSERT.
+ * Measured: FLUSH TABLES, OPTIMIZE and a rebuild keep the counter. When the server reloads the table, the
+ * counter may fall back a little, but it still shows the last pulse. TRUNCATE resets it. read_only and FLUSH
+ * TABLES WITH READ LOCK refuse the INSERT.
  *
  * A pulse raises the counter to at least the node's wall time, in microseconds since 1970. That is for
  * display: only a change of the counter decides anything.
@@ -18,7 +19,10 @@
 #include "database/sql/table.h"
 #include "lease/core/lease.h"
 
-/* The table's name, in SQL, for the lease %s. A lease's name may be too long, or differ only in case. */
+/*
+ * The table's name, in SQL, for the lease %s. It uses a hash, because lease names may be too long for a table
+ * name, or differ only in case.
+ */
 #define PULSE_TABLE_SQL "CONCAT('pulse_', MD5('%s'))"
 
 /* The pulse of the lease %s; NULL without the table, or the privilege to see it. */
@@ -33,7 +37,10 @@ struct pulse_answer {
     uint32_t size;
 };
 
-/* Pulses if the column `mark` is @nonce. NULL: only tests that a pulse is allowed. The length, or -errno. */
+/*
+ * Builds a statement that raises the pulse if the lease row's column `mark` equals @nonce. If @nonce is NULL,
+ * the statement only tests that a pulse would be allowed. Returns its length, or -errno.
+ */
 int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce);
 
 /* Decodes the answer to pulse_statement(). @table may be NULL. */

@@ -135,7 +135,7 @@ const char *rows_reason_code(enum rows_reason reason)
     return codes[reason];
 }
 
-/* After a downgrade, the column keeps the last code of the later version. */
+/* Sidecars before 0.4.0 write no code. A code in their row is left from before a downgrade, so ignore it. */
 static enum rows_reason decode_reason(const char *code, const char *sidecar)
 {
     if (starts_with(sidecar, "0.1.") || starts_with(sidecar, "0.2.") || starts_with(sidecar, "0.3."))
@@ -172,7 +172,7 @@ static bool find_claim_failure(const struct rows_member *m, char *buf, size_t si
     return failure != NULL;
 }
 
-/* On a schema without conditions, only the heartbeat has the cause. */
+/* An older schema stores no conditions. The cause is then taken from the heartbeat's why_not. */
 const char *rows_member_claim_failure(const struct rows_member *m, char *buf, size_t size)
 {
     if (!m->member.cannot_claim)

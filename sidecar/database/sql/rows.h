@@ -51,7 +51,7 @@ enum {
     ROWS_COLUMN_DETAIL,
 };
 
-/* The reasons in why_not that readers act on. */
+/* Codes for those texts of rows_member.why_not that programs must recognise. "It" is the member. */
 enum rows_reason {
     ROWS_REASON_UNPUBLISHED, /* rows_member_reason() never returns this */
     ROWS_REASON_OTHER,
@@ -66,12 +66,13 @@ enum rows_reason {
     ROWS_REASON_CANNOT_START,    /* R11: its controller cannot start */
     ROWS_REASON_SYNC_BLOCKED,    /* R18: it could not apply the synced files */
     ROWS_REASON_NO_SYNC,         /* R18: it lacks the option sync */
-    ROWS_REASON_UPGRADING,       /* R25: it holds the lease, and waits for a package */
+    ROWS_REASON_UPGRADING,       /* R25: it holds the lease while apt upgrades the controller */
     ROWS_REASON_UPGRADE_OVERDUE, /* ... for longer than start_timeout */
     ROWS_REASON_TRACKED_DOWN,    /* R26: it leads, although a tracked unit is down */
-    ROWS_REASON_WATCHES,         /* R4.3: it must watch a free row first. rows_member_reason() returns HELD */
-    ROWS_REASON_CANNOT_CLAIM,    /* R36: its rehearsal has failed on all its nodes */
-    ROWS_REASON_OTHER_LEASE,     /* R26.7: it could lead if another lease came to its host */
+    /* R4.3: it must see a free row unchanged for a ttl before a claim. rows_member_reason() returns HELD. */
+    ROWS_REASON_WATCHES,
+    ROWS_REASON_CANNOT_CLAIM, /* R36: its rehearsal has failed on all its nodes */
+    ROWS_REASON_OTHER_LEASE,  /* R26.7: it could lead if another lease came to its host */
     ROWS_REASONS
 };
 
@@ -141,8 +142,9 @@ const char *rows_controller_identity(const struct rows_member *members, size_t c
 const char *rows_reason_code(enum rows_reason reason); /* as in member.reason_code */
 
 /*
- * True if the member has ended or missed a few heartbeats. For displays and refusals, never for the lease.
- * @ttl_ms: the configured ttl; 0: unknown. The row's ttl is used if shorter (a hold makes it longer).
+ * True if the member has ended or missed a few heartbeats. Use it for display and to refuse commands, never
+ * for the lease's expiry. @ttl_ms: the configured ttl; 0: unknown. The row's ttl is used if shorter (a hold
+ * makes it longer).
  */
 bool rows_member_silent(const struct rows_member *member, uint64_t ttl_ms, const struct lease_row *row);
 /* Heartbeat age after which a member counts as not seen. */

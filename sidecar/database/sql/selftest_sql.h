@@ -1,6 +1,5 @@
 #pragma once
-/* The statements of sidecar/database/selftest, as formats. Each run has its own rows, and its number comes
- * first. */
+/* The selftest's statements, as printf formats. Each run has its own rows; its id is the first argument. */
 #include <inttypes.h>
 
 #define SELFTEST_BEGIN_SQL     "START TRANSACTION"
@@ -43,7 +42,7 @@
 #define SELFTEST_RAISE_BALLAST_SQL                                                                           \
     "UPDATE " SELFTEST_ROWS " SET value = value + 1 WHERE run = %" PRIu64 " AND id >= 1000"
 
-/* ---- the copy of the guard ---- */
+/* ---- scratch tables that imitate the tables `epoch` and `guard` ---- */
 
 #define SELFTEST_EPOCHS           "galera_lease.selftest_epoch"
 #define SELFTEST_INSERT_EPOCH_SQL "INSERT INTO " SELFTEST_EPOCHS " VALUES ('%" PRIu64 "', 1)"

@@ -1,14 +1,14 @@
 #pragma once
 /*
- * The shared time makes stamps from different wall clocks comparable: a row's stamp plus its clock_offset_ms
- * is on that time. With equal clocks, the offsets are a few milliseconds.
+ * The *shared time* is a clock that all members agree on, even if the wall clocks differ. To convert a row's
+ * timestamp to it, add the row's clock_offset_ms. With equal clocks, the offsets are a few milliseconds.
  *
  * Each sidecar keeps the shared time on its monotonic clock, so a step of a wall clock or a move to another
- * node does not change it. It begins with its node's time, and moves forward to any heartbeat from its
- * future. So all members agree to within one heartbeat.
+ * node does not change it. The sidecar begins with its node's time. If it reads a heartbeat with a later
+ * time, it jumps forward to that. So all members agree to within one heartbeat.
  *
- * The view shared_clock gives the shared time on the node that answers. This serves the views and
- * warnings, never the lease. Pure. Thread: any.
+ * The view shared_clock gives the shared time on the node that answers. It is used for views and warnings.
+ * The lease's expiry never depends on it. Pure. Thread: any.
  */
 #include <stdint.h>
 
@@ -24,7 +24,10 @@
 #define SHARED_TIME_NEWEST_WHERE(condition)                                                                  \
     SHARED_TIME_QUERY("MAX(" SHARED_TIME_OF("seen_at") ")", "galera_lease.member WHERE " condition)
 
-/* The newest heartbeat of all leases. One that was edited by hand must not lead us to the end of DATETIME. */
+/*
+ * The newest heartbeat of all leases. One that is over 100 years ahead, as after a manual edit, is ignored.
+ * Otherwise the shared time could jump to the end of DATETIME's range.
+ */
 #define SHARED_TIME_NEWEST_SQL SHARED_TIME_NEWEST_WHERE("seen_at < UTC_TIMESTAMP() + INTERVAL 100 YEAR")
 
 /* The shared time now, from the members of a lease. Takes the name of the lease twice. */

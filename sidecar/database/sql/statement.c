@@ -69,8 +69,9 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
 #define BLOCK_SQL     "CONCAT(stopped_at IS NOT NULL, retired_at IS NOT NULL, reviving <> 0, retired_by)"
 
 /*
- * An older schema lacks some columns. A subquery then finds their names in the derived table "absent". That
- * text fits every revision, also when init runs while we are connected. It costs the server a quarter more.
+ * An older schema lacks some columns. In any_revision_sql, SQL then finds their names in the outer derived
+ * table "absent", where they are NULL. So that query works with every revision, even if init runs while we
+ * are connected. It costs the server 25 % more, so we use current_sql if the columns surely exist.
  */
 int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns)
 {
@@ -91,8 +92,9 @@ int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_
 }
 
 /*
- * An extra WHERE condition for a lease write. The write locks the table, so the engine cannot change
- * meanwhile. Needed because a new epoch also changes a row in another table, which may replicate alone.
+ * Makes a write with a new epoch change nothing unless the lease table is InnoDB, which Galera replicates.
+ * The check of the GTID (replication.h) would miss that fault: such a write also changes the table `epoch`,
+ * and that part may replicate alone. The write locks the table, so the engine cannot change meanwhile.
  */
 #define REPLICATION_ENGINE_CONDITION                                                                         \
     " AND (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name " \
@@ -214,7 +216,7 @@ int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step,
     "(SELECT (SELECT IF(pulses_at <=> 0, NULL, pulses_at <=> p.seen_at) FROM galera_lease.member p "         \
     "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent)"
 
-/* NULL: the schema is too old. Negative: the member has not published a time. */
+/* How soon the member could take over. Negative: it has published no time. NULL: the schema is too old. */
 #define TAKEOVER_MS(row) "COALESCE(TIMESTAMPDIFF(MICROSECOND, " row "seen_at, " row "ready_at) DIV 1000, -1)"
 /* 0.5 stands for a missing column, because no real offset is a fraction. */
 #define TAKEOVER_MS_OR_NULL "IF(clock_offset_ms <=> 0.5, NULL, " TAKEOVER_MS("") ")"

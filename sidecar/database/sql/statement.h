@@ -1,8 +1,8 @@
 #pragma once
 /*
  * The sidecar's statements on the lease, the members, the requests and the history, built into bounded
- * buffers. Text protocol on purpose: prepared
- * statements needed a server fix (10.11.11). Values are numbers, hex, checked names, or quoted.
+ * buffers. We send plain text, because prepared statements had a server bug before MariaDB 10.11.11. Values
+ * are numbers, hex, checked names, or quoted.
  *
  * All builders return the length, or -E2BIG / -EINVAL. Pure. Thread: any.
  */
@@ -48,12 +48,21 @@ struct statement_event {
     const char *member; /* NULL: the event is about this member */
     const char *what;   /* short word: "acquired", "released", "fenced" ... */
     const char *reason;
-    bool alarm;                             /* stays open until an operator acknowledges it */
-    uint64_t files_age_ms;                  /* 0: none. Needs revision 13 */
-    const char *request_origin, *last_push; /* constant words; NULL: none. They need revision 19 */
+    bool alarm; /* stays open until an operator acknowledges it */
+    /* For the event "files-old": the age of the oldest missing change. 0: none. Needs schema revision 13. */
+    uint64_t files_age_ms;
+    /*
+     * request_origin says who filed the request behind this event: one of action_origin_names. last_push says
+     * whether the synced files were stored before a release: "stored", "failed" or "unknown". Both go into
+     * the SQL unescaped. NULL leaves the column out; a schema before revision 19 lacks both.
+     */
+    const char *request_origin, *last_push;
 };
 
-/* A *sync report*: what a member has not stored, and why. It is a row of the table file_member. */
+/*
+ * A *sync report*: which changes of its synced files a member has not stored, and why. It is a row of the
+ * table file_member.
+ */
 struct statement_sync_report {
     unsigned preference;
     uint64_t epoch, number;

@@ -31,7 +31,7 @@
     "SELECT bytes_per_day, rate_percent, directories FROM galera_lease.files WHERE lease = '%s'"
 #define SYNC_BUSIEST_SQL "SELECT busiest FROM galera_lease.file_head WHERE lease = '%s'"
 
-/* For the next files_write. An older schema ignores it. */
+/* Sets statistics that the next call of files_write stores. An older schema ignores them. */
 #define SYNC_DESCRIBE_SQL                                                                                    \
     "SET @galera_lease_directories = %zu, @galera_lease_busiest = NULLIF(UNHEX('%s'), '')"
 
@@ -39,7 +39,10 @@
     "SELECT sidecar, MIN(name) FROM galera_lease.member WHERE lease = '%s' AND name <> '%s' GROUP BY "       \
     "sidecar"
 
-/* A sidecar that publishes its details also records its starts. */
+/*
+ * The last two good starts and their snapshots. The last column is true if all members record their starts.
+ * It tests for their rows in member_detail, because each version that writes those also records starts.
+ */
 #define SYNC_STARTS_SQL                                                                                      \
     "SELECT s.epoch, s.snapshot, s.previous_epoch, s.previous_snapshot, NOT EXISTS (SELECT 1 FROM "          \
     "galera_lease.member m " MEMBER_DETAIL_JOIN_SQL "WHERE m.lease = l.name AND d.lease IS NULL) FROM "      \

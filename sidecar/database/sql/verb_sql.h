@@ -26,7 +26,10 @@
     "'%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64                                                    \
     " SECOND%s ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number"
 
-/* Constant names keep the server from opening other tables. There is a pulse table for each lease. */
+/*
+ * With a constant schema name, the server opens no table of other databases for this query. The pulse tables
+ * are left out, because there is one for each lease.
+ */
 #define WHERE_OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%%'"
 
 #define TABLES_SQL                                                                                           \
@@ -65,10 +68,11 @@
     "FROM galera_lease.lease l JOIN galera_lease.damaged_leases d ON d.lease = l.name WHERE l.name = '%s'"
 
 /*
- * A restore creates the tables again, so they are newer than the last write of the row. A state transfer does
- * that, too, as does DDL on all three, and a clock can be wrong: an idle lease then gets a needlessly raised
- * epoch and an alarm. A retired lease keeps its epoch, because its controller runs, and the guard would
- * refuse it from then on.
+ * The fourth column guesses whether the lease was restored from a backup, so that its epoch must be raised. A
+ * restore creates the tables again, so they are newer than the last renewal. A state transfer, DDL on all
+ * three tables, or a wrong clock can look the same. An idle lease then gets a needless new epoch and an
+ * alarm. A retired lease never counts as restored: its controller still runs, and guard() would refuse its
+ * transactions after a new epoch.
  */
 #define RESTORED_LEASE_SQL                                                                                   \
     "SELECT COALESCE(e.epoch, l.epoch), l.counter, l.state <> 'free', "                                      \

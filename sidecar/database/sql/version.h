@@ -36,7 +36,10 @@ enum version_result version_check(const char *text, const char **ret_wanted);
 #define SCHEMA_REVISION_FOR_FENCES      18
 #define SCHEMA_REVISION_FOR_EVENT_CODES 19
 
-/* From 12.3 on, SET PATH is a statement. Before this revision, file_drift() set a variable of that name. */
+/*
+ * From MariaDB 12.3 on, SET PATH is a statement. That breaks file_drift() in a schema before this revision,
+ * which sets a variable named `path`.
+ */
 #define SCHEMA_REVISION_FOR_SET_PATH 8
 bool version_has_set_path(const char *text);
 
