@@ -2,6 +2,7 @@
 /*
  * The events that wait for the core. The daemon's parts only push. sidecar.c pops them and steps the core
  * when the loop's current callback has returned. So a part never sees the core's state change during a call.
+ * The one exception is endpoints_reload(), which can end a statement at once.
  *
  * Thread: the loop's.
  */

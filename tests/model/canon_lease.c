@@ -120,7 +120,7 @@ static void normalise_lease_times(struct lease *l, const struct host *h)
         canon_due_time(fast_due[i], fast);
     canon_due_time(&l->watch.instance_ok_slow_ns, slow);
     canon_due_time(&l->watch.quorum_ok_slow_ns, slow);
-    l->watch.unbarred_slow_ns = l->election.yield_until_fast_ns = 0; /* only for ranks */
+    l->watch.unblocked_slow_ns = l->election.yield_until_fast_ns = 0; /* only for ranks */
     canon_deadline(&l->deadline_ns, fast);
     canon_deadline(&l->writes.retry_limit_ns, fast);
     canon_deadline(&l->adoption.until_fast_ns, fast);

@@ -48,8 +48,7 @@ static void await_worker(const char *run_dir, uint64_t deadline_ns)
 
     while (!package_stop_has(run_dir, PACKAGE_RELEASED)) {
         if (!listens || clocks_boot_ns() >= deadline_ns) {
-            puts("galera-lease has not stored the synced files in time. The outer supervisors keep the last "
-                 "snapshot");
+            puts("galera-lease has not stored the synced files in time. The standbys keep the last snapshot");
             return;
         }
         listens = poll(&(struct pollfd){.fd = fd}, 1, POLL_MS) <= 0;

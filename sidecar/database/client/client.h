@@ -20,8 +20,8 @@
  * a second. A permanent error is reported at once.
  *
  * Each accepted call gets exactly one callback, unless its id is cancelled. Callbacks come from
- * client_dispatch() or client_tick(), never from the call itself. A callback may call any function here
- * except client_free().
+ * client_dispatch(), client_tick() or client_set_endpoints(), never from the call itself. A callback may call
+ * any function here except client_free().
  *
  * Thread: the loop's. Texts are bounded and sanitised.
  */

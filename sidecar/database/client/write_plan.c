@@ -25,7 +25,7 @@ struct write_plan write_plan_make(enum lease_write kind, const struct lease_vers
 int write_plan_statement(const struct write_plan *plan, const char *lease, char *buffer, size_t size)
 {
     static const unsigned flags[] = {[WRITE_STEP_PROBE] = STATEMENT_NO_ROW,
-                                     [WRITE_STEP_RENEW] = STATEMENT_UNBARRED,
+                                     [WRITE_STEP_RENEW] = STATEMENT_UNBLOCKED,
                                      [WRITE_STEP_CALL] = STATEMENT_CALL,
                                      [WRITE_STEP_UPDATE] = 0};
 

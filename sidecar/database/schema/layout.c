@@ -36,7 +36,7 @@
 
 #define BLOCK_FREE_LEASES_SQL                                                                                \
     "UPDATE galera_lease.lease SET claimed_nonce = '' WHERE claimed_nonce IS NULL AND nonce = " NO_NONCE
-#define UNBARRED_LEASES_SQL "SELECT name FROM galera_lease.lease WHERE claimed_nonce IS NULL"
+#define UNBLOCKED_LEASES_SQL "SELECT name FROM galera_lease.lease WHERE claimed_nonce IS NULL"
 
 /* The leases whose row may be written now: they are held, or a running sidecar may claim them. */
 #define BUSY_LEASES_SQL                                                                                      \
@@ -149,7 +149,7 @@ static int block_old_claims(struct schema_work *w)
         r = alter(w, "lease", BLOCK_NEW_LEASES);
     if (r == 0)
         r = sink_run(w->sink, STEP, BLOCK_FREE_LEASES_SQL);
-    return r == 0 ? refuse_if_any(w->sink, UNBARRED_LEASES_SQL, SCHEMA_LEASES_BUSY) : r;
+    return r == 0 ? refuse_if_any(w->sink, UNBLOCKED_LEASES_SQL, SCHEMA_LEASES_BUSY) : r;
 }
 
 static int drop_triggers(struct schema_work *w)

@@ -182,7 +182,7 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     strbuf_add(&s, " WHERE name = '%s' AND epoch = %" PRIu64 " AND counter = %" PRIu64 " AND nonce = ", lease,
                expected->epoch, expected->counter);
     statement_add_nonce(&s, &expected->nonce);
-    if (flags & STATEMENT_UNBARRED)
+    if (flags & STATEMENT_UNBLOCKED)
         strbuf_add(&s, " AND stopped_at IS NULL AND NOT reviving");
     if (flags & STATEMENT_NO_ROW)
         strbuf_add(&s, " AND FALSE");

@@ -92,7 +92,7 @@ int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_
 enum statement_flag {
     STATEMENT_REPLICATED = 1, /* change nothing if Galera would not replicate the write (replication.h) */
     STATEMENT_UNMARK = 2,     /* clear the mark for pulses (R15); an older schema has no such column */
-    STATEMENT_UNBARRED = 4,   /* change nothing if the lease is stopped or reviving (R16) */
+    STATEMENT_UNBLOCKED = 4,  /* change nothing if the lease is stopped or reviving (R16) */
     STATEMENT_CALL = 8,       /* call write_lease, whose result says whether the row has changed */
     STATEMENT_NO_ROW = 16,    /* only test that the account may send the UPDATE */
 };

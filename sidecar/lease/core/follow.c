@@ -14,9 +14,9 @@
  */
 static uint64_t rank_delay_after_block_slow_ns(const struct lease *l, unsigned rank)
 {
-    if (l->watch.unbarred_slow_ns == 0 || rank == 0 || watch_only_we_may_claim(l))
+    if (l->watch.unblocked_slow_ns == 0 || rank == 0 || watch_only_we_may_claim(l))
         return 0;
-    return add_ns(l->watch.unbarred_slow_ns, l->config.timing.poll_ns + rank * RANK_STEP_NS);
+    return add_ns(l->watch.unblocked_slow_ns, l->config.timing.poll_ns + rank * RANK_STEP_NS);
 }
 
 /*

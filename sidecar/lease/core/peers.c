@@ -224,7 +224,7 @@ unsigned lease_rank(const struct lease *l)
          * Skip the last holder: it has failed or wants to leave. It stays a candidate if it released only
          * because an operator stopped the lease, or if it has the newest files (R18.20).
          */
-        bool last_holder = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0 &&
+        bool last_holder = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unblocked_slow_ns == 0 &&
                            sync_rank(l, p->member.name) == LEASE_PREFERRED_MAX;
         bool other = !is_our_name(l, p->member.name) && !last_holder;
 

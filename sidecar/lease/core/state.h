@@ -139,7 +139,7 @@ struct lease_watch {
     uint64_t instance_ok_slow_ns;
     /* No claim before this time, because a node had no quorum, or the row was deleted. */
     uint64_t quorum_ok_slow_ns;
-    uint64_t unbarred_slow_ns; /* when a read showed the free row no longer blocked (R16); 0: none */
+    uint64_t unblocked_slow_ns; /* when a read showed the free row no longer blocked (R16); 0: none */
 };
 
 /* Our writes to the lease row (R1, R3). */

@@ -42,9 +42,9 @@ bool watch_only_we_may_claim(const struct lease *l)
 static void track_block(struct lease *l, const struct lease_row *row)
 {
     if (row->state != LEASE_ROW_FREE)
-        l->watch.unbarred_slow_ns = 0;
+        l->watch.unblocked_slow_ns = 0;
     else if (watch_blocked(l) && !row_blocks_us(l, row))
-        l->watch.unbarred_slow_ns = l->now.slow_ns;
+        l->watch.unblocked_slow_ns = l->now.slow_ns;
 }
 
 /* ------------------------------------------------------------------ the row */
