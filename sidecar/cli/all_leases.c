@@ -75,7 +75,7 @@ static int worse_code(const struct cli_verb *v, int a, int b)
     return a > b ? a : b;
 }
 
-/* A monitoring system shows only the first line. */
+/* Puts the result of every lease into the first line, because a monitoring system shows only that line. */
 static void print_summary(const struct run *runs, size_t count, int code)
 {
     printf("LEASE %s -", check_exit_name(code));
@@ -98,7 +98,7 @@ static void print_text(const struct cli_verb *v, const struct run *runs, size_t 
         if (i > 0)
             putchar('\n');
         if (!terminal_is_stdout() ||
-            !has_output(&runs[i])) /* on a terminal, both verbs begin with the name */
+            !has_output(&runs[i])) /* on a terminal, the child has printed the lease's name */
             printf("Lease: %s\n", runs[i].lease);
         terminal_copy(runs[i].out_fd, STDOUT_FILENO);
         terminal_copy(runs[i].error_fd, STDERR_FILENO);
@@ -128,7 +128,7 @@ static const char *text_of(const json_t *object, const char *key)
     return json_string_value(json_object_get(object, key)) ?: "";
 }
 
-/* A stopped lease has no leader, but only a warning. */
+/* A missing leader alone gives WARN, not FAIL, because the lease may be stopped on purpose. */
 static const char *overview_level(const struct run *run, const json_t *warnings)
 {
     for (size_t i = 0; i < json_array_size(warnings); i++)

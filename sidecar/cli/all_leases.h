@@ -1,5 +1,5 @@
 #pragma once
-/* --all: runs list or check for each lease of this host, side by side. So --timeout holds for the whole. */
+/* --all: runs `list` or `check` for all leases of this host in parallel, so that all end within --timeout. */
 #include "cli/arguments.h"
 
 /* Returns the worst exit code. */

@@ -56,7 +56,7 @@ static const struct flag {
     size_t field; /* in struct cli_options */
     const char *help;
     const struct time_range *range; /* STORE_TIME */
-    const char *option;             /* STORE_LIST: the option with the same entries */
+    const char *option;             /* for STORE_LIST: the configuration option that validates entries */
 } flags[] = {
     {FLAG_CONFIG, "config", "FILE", STORE_CONFIG, FIELD(config_path), "configuration of the lease"},
     {FLAG_LEASE, "lease", "NAME", STORE_LEASE, FIELD(config_path),
@@ -302,7 +302,7 @@ static int store_endpoint(const struct cli_verb *v, const struct flag *f, const 
         return refuse_argument(v, f, text, endpoint_result_text(ENDPOINT_MALFORMED));
     if (config_list_has(list, text))
         return CLI_OK;
-    if (list->count == CONFIG_ENDPOINTS_MAX - 1) /* one is for the socket */
+    if (list->count == CONFIG_ENDPOINTS_MAX - 1) /* keep a slot for the local socket */
         return refuse_argument(v, f, text, "is one too many");
     snprintf(list->text[list->count++], CONFIG_TEXT_MAX, "%s", text);
     return CLI_OK;
@@ -371,7 +371,10 @@ static int store_or_replace(const struct cli_verb *v, const struct flag *f, cons
     return r;
 }
 
-/* getopt accepts each prefix of a flag, and users know --force from other verbs. */
+/*
+ * getopt accepts any prefix of a flag. So --force, known from other verbs, would mean --force-stop, which
+ * kills the controller. That flag must be written in full.
+ */
 static bool is_dangerous_prefix(const struct flag *flag, const char *word)
 {
     return strcmp(flag->name, "force-stop") == 0 && strcmp(word, "--force-stop") != 0;

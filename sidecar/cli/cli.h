@@ -22,7 +22,7 @@
 
 #define CLI_CLOSE_TIMEOUT_NS (200 * LEASE_NS_PER_MS) /* time to close the last connections */
 
-/* Of the configuration that enable writes. init --print-sql needs them before it exists. */
+/* Defaults of the configuration that `enable` writes. `init --print-sql` uses them if there is none yet. */
 #define SETUP_USER          "galera_lease"
 #define SETUP_DEFAULT_TTL_S 20
 
@@ -39,7 +39,7 @@ struct cli_options {
     const char *file;                  /* the argument of a verb that takes one */
     char *const *words;                /* the arguments of a verb with actions */
     size_t word_count;
-    struct cli_paths paths;           /* of files */
+    struct cli_paths paths;           /* the values of --path, for `files` */
     char other_flags[CLI_FLAGS_SIZE]; /* all but --sync and --sync-exclude, quoted for a shell */
     const char *trace;
     const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host, *lease_table;
@@ -104,7 +104,7 @@ const char *session_default_config(void);
 /* Says why there is no default configuration, and what to do. */
 const char *session_explain_no_config(void);
 
-/* False: --lease cannot name this file. */
+/* Stores in @ret the NAME for which --lease NAME means the file @path. False: there is no such name. */
 bool session_lease_of_config(const char *path, char ret[CONFIG_PATH_MAX]);
 
 /* True if the options name a lease that has no configuration yet. */
@@ -124,7 +124,7 @@ int session_load_config_with_errors(const struct cli_options *options, bool veri
  */
 int session_require_readable_files(const char *consequence);
 
-/* At the end of each verb: names those that it has not reported. */
+/* Call at the end of each verb. Warns of the unreadable files that the verb has not reported yet. */
 void session_warn_of_unreadable_files(void);
 
 /* How long a planned stop may take, with the last push of the files. */
@@ -135,7 +135,9 @@ uint64_t session_stop_time_ns(const struct config *config);
 int session_open(const struct cli_options *options, const struct config *config, bool writes,
                  struct blocking **ret);
 
-/* The same choice of a node as for writes, but only for reads: it sends no statement of its own. */
+/*
+ * Connects for reading, but prefers a node that takes writes. Unlike a session for writes, it sets no login.
+ */
 int session_open_current(const struct cli_options *options, const struct config *config,
                          struct blocking **ret);
 
@@ -167,7 +169,7 @@ int session_read_members(struct blocking *db, bool causal, const char *lease, st
 __attribute__((format(printf, 4, 5))) int session_query(struct blocking *db, const char *what,
                                                         struct table **ret, const char *format, ...);
 
-/* Prints blocking_failed_read(), in the same way. */
+/* If an earlier read on @db has failed, prints that error after @what, and returns an exit code. */
 int session_require_reads(struct blocking *db, const char *what);
 
 /* Reads password_file into a static buffer. *@ret is NULL if there is no such option. */

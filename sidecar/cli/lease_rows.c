@@ -89,7 +89,10 @@ struct listing lease_rows_listing(const struct lease_rows *s, const struct confi
                             .freshness = s->freshness};
 }
 
-/* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
+/*
+ * Tests with a write whether this node replicates. If it does not, the members cannot tell us, because their
+ * own rows are not replicated either.
+ */
 static void find_obstacle(struct blocking *db, struct lease_rows_report *r)
 {
     if (blocking_check_replication(db, LEASE_NS_PER_S, &r->obstacle) == BLOCKING_OK)
@@ -98,7 +101,10 @@ static void find_obstacle(struct blocking *db, struct lease_rows_report *r)
         r->facts.unusable_reason = r->obstacle.text;
         r->facts.endpoint = r->obstacle.endpoint;
     } else if (!answer_absent(r->obstacle.error) && r->obstacle.error != ER_LOCK_DEADLOCK) {
-        /* A reader may not write at all, and a conflict comes from a write that arrives. */
+        /*
+         * Two errors get no warning: a read-only account may not write, and a conflict shows that writes
+         * arrive.
+         */
         output_error("warning: cannot tell whether writes reach the cluster: %s", r->obstacle.text);
     }
 }

@@ -45,7 +45,7 @@ static bool has_role(const struct rows_member *m, enum lease_role role)
     return strcmp(m->role, lease_role_name(role)) == 0;
 }
 
-/* The row of a silent member may date from before that member led. */
+/* Callers trust the holder's role only if it was seen lately: an old row may date from before it led. */
 static bool holds_and_is_seen(const struct listing *l, const struct rows_member *m)
 {
     return member_status_is_holder(MEMBER_CONTEXT(l), m) && m->pace != ROWS_PACE_UNKNOWN &&
@@ -147,7 +147,10 @@ static int fill_table(struct libscols_table *t, const struct listing *l, bool lo
     return r;
 }
 
-/* A member that cannot lead now publishes 0, but keeps its place in prefer. */
+/*
+ * The priority by which @m is ranked. A member that cannot lead now publishes priority 0. For such a member,
+ * use its place in the option `prefer`, so that it keeps its rank.
+ */
 static uint32_t priority_of(const struct listing *l, const struct rows_member *m)
 {
     return m->member.priority == 0 && l->prefer ? config_listed_priority(l->prefer, m->member.name)
@@ -164,7 +167,7 @@ static unsigned rank_of(const struct listing *l, const struct rows_member *m)
     return priority_of(l, m) == 0 ? 0 : rank;
 }
 
-/* A line below the table, because scripts count its columns. */
+/* Prints the ranks on a line below the table. A new column would break scripts that count the columns. */
 static void print_ranks(const struct listing *l, FILE *f)
 {
     unsigned printed = 0;
@@ -200,7 +203,7 @@ int listing_print_table(const struct listing *l, bool long_list, FILE *f)
     return r;
 }
 
-/* As the last holder has published it, or else any member. NULL: not known. */
+/* The value of @setting that the last holder has published, or else any member. NULL: not known. */
 static const char *find_setting(const struct listing *l, enum setting setting)
 {
     const char *text = NULL;
@@ -251,7 +254,7 @@ static size_t shown_alarm_count(const struct listing *l)
     return l->alarms->rows < LISTING_ALARMS_MAX ? l->alarms->rows : LISTING_ALARMS_MAX;
 }
 
-/* The table shows who leads, and the alarms follow one by one. */
+/* Skips two findings that are printed elsewhere: who leads (in the table), and the alarms (listed below). */
 static void print_findings(const struct lease_report *report, bool long_list, FILE *f)
 {
     char line[REPORT_LINE_SIZE];
@@ -296,7 +299,7 @@ void listing_print_notices(const struct listing *l, bool long_list, FILE *f)
     print_findings(l->report, long_list, f);
     for (size_t i = 0; i < shown_alarm_count(l); i++) {
         copy_row(l->alarms, i, text);
-        bool has_reason = strcmp(text[3], text[2]) != 0 && strcmp(text[3], "none") != 0; /* the reason */
+        bool has_reason = strcmp(text[3], text[2]) != 0 && strcmp(text[3], "none") != 0;
 
         fprintf(f, "ALARM %s (UTC) %s: %s%s%s, epoch %s\n", text[0], text[1], text[2], has_reason ? ", " : "",
                 has_reason ? text[3] : "", text[4]);

@@ -15,10 +15,11 @@ struct libscols_table;
 struct listing {
     const char *lease;
     const struct lease_row *row;
-    uint64_t ttl_ms; /* as configured: the row's is longer during a hold. 0: the row's */
+    /* The configured ttl, because a hold lengthens the ttl in @row. 0: use the ttl in @row. */
+    uint64_t ttl_ms;
     const struct rows_member *members;
     size_t count;
-    const struct config_list *prefer; /* that option; may be NULL */
+    const struct config_list *prefer; /* the option `prefer`; may be NULL */
     struct freshness freshness;
 
     /* Only for the notices and the JSON. */

@@ -17,7 +17,10 @@ int main(int argc, char *argv[])
         sync_main();
     /* This variable overrides our TLS settings: the connector would accept any database server. */
     unsetenv("MARIADB_TLS_DISABLE_PEER_VERIFICATION");
-    /* An abandoned worker frees its OpenSSL state as its thread ends, which may be during our exit(). */
+    /*
+     * Turn off OpenSSL's cleanup at exit. It could race with an abandoned worker thread, which frees its own
+     * OpenSSL state as it ends.
+     */
     OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
     int code = cli_main(argc, argv);
 

@@ -124,7 +124,10 @@ static size_t count_new_heartbeats(const struct config *c, member_filter filter,
     return count;
 }
 
-/* Silence counts only while writes commit. */
+/*
+ * Watches for a new heartbeat of a member that passes @filter. A write stall silences live members, too. So
+ * the silent ones count as dead only if a test write commits.
+ */
 static enum liveness watch_members(struct blocking *db, const struct cli_options *o, const struct config *c,
                                    member_filter filter, struct membership_rows *silent)
 {

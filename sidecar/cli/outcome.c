@@ -21,7 +21,8 @@
 #define QUERY_MIN_NS   LEASE_NS_PER_S        /* minimum for one query */
 #define QUERY_MAX_NS   (10 * LEASE_NS_PER_S) /* maximum for one query */
 
-#define CAUSE_WAIT_NS    (4 * LEASE_NS_PER_S) /* a member rehearses after a failed claim, and publishes that */
+/* How long to wait for a member to publish why its claim failed. It first runs a rehearsal to find out. */
+#define CAUSE_WAIT_NS    (4 * LEASE_NS_PER_S)
 #define HEARTBEAT_LAG_NS (500 * LEASE_NS_PER_MS) /* for a heartbeat to reach our node */
 
 /* The request table has no code for success: the leader begins the outcome with this word. */
@@ -68,7 +69,9 @@ static bool reconnect(const struct outcome_wait *w, const char *used)
     return true;
 }
 
-/* A silent node must leave time to query another. */
+/*
+ * One query gets only a part of the time left, so that we can still try another node if this one is silent.
+ */
 static uint64_t query_limit_ns(const struct outcome_wait *w)
 {
     uint64_t share_ns = sub_u64(w->until_ns, clocks_boot_ns()) / QUERY_DIVISOR;
@@ -175,7 +178,7 @@ static int handover_exit_code(const struct outcome_wait *w, const char *previous
     return CLI_OK;
 }
 
-/* A restart needs the new controller, on that host. */
+/* A restart has succeeded only if the same member leads again. */
 static int restart_exit_code(const char *previous, const struct blocking_successor *s)
 {
     if (!s->member[0])
@@ -288,7 +291,10 @@ static void print_reasons(const struct listing *l, const char *except)
 
 enum availability { AVAILABILITY_NONE, AVAILABILITY_UNCLEAR, AVAILABILITY_READY };
 
-/* The previous leader has priority 0 until it sees the current epoch. @target NULL: any member. */
+/*
+ * Can another member lead, or the one that --to names? A former leader publishes priority 0 until it sees the
+ * current epoch. So the answer is AVAILABILITY_UNCLEAR for a member that has not seen it yet.
+ */
 static enum availability successor_availability(const struct listing *l, const struct cli_options *o)
 {
     const char *target = o->to_member;
@@ -350,12 +356,13 @@ void successor_await_candidate(struct blocking *db, const struct config *c, cons
             continue;
         if (availability == AVAILABILITY_READY || o->to_member)
             return;
-        if (!watched && freshness_watch(db, c->name, o->timeout_ns / 4)) { /* for the members' reasons */
+        /* Watch the heartbeats once, so that the warning can give each live member's reason. */
+        if (!watched && freshness_watch(db, c->name, o->timeout_ns / 4)) {
             watched = true;
             wait_pause(POLL_NS);
             continue;
         }
-        /* In a stall all members look silent, also the leader. */
+        /* Warn only if the leader is seen. In a write stall all members look silent. */
         if (listing_has_leader(&listing))
             warn_about_no_candidate(&listing);
         return;
@@ -368,7 +375,7 @@ void successor_explain_none(struct blocking *db, const struct config *c)
     struct lease_row row;
     size_t count = 0;
 
-    /* The members were last read before the wait. */
+    /* Our observations of the heartbeats date from before the wait for a leader, so refresh them. */
     blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing), c->timing.renew_ns);
     freshness_watch(db, c->name, blocking_time_left_ns(db) / 2);
     if (session_read_lease(db, false, c->name, &row) != CLI_OK ||

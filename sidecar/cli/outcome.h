@@ -8,11 +8,11 @@
 
 struct outcome_wait {
     const struct cli_options *options;
-    struct config *config; /* its endpoints change their order */
+    struct config *config; /* not const: a reconnect reorders the endpoints */
     struct blocking **db;
     uint64_t request_id;
     uint64_t requested_ns, until_ns;  /* CLOCK_BOOTTIME */
-    const struct action_spec *action; /* if it stops the controller, also wait for the next one */
+    const struct action_spec *action; /* if it stops the controller, also wait for the next leader */
 };
 
 /* The exit code. */

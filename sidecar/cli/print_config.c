@@ -181,7 +181,7 @@ static json_t *units_json(const char *units)
     return list;
 }
 
-/* By name, in the order of the notes. */
+/* The names of the selected events, in the order of enum lease_note. */
 static json_t *events_json(const struct config_events *e)
 {
     json_t *list = json_array();
@@ -242,7 +242,10 @@ static json_t *value_json(const void *base, const struct option_row *o)
 
 /* ---- as a configuration ---- */
 
-/* Returns the number of columns. All texts are printable ASCII, which libconfig quotes as JSON does. */
+/*
+ * Prints @value in libconfig syntax, and returns the printed width. Strings use JSON's quoting, which is also
+ * libconfig's, because all texts are printable ASCII.
+ */
 static int put_value(FILE *out, json_t *value)
 {
     int width = 0;

@@ -52,13 +52,16 @@ static const char last_settings[] = "LockPersonality=yes\n"
                                     "# A library then falls back to an older system call.\n"
                                     "SystemCallErrorNumber=ENOSYS\n";
 
-/* Only directories: a file that is a mount point could not be replaced. */
+/*
+ * These stay read-only when file sync needs a writable /etc. Only directories are listed: a listed file would
+ * become a mount point, and could not be replaced.
+ */
 static const char *const sensitive_directories[] = {"/etc/galera-lease", "/etc/systemd",  "/etc/sudoers.d",
                                                     "/etc/pam.d",        "/etc/security", "/etc/ssh",
                                                     "/etc/ld.so.conf.d"};
 static const char *const system_directories[] = {SANDBOX_SYSTEM_DIRECTORIES};
 
-/* One line for each path. */
+/* Appends one line that gives @path to @setting, quoted and escaped for a unit file. */
 static void add_path(struct strbuf *s, const char *setting, const char *prefix, const char *path)
 {
     strbuf_add(s, "%s\"%s", setting, prefix);
@@ -75,7 +78,7 @@ static bool is_listed(const struct sandbox_directories *list, const char *path)
     return false;
 }
 
-/* A link may lead to a name that a unit file cannot hold. */
+/* Can all paths be written into a unit file? A resolved symlink may contain unprintable characters. */
 static bool are_printable(const struct sandbox_directories *list)
 {
     char copy[PATH_MAX];
@@ -99,7 +102,11 @@ static bool touches_sync(const struct config *c, const char *directory)
     return false;
 }
 
-/* ProtectSystem wins over ReadWritePaths for the same directory. So it must go if a whole one is needed. */
+/*
+ * Makes the system directories read-only, except where file sync writes. ProtectSystem overrides
+ * ReadWritePaths for the same directory. So if all of /etc, say, must be writable, ProtectSystem is left out,
+ * and the other system directories are listed as read-only.
+ */
 static void add_protection(struct strbuf *s, const struct config *c)
 {
     static struct sandbox_directories writable;
@@ -148,8 +155,10 @@ const char *sandbox_list_mounts(const char *path, char ret[UNIT_MOUNTS_SIZE])
     return ret;
 }
 
-/* With RequiresMountsFor, the stop of a mount would stop the sidecar for good. WantsMountsFor needs systemd
- * 256. */
+/*
+ * Uses Wants= and After=. With RequiresMountsFor=, stopping a mount would stop the sidecar for good.
+ * WantsMountsFor= needs systemd 256.
+ */
 bool sandbox_format_mounts(const struct config *c, char *buf, size_t size)
 {
     struct strbuf s;
@@ -175,7 +184,7 @@ static bool has_line(const char *text, const char *setting, const char *path)
     return strstr(text, line) != NULL;
 }
 
-/* The setting for the nearest parent decides. */
+/* Does the drop-in @text allow writes in @directory? Its own line decides, or that of its nearest parent. */
 static bool allows_writes(const char *text, const char *directory)
 {
     char path[PATH_MAX];

@@ -75,7 +75,7 @@ struct service service_of_user_reload(const struct config *c)
     return s;
 }
 
-/* It may run in a shell, or in a custom unit from before the package. */
+/* Such a sidecar was started from a shell, or by a hand-written unit. Its cgroup shows that. */
 int service_refuse_other_sidecar(const struct config *c, const struct service *service)
 {
     char path[64], cgroup[CGROUP_MAX] = "";

@@ -1,5 +1,5 @@
 #pragma once
-/* The sidecar's service. */
+/* The sidecar's systemd service, galera-lease@NAME.service. */
 #include "cli/cli.h"
 #include "config/config.h"
 
@@ -9,7 +9,7 @@ struct service {
     char name[CONFIG_PATH_MAX];
     bool enabled, running; /* running: also while it starts, stops or waits for its restart */
     bool need_daemon_reload;
-    bool unprivileged; /* this process is its reload, and runs as its User= */
+    bool unprivileged; /* we run for `systemctl reload`, as the service's User= */
 };
 
 /* Also makes the directory. CLI_OK, or CLI_FAILED after a line on stderr. */
@@ -24,7 +24,7 @@ int service_load_config(const struct cli_options *options, bool verify_hooks, st
 /* If systemd does not answer, the service counts as disabled and stopped. */
 struct service service_read(const struct config *config);
 
-/* The same for its reload with User=, which may have no way to ask systemd. */
+/* Replaces service_read() in a reload that runs as the service's User=, who may be unable to ask systemd. */
 struct service service_of_user_reload(const struct config *config);
 
 /* Refuses a sidecar of this lease that runs outside the service. CLI_OK or CLI_FAILED. */

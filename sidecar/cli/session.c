@@ -253,7 +253,8 @@ int session_require_fresh(struct blocking *db, const struct config *c, const cha
     if (!found) /* without a row, the caller's next statement reports that */
         return r == BLOCKING_OK ? CLI_OK
                                 : session_print_error("cannot tell whether writes are stalled", r, &error);
-    if (r == BLOCKING_MALFORMED) /* its holder may still lead by pulses */
+    /* Assume that a malformed row is held: its holder may still lead by pulses. */
+    if (r == BLOCKING_MALFORMED)
         row = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX, .holder = "the holder"};
     struct freshness freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
 

@@ -33,7 +33,10 @@ static bool wants_colour(void)
     return !(no_colour && no_colour[0]) && term && strcmp(term, "dumb") != 0;
 }
 
-/* A window can change during --watch. A child of --all keeps the width that its parent has read. */
+/*
+ * Reads the width each time, because the window can be resized during --watch. A child of --all writes to a
+ * file, so the ioctl fails there, and the width that its parent has read stays.
+ */
 static size_t current_width(const struct stream *s)
 {
     static size_t width = DEFAULT_WIDTH;
@@ -44,7 +47,7 @@ static size_t current_width(const struct stream *s)
     return width;
 }
 
-/* Returns the rest of @line. */
+/* If @line begins with a level such as WARN, writes that in colour. Returns the rest of @line. */
 static const char *put_level(FILE *f, const char *line)
 {
     for (size_t i = 0; i < ARRAY_SIZE(levels); i++) {
@@ -74,7 +77,7 @@ static bool filter_line(const struct stream *s, const char *line)
     return true;
 }
 
-/* A line without its end is a prompt, or shows progress. */
+/* Filters each complete line. Text without a newline is a prompt or a progress line, and passes unchanged. */
 static ssize_t filter_write(void *cookie, const char *data, size_t size)
 {
     const struct stream *s = cookie;

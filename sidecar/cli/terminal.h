@@ -8,7 +8,7 @@ void terminal_init(void);
 /* From now on stdout has data, such as JSON, SQL or a diff. It passes unchanged. */
 void terminal_pass_stdout(void);
 
-/* For the sidecar: its log has one line for each event. */
+/* Removes the filter. The sidecar calls this, because its log must keep each event on one line. */
 void terminal_end(void);
 
 /* Does stdout go to a terminal? In a child of --all, that is the parent's stdout. */
@@ -20,6 +20,6 @@ void terminal_copy(int from_fd, int to_fd);
 /* Asks on stderr, and reads a line from stdin. Only "y" and "yes" confirm. */
 bool terminal_confirm(const char *question);
 
-/* False: this is a script or a dry run, or --yes has answered already. */
+/* May we ask the user a question? Not without a terminal, and not with --yes, --dry-run or --json. */
 struct cli_options;
 bool terminal_may_ask(const struct cli_options *options);

@@ -6,7 +6,7 @@
 
 #include "util/macro.h"
 
-#define TEXT_WIDTH_MIN 24 /* beside an indent */
+#define TEXT_WIDTH_MIN 24 /* an indent must leave this many columns for the text */
 #define LABEL_MAX      10 /* like "do:" or "asked by:" */
 #define CONTINUATION   " \\"
 
@@ -37,7 +37,9 @@ static size_t text_width(const char *text, size_t length)
     return width;
 }
 
-/* A quoted argument is one word. An apostrophe begins none. */
+/*
+ * The length of the first word of @text. A quoted argument is one word. An apostrophe in a word is no quote.
+ */
 static size_t argument_length(const char *text)
 {
     size_t at = 0;
@@ -111,7 +113,7 @@ static void make_room(struct cursor *c, size_t gap, size_t needed, const char *l
     if (c->column + gap + needed > c->width && c->column + gap > c->indent && c->column > 0) {
         fprintf(c->file, "%s\n", line_end);
         c->column = 0;
-        gap = c->indent + strlen(line_end); /* the rest of a command stands further in */
+        gap = c->indent + strlen(line_end); /* a continued command is indented further */
     }
     fprintf(c->file, "%*s", (int)gap, "");
     c->column += gap;
@@ -123,7 +125,7 @@ static void put_text(struct cursor *c, const char *text, size_t length)
     c->column += text_width(text, length);
 }
 
-/* A flag stays with its value. */
+/* Writes a command, and breaks it between arguments, but never between a flag and its value. */
 static void put_command(struct cursor *c, const char *text, size_t length)
 {
     for (size_t at = 0, size; at < length; at += size) {

@@ -34,7 +34,7 @@ struct counters {
     struct histogram renewal_duration;    /* durations of confirmed renewals */
     uint64_t elections;                   /* won */
     uint64_t role_changes[LEASE_ROLES];   /* how often each was entered */
-    uint64_t write_stalls;                /* in which this member kept leading */
+    uint64_t write_stalls;                /* write stalls in which this member kept leading */
     uint64_t alarms[LEASE_NOTE_LAST + 1]; /* raised here */
     uint64_t sync_alarms[SYNC_NOTES];
     uint64_t late_fences;
@@ -53,7 +53,7 @@ struct counters {
     uint64_t renewal_sent_ns;
 };
 
-/* A write of the lease row was handed over; one at a time. Only renewals are counted. */
+/* Call when a write of the lease row is sent. Only one is in flight at a time. Only renewals are counted. */
 void counters_write_sent(struct counters *counters, enum lease_write kind, uint64_t now_ns);
 void counters_write_answered(struct counters *counters, enum lease_result answer, uint64_t now_ns);
 void counters_write_timed_out(struct counters *counters); /* a timeout; ignored if no renewal is running */

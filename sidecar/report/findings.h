@@ -89,12 +89,15 @@ enum report_kind {
     REPORT_NO_KIND = REPORT_KINDS /* a finding that only `check` makes */
 };
 
-/* Monitoring acts on the exit code of `check`. So `check` gives some kinds a higher level than the others. */
+/*
+ * Describes a kind of finding. Monitoring acts on the exit code of `check`, so a kind has a separate level
+ * there: @check_level. All other outputs use @level.
+ */
 struct report_kind_info {
     const char *code; /* one word, for scripts. Two kinds share one if they differ only in `check` */
     enum finding_level level, check_level;
     const char *topic;      /* of `check` */
-    const char *check_text; /* replaces the text there; mostly NULL */
+    const char *check_text; /* replaces the finding's text in `check`; mostly NULL */
 };
 
 /* It has no pointers, because the HTTP process gets a copy. Texts are sanitised. */
@@ -111,7 +114,7 @@ const char *finding_level_name(enum finding_level level); /* "OK", "SKIP", "NOTE
 
 /* ---------------------------------------------------------------- the list of a report */
 
-/* Findings about the whole lease come first. So a full list lacks only some about single members. */
+/* Findings about the whole lease are added first. So an overflow drops only findings about members. */
 struct lease_report {
     size_t count;
     struct finding list[REPORT_FINDINGS_MAX];
@@ -134,13 +137,16 @@ enum report_kind
 report_kind_of_condition(const char *name); /* the kind with that code, or REPORT_CONDITION */
 bool report_is_warning(const struct finding *finding);
 
-/* The text, with the member's name before it. A note has no level before it, so it begins a sentence. */
+/*
+ * The finding's text, after the member's name if it has one. A FINDING_STATE is printed without a level
+ * before it, so its text gets a capital letter.
+ */
 const char *report_line(const struct finding *finding, char ret[REPORT_LINE_SIZE]);
 
 /* ---------------------------------------------------------------- the list of `check` */
 
 struct findings {
-    size_t count; /* beyond FINDINGS_MAX only counted in @level_counts */
+    size_t count; /* entries in @list; @level_counts also counts the findings that did not fit */
     struct finding list[FINDINGS_MAX];
     size_t level_counts[FINDING_LEVELS];
 };

@@ -9,10 +9,10 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-/* All other causes are the core's reasons for a stop. */
+/* Texts for the causes of a handover. A cause that is not listed goes to reason_explain_row(). */
 static const struct {
     const char *cause, *text;
-    bool follows_name; /* of the old leader */
+    bool follows_name; /* the text is printed after the old leader's name */
 } causes[] = {
     {"expired", "was lost: it stopped renewing the lease", true},
     {"deadline", "could not renew the lease in time", true},
@@ -65,7 +65,7 @@ static void describe_files(const struct table *t, size_t row, char ret[HANDOVER_
     uint64_t age_ms;
 
     if (strcmp(state, "recent") != 0)
-        snprintf(ret, HANDOVER_TEXT_SIZE, "%s", state); /* the note of old files has their age */
+        snprintf(ret, HANDOVER_TEXT_SIZE, "%s", state); /* for old files, @note gives the age */
     else if (table_u64(t, row, HANDOVER_FILES_AGE_MS, &age_ms))
         snprintf(ret, HANDOVER_TEXT_SIZE, "%s old; the last seconds of changes on %s may be missing",
                  handover_format_span(age_ms, true, span), table_text(t, row, HANDOVER_FROM));

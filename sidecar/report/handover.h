@@ -1,5 +1,5 @@
 #pragma once
-/* A row of the view handovers in words, for `history --handovers` and the dashboard. Pure. */
+/* Puts a row of the SQL view `handovers` into words, for `history --handovers` and the dashboard. Pure. */
 #include <jansson.h>
 
 #include "database/sql/handover_sql.h"
@@ -15,7 +15,7 @@ struct handover_text {
     char downtime[48];
     char why[HANDOVER_TEXT_SIZE];
     char asked_by[HANDOVER_TEXT_SIZE]; /* empty: there was no request */
-    char stop[HANDOVER_TEXT_SIZE];     /* empty: it was neither late, nor planned and forced */
+    char stop[HANDOVER_TEXT_SIZE];     /* empty unless the stop was late, or a planned stop needed force */
     char files[HANDOVER_TEXT_SIZE];    /* empty: none were synced */
 };
 

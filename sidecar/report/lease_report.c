@@ -1,4 +1,4 @@
-/* The order of the rules, and those about the lease as a whole. */
+/* Runs all rules of the report in order. Also has the rules about the lease as a whole. */
 #include "report/lease_report.h"
 
 #include <inttypes.h>
@@ -15,7 +15,10 @@
 
 /* Synced files that people have changed (R24): before the starts began to fail, or on a follower. */
 
-/* The member of the newest failed start that has suspects. NULL: none, or a later start was good. */
+/*
+ * Suspects are synced files that have changed since the last good start. Returns the member with the newest
+ * failed start that names suspects. NULL: there is none, or a later start was good.
+ */
 static const struct rows_member *find_witness(const struct lease_facts *f)
 {
     const struct rows_member *newest = NULL;
@@ -32,7 +35,10 @@ static const struct rows_member *find_witness(const struct lease_facts *f)
                                                                                                      : NULL;
 }
 
-/* One host may have a fault of its own. Then a restore would only take data away. */
+/*
+ * Is there an eligible member whose start has not failed? Then the fault may lie with the failed host, not
+ * with the files, and we do not advise a restore: it could discard good data.
+ */
 static bool next_host_may_succeed(const struct lease_facts *f, const struct rows_member *failed)
 {
     FACTS_FOREACH_MEMBER (m, f)
@@ -52,7 +58,7 @@ static void judge_suspects(const struct lease_facts *f, struct lease_report *rep
         return;
     const struct member_sync *files = &m->detail.files;
 
-    /* The text comes from the database, and an operator pastes it into a shell. */
+    /* Use the paths only if they are shell-safe: they come from the database, and go into a command. */
     if (!files->suspect_paths[strspn(files->suspect_paths, FORMAT_SHELL_SAFE " ")])
         WORDLIST_FOREACH (path, files->suspect_paths)
             strbuf_append_or_cut(paths, sizeof paths, " --path %s", path.word);
@@ -130,7 +136,7 @@ static void judge_holder(const struct lease_facts *f, const struct rows_member *
             "it has no gateway to ask in the network of the floating IP, so a dead uplink would not be seen");
 }
 
-/* R19 */
+/* R19: reports a new floating IP that the member has refused to add. */
 static void add_withheld(const struct rows_member *m, struct lease_report *report)
 {
     report_add(report, REPORT_ADDRESS_WITHHELD, m->member.name,
@@ -163,7 +169,7 @@ static void judge_network(const struct lease_facts *f, struct lease_report *repo
 
 /* ---------------------------------------------------------------- the lease */
 
-/* Without pulses the controller stops when the lease runs out. */
+/* Reports a write stall. Without pulses it is more severe: the controller stops when the lease runs out. */
 static void judge_stall(const struct lease_facts *f, struct lease_report *report)
 {
     const struct lease_row *row = f->context.row;
@@ -213,7 +219,10 @@ static void judge_retirement(const struct lease_facts *f, struct lease_report *r
         report_add(report, REPORT_RETIRED, NULL, remedy, "%s", text);
 }
 
-/* A stop and a retirement have no leader on purpose. Stale rows do not show who is alive. */
+/*
+ * Skips the rules about leader and failover in two cases. A stopped or retired lease has no leader on
+ * purpose. In a write stall the rows are too old to show who is alive.
+ */
 static void judge_leadership(const struct lease_facts *f, struct lease_report *report)
 {
     if (member_status_blocked_by_mark(&f->context, f->members, f->member_count))
@@ -228,7 +237,7 @@ static void judge_leadership(const struct lease_facts *f, struct lease_report *r
     rules_failover(f, report);
 }
 
-/* In a write stall no push can end, and the stall has its own finding. */
+/* Reports a push that has failed or is late. In a write stall all pushes are late, so that is left out. */
 static void judge_unstored_files(const struct lease_facts *f, const struct sync_member *m,
                                  struct lease_report *report)
 {

@@ -11,7 +11,10 @@
 #include "report/findings.h"
 #include "report/member_status.h"
 
-/* A member whose only node gives or gets a state transfer can be silent for long. */
+/*
+ * The report suggests `forget` only for a member that has been silent for this long. A live member can be
+ * silent for a long time while its only database node takes part in a state transfer.
+ */
 #define LEASE_REPORT_FORGET_AFTER_MS (UINT64_C(3600) * 1000)
 
 /* Texts are untrusted. NULL: there is none, or the caller cannot know it. */
@@ -28,7 +31,8 @@ struct lease_facts {
 
     struct {
         const char *member;
-        bool runs, leads;            /* its sidecar; that may be unable to write its row */
+        /* From the local sidecar's status, because that sidecar may be unable to write its member row. */
+        bool runs, leads;
         const char *reason, *remedy; /* why it does not lead, and what to do */
     } local;
 

@@ -10,7 +10,10 @@ bool member_status_is_holder(const struct member_context *s, const struct rows_m
     return s->row->state != LEASE_ROW_FREE && strcmp(s->row->holder, m->member.name) == 0;
 }
 
-/* A stall can begin before the holder's first heartbeat as leader. */
+/*
+ * Does evidence other than its heartbeat show that @m leads? A write stall can begin before the holder has
+ * published the role "leader". So with a pulse or local evidence, an earlier role is accepted, too.
+ */
 static bool leads_by_evidence(const struct member_context *s, const struct rows_member *m)
 {
     if (!member_status_is_holder(s, m) || s->freshness.evidence == EVIDENCE_NONE)
@@ -21,7 +24,7 @@ static bool leads_by_evidence(const struct member_context *s, const struct rows_
            !rows_member_has_role(m, "ended");
 }
 
-/* The member seems silent, but it was not when writes stopped arriving. */
+/* True if a write stall explains the member's silence: it was still alive when writes stopped arriving. */
 static bool heartbeat_stalled(const struct member_context *s, const struct rows_member *m)
 {
     return s->freshness.stale_ms > 0 && !rows_member_has_role(m, "ended") &&

@@ -5,7 +5,8 @@
 
 struct member_context {
     const struct lease_row *row;
-    uint64_t ttl_ms; /* as configured: the row's is longer during a hold. 0: the row's */
+    /* The configured ttl, because a hold lengthens the ttl in @row. 0: use the ttl in @row. */
+    uint64_t ttl_ms;
     struct freshness freshness;
 };
 
@@ -18,17 +19,19 @@ char member_status_state_char(const struct member_context *member_context, const
 /* The member leads, and its controller has given no healthy answer since its start. */
 bool member_status_starting(const struct member_context *member_context, const struct rows_member *member);
 
-/* Its controller has not passed the check hook since its start. Unlike the above, none needs to have failed.
+/*
+ * The member's controller has not passed the check hook since its start. Unlike member_status_starting(),
+ * this is also true before the first check.
  */
 bool member_status_unproven(const struct rows_member *member);
 
 /* Its last start has failed, and no operator has acknowledged that (R22). */
 bool member_status_start_failed(const struct rows_member *member);
 
-/* The lease syncs files, so the database refuses a claim of this member (R18). */
+/* The lease syncs files, but this member's sidecar does not. So the database refuses its claims (R18). */
 bool member_status_lacks_sync(const struct member_context *member_context, const struct rows_member *member);
 
-/* The member's own reason, unless its version cannot know the right one. */
+/* Why the member does not lead, in its own words. A sidecar too old for file sync gets a fixed text. */
 const char *member_status_why_not(const struct member_context *member_context,
                                   const struct rows_member *member);
 
@@ -40,11 +43,14 @@ void member_status_comment(const struct member_context *member_context, const st
 bool member_status_can_take_over(const struct member_context *member_context,
                                  const struct rows_member *member, uint64_t limit_ms);
 
-/* The rows are old, or the holder was not watched for long enough. */
+/* True if we cannot tell who leads: the rows are old, or the holder was not watched for long enough. */
 bool member_status_leader_unknown(const struct member_context *member_context,
                                   const struct rows_member *members, size_t count);
 
-/* The holder of a marked row is silent, and no candidate's version can take the lease (R15). */
+/*
+ * True if no member can take over from a silent holder: the lease row is marked for pulses, and all
+ * candidates run a version that cannot read pulses (R15).
+ */
 bool member_status_blocked_by_mark(const struct member_context *member_context,
                                    const struct rows_member *members, size_t count);
 

@@ -19,7 +19,8 @@ static inline bool facts_member_is_local(const struct lease_facts *f, const stru
 
 /* rules_leader.c: does a controller run, and if not, why? */
 void rules_leader(const struct lease_facts *facts, struct lease_report *report);
-bool rules_controller_runs(const struct lease_facts *facts); /* and has passed the check hook */
+/* Does a member lead, with a controller that has passed the check hook? */
+bool rules_controller_runs(const struct lease_facts *facts);
 
 /* rules_standby.c: would a failover work? */
 void rules_failover(const struct lease_facts *facts, struct lease_report *report);

@@ -28,7 +28,7 @@ static void compare_version(const struct lease_facts *f, const struct rows_membe
                        holder->version);
 }
 
-/* R32 */
+/* R32: reports a controller whose processes the sidecar cannot track. */
 static void add_escape(const struct rows_member *m, const struct condition *c, struct lease_report *report)
 {
     if (c->code == CONDITION_DECLARATION)
@@ -51,7 +51,10 @@ static void add_refused(const struct rows_member *m, const struct condition *c, 
                "its sidecar was restarted with a value of %s that a reload has refused", c->text);
 }
 
-/* A follower's path needs no finding if `differs` or the leader names it. */
+/*
+ * Reports a path in the option sync that is not stored. Skips a follower if another finding covers the path:
+ * its option differs from the leader's, or the leader has an unstored path, too.
+ */
 static void add_unstored_path(const struct lease_facts *f, const struct rows_member *m,
                               const struct condition *c, struct lease_report *report)
 {

@@ -1,8 +1,7 @@
 /*
- * Who leads, and the outage (R22). The view outages has the same rules.
- *
- * The core ends each start and stop at its time limit, and the holder publishes a stop that has failed. So a
- * holder that renews, and publishes no such stop, is within its limits. No reader needs to know them.
+ * Finds out who leads, and whether there is an outage (R22). The SQL view `outages` has the same rules. These
+ * rules need not know the holder's time limits for a start or a stop. The holder enforces them itself, and
+ * publishes a failed stop. So a holder that renews, and publishes no failed stop, is within its limits.
  */
 #include <inttypes.h>
 
@@ -12,7 +11,10 @@
 #include "util/macro.h"
 
 #define LIST_REMEDY advise("see each member's reason, in the table of {list}")
-/* A holder that is not seen may still run its controller. So may one that the database has lost (R4). */
+/*
+ * The text says "seen", because a controller may still run: on a silent holder, or on a holder whose claim
+ * the database has lost (R4).
+ */
 #define OUTAGE_TEXT "no working controller has been seen for %s: "
 
 #define AGE(ms) format_age(ms, (char[FORMAT_AGE_SIZE]){""})
@@ -53,8 +55,11 @@ static size_t count_alive(const struct lease_facts *f)
     return count;
 }
 
-/* The member of the newest start, if that has failed. Another start may have begun since, but not under a
- * sidecar that publishes no result. */
+/*
+ * Returns the member that made the newest recorded start, if that start failed; else NULL. The failure must
+ * be of the current epoch. One of the previous epoch also counts if the holder's version publishes start
+ * results, because the holder's own start then has no result yet.
+ */
 static const struct rows_member *find_failed_start(const struct lease_facts *f)
 {
     const struct lease_row *row = f->context.row;
@@ -116,7 +121,7 @@ static void add_outage_without_start(const struct lease_facts *f, struct lease_r
                    f->summary->hold.until[0] ? " during the hold" : "");
 }
 
-/* R25. True: the holder waits for a package. */
+/* R25: returns true if the holder keeps its controller stopped while a package manager, such as apt, runs. */
 static bool judge_upgrade(const struct lease_facts *f, struct lease_report *report)
 {
     const struct rows_member *m = find_holder(f);
@@ -138,7 +143,10 @@ static bool judge_upgrade(const struct lease_facts *f, struct lease_report *repo
     return reason == ROWS_REASON_UPGRADING || reason == ROWS_REASON_UPGRADE_OVERDUE;
 }
 
-/* R26: the leader would have handed over, unless no member is ready or the lease is in a hold. */
+/*
+ * R26: reports a tracked unit that is down on the leader. Such a leader hands over, unless no member is ready
+ * or the lease is in a hold. The remedies are for these two cases.
+ */
 static void judge_tracked_units(const struct lease_facts *f, const struct rows_member *leader,
                                 struct lease_report *report)
 {
@@ -169,7 +177,10 @@ static void find_outage(const struct lease_facts *f, struct lease_report *report
         add_outage_without_start(f, report);
 }
 
-/* Sidecars up to 0.3.0 do not say whether their stop has failed. */
+/*
+ * Adds a note if the holder is starting or stopping its controller within the time limit. A stop by a sidecar
+ * up to 0.3.0 gets no note: those versions do not say whether the stop has failed.
+ */
 static void find_change_in_time(const struct lease_facts *f, struct lease_report *report)
 {
     const struct rows_member *m = find_holder(f);

@@ -22,7 +22,7 @@ static const struct rows_member *find_best_follower(const struct lease_facts *f)
     return best;
 }
 
-/* One that was not watched for long enough may be ready. */
+/* A member that was not watched for long enough may be ready. Count it as ready, to avoid a false warning. */
 static bool has_ready_follower(const struct lease_facts *f, uint64_t limit_ms)
 {
     FACTS_FOREACH_MEMBER (m, f)
@@ -31,7 +31,7 @@ static bool has_ready_follower(const struct lease_facts *f, uint64_t limit_ms)
     return false;
 }
 
-/* A sidecar that has ended in order has no finding of its own. */
+/* Also names the members whose sidecar was stopped cleanly, because no other finding mentions them. */
 static void add_no_standby(const struct lease_facts *f, struct lease_report *report)
 {
     char ended[FINDING_TEXT_SIZE / 2] = "";
@@ -47,7 +47,8 @@ static void add_no_standby(const struct lease_facts *f, struct lease_report *rep
 
 void rules_failover(const struct lease_facts *f, struct lease_report *report)
 {
-    uint64_t limit_ms = f->summary->hold.until[0] ? UINT64_MAX : f->failover_ms; /* that wait is as asked */
+    /* An operator's hold delays the takeover on purpose. So no time limit applies during a hold. */
+    uint64_t limit_ms = f->summary->hold.until[0] ? UINT64_MAX : f->failover_ms;
     const struct rows_member *best = find_best_follower(f);
     const char *leader = f->context.row->holder, *name = best ? best->member.name : "";
     const char *remedy = FORMAT(FINDING_TEXT_SIZE, advise("run {status} on %s"), name);
@@ -81,14 +82,17 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
             (double)f->failover_ms / 1e3, name, (double)best->takeover_ms / 1e3);
 }
 
-/* The leader's start needs no proof, and a member that is not ready has a finding of its own. */
+/*
+ * Adds a note about the ready standbys that have no good start on record. It skips the leader, whose
+ * controller runs, and the members that are not ready, which get other findings.
+ */
 static void note_unproven_starts(const struct lease_facts *f, struct lease_report *report)
 {
     char names[FINDING_TEXT_SIZE / 2] = "";
 
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.known && m->detail.start.result != START_GOOD &&
-            rows_member_reason(m) != ROWS_REASON_OTHER_LEASE && /* no drill of this lease moves it */
+            rows_member_reason(m) != ROWS_REASON_OTHER_LEASE && /* a drill of this lease cannot test it */
             member_status_can_take_over(&f->context, m, UINT64_MAX))
             strbuf_append_item(
                 names, sizeof names,
@@ -160,11 +164,14 @@ static bool judge_sync(const struct lease_facts *f, const struct rows_member *m,
     if (!unseeded && files != sync_summary_unstored(f->files, f->context.row))
         report_add(report, unfit ? REPORT_NOT_ELECTED_FOR_SYNC : REPORT_SYNC_PROBLEM, m->member.name,
                    files->remedy, "%s%s", unfit ? "it is not eligible: " : "", files->problem);
-    /* 0.3.0 has no code for that reason. */
+    /* Version 0.3.0 publishes no reason code for a sync problem, so also search its text. */
     return rows_member_reason(m) == ROWS_REASON_SYNC_BLOCKED || strstr(m->why_not, files->problem);
 }
 
-/* Most reasons pass by themselves, or are meant. They matter only while no member leads. */
+/*
+ * Reports why @m cannot lead. Most reasons are temporary or intended, so those are reported only while no
+ * member leads.
+ */
 static void judge_electable(const struct lease_facts *f, const struct rows_member *m,
                             struct lease_report *report)
 {
@@ -176,7 +183,7 @@ static void judge_electable(const struct lease_facts *f, const struct rows_membe
 
     if (report_has(report, REPORT_OUTAGE) && reason == ROWS_REASON_UNSTOPPED &&
         member_status_is_holder(&f->context, m))
-        return; /* the outage has this reason */
+        return; /* the outage finding already gives this reason */
     if (m->blocked)
         report_add(report, REPORT_NOT_ELECTED, m->member.name,
                    advise("upgrade it to 0.5.0 or later, and restart its sidecar. Or bring back the old "
@@ -195,7 +202,8 @@ static void judge_electable(const struct lease_facts *f, const struct rows_membe
 
 static bool is_reported(const struct lease_report *report, const struct rows_member *m, const char *text)
 {
-    const char *beginning = FORMAT(ROWS_TEXT_MAX / 2, "%s", text); /* a heartbeat cuts its reason */
+    /* Compare only the beginning: a finding may quote a heartbeat, which truncates long reasons. */
+    const char *beginning = FORMAT(ROWS_TEXT_MAX / 2, "%s", text);
 
     REPORT_FOREACH (finding, report)
         if (strcmp(finding->where, m->member.name) == 0 && strstr(finding->text, beginning))
@@ -204,8 +212,9 @@ static bool is_reported(const struct lease_report *report, const struct rows_mem
 }
 
 /*
- * R35.2: the reason in a follower's heartbeat has room for one condition. A failing precheck may be meant, so
- * it needs a finding only if another condition takes that room.
+ * R35.2: does @c make this follower ineligible, and need a finding of its own? The reason in a heartbeat
+ * shows only one condition. A start problem always needs a finding. A failing precheck may be intended, so it
+ * needs one only if the heartbeat shows another condition instead.
  */
 static bool is_hidden(const struct rows_member *m, const struct conditions *all, const struct condition *c)
 {
@@ -215,7 +224,10 @@ static bool is_hidden(const struct rows_member *m, const struct conditions *all,
            (condition_has_effect(c, EFFECT_START_PROBLEM) || c != conditions_first(all, EFFECT_UNFIT));
 }
 
-/* R13.5: each new copy raises an alarm. */
+/*
+ * R13.5: each new rogue copy of the controller raises an alarm. So if no such alarm is open, an operator has
+ * acknowledged the current copy.
+ */
 static bool rogue_is_acknowledged(const struct lease_facts *f)
 {
     for (size_t i = 0; i < f->summary->alarms.kind_count; i++)
@@ -254,7 +266,10 @@ static const char *setting_text(const struct rows_member *m, enum setting settin
     return m->detail.settings[setting].text[0] ? m->detail.settings[setting].text : "none";
 }
 
-/* Which of the two is right is unknown: a change may have reached either of them first. */
+/*
+ * Reports each setting in which @m differs from the holder. The remedy does not say which host is right,
+ * because an intended change may have reached either of them first.
+ */
 static void compare_settings(const struct rows_member *m, const struct rows_member *holder,
                              struct lease_report *report)
 {

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-/* The name is missing only after a manual edit. */
+/* retired_by is empty only if the lease row was edited by hand. */
 static const char *retired_by_name(const struct lease_row *row)
 {
     return row->retired_by[0] ? row->retired_by : "the last member's host";

@@ -1,4 +1,4 @@
-/* The view `files` has the same rules, in loss_s and limit_percent. */
+/* The SQL view `files` repeats these calculations, in its columns loss_s and limit_percent. */
 #include "report/sync_cost.h"
 
 #include <inttypes.h>
@@ -49,8 +49,9 @@ bool sync_limit_percent(const struct sync_summary *s, enum sync_limit limit, uin
 }
 
 /*
- * The owner does not report the changes that wait for the next routine snapshot. They are no older than the
- * last one, whose age has whole seconds. In a write stall it can report nothing.
+ * The owner of the files reports a change only after it has waited for SYNC_SUMMARY_USUAL_MS. An unreported
+ * change is no older than the last snapshot, so a recent snapshot's age bounds the loss. That age is in whole
+ * seconds, so add one. In a write stall the owner cannot report at all, so the whole stall may be lost.
  */
 uint64_t sync_cost_loss_ms(const struct sync_summary *s, const struct lease_row *row, uint64_t stall_ms)
 {

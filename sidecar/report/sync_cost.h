@@ -16,7 +16,7 @@ enum sync_limit {
 
 const char *sync_limit_name(enum sync_limit limit);
 
-/* False: it is not known. */
+/* Stores in @ret how much of @limit is used, in percent. Returns false if that is not known. */
 bool sync_limit_percent(const struct sync_summary *summary, enum sync_limit limit, uint64_t *ret);
 
 /* A failover would now lose the changes of at most this time. @stall_ms: the length of a write stall. */
@@ -27,5 +27,5 @@ uint64_t sync_cost_loss_ms(const struct sync_summary *summary, const struct leas
 const char *sync_cost_describe(const struct sync_summary *summary, const struct lease_row *row,
                                uint64_t stall_ms, char ret[SYNC_SUMMARY_TEXT_SIZE]);
 
-/* The rule: a warning for each limit that is near. */
+/* Adds a warning to @report for each limit that is used to SYNC_COST_WARN_PERCENT or more. */
 void sync_cost_judge_limits(const struct sync_summary *summary, struct lease_report *report);

@@ -84,7 +84,7 @@ uint64_t view_snapshot_age_ns(const struct view *v, const struct view_now *now)
 
 const struct lease_report *view_report(const struct view *v, const struct view_now *now)
 {
-    static struct lease_report none; /* not const: it takes no room in the program */
+    static struct lease_report none; /* not const, so it lies in .bss and does not enlarge the binary */
 
     return view_is_stale(v, now) ? &none : &v->report;
 }
@@ -104,7 +104,8 @@ static void fill_own_member(const struct view *v, struct rows_member *m)
     m->pace = ROWS_PACE_BY_AGE;
     m->has_takeover = d->takeover_ns != LEASE_NEVER;
     m->takeover_ms = d->takeover_ns / LEASE_NS_PER_MS;
-    if (d->last_start.result == START_GOOD) /* only the database knows whether a failure is acknowledged */
+    /* For a failed start, keep the database's record: only that says whether it was acknowledged. */
+    if (d->last_start.result == START_GOOD)
         m->detail.start = d->last_start;
 }
 

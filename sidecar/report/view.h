@@ -83,7 +83,7 @@ struct view_receiver {
 struct view_details {
     int64_t written_s; /* wall time; 0: not collected yet */
     bool starting, name_confirmed;
-    enum rows_reason reason;        /* as it publishes it */
+    enum rows_reason reason;        /* the reason code in this member's heartbeat */
     struct member_start last_start; /* in this run of the sidecar */
     uint32_t rank;
     uint64_t takeover_ns; /* see lease_takeover_ns() */
@@ -96,7 +96,8 @@ struct view_details {
         enum lease_adoption_state state;
         char refusal[VIEW_TEXT_MAX]; /* empty: none */
         uint64_t watch_left_ns;
-        bool stopped; /* the stop that a refusal or a restart began is confirmed */
+        /* A refused adoption and a restart both stop the controller. True: that stop is confirmed. */
+        bool stopped;
     } adoption;
     char forced_stop[VIEW_TEXT_MAX]; /* why the last stop needed force, although it was planned */
     struct view_watchdog watchdog;
@@ -104,13 +105,13 @@ struct view_details {
     struct view_failback failback;
     struct view_floating_ips floating_ips;
     struct sync_status sync;
-    struct sync_member unstored; /* as the holder or the owner has published it */
+    struct sync_member unstored; /* the member with unstored files, as read from the database */
     struct sync_usage sync_usage;
     bool missed_flush; /* a planned stop has left files unstored */
     struct crash_loop crash_loop;
-    bool crash_loop_reported;  /* it stays while the database does not answer */
+    bool crash_loop_reported;  /* keeps its last value while the database does not answer */
     struct open_alarms alarms; /* of the whole lease, as last read */
-    bool alarms_known;         /* that was lately */
+    bool alarms_known;         /* the alarms were read recently */
     struct client_status database;
     uint64_t loop_stall_max_ns, loop_stall_own_max_ns;
     struct histogram lateness; /* of the loop's timers */
@@ -144,7 +145,8 @@ struct view {
 
     /* write stalls (R15) */
     struct freshness write_stall; /* readers use view_write_stall() */
-    bool pulse_unreadable;        /* the row is marked, so this member cannot take it */
+    /* The holder may extend the lease by pulses, but this member reads none. So it cannot take over. */
+    bool pulse_unreadable;
     uint64_t stall_timeout_ns;
     enum lease_stall_cover stall_cover;
 
@@ -154,7 +156,7 @@ struct view {
     struct lease_report report; /* made with the details. It is last: see view_size() */
 };
 
-/* The part of @view that is in use. */
+/* The number of bytes of @view that are in use: the free slots at the end of the report are left out. */
 static inline size_t view_size(const struct view *view)
 {
     return offsetof(struct view, report.list) + view->report.count * sizeof view->report.list[0];
@@ -170,14 +172,15 @@ struct view_now {
 };
 
 bool view_is_leader(const struct view *view, const struct view_now *now);
-bool view_is_stale(const struct view *view, const struct view_now *now);           /* the loop hangs */
-bool view_database_is_silent(const struct view *view, const struct view_now *now); /* for too long to lead */
+bool view_is_stale(const struct view *view, const struct view_now *now); /* the loop hangs */
+/* Has the database been silent for so long that a leader would have to stop? */
+bool view_database_is_silent(const struct view *view, const struct view_now *now);
 
 struct view_fault {
     const char *code, *text;
 };
 
-/* Why the sidecar is unhealthy, and only the text of that. NULL: it is healthy. */
+/* Why the sidecar is unhealthy; NULL if it is healthy. The second function returns only the text. */
 const struct view_fault *view_fault(const struct view *view, const struct view_now *now);
 const char *view_unhealthy_reason(const struct view *view, const struct view_now *now);
 
@@ -187,7 +190,7 @@ bool view_holder_is_silent(const struct view *view, const struct view_now *now);
 /* As far as this host can know, another member leads. */
 bool view_other_member_leads(const struct view *view, const struct view_now *now);
 
-/* No stall if the view is stale. */
+/* The current write stall. A stale view reports none. */
 struct freshness view_write_stall(const struct view *view, const struct view_now *now);
 
 /* For how long this host has had changes that are not stored; 0: it has none. */
@@ -199,7 +202,7 @@ uint64_t view_snapshot_age_ns(const struct view *view, const struct view_now *no
 /* Does the lease go through the endpoint with this index? */
 bool view_endpoint_in_use(const struct view *view, size_t index);
 
-/* A stale view has no findings. */
+/* The view's report, or an empty report if the view is stale. */
 const struct lease_report *view_report(const struct view *view, const struct view_now *now);
 
 /*
@@ -209,5 +212,5 @@ const struct lease_report *view_report(const struct view *view, const struct vie
 struct member_context view_update_members(const struct view *view, const struct view_now *now,
                                           struct rows_member *members, size_t *count);
 
-/* From the worker's last report, so it costs no statement. False: nothing is known. */
+/* Summarises file sync from the sync worker's last report, without a query. False: nothing is known. */
 bool view_summarise_sync(const struct view *view, const struct view_now *now, struct sync_summary *ret);

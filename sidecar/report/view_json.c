@@ -3,7 +3,8 @@
 #include "report/sync_cost.h"
 #include "util/macro.h"
 
-#define STATUS_WARNINGS_MAX 10 /* the verbs of all versions must be able to read the file */
+/* Keeps status.json small. The verbs, also those of older versions, read it only up to a fixed size. */
+#define STATUS_WARNINGS_MAX 10
 
 static json_t *u64_json(uint64_t value)
 {
@@ -81,7 +82,7 @@ json_t *view_json_sync(const struct sync_summary *s, const struct lease_row *row
     return o;
 }
 
-/* NULL: only the holder knows. */
+/* Returns NULL on a member that does not hold the lease: only the holder knows its stall protection. */
 static const char *protection_name(enum lease_stall_cover cover)
 {
     switch (cover) {
@@ -186,7 +187,7 @@ static json_t *sync_json(const struct view *v)
     json_object_set_new(o, "done_bytes", u64_json(s->done_bytes));
     json_object_set_new(o, "total_bytes", u64_json(s->total_bytes));
     json_object_set_new(o, "pauses", pauses_json(&v->counters));
-    /* `files push` waits for this. */
+    /* `files push` polls this field to learn the result of its request. */
     json_object_set_new(o, "last_push",
                         json_pack("{s:o, s:b}", "boot_ns", u64_json(s->request_ns), "ok", s->request_ok));
     return o;
@@ -223,7 +224,8 @@ static void add_optional_fields(const struct view *v, json_t *o)
                                       v->health == VIEW_HEALTH_UNKNOWN ? "" : d->health_text));
     if (d->forced_stop[0])
         json_object_set_new(o, "forced_stop", json_string(d->forced_stop));
-    if (d->adoption.state != LEASE_ADOPTION_NONE) /* `enable` waits for this */
+    /* `enable` polls this field to learn whether the running controller was adopted. */
+    if (d->adoption.state != LEASE_ADOPTION_NONE)
         json_object_set_new(
             o, "adoption",
             json_pack("{s:b, s:b, s:b, s:s?, s:o}", "done", d->adoption.state == LEASE_ADOPTION_DONE,
@@ -242,7 +244,7 @@ static void add_optional_fields(const struct view *v, json_t *o)
                                       w->fault, "advice", w->remedy));
 }
 
-/* False: "holder" is only the last that this member has read. */
+/* False: the field "holder" may be outdated, because this member has no recent read of the lease row. */
 static bool holder_is_known(const struct view *v)
 {
     const struct view_now now = {.clocks = v->at};

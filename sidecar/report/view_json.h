@@ -7,7 +7,10 @@
 /* The content of status.json. */
 json_t *view_json(const struct view *view);
 
-/* The body of /status: adds the fields that depend on the time of the request. NULL: there is none yet. */
+/*
+ * The body of /status: view_json(), plus the fields that depend on the time of the request. Returns NULL
+ * until the loop has collected the view's details for the first time.
+ */
 json_t *view_json_for_request(const struct view *view, const struct view_now *now);
 
 /* The field write_stall, also of `list` and `status`; null if the rows are current. */
@@ -22,6 +25,6 @@ json_t *view_json_member(const struct member_context *context, const struct rows
 /* The field "sync" of `list` and the dashboard. */
 json_t *view_json_sync(const struct sync_summary *summary, const struct lease_row *row, uint64_t stall_ms);
 
-/* The part of it that sync_cost.h computes. */
+/* Adds to @object the fields of "sync" that sync_cost.h computes. */
 void view_json_add_sync_cost(json_t *object, const struct sync_summary *summary, const struct lease_row *row,
                              uint64_t stall_ms);

@@ -18,7 +18,9 @@ static bool all_nodes_current(const struct check_facts *facts)
     return true;
 }
 
-/* R13.5 */
+/*
+ * R13.5: adds a rogue copy of the controller that `check` has found here, unless the report has it already.
+ */
 static void add_unreported_copy(const struct check_facts *facts, struct lease_report *report)
 {
     const struct condition_kind *kind = condition_kind(CONDITION_ROGUE);
@@ -127,7 +129,7 @@ static void check_member(const struct check_facts *facts, const struct rows_memb
                      m->address, m->http_port);
 }
 
-/* It may have secrets, so it stays on this host. */
+/* Shows the controller's last line of output. It may have secrets, so only `check` on this host shows it. */
 static void show_last_output(const struct host_facts *h, struct findings *f)
 {
     if (facts_sidecar_responds(h) && h->reason[0] && h->last_output[0])
@@ -137,7 +139,7 @@ static void show_last_output(const struct host_facts *h, struct findings *f)
             "the last output of this host's controller: %s", h->last_output);
 }
 
-/* A name with a typo ranks no host, and nothing else would show that. */
+/* Compares the option `prefer` with the members. A misspelt name would otherwise go unnoticed. */
 static void check_prefer(const struct check_facts *facts, struct findings *f)
 {
     const struct database_facts *d = &facts->database;
@@ -190,7 +192,10 @@ static const char *const part_names[FACTS_PARTS] = {
     [FACTS_PART_HEAD] = "the newest snapshot of the files",
 };
 
-/* Monitoring often runs without root. The sidecar reports on the files that only it may read. */
+/*
+ * Reports unreadable files. A file that only root may read is a SKIP, not a warning: monitoring often runs
+ * without root, and the sidecar reports problems with such files itself.
+ */
 static void check_local_files(const struct check_facts *facts, struct findings *f)
 {
     for (size_t i = 0; i < facts->unreadable.count; i++) {
@@ -208,7 +213,7 @@ static void check_local_files(const struct check_facts *facts, struct findings *
 
 static const char *remedy_for_read(const struct read_failure *failure)
 {
-    /* After a login, only a view without its definer denies the access. */
+    /* We are logged in, so "access denied" means that the definer of a view is missing. */
     if (failure->error == ER_NO_SUCH_USER || failure->error == ER_ACCESS_DENIED_ERROR)
         return remedy_for(ER_NO_SUCH_USER);
     return (answer_disconnected(failure->error) ? NULL : remedy_for(failure->error)) ?: REPEAT_REMEDY;

@@ -24,7 +24,10 @@ void check_members(const struct check_facts *facts, const struct lease_report *r
 void check_sync(const struct check_facts *facts, const struct lease_report *report, struct findings *f);
 void check_host(const struct check_facts *facts, struct findings *f);
 
-/* The routines and grants of each node. With @merge, a finding of all nodes comes once, and names none. */
+/*
+ * Checks the routines and grants of each node. With @merge, a finding that all nodes share is added only
+ * once, without a node's name.
+ */
 void check_catalogs(const struct check_facts *facts, bool merge, struct findings *f);
 void check_grants(const struct check_facts *facts, const struct node_facts *node, struct findings *f);
 

@@ -17,7 +17,10 @@ static const char *node_name(const struct node_facts *n)
     return n->server.node_name[0] ? n->server.node_name : n->endpoint;
 }
 
-/* init sees only the node that it logs in to, and an administrator can seldom log in from another host. */
+/*
+ * Advises init on the node's own host. init repairs only the node that it logs in to, and an administrator
+ * can seldom log in from another host.
+ */
 static void format_init_remedy(const struct node_facts *n, char buf[FINDING_TEXT_SIZE])
 {
     const char *socket = facts_node_value(n, "socket");
@@ -31,7 +34,10 @@ static void format_init_remedy(const struct node_facts *n, char buf[FINDING_TEXT
 
 /* ---- one node ---- */
 
-/* The lease works with SQL code of an earlier version. A missing part may be needed at the next takeover. */
+/*
+ * An outdated part is a warning, as the lease still works. A missing one is a failure: a takeover may need
+ * it.
+ */
 static void check_objects(const struct schema_inventory *r, struct findings *f)
 {
     if (r->lacks_list)
@@ -78,7 +84,7 @@ static void check_catalog(const struct check_facts *facts, const struct node_fac
 
 /* ---- all nodes ---- */
 
-/* Only init knows the right text, so both nodes are suspects. */
+/* Reports schema parts that differ between two nodes. Either may be wrong, so the remedy names both. */
 static void compare_texts(const struct node_facts *first, const struct node_facts *n, struct findings *f)
 {
     const struct schema_part *parts = schema_texts[n->server.server].parts;
@@ -128,7 +134,7 @@ static bool all_nodes_have(const struct check_facts *facts, const struct finding
     return true;
 }
 
-/* init would create it without the rows that the other nodes have. */
+/* Does @n lack a table that another node has? Then init is no remedy: it would create the table empty. */
 static bool has_lost_table(const struct check_facts *facts, const struct node_facts *n)
 {
     FACTS_FOREACH_NODE (other, facts)

@@ -160,7 +160,10 @@ static void check_weights(const struct check_facts *facts, const struct node_fac
                      unseen_weight, total);
 }
 
-/* Galera counts only the nodes that are up. An endpoint that is down shows that there are more. */
+/*
+ * Warns of a cluster of one or two nodes. Galera counts only the nodes that are up, so the remedy first names
+ * any endpoints that are down.
+ */
 static void check_size(const struct check_facts *facts, const struct node_facts *first, struct findings *f)
 {
     bool one = facts_node_value_is(first, "wsrep_cluster_size", "1");
@@ -194,7 +197,7 @@ static void check_same_cluster(const struct check_facts *facts, struct findings 
             n->unusable_error ==
                 WORKER_ERROR_OTHER_CLUSTER) /* reported with the endpoint; it has no leader */
             continue;
-        /* A list for all hosts also has this host's node, perhaps by a name that we do not know as ours. */
+        /* Do not compare with the local socket: a list that all hosts share names that node again. */
         bool shared = facts->config->own_node_first && starts_with(facts->nodes[0].endpoint, "unix:");
 
         for (size_t j = shared ? 1 : 0; j < i; j++)
@@ -223,7 +226,7 @@ static void check_same_cluster(const struct check_facts *facts, struct findings 
         check_weights(facts, first, f);
 }
 
-/* What follows the number differs between builds, and has "-log" on a node with a binary log. */
+/* Compares up to the first '-'. The suffix varies with the build, and has "-log" with a binary log. */
 static bool same_version(const char *a, const char *b)
 {
     size_t length = strcspn(a, "-");
@@ -279,7 +282,7 @@ static void add_pass(const struct database_facts *d, struct findings *f)
                      pass->version);
 }
 
-/* On MariaDB this changes no exit code: an upgrade must not alarm monitoring. */
+/* No selftest has passed. On MariaDB that is at most a note, so that an upgrade does not alarm monitoring. */
 static void add_no_pass(const struct database_facts *d, struct findings *f)
 {
     if (dialect_of(d->server.server)->needs_proof)

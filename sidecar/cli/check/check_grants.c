@@ -108,7 +108,7 @@ static bool add_if_missing(const struct catalog_facts *c, const struct need *nee
     return true;
 }
 
-/* The checks of the schema and of sync report an older revision, which lacks some of the objects. */
+/* Skips the grants on objects that an older schema lacks. Other checks report that the schema is old. */
 static size_t check_missing_grants(const struct check_facts *facts, const struct catalog_facts *c,
                                    struct findings *f)
 {
@@ -156,7 +156,7 @@ static size_t check_lost_grants(const struct check_facts *facts, const struct no
     return names[0] != '\0';
 }
 
-/* R31: the operator must learn this before the layout changes. */
+/* R31: warns of a missing right that only the plain lease table needs, before the operator changes to it. */
 static size_t check_grant_for_plain_layout(const struct catalog_facts *c, struct findings *f)
 {
     if (c->schema.revision < SCHEMA_REVISION_FOR_PLAIN || c->schema.layout != SCHEMA_LAYOUT_TRIGGERS ||
@@ -205,7 +205,7 @@ static size_t check_excess_grants(const struct catalog_facts *c, struct findings
     return count;
 }
 
-/* "... WITH MAX_UPDATES_PER_HOUR 100": a sidecar writes several times a second. */
+/* Reports limits such as MAX_UPDATES_PER_HOUR. A sidecar writes several times a second, and uses them up. */
 static void check_hourly_limits(const struct catalog_facts *c, struct findings *f)
 {
     static const char *const limits[] = {"MAX_QUERIES_PER_HOUR ", "MAX_UPDATES_PER_HOUR ",

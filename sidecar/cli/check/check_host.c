@@ -167,7 +167,9 @@ static void check_hook_result(const struct check_facts *facts, struct findings *
                      FORMAT_DURATION(facts->config->timing.check_budget_ns));
 }
 
-/* R33: a switchover uses no fence, so a broken one shows only when it is needed. */
+/*
+ * R33: notes the fences that no drill has tested. A switchover uses no fence, so a broken one stays hidden.
+ */
 static void note_unproven_fences(const struct check_facts *facts, struct findings *f)
 {
     if (facts->database.unproven_fences[0])

@@ -49,7 +49,10 @@ static size_t check_tables_exist(const struct database_facts *d, struct findings
     return missing;
 }
 
-/* Sidecars before 0.5.0 call that function. If it fails, they cannot read the member table. */
+/*
+ * Newer servers cannot parse the function file_drift of an old schema. Sidecars before 0.5.0 call it, and
+ * then cannot read the member table.
+ */
 static void check_schema_parses(const struct check_facts *facts, struct findings *f)
 {
     const struct schema_inventory *r = facts->database.schema;
@@ -69,7 +72,7 @@ static void check_schema_parses(const struct check_facts *facts, struct findings
                      "MariaDB 12.3 and later cannot parse the function file_drift of this schema");
 }
 
-/* R29. The lease works with those views, but the user's backups do not. */
+/* R29: warns of the views of an old schema. The lease works with them, but they break the user's backups. */
 static void check_dumps(const struct schema_inventory *r, struct findings *f)
 {
     if (schema_inventory_is_before(r, SCHEMA_REVISION_FOR_DUMPS))
@@ -80,7 +83,7 @@ static void check_dumps(const struct schema_inventory *r, struct findings *f)
                      "server");
 }
 
-/* R31. The change needs a stop of the service, so the operator chooses its time. */
+/* R31: advises the plain lease table. That change stops the service, so the operator chooses its time. */
 static void check_layout(const struct check_facts *facts, struct findings *f)
 {
     const char *remedy = advise("once all sidecars run 0.5.0 or later: {init --lease-table plain}. It says "
@@ -97,7 +100,7 @@ static void check_layout(const struct check_facts *facts, struct findings *f)
                      "DDL on our tables can hang the whole cluster");
 }
 
-/* No warning: a schema of an earlier version has no such row, and all works. */
+/* A missing record of the cluster is only a SKIP: an older schema has none, and the lease still works. */
 static void check_cluster_recorded(const struct check_facts *facts, struct findings *f)
 {
     if (!facts->database.cluster_recorded && !facts->config->standalone)
@@ -180,7 +183,7 @@ static size_t count_schema_findings(const struct findings *f)
     return count;
 }
 
-/* An endpoint that does not answer has its own finding. */
+/* Notes the cluster's nodes that are not in endpoints. A listed node that is silent has its own finding. */
 static void note_unseen_nodes(const struct check_facts *facts, struct findings *f)
 {
     uint64_t nodes = 0, size;

@@ -21,7 +21,10 @@ static void check_pulse(const struct check_facts *facts, struct findings *f)
                      "the pulse cannot be read, so this member cannot take over from a dead leader");
 }
 
-/* A node that is not synced asks for no flow control, so it holds nobody up. */
+/*
+ * Reads the node's last commit. Skips a node that is not synced: it uses no flow control, so it stalls no
+ * other.
+ */
 static bool read_position(const struct node_facts *n, uint64_t *ret)
 {
     return n->reached && n->server.primary && n->server.synced &&

@@ -22,7 +22,10 @@ static void check_packet_size(const struct check_facts *facts, struct findings *
     }
 }
 
-/* Then the report has it. A sidecar that is stopped, or was not reloaded, does not know the path. */
+/*
+ * Does the local sidecar publish that a configured path is not stored? Then the lease's report has that
+ * finding. A sidecar that is stopped, or was not reloaded, does not know the path.
+ */
 static bool publishes_unstored_path(const struct check_facts *facts)
 {
     const struct database_facts *d = &facts->database;
@@ -94,7 +97,7 @@ static void check_disk(const struct check_facts *facts, struct findings *f)
                      "it is unknown whether the synced paths hold a database: %s", s->search_problem.reason);
 }
 
-/* The sidecar itself reports what keeps it from starting. */
+/* Skips REVIEW_NO_START, because the sidecar itself reports what keeps it from starting the controller. */
 static void check_access(const struct review *review, struct findings *f)
 {
     for (enum review_topic topic = 0; topic < REVIEW_TOPICS; topic++) {

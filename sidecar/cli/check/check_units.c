@@ -11,7 +11,10 @@
 
 #define TOPIC "boot"
 
-/* A disabled unit runs until it is stopped. Hooks that check only their own processes do not see it. */
+/*
+ * Reports a unit that runs although this member does not lead. Disabling a unit does not stop it, and hooks
+ * that check only their own processes do not see it.
+ */
 static void check_active_without_lease(const struct host_facts *h, const struct unit_facts *u,
                                        struct findings *f)
 {
@@ -65,7 +68,7 @@ static bool needs_gate(const struct check_facts *facts)
     return config_driver(facts->config)->needs_drop_ins;
 }
 
-/* R11. Only a notice with a custom promote hook, which may fix the problem. */
+/* R11: reports a unit that cannot start. With a custom promote hook it only warns: the hook may fix that. */
 static void check_startable(const struct check_facts *facts, const struct unit_facts *u, struct findings *f)
 {
     const struct problem *problem = &u->start_problem;
@@ -143,7 +146,7 @@ void check_units(const struct check_facts *facts, struct findings *f)
         check_active_without_lease(h, u, f);
         if (needs_gate(facts) || !u->unloaded)
             check_startable(facts, u, f);
-        if (!needs_gate(facts) || !u->unloaded) /* such a unit shows no drop-in */
+        if (!needs_gate(facts) || !u->unloaded) /* systemd shows no drop-in for an unloaded unit */
             check_autostart(facts, u, f);
     }
     if (needs_gate(facts) || h->units[0].gated)
@@ -171,7 +174,7 @@ static bool is_volatile(const char *path)
     return false;
 }
 
-/* Another service may write such a file at each boot, so it does not change the exit code. */
+/* Warns of paths that a boot empties. The exit code stays 0: another service may write them at each boot. */
 static void check_paths(const struct config *c, struct findings *f)
 {
     const char *const paths[] = {
@@ -186,7 +189,7 @@ static void check_paths(const struct config *c, struct findings *f)
                          "the configuration needs it, but a boot empties that directory");
 }
 
-/* R10.4 */
+/* R10.4: warns if the member is named after its host, and will come back under another name. */
 static void check_name(const struct check_facts *facts, struct findings *f)
 {
     const struct host_facts *h = &facts->host;

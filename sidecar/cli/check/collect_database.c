@@ -26,7 +26,10 @@
 
 #define CONNECT_TIMEOUT_NS LEASE_NS_PER_S
 
-/* A node that hangs in DDL on our tables shows nothing. The others show the stall that it causes. */
+/*
+ * Prefers a healthy node, then a stale or faulty one. A node whose reads hang, as in DDL on our tables, comes
+ * last: it shows nothing, while the others at least show the stall.
+ */
 static const struct node_facts *choose_node(const struct check_facts *facts)
 {
     const struct node_facts *impaired = NULL, *blocked = NULL;
@@ -127,7 +130,10 @@ static void watch_members(struct blocking *db, const struct collect_login *l, st
     blocking_set_timeout(db, left_ns);
 }
 
-/* Only this host's options are known, so another member's pass counts with any hooks. */
+/*
+ * Lists the members that have passed no forced stop. This host's pass counts only for its current hooks. We
+ * do not know the hooks of other members, so any pass counts for them.
+ */
 static void query_fences(struct blocking *db, const struct config *c, struct database_facts *d)
 {
     _cleanup_(table_freep) struct table *t = NULL;

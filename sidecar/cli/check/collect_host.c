@@ -46,12 +46,14 @@ static void read_status(struct check_facts *facts)
     utf8_copy(h->watchdog.reason, sizeof h->watchdog.reason, s.watchdog_fault);
     utf8_copy(h->watchdog.remedy, sizeof h->watchdog.remedy, s.watchdog_remedy);
     utf8_copy(h->health_error, sizeof h->health_error, s.health_error);
-    if (!config_running_compare(c, &h->changes)) /* then only a reload shows what has changed */
+    if (!config_running_compare(c, &h->changes)) /* fall back on the result of the last reload */
         utf8_copy(h->changes.need_restart, sizeof h->changes.need_restart, s.waits_for_restart);
 }
 
-/* R13.5: the sidecar reports a copy only after some seconds. In other roles, a stop or an adoption is under
- * way. */
+/*
+ * R13.5: searches for rogue copies of the controller, because the sidecar reports one only after some
+ * seconds. Only on a leader or a follower: in other roles, a stop or an adoption is under way.
+ */
 static void search_copies(struct check_facts *facts)
 {
     const struct config *c = facts->config;
@@ -132,7 +134,10 @@ static void probe_state_dir(struct check_facts *facts)
         statvfs(facts->config->state_dir, &v) == 0 && (v.f_flag & ST_RDONLY) != 0;
 }
 
-/* systemd sets this name at boot. Without one, or with localhost, the network may name the host. */
+/*
+ * Reads the host name for the next boot from /etc/hostname. If that has no name, or localhost, the name stays
+ * unknown: the network may then set it.
+ */
 static void read_boot_name(struct host_facts *h)
 {
     char text[4096], *rest = text;

@@ -190,7 +190,9 @@ static pthread_mutex_t *find_or_assign_mutex(struct server_mutex *mutex, uint64_
     }
 }
 
-/* The leader's survey. It changes nothing. */
+/*
+ * Tests whether the node would accept a pulse, with the statement that the leader uses. It changes nothing.
+ */
 static void probe_pulse(struct blocking *db, const char *lease, struct node_facts *n)
 {
     _cleanup_(table_freep) struct table *t = NULL;

@@ -71,7 +71,9 @@ static void read_head(struct store *store, struct check_facts *facts)
         utf8_copy(facts->database.unknown[FACTS_PART_HEAD].text, FACTS_TEXT_MAX, problem.reason);
 }
 
-/* One database may need several changes. */
+/*
+ * Records a hazard. Consecutive ones with the same reason are merged: one database may need several changes.
+ */
 static void add_hazard(void *userdata, const struct disk_hazard *h)
 {
     static const char *const formats[] = {[DISK_ADD_PATH] = "--sync %s",

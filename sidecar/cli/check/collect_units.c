@@ -35,7 +35,10 @@ static const char *query_systemctl(const char *verb, const char *unit, char outp
     return newline ? newline + 1 : output;
 }
 
-/* Before systemd 253, is-enabled prints no state for a missing unit. An unreadable one is still listed. */
+/*
+ * Before systemd 253, is-enabled prints no state for a missing unit. list-unit-files then tells a missing
+ * unit from an unreadable one, which it still lists.
+ */
 static void read_file_state(const char *unit, char *state, size_t size)
 {
     char output[OUTPUT_SIZE];

@@ -69,7 +69,7 @@ struct component_view {
 /* A read that has failed. */
 struct read_failure {
     unsigned error;
-    char text[FACTS_TEXT_MAX]; /* empty: none has */
+    char text[FACTS_TEXT_MAX]; /* empty: no read has failed */
 };
 
 /* Routines and grants. Galera replicates the statements that change them, but each node keeps its own. */
@@ -102,7 +102,7 @@ struct node_facts {
     struct clock_sample samples[2];
     struct component_view view;
     struct freshness freshness;
-    bool blocked; /* a read has waited in vain, so @freshness says nothing */
+    bool blocked; /* a read has timed out, so @freshness is not valid */
     bool pulse_refused;
     unsigned pulse_error; /* 0: the survey ran without error, but reported a refusal */
     char pulse_error_text[FACTS_TEXT_MAX];
@@ -158,9 +158,12 @@ struct unit_facts {
     bool outdated;                         /* enable would write another drop-in */
     bool lacks_spare;                      /* see drop_in_has_spare() */
     bool unsafe_hold;                      /* see drop_in_has_unsafe_hold() */
-    bool lacks_hold;                       /* only that is outdated, as in a drop-in from before 0.5.0 */
-    bool unloaded;                         /* masked, not installed, or with a bad setting */
-    bool is_volatile;                      /* it is gone after a boot */
+    /*
+     * It lacks only the command that stores the synced files when a package upgrade stops the unit (0.5.0).
+     */
+    bool lacks_hold;
+    bool unloaded;    /* masked, not installed, or with a bad setting */
+    bool is_volatile; /* it is gone after a boot */
     enum startable startable;
     struct problem start_problem; /* why not */
 };
@@ -190,7 +193,7 @@ struct host_facts {
     struct unit_facts units[UNIT_SET_MAX];
     struct shape_problems shape;
     bool legacy_drop_in;                      /* 0.1.0 has enabled the unit */
-    struct copies copies;                     /* of a daemon with scripts */
+    struct copies copies;                     /* rogue copies of a controller that scripts start */
     bool units_changed;                       /* the sidecar runs with another controller_unit */
     char unlisted_gated_unit[UNIT_NAME_SIZE]; /* has our drop-in, but is not configured; empty: none */
     char stopped_requirement[UNIT_NAME_SIZE]; /* controller/systemd/dependencies.h; empty: none */

@@ -69,7 +69,10 @@ static void add_reason(struct drill *d, const char *reason)
     utf8_sanitise(d->reason); /* a character may have been cut */
 }
 
-/* Time for one more move. If no host is left that may work, only for the cause of the last failure. */
+/*
+ * Allows time for one more move. If all hosts have failed, allows only the time to learn why the last one
+ * did.
+ */
 static void extend_deadline(struct drill *d)
 {
     const struct drill_times *t = &d->times;
@@ -116,9 +119,9 @@ struct drill_times drill_times(const struct config *c, uint64_t stop_ns, uint64_
 {
     const struct lease_timing *t = &c->timing;
     uint64_t answer_ns = max_u64(t->check_budget_ns, c->health_url[0] ? c->health_timeout_ns : 0);
-    /* The files have a promote_budget of their own. */
+    /* Writing the synced files may take a second promote_budget. */
     uint64_t start_ns = (c->sync.count > 0 ? 2 : 1) * t->promote_budget_ns + c->start_timeout_ns;
-    /* A leader shows nothing until its check hook has failed that many times. */
+    /* A leader reports a dead controller only after max_check_failures checks, so watch for that long. */
     uint64_t watch_ns = EARLY_DEATH_NS + c->max_check_failures * (t->check_interval_ns + answer_ns);
 
     return (struct drill_times){.ttl_ns = t->ttl_ns,
@@ -186,13 +189,17 @@ static int verify_sync(struct drill *d, const struct drill_view *v, const struct
     return CLI_OK;
 }
 
-/* A sidecar before 0.4.0 does not read the version of the package. */
+/*
+ * Can we compare this member's controller version? A sidecar before 0.4.0 does not read it from the package.
+ */
 static bool knows_version(const struct rows_member *m)
 {
     return m->version[0] || m->detail.known;
 }
 
-/* A move to a host that is known to fail would only be an outage. */
+/*
+ * Adds a standby to the plan. One that is known to be unfit fails at once: a move would only cause an outage.
+ */
 static int plan_standby(struct drill *d, const struct drill_view *v, const struct rows_member *m)
 {
     const struct rows_member *leader = find_member(v, v->row->holder);
@@ -220,7 +227,7 @@ static int plan_standby(struct drill *d, const struct drill_view *v, const struc
     return CLI_OK;
 }
 
-/* R33: an older sidecar takes the request for a graceful restart. */
+/* R33: refuses sidecars before 0.5.0. They would mistake the forced stop for a graceful restart. */
 static int verify_sidecars(struct drill *d, const struct drill_view *v)
 {
     for (const struct rows_member *m = v->members; m < v->members + v->count; m++)
@@ -293,8 +300,10 @@ uint64_t drill_worst_outage_ns(const struct drill *d)
 
 /* ---- what the drill sees ---- */
 
-/* The first failed start counts. Its member may learn the exit status only after it has published the
- * failure. */
+/*
+ * Keeps the host's first failed start. Its text may still be updated, because the member can learn the exit
+ * status after it has published the failure.
+ */
 static void record_failed_start(struct drill *d, struct drill_host *h, const struct member_start *s)
 {
     const char *reason = TEXT("%s%s%s", s->cause, s->log[0] ? ". Log: " : "", s->log);
@@ -344,7 +353,9 @@ static void follow_holder(struct drill *d, const struct drill_view *v)
         holder->moved = true;
 }
 
-/* The current start serves: it is proven, or the drill leaves it while it is up. */
+/*
+ * Ends the open outage at the current start. Call when that start is proven, or is up as the drill moves on.
+ */
 static void end_outage(struct drill *d)
 {
     struct drill_outage *o = &d->outage;
@@ -379,7 +390,9 @@ static void prove_start(struct drill *d, const struct drill_view *v)
     d->move = (struct drill_move){0};
 }
 
-/* A verdict needs a new renewal: the row of a lost host still says that it leads. */
+/*
+ * Passes or fails the current start, but only right after a renewal: a lost host's row still says "leader".
+ */
 static void judge_start(struct drill *d, const struct drill_view *v)
 {
     struct drill_start *s = &d->start;
@@ -401,7 +414,9 @@ static void judge_start(struct drill *d, const struct drill_view *v)
     }
 }
 
-/* False in a write stall, and after a lost leader. Then failed checks do not count (R15), nor does silence.
+/*
+ * Returns false if renewals have stopped, as in a write stall or after the loss of the leader. The drill's
+ * timers then start again, because neither failed checks (R15) nor a member's silence count in that time.
  */
 static bool track_renewals(struct drill *d, const struct drill_view *v)
 {
@@ -501,7 +516,7 @@ static bool follow_kill(struct drill *d, const struct drill_view *v)
         return true;
     if (k->answered_ns == 0)
         fail_host(d, h, SOURCE_DRILL, advise("Its sidecar did not answer. See {history}."));
-    /* After an operator's restart, the demote hook may have cleaned up. */
+    /* A start after an operator's restart proves no recovery: the demote hook may have cleaned up. */
     h->recovered = h->result == DRILL_UNTESTED && d->restarts == 0;
     if (h->recovered)
         h->result = DRILL_PASSED;
@@ -621,7 +636,7 @@ bool drill_step(struct drill *d, const struct drill_view *v, uint64_t now_ns)
     d->now_ns = now_ns;
     if (begins)
         extend_deadline(d);
-    if (v && v->row->version.epoch < d->start.epoch) /* this node is behind the last one */
+    if (v && v->row->version.epoch < d->start.epoch) /* this node lags behind an earlier read */
         v = NULL;
     if (v && observe_and_decide(d, v))
         return true;

@@ -12,9 +12,11 @@
 #include "database/sql/drill.h"
 
 #define DRILL_TEXT_SIZE   640
-#define DRILL_OUTAGES_MAX (4 * LEASE_MEMBERS_MAX) /* two tries, a return and a forced stop */
+#define DRILL_OUTAGES_MAX (4 * LEASE_MEMBERS_MAX) /* per host: two tries, a return and a forced stop */
 
-/* One successful read of the database. The facts are read last, so they explain the rest. */
+/*
+ * One successful read of the database. @facts is read last, so it has the request behind any change in @row.
+ */
 struct drill_view {
     const struct lease_row *row;
     const struct rows_member *members;
@@ -25,7 +27,7 @@ struct drill_view {
 
 enum drill_result { DRILL_UNTESTED, DRILL_PASSED, DRILL_FAILED, DRILL_SKIPPED };
 
-/* Who says why a host has failed. A later one knows more. */
+/* Where the reason for a host's failure comes from. A higher value knows more, and replaces a lower one. */
 enum drill_source { SOURCE_DRILL, SOURCE_HISTORY, SOURCE_MEMBER, SOURCE_FENCE };
 
 struct drill_host {
@@ -93,7 +95,7 @@ struct drill {
     size_t count;
     uint64_t first_epoch, snapshot; /* snapshot 0: none */
 
-    uint64_t now_ns, until_ns;    /* until_ns: the drill gives up, unless it gets on */
+    uint64_t now_ns, until_ns;    /* the drill gives up at until_ns; progress extends it */
     uint64_t counter, renewed_ns; /* the last write of the lease that was seen */
     uint64_t restarts;            /* as last seen in drill_facts */
     struct drill_start start;
@@ -129,7 +131,10 @@ uint64_t drill_worst_outage_ns(const struct drill *drill);
  */
 bool drill_step(struct drill *drill, const struct drill_view *view, uint64_t now_ns);
 
-/* The first returns to the first host, and the second leaves the controller where it is. */
+/*
+ * Both end the drill early. drill_interrupt() first moves the controller back to the first host.
+ * drill_abandon() leaves it where it is.
+ */
 void drill_interrupt(struct drill *drill, const char *reason);
 void drill_abandon(struct drill *drill, const char *reason);
 

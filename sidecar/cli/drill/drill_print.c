@@ -66,7 +66,7 @@ static uint64_t round_up(uint64_t ns, uint64_t unit_ns)
     return (ns + unit_ns - 1) / unit_ns;
 }
 
-/* In the order of the drill: the first leader comes last, but has the first forced stop. */
+/* The hosts in the order of their tests. The original leader comes last, or first with --force-stop. */
 static const struct drill_host *nth_host(const struct drill *d, size_t index)
 {
     return &d->hosts[(index + !d->force_stop) % d->count];

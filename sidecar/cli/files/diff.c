@@ -185,7 +185,7 @@ static int run_diff(const struct diff *d, const char *path, int from_fd, int to_
     return CLI_OK;
 }
 
-/* The controller's user may have written these lines, so they must not control the terminal. */
+/* Reads diff's output, and replaces control characters: the controller's user may have written the files. */
 static int read_printable(int fd, char **ret)
 {
     off_t size = lseek(fd, 0, SEEK_END);
@@ -266,7 +266,7 @@ static int output_change(const struct diff *d, const struct change *c)
     return CLI_OK;
 }
 
-/* Another time alone is no change. */
+/* Reports one difference. Skips a file that differs only in its modification time. */
 static void on_change(void *userdata, enum manifest_change change, const struct manifest_entry *entry)
 {
     struct diff *d = userdata;
@@ -289,7 +289,10 @@ static void on_change(void *userdata, enum manifest_change change, const struct 
 
 /* ------------------------------------------------------------------ the action */
 
-/* Followers copy nothing. So their files may lack the very change that the operator looks for. */
+/*
+ * Warns if this host does not own the files. A follower gets the stored files only when it starts the
+ * controller, so its disk may lack the change that the operator looks for.
+ */
 static void note_old_disk(const struct diff *d)
 {
     const struct files *f = &d->job->files;

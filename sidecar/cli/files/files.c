@@ -269,7 +269,7 @@ int files_write_seed(struct files *f, bool replace)
     return files_print_problem(local_save_seed(f->config->state_dir, &seed, &problem), &problem, NULL);
 }
 
-/* The host of the last start may still write under its epoch. */
+/* The last case: the host of the last start may still store files under its epoch, even without the lease. */
 bool files_seed_is_due(const struct files *f, const struct membership *lease)
 {
     return lease->held || (!lease->stopped && f->config->priority > 0) ||

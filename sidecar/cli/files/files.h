@@ -17,7 +17,7 @@ static inline const char *files_printable(const char *text, char ret[PATH_MAX])
     return ret;
 }
 
-/* Points into itself. */
+/* Do not copy this struct: it has pointers to its own fields. */
 struct files {
     const struct cli_options *options;
     const struct config *config;

@@ -71,7 +71,10 @@ static bool normalise(const char *given, char ret[PATH_MAX])
            sync_path_normalise(directory, given, ret);
 }
 
-/* A snapshot has the configured names, and the working directory has its links resolved. */
+/*
+ * Translates a resolved path back to the configured one, which the snapshots use. A relative --path needs
+ * this, because getcwd() resolves symlinks.
+ */
 static void use_configured_name(const struct config *c, char path[PATH_MAX])
 {
     char real[PATH_MAX];
@@ -120,7 +123,7 @@ int files_paths_require_scope(const struct manifest *m, const char *path, const 
 
 /* ------------------------------------------------------------------ a partial restore */
 
-/* In this order, the highest of two versions counts. An encrypted database is only binary. */
+/* If a file differs in two snapshots, the higher value counts. An encrypted database is CONTENT_BINARY. */
 enum content { CONTENT_NONE, CONTENT_OTHER, CONTENT_BINARY, CONTENT_SQLITE };
 
 /* Raises *@content to what the first chunk of @entry shows. @entry may be NULL. */
@@ -154,7 +157,9 @@ static int classify_both(struct files *f, const struct manifest *older, const ch
     return classify(f, manifest_find(older, path), ret) ?: classify(f, manifest_find(&f->head, path), ret);
 }
 
-/* Only the owner's disk has the files that are not stored yet. */
+/*
+ * Refuses a path that is in neither snapshot. On the owner, a file that is not stored yet is accepted, too.
+ */
 static int require_known(const struct files_job *job, const struct manifest *older, const char *path)
 {
     const struct files *f = &job->files;
@@ -171,7 +176,9 @@ static int require_known(const struct files_job *job, const struct manifest *old
                        FILES_PRINTABLE(path), job->number, job->number, files_head_number(f));
 }
 
-/* A journal stands for its database, and a database takes its journals along. */
+/*
+ * Adds @path to the selection. A SQLite database and its journals are selected together, whichever is named.
+ */
 static int select_path(struct files_job *job, const struct manifest *older, const char *path,
                        struct sync_selection *into)
 {
@@ -202,7 +209,9 @@ static bool both_cover_journals(const struct manifest *a, const struct manifest 
     return true;
 }
 
-/* A journal that is not synced would stay beside the older database. */
+/*
+ * Refuses a database whose journal is not synced: the newer journal would stay beside the restored database.
+ */
 static int refuse_parted(struct files_job *job, const struct manifest *older,
                          const struct sync_selection *only)
 {

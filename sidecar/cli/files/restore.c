@@ -80,7 +80,10 @@ static int verify_request(struct restore *t, const struct sync_snapshot *snapsho
     return r == CLI_OK ? read_last_event(t) : r;
 }
 
-/* Each push changes the token. Chunks go only with their snapshot, so one verification is enough. */
+/*
+ * Writes the restore request. Each push changes the token that the write needs, so this retries. It verifies
+ * the snapshot only once, because chunks are deleted only together with their snapshot.
+ */
 static int ask(struct restore *t)
 {
     struct files *f = &t->job->files;
@@ -98,7 +101,7 @@ static int ask(struct restore *t)
             r = verify_request(t, &snapshot, &manifest);
         if (r != CLI_OK)
             return r;
-        if (tries == 0) /* that call has read a newer token: find the snapshot again */
+        if (tries == 0) /* verify_request() has read a newer token: find the snapshot again */
             continue;
         t->epoch = f->store.stored.epoch;
         result = store_ask_restore(&f->store, &snapshot, &t->only, &problem);
@@ -106,7 +109,7 @@ static int ask(struct restore *t)
     return files_print_problem(result, &problem, advise("{files} shows whether the restore is requested"));
 }
 
-/* The history is not encrypted, so it gets no path. */
+/* Files a request for @action. Its reason names no path, because the history is not encrypted. */
 static int submit(struct restore *t, enum action action, const char *target, uint64_t *ret_request)
 {
     const struct files *f = &t->job->files;
@@ -164,7 +167,7 @@ static int end_backoff(struct restore *t, bool *ret_starts)
     return r;
 }
 
-/* The start that was under way may fail, too. */
+/* Ends a back-off that begins while we wait: a start that was under way at our request may fail, too. */
 static int end_later_backoff(struct restore *t)
 {
     const struct files *f = &t->job->files;
@@ -204,7 +207,10 @@ static bool restart_was_refused(struct restore *t)
     return true;
 }
 
-/* A failed start leaves the request for another host. In a crash loop, a start follows a refused restart. */
+/*
+ * Waits until a start has applied the snapshot. It goes on after a failed start, because the request stays
+ * for another host. After a refused restart it waits one more ttl: in a crash loop a start comes anyway.
+ */
 static int await_restore(struct restore *t)
 {
     struct files *f = &t->job->files;

@@ -20,7 +20,7 @@
 
 #define CHANGES_SHOWN 50
 
-/* Names and rows are untrusted. */
+/* Sanitises @text, because file names and database rows are untrusted. NULL gives a JSON null. */
 static json_t *text_json(const char *text)
 {
     char printable[PATH_MAX];
@@ -105,7 +105,7 @@ static int read_cost(struct blocking *db, const struct config *c, const struct l
     return session_require_reads(db, "cannot read the files");
 }
 
-/* A schema before 0.4.0 lacks the table. */
+/* Sets the field "started" of each snapshot. A schema before 0.4.0 lacks the table, so all get false. */
 static int flag_started(struct blocking *db, const char *lease, json_t *snapshots)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, SYNC_SHOW_STARTED_SQL, lease);
@@ -165,7 +165,7 @@ static void add_change(void *list, enum manifest_change change, const struct man
         list, json_pack("{s:s, s:o}", "change", files_change_name(change), "path", text_json(entry->path)));
 }
 
-/* No push stores them: only a seed does. */
+/* Lists the configured paths that the newest snapshot lacks. Only a seed stores them; a push does not. */
 static void add_new_paths(const struct files *f, json_t *list)
 {
     for (size_t i = 0; i < f->config->sync.count; i++)
@@ -173,7 +173,10 @@ static void add_new_paths(const struct files *f, json_t *list)
             json_array_append_new(list, text_json(f->config->sync.text[i]));
 }
 
-/* Only the files of the owner or the holder count. Returns why they cannot be compared; NULL: no obstacle. */
+/*
+ * Compares this host's files with the newest snapshot, if it owns them or holds the lease. Returns why they
+ * cannot be compared, or NULL.
+ */
 static const char *compare_with_head(struct files *f, bool holds, json_t *overview, struct problem *problem)
 {
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
@@ -223,7 +226,7 @@ static bool is_set(const json_t *object, const char *key)
     return json_is_true(json_object_get(object, key));
 }
 
-/* The views count whole seconds. */
+/* Like format_age(), but without fractions: the SQL views give whole seconds. */
 static const char *format_seconds(uint64_t seconds, char ret[FORMAT_AGE_SIZE])
 {
     return seconds < 600 ? format_text(ret, FORMAT_AGE_SIZE, "%" PRIu64 "s", seconds)

@@ -63,7 +63,7 @@ static bool first_line_names(const char *text, const char *programs)
     return false;
 }
 
-/* A script with an archive at its end is left out. */
+/* Reads a shell script. False for any other file, also for a script with binary data appended. */
 static bool read_shell_script(const char *path, char ret[SCRIPT_SIZE])
 {
     struct stat st;
@@ -90,7 +90,7 @@ bool hook_lint_search(const struct config *c, enum script_option hook, hook_lint
 
 /* ---------------------------------------------------------------- errors */
 
-/* One script often serves as all hooks. */
+/* Skips duplicates, because one script often serves as all hooks. */
 static void add_error(struct hook_lint *lint, const struct problem *problem)
 {
     for (size_t i = 0; i < lint->error_count; i++)
@@ -105,7 +105,10 @@ struct syntax_check {
     struct problem problem;
 };
 
-/* The shell only parses. A script for Tcl and its like begins as a shell script, and then runs itself. */
+/*
+ * Lets the shell parse the script without running it. Ignores errors in a script that passes "$0" to another
+ * program: a Tcl script, for example, begins as a shell script, and goes on in another language.
+ */
 static bool has_syntax_error(const char *text, const char *path, void *userdata)
 {
     struct syntax_check *check = userdata;
@@ -137,7 +140,10 @@ static void lint_hook(const struct config *c, enum script_option hook, struct ho
             add_error(lint, &check.problem);
 }
 
-/* While the daemon runs, no try can show that. Its stop would never be confirmed. */
+/*
+ * Reports a check command that cannot exit with 3 for "stopped", so that no stop would be confirmed. It goes
+ * by the program's name, because a trial run cannot show this while the daemon runs.
+ */
 static void lint_exit_code(const char *command, struct hook_lint *lint)
 {
     struct wordlist_cursor first = {.rest = command};
@@ -182,7 +188,7 @@ static bool hands_work_over(const char *text, const char *path, void *userdata)
     char unit[WORDLIST_WORD_SIZE];
     const char *tool = NULL;
 
-    if (check->has_units && strstr(text, "GALERA_LEASE_UNIT")) /* a copy of the first hooks/systemd */
+    if (check->has_units && strstr(text, "GALERA_LEASE_UNIT")) /* a copy of our early hooks/systemd */
         return false;
     if (access("/run/systemd/system", F_OK) == 0)
         tool = command_line_find_unit(text, starts, unit);

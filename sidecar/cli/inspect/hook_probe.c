@@ -27,7 +27,7 @@ struct hook_probe hook_probe_run(const struct config *c, const char *role)
     struct hook_run run;
 
     hook_facts.role = role;
-    hook_facts.reason = "doctor"; /* a released value: hooks may compare it */
+    hook_facts.reason = "doctor"; /* do not rename: users' hooks may compare this value */
     snprintf(launcher, sizeof launcher, "%s/galera-lease-launch", config_libexec_dir(c));
     enum hook_outcome outcome = hook_run_blocking_into(&run, &spec, &hook_facts, keep_first_line, line);
 

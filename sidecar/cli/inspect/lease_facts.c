@@ -41,12 +41,12 @@ static void update_own_sync(const struct config *c, struct sync_summary *summary
         return;
     utf8_copy(own.name, sizeof own.name, c->member);
     utf8_copy(own.remedy, sizeof own.remedy, sync.problem.remedy);
-    if (own.remedy[0]) /* else it passes by itself */
+    if (own.remedy[0]) /* a problem without a remedy is temporary */
         utf8_copy(own.problem, sizeof own.problem, sync.problem.reason);
     sync_summary_set_member(summary, &own);
 }
 
-/* Only a user who may read the key learns the name. */
+/* Reads the name of the busiest synced file. It is encrypted, so this needs the right to read the key. */
 static void read_busiest_file(struct blocking *db, const struct config *c, struct sync_summary *summary)
 {
     static struct config_sync options;

@@ -179,7 +179,7 @@ bool status_file_is_unreadable(const struct config *c)
     return r < 0 && r != -ENOENT && r != -ENOTDIR;
 }
 
-/* The changes have gone on waiting since the file was @written. */
+/* Adds the age of the file to its unstored_ms: the changes have gone on waiting since it was @written. */
 static void age_unstored(const json_t *status, struct timespec written)
 {
     json_t *waited = json_object_get(json_object_get(status, "sync"), "unstored_ms");

@@ -18,7 +18,7 @@ struct local_status {
     bool guardian_up, regression, starting, name_pending;
     char health_error[VIEW_TEXT_MAX]; /* empty: healthy, or not asked */
 
-    bool names_units; /* 0.1.0 does not */
+    bool names_units; /* the status has the field "units"; that of 0.1.0 does not */
     char units[VIEW_UNITS_MAX];
 
     char reload_error[VIEW_LONG_TEXT_MAX], waits_for_restart[VIEW_LONG_TEXT_MAX]; /* "a, b" */
@@ -34,8 +34,8 @@ struct local_status {
 
     struct local_sync {
         bool runs, owner, withheld, missed_flush, push_ok;
-        bool stored, unstored; /* its state */
-        bool changes_wait;     /* for unstored_ms */
+        bool stored, unstored; /* the field "state" has this value */
+        bool changes_wait;     /* unstored_ms is valid */
         uint64_t unstored_ms, snapshot, done_bytes, total_bytes, push_ns;
         struct problem problem;
     } sync;
@@ -64,5 +64,5 @@ bool status_file_disk_full(const char *directory);
 /* Also the last status of a sidecar that has ended. NULL: there is none, or it cannot be read. */
 json_t *status_file_read_any(const struct config *config);
 
-/* Then it is unknown whether a sidecar runs here. */
+/* True if status.json cannot be read, but may exist. Then it is unknown whether a sidecar runs here. */
 bool status_file_is_unreadable(const struct config *config);

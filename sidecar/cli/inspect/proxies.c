@@ -24,7 +24,7 @@
 #define TCP_LISTENS        "0A"
 #define UNIX_LISTENS       "00010000"
 
-/* galera-lease@.service is after these. */
+/* galera-lease@.service already has After= for these units. */
 #define DATABASE_UNITS "mariadb.service mysql.service mysqld.service mysql@bootstrap.service"
 
 /* ---------------------------------------------------------------- the sockets of an endpoint */
@@ -38,7 +38,9 @@ static FILE *open_table(const char *path)
     return f;
 }
 
-/* The kernel prints an address as 32-bit words. One of zeros takes all connections. */
+/*
+ * Does a socket bound to @hex accept connections to @wanted? @hex has 32-bit words. All zeros: any address.
+ */
 static bool accepts(const char *hex, const struct address *wanted)
 {
     struct address bound = {.family = strlen(hex) == 8 ? AF_INET : AF_INET6};
@@ -84,7 +86,10 @@ static bool list_tcp_sockets(const struct endpoint *e, char *sockets)
     return local;
 }
 
-/* The table has the name at the time of bind(). HAProxy binds NAME.PID.tmp, and renames that. */
+/*
+ * /proc/net/unix shows the name used in bind(). HAProxy binds NAME.PID.tmp and renames it, so that matches,
+ * too.
+ */
 static void list_unix_sockets(const char *path, char *sockets)
 {
     _cleanup_(fclosep) FILE *f = open_table("/proc/net/unix");
@@ -109,7 +114,7 @@ static void list_unix_sockets(const char *path, char *sockets)
 
 /* ---------------------------------------------------------------- the service of a socket */
 
-/* Even root may not look at each process. */
+/* A denied access is not noted as an error: even root may not inspect every process. */
 static DIR *open_directory(const char *path)
 {
     DIR *directory = opendir(path);
@@ -157,7 +162,7 @@ static bool find_service(const char *sockets, char ret[UNIT_NAME_SIZE])
 
 /* ---------------------------------------------------------------- the order */
 
-/* Before the first enable, systemd does not know these orders yet. */
+/* Will @u start after the sidecar? This goes by names: before the first enable, systemd lacks that order. */
 static bool follows_sidecar(const struct config *c, const char *sidecar, const struct unit_info *u)
 {
     WORDLIST_FOREACH (name, u->names)
@@ -166,7 +171,10 @@ static bool follows_sidecar(const struct config *c, const char *sidecar, const s
     return strcmp(u->id, sidecar) == 0 || strcmp(u->id, "multi-user.target") == 0;
 }
 
-/* systemd breaks a cycle by leaving out one start at boot. That could be the sidecar's, or the proxy's. */
+/*
+ * Searches the proxy's After= chain for a unit that starts after the sidecar. Ordering the sidecar after the
+ * proxy would then make a cycle. systemd breaks one by skipping a start at boot, perhaps one of these two.
+ */
 static int find_obstacle(struct manager *m, const struct config *c, const char *sidecar, struct proxy *p)
 {
     _cleanup_(unit_info_deinit) struct unit_info u = {0};

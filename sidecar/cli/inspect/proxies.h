@@ -11,8 +11,12 @@
 
 struct proxy {
     char unit[UNIT_NAME_SIZE];
-    bool ordered;                  /* the sidecar's unit is after it */
-    char obstacle[UNIT_NAME_SIZE]; /* it is this unit, or is after it, so that order would be a cycle */
+    bool ordered; /* the sidecar's unit has After= for this unit */
+    /*
+     * A unit that starts after the sidecar, and is the proxy itself or starts before it. Ordering the sidecar
+     * after the proxy would then make a cycle. Empty: none.
+     */
+    char obstacle[UNIT_NAME_SIZE];
 };
 
 struct proxies {

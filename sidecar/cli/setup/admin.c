@@ -42,7 +42,10 @@ static bool is_denied(const struct blocking_error *e)
     return e->error == ER_ACCESS_DENIED_ERROR || e->error == ER_ACCESS_DENIED_NO_PASSWORD_ERROR;
 }
 
-/* The usual remedies are for the account of the configuration. */
+/*
+ * Prints a refused login of the administrator. The usual remedies do not fit: they are for the sidecar's
+ * account.
+ */
 static int print_denied(const struct cli_options *o, const struct blocking_error *e)
 {
     output_error("cannot use the database: %s: %s\n"

@@ -45,7 +45,7 @@ static bool print_outcome(const struct config *c, const struct local_status *sta
     return true;
 }
 
-/* False: the sidecar does not wait for R4. */
+/* Says so if the sidecar must watch the free row before it may claim it (R4). False: it need not. */
 static bool print_watch_notice(const struct local_status *status)
 {
     long long ms = status->adoption.watch_left_ms;
@@ -61,7 +61,7 @@ static bool print_watch_notice(const struct local_status *status)
 
 static void await_stop(const struct config *c, const char *name)
 {
-    /* The ttl is for a fence. */
+    /* The extra ttl leaves time for a fence, if the graceful stop fails. */
     const struct wait wait = wait_for(c->stop_timeout_ns + c->timing.ttl_ns, POLL_NS);
     struct local_status status = local_status_running(c);
 

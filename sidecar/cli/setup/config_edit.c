@@ -133,7 +133,10 @@ char *config_edit_add_string(const char *text, const char *name, const char *val
     return fclose(f) == 0 ? steal_ptr(edited) : NULL;
 }
 
-/* The text is in memory, so only the working directory can lead to the files that it includes. */
+/*
+ * Loads the text from a file in memory. Changes to the directory of @path meanwhile, so that relative
+ * includes are found.
+ */
 int config_edit_load(const char *text, const char *path, struct config *ret, struct config_errors *errors)
 {
     _cleanup_(closep) int fd = memfd_create("configuration", MFD_CLOEXEC);

@@ -108,7 +108,10 @@ static bool uses_scripts(const struct config *c)
     return config_driver(c)->wraps_scripts;
 }
 
-/* hooks/process finds only what it has started, and systemd knows the units. */
+/*
+ * Must we ask the check hook whether the controller already runs? Not for units, which systemd knows. Not for
+ * the shipped hooks/process either: it finds only what it has started itself.
+ */
 static bool can_ask_check_hook(const struct config *c)
 {
     return !c->controller_unit[0] && !config_is_address_only(c) &&
@@ -123,7 +126,10 @@ static int refuse(const struct problem *problem, const char *more)
 
 /* ---------------------------------------------------------------- mistakes */
 
-/* Earlier releases have accepted such hooks, and a reload must not fail for them. */
+/*
+ * Refuses mistakes in scripts, and in hooks with run_as. For other hooks it only warns, because earlier
+ * releases accepted them. It also only warns while the sidecar runs, so that a reload does not fail.
+ */
 static int verify_mistakes(const struct enable_hooks *h)
 {
     const struct config *c = h->config;
@@ -158,7 +164,7 @@ static const char *find_adoption_obstacle(const struct config *c)
 int enable_hooks_verify_host(struct enable_hooks *h)
 {
     const struct config *c = h->config;
-    bool unknown = true; /* the command is in process.conf */
+    bool unknown = true; /* stays true if only process.conf has the command */
     int r = verify_mistakes(h);
 
     if (r != CLI_OK || h->service->running)
@@ -196,7 +202,10 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
     struct problem problem = {0};
 
     *f = pid_file_probe(s->pid_file, s->run_as, h->config->run_dir, identity);
-    /* A reused pid is younger than the file. The known program may be that of a start that has failed. */
+    /*
+     * The process looks foreign, but a reused pid would be younger than the pid file, and this one is not.
+     * The recorded program may be wrong, from a failed start. So treat the owner as unknown.
+     */
     if (f->owner == PID_FOREIGN && f->evidence.start_fits && f->evidence.file_fits)
         f->owner = PID_UNKNOWN;
     if (f->owner == PID_NONE || f->owner == PID_FOREIGN)
@@ -217,7 +226,10 @@ static int read_pid_file(struct enable_hooks *h, const char *identity)
     return CLI_OK;
 }
 
-/* Otherwise the restart would stop the controller, and no check would confirm that. */
+/*
+ * The pid file names a running controller. Refuses unless the user's check command agrees. With a wrong
+ * check, enable would stop the controller, and could not confirm that stop.
+ */
 static int compare_check_hook_with_pid_file(const struct enable_hooks *h)
 {
     static struct config without_pid_file;
@@ -269,7 +281,7 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
 
 /* ---------------------------------------------------------------- what happens to it */
 
-/* R32: we cannot kill an adopted controller. Only the user can say that their fence does. */
+/* R32: we cannot kill an adopted controller. So adopt only if the user declares that their own fence can. */
 static bool can_adopt(const struct enable_hooks *h)
 {
     bool declared = h->options->adopt || h->config->controller_untracked;
@@ -282,7 +294,11 @@ unsigned enable_hooks_adoption_flags(const struct enable_hooks *h)
     if (h->state == CONTROLLER_STOPPED || !can_ask_check_hook(h->config))
         return 0;
     if (!uses_scripts(h->config) && fsio_exists(FSIO_PATH(h->config->run_dir, COMMAND_STARTED_FILE)))
-        return 0; /* the hooks call hooks/process, which searches for a copy only in an ordinary boot */
+        /*
+         * These hooks call hooks/process, which searches for a copy only if the sidecar starts without
+         * adoption.
+         */
+        return 0;
     return can_adopt(h) ? ADOPTION_GRACEFUL : ADOPTION_GRACEFUL | ADOPTION_RESTART;
 }
 
@@ -291,7 +307,9 @@ static bool will_lead(const struct enable_hooks *h)
     return !h->lease->held && !h->lease->has_other_members && !h->lease->stopped && h->config->priority > 0;
 }
 
-/* With controller_untracked, another daemon starts it, so it inherits nothing from the scripts. */
+/*
+ * An untracked controller does not count: another daemon starts it, so it inherits nothing from the scripts.
+ */
 static bool has_old_daemon(const struct enable_hooks *h)
 {
     return h->state == CONTROLLER_RUNNING && !h->config->controller_untracked;

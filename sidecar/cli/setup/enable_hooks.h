@@ -34,12 +34,18 @@ unsigned enable_hooks_adoption_flags(const struct enable_hooks *hooks);
 /* Before the plan runs. */
 void enable_hooks_announce(const struct enable_hooks *hooks);
 
-/* After that: looks at a running daemon, and asks before its stop. @db may be NULL. CLI_OK or CLI_FAILED. */
+/*
+ * Call after enable_hooks_announce(). Inspects a running daemon, and asks before its stop if the next start
+ * would differ. @db may be NULL. Returns CLI_OK or CLI_FAILED.
+ */
 int enable_hooks_confirm_stop(struct enable_hooks *hooks, struct blocking *db);
 
-/* Before the sidecar's start, and after it: the first host waits for the result of its start. */
+/*
+ * The first adds the steps before the sidecar's start: they record the old daemon. The second adds those
+ * after it: on the first host, they wait for the result of the controller's start.
+ */
 void enable_hooks_plan_records(struct plan *plan, struct enable_hooks *hooks);
 void enable_hooks_plan_wait(struct plan *plan, struct enable_hooks *hooks);
 
-/* After a refusal, if the controller runs beside another host's. */
+/* Call after enable has failed. Warns if the controller runs here while another host holds the lease. */
 void enable_hooks_warn_about_two(const struct enable_hooks *hooks);

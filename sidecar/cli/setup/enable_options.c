@@ -28,7 +28,10 @@ static bool is_refused_hook(const char *path, char ret_reason[CONFIG_MESSAGE_SIZ
     return verdict == HOOK_VERDICT_REFUSED || verdict == HOOK_VERDICT_NO_PROGRAM;
 }
 
-/* The pattern is also in the command line of enable, and of its sudo. */
+/*
+ * Would a pgrep -f or pkill -f in @line match enable itself? Its pattern is in our command line, and in
+ * sudo's.
+ */
 static bool would_match_enable(const char *line)
 {
     const char *call = line ? strstr(line, "pgrep ") ?: strstr(line, "pkill ") : NULL;
@@ -69,7 +72,10 @@ static const char *find_scripts_problem(const struct cli_options *o)
     return NULL;
 }
 
-/* The configuration would refuse it, too, but would name a line of a file that does not exist. */
+/*
+ * Checks the value of a flag early. The configuration parser would refuse it, too, but its message would name
+ * a line in a file that does not exist yet.
+ */
 static bool is_unfit_text(const char *flag, const char *option, const char *text,
                           char ret[CONFIG_MESSAGE_SIZE])
 {
@@ -152,7 +158,7 @@ static int refuse_other_setting(const struct config *c, const char *option, cons
     return CLI_USAGE;
 }
 
-/* own_node_first replaces the address of this host's own node by its socket. */
+/* Is @text a configured endpoint? With own_node_first a local address counts, as the socket replaces it. */
 static bool has_endpoint(const struct config *c, const char *text)
 {
     struct endpoint given, listed;

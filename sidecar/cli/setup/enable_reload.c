@@ -29,7 +29,10 @@ static int write_restart_file(void *context)
     return service_write_file(FSIO_PATH(r->config->run_dir, CONFIG_RESTART_FILE), "", 0600);
 }
 
-/* The restart file lasts until the next start. So a second run also knows that a restart is due. */
+/*
+ * If the sidecar needs a restart to get a new sandbox, plans a marker file in run_dir. The file stays until
+ * the sidecar's next start, so a second enable also knows that a restart is due.
+ */
 void enable_reload_plan_restart_file(struct plan *plan, struct enable_reload *r)
 {
     const struct config *c = r->config;
@@ -166,7 +169,10 @@ void enable_reload_print_note(const struct enable_reload *r, const char *added)
 
 /* ---------------------------------------------------------------- as the service's reload */
 
-/* Until the reload has ended, systemd neither cleans up after the sidecar nor restarts it. */
+/*
+ * A thread that ends this process if the sidecar dies. While the reload command runs, systemd would neither
+ * clean up after the sidecar nor restart it.
+ */
 static void *exit_with_sidecar(void *context)
 {
     const struct enable_reload *r = context;
@@ -177,7 +183,10 @@ static void *exit_with_sidecar(void *context)
     return NULL;
 }
 
-/* Other options need no database, which may be down. The sidecar refuses a list without a comma. */
+/*
+ * Must this reload run the checks and steps of enable? Only if an OPTION_SETUP has changed, because they need
+ * the database, which may be down. Not if a list lacks a comma: the sidecar refuses that file anyway.
+ */
 static bool needs_setup(const struct config *c, const struct config_errors *errors,
                         struct config_changes *ret)
 {
@@ -207,7 +216,10 @@ static bool record_refusal(const struct config *c, const struct config_changes *
     return r == 0;
 }
 
-/* systemd sets USER from User=. The process alone proves nothing: it could run a setuid program. */
+/*
+ * Checks both USER, which systemd sets from User=, and the uid of the process. The uid alone is no proof: an
+ * unprivileged sidecar could have executed a setuid program.
+ */
 static bool sidecar_is_root(pid_t sidecar)
 {
     const char *user = getenv_or_empty("USER");
@@ -230,10 +242,13 @@ int enable_reload_serve(const struct cli_options *o, struct enable_reload *r, pl
         return output_verb_fail(CLI_USAGE, "enable",
                                 "only systemd runs --reload. Type: systemctl reload galera-lease@%.*s",
                                 suffix ? (int)(suffix - file) : INT_MAX, suffix ? file : "NAME");
-    /* R28: root must not open what another user's configuration names. The unit has run us as that user. */
+    /*
+     * R28: root must not open files that another user's configuration names, so only send the signal. The
+     * unit has already run this command as that user.
+     */
     if (geteuid() == 0 && !sidecar_is_root(r->sidecar))
         return signal_sidecar(r);
-    /* The sidecar logs the errors. Without this file, a drop-in has given it another one. */
+    /* The sidecar logs any errors itself. A missing file is no error: a drop-in then names another one. */
     if (config_load(o->config_path, NULL, &config, &errors) != 0)
         return signal_sidecar(r) ?: fsio_exists(o->config_path) ? CLI_USAGE : CLI_OK;
     if (!needs_setup(&config, &errors, &changes))

@@ -11,8 +11,9 @@ struct enable_reload {
     const struct service *service;
     pid_t sidecar; /* if this process is the reload of its service; else 0 */
 
-    bool restarts;    /* for its sandbox: now if it follows, else later by itself */
-    bool new_restart; /* this run has found that */
+    /* The sidecar must restart to get a new sandbox: now if it follows, or else later by itself. */
+    bool restarts;
+    bool new_restart; /* this run has found that need, not an earlier one */
     bool signalled;
 };
 
@@ -22,7 +23,10 @@ void enable_reload_plan_restart_file(struct plan *plan, struct enable_reload *re
 /* Comes after all files. */
 void enable_reload_plan(struct plan *plan, struct enable_reload *reload);
 
-/* Names the options that wait for a restart. A sidecar of another build has not read those just @added. */
+/*
+ * Names the options that wait for a restart. If the sidecar runs another build, we cannot compare its
+ * options, and name those in @added.
+ */
 void enable_reload_print_note(const struct enable_reload *reload, const char *added);
 
 /*

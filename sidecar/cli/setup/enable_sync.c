@@ -50,7 +50,10 @@ static bool is_among(const struct config_list *list, size_t count, const char *t
     return false;
 }
 
-/* What the lease syncs already is not new, either: each host must be able to join it. */
+/*
+ * Does the hazard come from a new path or exclude? Only those are refused. An entry of the stored files is
+ * not new, even if this host lacked it, because each host must be able to join the lease.
+ */
 static bool is_new(const struct enable_sync *s, const struct disk_hazard *h)
 {
     const struct manifest *head = &s->files.head;
@@ -162,7 +165,7 @@ static int verify_databases(struct enable_sync *s)
 
 /* enable accepts a changed mount of a synced path, unless that looks like an accident (R18.23). */
 
-/* A playbook also runs enable while a disk has failed. */
+/* Refuses a path whose mount unit is not active. A playbook may run enable while a disk has failed. */
 static int refuse_unmounted(const char *path)
 {
     _cleanup_(manager_close) struct manager m = {.deadline_ns = clocks_boot_ns() + SYSTEMD_TIMEOUT_NS};
@@ -254,7 +257,9 @@ void enable_sync_deinit(struct enable_sync *s)
     files_deinit(&s->files);
 }
 
-/* R28: on the leader, a path in the configuration counts as one of --sync. Only that flag ends `files off`.
+/*
+ * The paths that this run may seed: those of --sync. Without that flag, the leader uses the configured paths
+ * (R28). But only --sync turns file sync on again after `files off`.
  */
 static const struct config_list *paths_to_seed(const struct enable_sync *s)
 {
@@ -304,7 +309,9 @@ static int verify_seed(struct enable_sync *s, struct blocking *db)
     return r == CLI_OK && s->lease->exists ? files_verify_versions(s->config, db, s->service->running) : r;
 }
 
-/* An adopted controller gets no files. So it must have the right ones already. */
+/*
+ * Adoption does not write the stored files to this host. So refuse it if this host's files differ from them.
+ */
 static int verify_adoption(struct enable_sync *s)
 {
     struct files *f = &s->files;
@@ -428,7 +435,7 @@ static int write_seed(void *context)
     return files_write_seed(&s->files, has_current_seed(s) && s->seed.replace);
 }
 
-/* The worker may be about to drop an earlier seed, so that one is written again. */
+/* Writes the seed even if a current one exists, because the worker may be about to remove that one. */
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *s)
 {
     plan_mounts(plan, s);
@@ -440,7 +447,7 @@ void enable_sync_plan_files(struct plan *plan, struct enable_sync *s)
         plan_call(plan, write_seed, s, "mark this host as the source of the synced files");
 }
 
-/* A worker with the old paths would use up the seed. So it is told only once it has the new ones. */
+/* Tells the worker of the seed only once it has the new paths. Otherwise it would seed only the old ones. */
 static int await_stored(void *context)
 {
     struct enable_sync *s = context;

@@ -14,8 +14,9 @@ struct enable_sync {
     struct config *config;
     const struct membership *lease;
     const struct service *service;
-    bool edited;                    /* a flag or an edit has changed the options of file sync */
-    bool by_hand;                   /* an edit has. Then only the stored files show which entries are old */
+    bool edited; /* a flag or an edit has changed the options of file sync */
+    /* It was a manual edit. Then only the stored files show which entries are old. */
+    bool by_hand;
     size_t old_paths, old_excludes; /* so many entries were configured before */
 
     struct files files;
@@ -25,7 +26,8 @@ struct enable_sync {
 
     struct disk_mount mounts[SYNC_PATHS_MAX]; /* those that have changed */
     size_t mount_count, accepted_mounts;
-    bool keeps_files; /* known only if one has: the next start here may keep this host's files */
+    /* The next start here may keep this host's files. Known only if a mount has changed. */
+    bool keeps_files;
 };
 
 void enable_sync_deinit(struct enable_sync *sync);

@@ -28,7 +28,7 @@ static void warn(const struct problem *problem, const char *consequence)
 
 /* ---------------------------------------------------------------- enable */
 
-/* A member may have published a name, or nothing. */
+/* Has a member published @wanted as its address? Host names and empty addresses are skipped. */
 static bool is_published(const struct membership_rows *members, const struct address *wanted)
 {
     struct address address;
@@ -61,7 +61,11 @@ static bool holder_manages(const struct membership_rows *members, const struct a
     return false;
 }
 
-/* The leader may have the address already. All members may have published it, but not the leader alone. */
+/*
+ * Refuses an address for which another machine answers. The leader may answer, because it may have the
+ * floating IP already. That exception does not apply if a member has published the address as its own, unless
+ * this host publishes it, too.
+ */
 static int refuse_if_in_use(const struct floating_ip_setup *s, struct blocking *db,
                             const struct interface *interface, const struct address *address, bool is_new)
 {
@@ -105,7 +109,7 @@ const char *floating_ip_setup_find_other_lease(const struct config *c, const str
     fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         config_load(found.gl_pathv[i], NULL, &other,
-                    &errors); /* a mistake elsewhere in it frees no address */
+                    &errors); /* ignore errors: a faulty file still reserves its addresses */
         if (strcmp(found.gl_pathv[i], c->file) == 0 || strcmp(other.name, c->name) == 0)
             continue;
         const struct floating_ip_list taken = config_floating_ips(&other.floating_ip);
@@ -150,7 +154,10 @@ static bool holds_lease(const struct floating_ip_setup *s)
     return s->service->running && s->lease->held && !membership_other_holds(s->lease, s->config);
 }
 
-/* A sidecar of an earlier version, or without the right, could never remove the address. */
+/*
+ * May the lease take over an address that this host already has? Not under a running sidecar of an earlier
+ * version, or one without CAP_NET_ADMIN: that could never remove the address.
+ */
 static bool may_take_over(const struct floating_ip_setup *s)
 {
     struct config_changes changes;
@@ -202,7 +209,8 @@ int floating_ip_setup_verify(struct floating_ip_setup *s, struct blocking *db, b
             s->taken_over.list[s->taken_over.count++] = *ip;
         else if (foreign && interface)
             floating_ip_explain_foreign(found, &problem);
-        bool would_stay = foreign && !membership_other_holds(s->lease, s->config); /* at a handover */
+        /* An address that we did not add would stay on this host at a handover. */
+        bool would_stay = foreign && !membership_other_holds(s->lease, s->config);
 
         if (problem.reason[0] && (is_new || would_stay || (holds_lease(s) && !sidecar_has_them(s))))
             r = refuse(&problem);

@@ -31,6 +31,7 @@ void floating_ip_setup_plan_wait(struct plan *plan, struct floating_ip_setup *se
 
 /* Steps of disable, with the configuration as their context. They only warn. */
 int floating_ip_setup_make_permanent(void *config);
-int floating_ip_setup_remove(void *config); /* what a disable that did not finish has made permanent */
+/* Removes the addresses that an unfinished disable has made permanent. */
+int floating_ip_setup_remove(void *config);
 
 void floating_ip_setup_print_kept(const struct config *config);

@@ -65,7 +65,10 @@ int old_daemon_record(void *daemon)
         d->processes[d->process_count++] = pidref_from_pid(pids.list[i]);
     }
     start_context_forget(run_dir);
-    /* Through sudo, any user can give a process of root its arguments and its environment. */
+    /*
+     * Do not save the context of a root process that we have only guessed. Through sudo, any user can create
+     * such a process, with arguments and an environment of their choice.
+     */
     if (!d->has_context || (d->is_guessed && d->context.uid == 0))
         return CLI_OK;
     int r = fsio_mkdir_public(run_dir) ?: start_context_save(run_dir, &d->context);

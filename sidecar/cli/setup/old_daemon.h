@@ -1,5 +1,8 @@
 #pragma once
-/* The daemon that runs before enable. enable looks at it before the stop, and names what it leaves (R32). */
+/*
+ * The daemon that already runs when enable begins. enable inspects it before stopping it, and afterwards
+ * names those of its processes that have survived the stop (R32).
+ */
 #include "cli/setup/start_context.h"
 #include "controller/proc/pids.h"
 

@@ -16,7 +16,10 @@
 #define LIMIT_NS (3 * LEASE_NS_PER_S)
 #define PAUSE_NS (500 * LEASE_NS_PER_MS)
 
-/* A finding without a node holds for init's own node, too. init has said why it left that as it is. */
+/*
+ * Only a failure that names a node counts. One without a name applies to init's own node, too, and init has
+ * already said why it did not repair that.
+ */
 static bool needs_repair(const struct finding *one)
 {
     return one->level == FINDING_FAIL && one->where[0];
@@ -116,7 +119,7 @@ int other_nodes_verify(const struct config *c, const char *password, struct bloc
 
     if (r != CLI_OK || (table_u64(view, 0, 1, &nodes) && nodes == 1))
         return r;
-    /* A node may have applied our new account or grants only after the login. */
+    /* Try once more: a node may not yet have applied our new account or grants. */
     if (!examine(&login, &own, &facts, &findings)) {
         wait_pause(PAUSE_NS);
         examine(&login, &own, &facts, &findings);

@@ -201,7 +201,7 @@ static int remove_now(const char *path)
 
 int plan_run_command_now(const char *line)
 {
-    /* This hides systemctl's "Created symlink". Its --quiet would also hide why a start has failed. */
+    /* The log level hides systemctl's "Created symlink". --quiet would also hide why a start has failed. */
     _cleanup_(freep) char *terse =
         isatty(STDOUT_FILENO) ? join_words("env SYSTEMD_LOG_LEVEL=notice", line) : NULL;
     int status = subprocess_run(terse ?: line);
@@ -225,7 +225,7 @@ static int run_step(const struct plan_step *step)
     return step->fn(step->context);
 }
 
-/* Steps of one kind share a line. */
+/* Prints each progress text only once, even if several steps have it. */
 static void print_progress(const struct plan *plan, const struct plan_step *step)
 {
     if (!step->progress)
@@ -282,7 +282,7 @@ static json_t *make_json(const struct cli_options *o, const struct config *c, js
                      role[0] ? role : NULL, "needs_restart", restart);
 }
 
-/* The frame goes to stderr, so that stdout has only the plan. */
+/* The "DRY RUN" lines go to stderr, so that stdout has only the plan. */
 static int run_dry(const struct cli_options *o, plan_verb_fn verb)
 {
     json_auto_t *lines = json_array();
@@ -302,7 +302,7 @@ static int run_dry(const struct cli_options *o, plan_verb_fn verb)
 
 int plan_json_run_verb(const struct cli_options *o, plan_verb_fn verb)
 {
-    static struct cli_options plain; /* enable passes them on to init */
+    static struct cli_options plain; /* without --json, because enable passes its options on to init */
     const struct config *config;
 
     if (!o->json)

@@ -62,7 +62,8 @@ static int raise_epoch(struct blocking *db, const char *lease, uint64_t epoch)
     struct blocking_error error = {0};
     int r = write_epoch(db, FORMAT(256, RAISE_EPOCH_SQL, lease, epoch), &error);
 
-    if (r == BLOCKING_FAILED && error.error == ER_SP_DOES_NOT_EXIST) /* we may not upgrade this schema */
+    /* An old schema lacks the procedure, and we may not upgrade it. Use the older statement. */
+    if (r == BLOCKING_FAILED && error.error == ER_SP_DOES_NOT_EXIST)
         r = write_epoch(db, FORMAT(256, RAISE_EPOCH_OLD_SQL, epoch, lease, epoch), &error);
     if (r == BLOCKING_OK)
         return CLI_OK;
@@ -78,7 +79,10 @@ int raise_epoch_after_restore(struct blocking *db, const struct config *c, bool 
     *ret_epoch = 0;
     if (r != CLI_OK || !row.found || !(told || row.looks_restored))
         return r;
-    if (!told && row.held) { /* a wrong clock must not restart a controller */
+    /*
+     * A wrong clock can make a live lease look restored. So leave the epoch alone if the holder still renews.
+     */
+    if (!told && row.held) {
         wait_pause(2 * c->timing.renew_ns);
         blocking_set_timeout(db, RAISE_LIMIT_NS);
         r = read_row(db, c->name, told, &later);

@@ -38,7 +38,7 @@ static void quote_perl(const char *text, char *buf, size_t size)
     buf[length] = '\0';
 }
 
-/* Also without needrestart: it may be installed later. */
+/* Keeps needrestart from restarting the sidecar. Also if it is not installed: it may be installed later. */
 static void plan_needrestart_exemption(struct plan *plan, const struct config *c)
 {
     char path[PATH_MAX], text[4 * CONFIG_PATH_MAX], name[2 * CONFIG_PATH_MAX];
@@ -66,7 +66,7 @@ static bool template_is_installed(const struct config *c)
     return false;
 }
 
-/* Not into /etc: "systemctl disable" of one lease would remove the link for all leases. */
+/* The link does not go into /etc. There, "systemctl disable" of one lease would remove it for all leases. */
 static int link_template(void *context)
 {
     int r = fsio_mkdir_p(UNIT_LOCAL_DIRECTORY, 0755);
@@ -80,7 +80,7 @@ static int link_template(void *context)
     return r == 0 ? CLI_OK : CLI_FAILED;
 }
 
-/* For a prefix that systemd does not search. */
+/* Plans a link to galera-lease@.service if that is installed under a prefix that systemd does not search. */
 static bool plan_template_link(struct plan *plan, const struct config *c, bool dry_run)
 {
     if (template_is_installed(c) || unreadable_any()) /* plan_run() reports the latter */

@@ -28,7 +28,7 @@
 #define LOGIN_PAUSE_NS   (200 * NS_PER_MS)
 #define INIT_TIMEOUT_NS  (60 * LEASE_NS_PER_S)
 
-/* Its first word, or a path after it, such as a script after its interpreter. */
+/* The program of @command: its first word, or the second if that is a path, as in "python3 /opt/app.py". */
 static void extract_program(const char *command, char *buf, size_t size)
 {
     size_t length = strcspn(command, " ");
@@ -85,7 +85,7 @@ void setup_print_command(const struct cli_options *o, const struct config_list *
     fputc('\n', stderr);
 }
 
-/* /etc/galera-lease/NAME.conf */
+/* Takes NAME from /etc/galera-lease/NAME.conf. False: it is no valid lease name. */
 static bool name_from_path(const struct cli_options *o, char *buf, size_t size)
 {
     snprintf(buf, size, "%s", strrchr(o->config_path, '/') + 1);
@@ -200,7 +200,7 @@ static void warn_about_missing_nodes(const struct setup *s, const struct config 
             setup_subject(c), config_driver(c)->words->stops);
 }
 
-/* Two hosts were enabled at the same time, and the other one has made the account. */
+/* Checks whether init failed because another host, enabled at the same time, has made the account first. */
 static int handle_init_failure(const struct first_host *f)
 {
     blocking_set_timeout(f->db, PROBE_TIMEOUT_NS);
@@ -253,7 +253,7 @@ static int install_config(void *context)
     return r == CLI_OK ? service_load_config(f->options, true, f->config) : r;
 }
 
-/* The rest of the plan depends on the configuration, which is not written yet. */
+/* Loads the configuration from @text. The rest of the plan needs it, but the file is not written yet. */
 static int load_planned_config(const struct first_host *f, const char *text)
 {
     static struct config_errors errors;

@@ -30,7 +30,7 @@ bool setup_socket_is_trusted(const char *path)
     return lstat(path, &st) == 0 && (st.st_uid == 0 || (server && st.st_uid == server->pw_uid));
 }
 
-/* One --endpoint is only the way into the cluster, which then names its nodes. */
+/* Several --endpoint flags are the full list of nodes. With only one, we ask that node for the others. */
 static bool lists_all_nodes(const struct cli_options *o)
 {
     return o->endpoints.count > 1;
@@ -58,7 +58,10 @@ static bool is_on_this_host(const char *text)
     return found;
 }
 
-/* Root logs in by the socket. But a local server that is not in the list may be of another cluster. */
+/*
+ * Prefers the local socket, because root can log in there. But if no --endpoint names this host, the local
+ * server may belong to another cluster, so its socket is not chosen by default.
+ */
 static bool prefers_socket(const struct cli_options *o)
 {
     if (!lists_all_nodes(o))
@@ -147,7 +150,10 @@ const char *setup_format_scp_host(const char *address, char ret[CONFIG_TEXT_MAX 
     return ret;
 }
 
-/* The same command joins the lease if the copy has it, and creates it otherwise. */
+/*
+ * The advice repeats the user's command. That joins the lease if the copied files have it, or else creates
+ * it.
+ */
 int setup_refuse_second_host(const struct cli_options *o, struct blocking *db)
 {
     char address[CONFIG_TEXT_MAX] = "", host[CONFIG_TEXT_MAX + 2];

@@ -51,7 +51,7 @@ int start_as_before_verify(const struct cli_options *o, const struct config *c, 
         return refuse("the lease is held, but no sidecar runs here", advise("see {list}"));
     if (lease.held || o->dry_run)
         return CLI_OK;
-    /* R4. If another member takes the row meanwhile, the retirement fails. */
+    /* R4: watch the free row first. If another member takes it meanwhile, the retirement will fail. */
     return membership_watch_free_row(db, o, c, &(struct lease_version){0}) == LIVENESS_UNKNOWN
                ? refuse("it is unknown whether another member leads", "repeat this command")
                : CLI_OK;
@@ -96,13 +96,16 @@ static _Noreturn void exec_start(const struct config *c, const struct user *user
         START_CONTEXT_FOREACH (entry, old)
             putenv((char *)entry);
     }
-    /* As under the lease, the line is no argument that pgrep -f could find. */
+    /* Pass the command in a variable, as under the lease, so that pgrep -f cannot match this shell. */
     if (setenv("_L", c->scripts.promote_command, 1) == 0)
         execl("/bin/sh", "sh", has_environment ? "-c" : "-lc", "eval \"unset _L; $_L\"", (char *)NULL);
     _exit(CHILD_EXIT_EXEC);
 }
 
-/* A failed start may have recorded a shell as the daemon. The real one would then count as foreign. */
+/*
+ * Asks the check hook whether the daemon runs. If not, forgets the daemon's recorded identity, and asks
+ * again: a failed start may have recorded a shell, and the real daemon would then count as foreign.
+ */
 static enum controller_state find_daemon(const struct config *c, char ret_reason[PROBLEM_TEXT_SIZE])
 {
     if (hook_probe_without_sidecar(c, ret_reason) == CONTROLLER_RUNNING)
@@ -112,7 +115,9 @@ static enum controller_state find_daemon(const struct config *c, char ret_reason
     return hook_probe_without_sidecar(c, ret_reason);
 }
 
-/* For the next enable: the database may still have that wrong identity. */
+/*
+ * Records the daemon's identity for the next enable. The database may have a wrong one, from a failed start.
+ */
 static void learn_daemon(const struct config *c)
 {
     const struct pid_file f = pid_file_probe(c->scripts.pid_file, c->scripts.run_as, c->run_dir, "");
@@ -121,7 +126,10 @@ static void learn_daemon(const struct config *c)
         identity_learn(c->run_dir, f.process, IDENTITY_MIN_AGE_MS, f.writer);
 }
 
-/* The script may be slow, or stay in the foreground. That may be why it has failed under the lease. */
+/*
+ * Waits for the check hook to find the daemon, not for the script to end. The script may be slow, or stay in
+ * the foreground: that may be why it failed under the lease.
+ */
 static int await_daemon(const struct config *c, pid_t script)
 {
     char reason[PROBLEM_TEXT_SIZE];
@@ -143,7 +151,7 @@ static int await_daemon(const struct config *c, pid_t script)
         c->name);
 }
 
-/* Not from the record in run_dir: with User=, another user could have written that. */
+/* Looks the user up anew. The record in run_dir is not trusted: with User=, another user can write there. */
 static int find_user(const struct config *c, struct user *ret)
 {
     int r = user_find(c->scripts.run_as[0] ? c->scripts.run_as : "root", ret);

@@ -19,7 +19,7 @@
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-%"
 #define WARNING         "galera-lease: warning: "
 
-/* These describe a terminal, a shell or a unit. */
+/* Variables that only describe a terminal, a shell or a unit. Their loss gets no warning. */
 #define HARMLESS_VARIABLES                                                                                   \
     "_ BASH_FUNC_* COLORTERM EDITOR GALERA_LEASE_* HIST*SIZE HISTCONTROL HUSHLOGIN INVOCATION_ID "           \
     "JOURNAL_STREAM LESS* LS_COLORS MAIL MAILTO MEMORY_PRESSURE_* MOTD_SHOWN OLDPWD PAGER PS1 PWD SHELL "    \
@@ -62,7 +62,7 @@ static rlim_t parse_limit(const char *text)
                                                                            : strtoull(text, NULL, 10);
 }
 
-/* prlimit() would need a capability that root often lacks in a container. */
+/* Parses /proc/PID/limits. prlimit() would need a capability that root often lacks in a container. */
 static bool parse_limits(char *text, struct rlimit ret[RLIM_NLIMITS])
 {
     char soft[32], hard[32];
@@ -79,7 +79,10 @@ static bool parse_limits(char *text, struct rlimit ret[RLIM_NLIMITS])
     return true;
 }
 
-/* After a title, the rest of a value could look like a name. So one bad entry spoils all. */
+/*
+ * A daemon can overwrite its environment with its process title. The remains of a value could then look like
+ * a name, which we would print. So one malformed entry makes the whole environment unusable.
+ */
 static bool is_whole_environment(const char *text, size_t length)
 {
     for (const char *entry = text; entry < text + length; entry += strlen(entry) + 1)
@@ -108,7 +111,7 @@ int start_context_read(pid_t pid, struct start_context *ret)
     if (!ret->has_environment)
         memset(ret->environment, 0, sizeof ret->environment);
     START_CONTEXT_FOREACH (entry, ret)
-        if (starts_with(entry, "PWD=/")) /* most daemons leave the directory of their start */
+        if (starts_with(entry, "PWD=/")) /* prefer PWD: most daemons change directory after their start */
             snprintf(ret->directory, sizeof ret->directory, "%s", entry + strlen("PWD="));
     return 0;
 }
@@ -126,7 +129,7 @@ static bool has_other_directory(const char *path)
     return false;
 }
 
-/* controller/hook/hook.c and user_become() make the new environment. */
+/* Will the scripts get another value? This mirrors what controller/hook/hook.c and user_become() set. */
 static bool variable_differs(const char *name, const char *value, const struct user *user)
 {
     WORDLIST_FOREACH (pattern, HARMLESS_VARIABLES)
@@ -249,7 +252,7 @@ int start_context_save(const char *run_dir, const struct start_context *x)
     return fd < 0 ? -errno : fsio_write_all(fd, (const char *)x, sizeof *x);
 }
 
-/* With User=, run_dir belongs to another user. */
+/* Accepts only a record that we own: with User=, another user can write to run_dir. */
 bool start_context_load(const char *run_dir, uid_t uid, struct start_context *ret)
 {
     _cleanup_(closep) int fd =

@@ -16,7 +16,7 @@
 
 #define CMDLINE_MAX 4096
 #define SCRIPT_SIZE 65536
-/* Scripts call these, and they may run for long on any host. */
+/* Common tools that scripts call. Finding one of them running does not mean that the controller runs. */
 #define TOOLS "awk cat curl find grep logger mariadb mysql rsync sed sleep ssh systemctl tail tee xargs"
 
 struct stray {
@@ -81,7 +81,7 @@ static bool find_process(const char *program, struct stray *ret)
     return false;
 }
 
-/* A script that ends with exec leaves no process with its own name. */
+/* Returns the script's last exec line, or NULL. After an exec, the process has the name of that program. */
 static const char *read_exec_line(const char *path, char text[SCRIPT_SIZE])
 {
     const char *found = NULL;
@@ -139,7 +139,9 @@ int stray_command_refuse(const char *command, bool *ret_unknown)
         stray.program, stray.pid);
 }
 
-/* A script often has its daemon in a variable, so each path in it counts. */
+/*
+ * Does @text name a running program? In a script any absolute path counts: the daemon is often in a variable.
+ */
 static bool names_running_program(const char *text, const char *path, void *userdata)
 {
     struct shell_line line;

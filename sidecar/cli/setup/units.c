@@ -211,7 +211,7 @@ static int stamp_timer(void *context)
     return CLI_OK;
 }
 
-/* "enable --now" would not start a SysV script. */
+/* Starts the units in a step of their own, because "systemctl enable --now" would not start a SysV script. */
 void units_plan_start(struct plan *plan, const struct units *units)
 {
     struct unit_set sorted = units->set; /* shares the texts */

@@ -69,7 +69,10 @@ void units_plan_start(struct plan *plan, const struct units *units);
 void units_plan_stop(struct plan *plan, const struct config *config, const struct units *units,
                      bool may_start);
 
-/* A step, for units with their config. Without a controller, the set is empty. */
+/*
+ * A plan step that lets running units work on until the sidecar adopts them. @context is a struct units with
+ * its config set. For a lease without a controller, its set is empty.
+ */
 int units_open_gate_for_adoption(void *context);
 
 /* ---------------------------------------------------------------- tracked units (R26) */

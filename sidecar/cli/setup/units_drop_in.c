@@ -44,7 +44,7 @@ bool units_are_blocked(const struct config *c, const struct units *units)
     return drop_in_probe_file(first_with_drop_in(units), c->name) == DROP_IN_FILE_BLOCK;
 }
 
-/* An earlier run may have ended before its reload. */
+/* Even an unchanged file can need a daemon-reload: an earlier run may have ended just after writing it. */
 static bool needs_reload(const struct unit_info *u, enum drop_in_state wanted)
 {
     return unit_info_loaded(u) && (u->need_daemon_reload || drop_in_state(u) != wanted);
@@ -94,7 +94,7 @@ static void refuse_other_lease(struct plan *plan, const char *unit)
     plan->refused = true;
 }
 
-/* A host with a read-only /usr may still join. */
+/* Plans the spare copy of the drop-in in /usr. A read-only /usr gets only a warning, so the host can join. */
 static bool plan_spare(struct plan *plan, const char *unit, const char *text)
 {
     char path[PATH_MAX];
@@ -133,7 +133,10 @@ static bool plan_gate_files(struct plan *plan, const struct config *c, const str
     return reload;
 }
 
-/* Only the administrator knows whether a former unit may run on every host. */
+/*
+ * Warns of units that have our drop-in, but are no longer in controller_unit. The drop-in stays: only the
+ * administrator knows whether such a unit may run on every host.
+ */
 static void print_former_units(const struct config *c, const struct unit_set *set)
 {
     char names[UNIT_SET_NAMES_SIZE] = "", path[PATH_MAX];
@@ -196,7 +199,9 @@ void units_list_for_lease(const struct config *c, const struct units *units, cha
     drop_in_list_units(c->name, ret);
 }
 
-/* Writes @text to each drop-in of this lease; NULL removes them. A spare would keep a lifted block in force.
+/*
+ * Writes @text to each drop-in of this lease; NULL removes them. The spare copies are always removed: a spare
+ * would still block its unit after the operator has deleted the drop-in.
  */
 static bool plan_own_drop_ins(struct plan *plan, const struct config *c, const struct units *units,
                               const char *text)

@@ -37,7 +37,7 @@ static int exit_code(const struct findings *f, bool unreadable_password)
 
 /* ---- output ---- */
 
-/* Programs may compare the JSON's summary, so it keeps its first wording. */
+/* The JSON keeps the older words "well" and "not looked at", because programs may compare its summary. */
 static void format_counts(const struct findings *f, bool json, char *buf, size_t size)
 {
     snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->level_counts[FINDING_FAIL],
@@ -117,7 +117,7 @@ static void print_for_terminal(const char *lease, const struct findings *f, int 
         printf("Only the worst %d findings were kept\n", FINDINGS_MAX);
 }
 
-/* Programs know only four levels. A note is the one "OK" that has a remedy. */
+/* The JSON has only OK, SKIP, WARN and FAIL. A note is printed as OK; only its remedy sets it apart. */
 static const char *json_level(enum finding_level level)
 {
     return finding_level_name(level == FINDING_NOTE ? FINDING_OK : level);
@@ -193,7 +193,10 @@ static void check_hook_configs(const struct config *c, struct findings *f)
                      "may not start again");
 }
 
-/* A call of another daemon may concern something else. The leader reports a controller that has escaped. */
+/*
+ * Reports mistakes in the hooks. A hook that calls another daemon leaves the exit code at 0, because the call
+ * may not concern the controller. If the controller really escapes our tracking, the leader reports that.
+ */
 static void lint_hooks(const struct config *c, struct findings *f)
 {
     struct hook_lint lint;
@@ -237,7 +240,10 @@ static void check_files(const struct cli_options *o, const struct config *c, str
                      "standalone = true: one server without a quorum decides; when it is down, nobody leads");
 }
 
-/* Only the sidecar knows of its rights, and of another machine that answers. */
+/*
+ * Checks the configured addresses, and then the sidecar's status. Only the sidecar knows whether it lacks a
+ * capability, or whether another machine answers for an address.
+ */
 static void check_floating_ips(const struct config *c, struct findings *f)
 {
     struct view_floating_ips reported = {0};

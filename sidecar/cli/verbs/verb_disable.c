@@ -35,11 +35,11 @@ struct disable {
     struct departure_facts facts;
     enum departure departure;
     struct membership_rows silent_members;
-    struct lease_version watched_row; /* zero: none, or a row that was never held */
+    struct lease_version watched_row; /* see membership_watch_free_row() */
     bool sidecar_can_detach;          /* it is new enough to leave the units alone */
-    bool self_unelectable;            /* the sidecar reported that before its end */
+    bool self_unelectable;            /* the sidecar said that it cannot lead, before we stopped it */
     bool retire_failed;
-    bool ends_service; /* it has no units, and no other member can lead */
+    bool ends_service; /* disable ends the service: the controller has no units, and no successor */
     bool had_files;    /* its sidecar led with synced files */
 };
 
@@ -73,7 +73,10 @@ static int read_host(struct disable *d)
     return service_refuse_other_sidecar(c, &d->service) ?: session_require_readable_files(PLAN_UNKNOWN_TEXT);
 }
 
-/* Without an answer from the database, disable still works: another member may lead then. */
+/*
+ * Reads the state, and decides what to do with the units. This also works if the database does not answer: we
+ * then assume that another member may lead.
+ */
 static int decide(struct disable *d, bool *ret_look_again)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -98,7 +101,9 @@ static int decide(struct disable *d, bool *ret_look_again)
         f->forgotten_holder = d->options->dry_run
                                   ? LIVENESS_NONE_ALIVE
                                   : membership_watch_free_row(db, d->options, &d->config, &d->watched_row);
-    /* One failed query must not make the last member block its controller. */
+    /*
+     * Look again after a failed query. Otherwise one failure could make the last member block its controller.
+     */
     bool read_failed = db && (!f->db_answered || f->successors == LIVENESS_UNKNOWN ||
                               f->forgotten_holder == LIVENESS_UNKNOWN);
 
@@ -117,7 +122,7 @@ static int read_state_and_decide(struct disable *d)
     return r == CLI_OK && look_again ? decide(d, &look_again) : r;
 }
 
-/* Changes no account. */
+/* Upgrades the schema, so that the lease can be retired. Unlike init, it changes no account. */
 static int upgrade_schema(void *context)
 {
     const struct disable *d = context;
@@ -165,7 +170,10 @@ static int detach_units(void *context)
     return CLI_OK;
 }
 
-/* Hosts that are disabled at the same time have seen each other alive. One of them must be the last. */
+/*
+ * Decides again after our sidecar has stopped. Two hosts that are disabled at the same time each saw the
+ * other alive. Without this step, both would block their units, and no host would run the controller.
+ */
 static int replan_if_last(void *context)
 {
     struct disable *d = context;
@@ -174,7 +182,10 @@ static int replan_if_last(void *context)
     return r == CLI_OK && d->departure == DEPARTURE_LAST_MEMBER ? PLAN_AGAIN : r;
 }
 
-/* The sidecar of an earlier version stops the units, and so may a demote hook of the user. */
+/*
+ * Plans again if the units have stopped with the sidecar, so that the new plan starts them. A sidecar of an
+ * earlier version stops them as it ends, and so may the user's own demote hook.
+ */
 static int replan_if_stopped(void *context)
 {
     const struct disable *d = context;
@@ -204,7 +215,10 @@ static int push_files(void *context)
         d->config.name, d->config.name);
 }
 
-/* The problem may be a limit on the rate, or may be over. So a push decides. */
+/*
+ * If the sidecar reports that it cannot store its files, plans a push before the stop. The problem may be
+ * over, or may be only the rate limit. So disable refuses only if that push fails.
+ */
 static void plan_push_if_failing(struct plan *plan, struct disable *d)
 {
     const struct local_sync sync = local_status_fresh(&d->config).sync;
@@ -216,7 +230,10 @@ static void plan_push_if_failing(struct plan *plan, struct disable *d)
     }
 }
 
-/* The controller is going to run on this host's files. */
+/*
+ * The last member's controller will run on this host's files. So this refuses half-applied files, and warns
+ * if another host has stored newer ones.
+ */
 static int verify_files_of_last_member(const struct disable *d)
 {
     static struct files f;
@@ -278,7 +295,7 @@ static void plan_leave_as_last(struct plan *plan, struct disable *d)
         plan_call(plan, retire_lease, d, "retire the lease %s: no other member can lead", d->config.name);
     if (d->sidecar_can_detach)
         plan_call_quietly(plan, detach_units, d);
-    if (d->facts.leads) /* they could expire while the sidecar ends */
+    if (d->facts.leads) /* the floating IPs could expire while the sidecar ends */
         plan_call_quietly(plan, floating_ip_setup_make_permanent, &d->config);
     plan_disable_sidecar(plan, d);
     plan_call_quietly(plan, detach_units, d);
@@ -304,7 +321,10 @@ static enum liveness find_successor(struct disable *d)
     return membership_watch_successors(db, d->options, &d->config, &d->silent_members);
 }
 
-/* Only units can run on without the lease. So here the last member, too, ends the service. */
+/*
+ * Only a controller made of systemd units keeps running after disable. Any other is stopped, even on the last
+ * member. So this warns, and asks for a confirmation, if no other member is known to take over.
+ */
 static int confirm_loss(struct disable *d)
 {
     const struct config *c = &d->config;
@@ -408,11 +428,15 @@ static void print_result(const struct disable *d, bool changed)
                                                     : ", and its controller is stopped here");
     if (d->departure == DEPARTURE_LAST_MEMBER)
         floating_ip_setup_print_kept(&d->config);
-    if (changed && !getenv("DPKG_MAINTSCRIPT_NAME")) /* else this program is about to be removed */
+    /* Give no advice if dpkg has called us: it is removing this program. */
+    if (changed && !getenv("DPKG_MAINTSCRIPT_NAME"))
         print_next_step(d);
 }
 
-/* systemd has killed the sidecar in its stop, and the guardian still fences. */
+/*
+ * Fails if the sidecar has ended in the middle of a stop, and state_dir is still locked. That means that
+ * systemd has killed the sidecar, and the guardian is still trying to stop the controller.
+ */
 static int require_confirmed_stop(const struct config *c)
 {
     const struct local_status status = local_status_last(c);
@@ -433,7 +457,10 @@ static void warn_of_forced_stop(const struct config *c)
         output_error("warning: the controller was stopped by force: %s", status.forced_stop);
 }
 
-/* The administrator is needed only for an old schema. An error in these options is refused in any case. */
+/*
+ * Tests --socket, --user and --password-file, if they are given. Only the upgrade of an old schema needs that
+ * login, but wrong values are always refused.
+ */
 static int verify_admin_login(const struct cli_options *o, const struct config *c)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -495,7 +522,7 @@ static int disable(const struct cli_options *o, json_t *lines, const struct conf
         r = verify_admin_login(o, &d.config);
     if (r == CLI_OK && o->start_as_before)
         return leave_and_start_as_before(&d, lines);
-    /* This ends: the sidecar stops only once, and a refused retirement is not tried again. */
+    /* The loop is finite: the sidecar stops only once, and a refused retirement is not tried again. */
     while (r == CLI_OK && (r = read_state_and_decide(&d)) == CLI_OK) {
         _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
 

@@ -20,7 +20,7 @@
 #define POLL_NS           (250 * NS_PER_MS)
 #define QUERY_LIMIT_NS    (10 * NS_PER_S)
 #define RECORD_EVERY_NS   (10 * NS_PER_S)
-#define FAILBACK_PAUSE_S  60U /* after the last record of a drill that was killed */
+#define FAILBACK_PAUSE_S  60U /* if the drill is killed, failback stays paused for this long */
 #define LAST_RECORD_TRIES 3
 #define NOTHING_MOVED     "Nothing was moved"
 
@@ -38,7 +38,7 @@ struct job {
     struct rows_member *members;
     struct table *failures;
 
-    bool asked; /* a request may be written */
+    bool asked; /* we have sent a request, so the database may have it */
     uint64_t recorded_epoch, recorded_ns;
 };
 
@@ -49,7 +49,10 @@ static void on_signal(int number)
     last_signal = number;
 }
 
-/* A drill that dies or is suspended leaves the controller on a standby. Under nohup it goes on. */
+/*
+ * Catches or ignores the signals that would kill or suspend the drill, and so leave the controller on a
+ * standby. If SIGHUP is already ignored, as under nohup, it stays ignored.
+ */
 static void catch_signals(void)
 {
     const struct sigaction action = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
@@ -62,7 +65,10 @@ static void catch_signals(void)
     signal(SIGTSTP, SIG_IGN);
 }
 
-/* Only Ctrl-C ends the return: a closing terminal and a shutdown send several signals. */
+/*
+ * The first signal makes the drill return to the first host. Only Ctrl-C aborts that return, because a
+ * closing terminal or a shutdown sends several signals in a row.
+ */
 static void apply_signals(struct drill *d)
 {
     int number = last_signal;
@@ -113,7 +119,7 @@ static int plan(struct job *j, struct drill *ret)
         r = session_require_fresh(j->db, &j->config, NOTHING_MOVED);
     if (r != CLI_OK)
         return r;
-    /* If the revision is unknown, an older schema fails our queries. */
+    /* Go on if the revision is unknown: with a schema that is too old, our queries will fail anyway. */
     if (!blocking_facts(j->db)->revision_unknown &&
         blocking_facts(j->db)->revision <
             (j->options.force_stop ? SCHEMA_REVISION_FOR_FENCES : SCHEMA_REVISION_FOR_DRILL))
@@ -136,7 +142,7 @@ static int plan(struct job *j, struct drill *ret)
     return r == CLI_OK ? r : output_verb_fail(r, "drill", "%s. " NOTHING_MOVED, ret->reason);
 }
 
-/* The answer may take hours, so all is checked again. */
+/* Asks the user, and then plans again, because the answer may come hours later. */
 static int confirm(struct job *j)
 {
     static struct drill again;
@@ -227,7 +233,7 @@ static bool record_progress(struct job *j, unsigned pause_s)
     return r == BLOCKING_OK;
 }
 
-/* Only right after a write of the lease: in a stall ours would hang. */
+/* Progress is recorded only right after we saw a renewal. In a write stall our own write would hang. */
 static bool is_record_due(const struct job *j)
 {
     const struct drill *d = &j->drill;
@@ -245,7 +251,10 @@ static void record_end(struct job *j)
                  "still come: see {history}");
 }
 
-/* For the note of `check`. A failure takes an earlier pass back. */
+/*
+ * Stores the result of a forced stop, so that `check` knows which fences are proven. A failure cancels an
+ * earlier pass.
+ */
 static void record_fence(struct job *j, const struct drill_host *h)
 {
     const char *sql =
@@ -316,7 +325,7 @@ static void run(struct job *j)
     read_downtimes(j);
 }
 
-/* R5.13. Such a move still passes: the next host has started well. */
+/* R5.13: warns of each planned stop that needed force. That alone does not fail the drill. */
 static void warn_of_forced_stops(struct job *j)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -366,7 +375,7 @@ int verb_drill(const struct cli_options *o)
         return r;
     if (getrandom(&job.id, sizeof job.id, 0) != sizeof job.id)
         return output_verb_fail(CLI_FAILED, "drill", "cannot get random bytes: %m");
-    job.id |= 1; /* other requests have 0 */
+    job.id |= 1; /* never 0, which marks a request that is not from a drill */
     job.options = *o;
     job.options.timeout_ns = o->timeout_given ? min_u64(o->timeout_ns, QUERY_LIMIT_NS) : QUERY_LIMIT_NS;
     job.times =

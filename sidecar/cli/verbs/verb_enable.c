@@ -38,7 +38,10 @@
 
 /* ---------------------------------------------------------------- the selftest */
 
-/* enable runs the selftest on a series that this project has not tested, before it starts a sidecar (R21). */
+/*
+ * Before it starts a sidecar, enable runs the selftest if this project has not tested the database server's
+ * release series (R21).
+ */
 
 struct enable_selftest {
     const struct cli_options *options;
@@ -149,7 +152,7 @@ static int choose_config(struct enable *e)
     return r == CLI_OK ? verify_other_leases(o, &e->requested_units) : r;
 }
 
-/* R28: an edit counts as the flag does. */
+/* Has a flag or a manual edit of the file changed @option? Both get the same checks (R28). */
 static bool is_changed(const struct enable *e, const char *option)
 {
     return wordlist_has(e->edit.added, option) || wordlist_has(e->edited.need_setup, option);
@@ -206,7 +209,10 @@ static int verify_retirement(const struct enable *e)
         e->config.name, e->lease.retired_by, e->config.name);
 }
 
-/* The sidecar would exit (R10), but only after it has stopped a controller that runs here. */
+/*
+ * Refuses if a sidecar on another host uses this member's name. Our sidecar would notice that and exit (R10),
+ * but only after it has stopped a controller that runs here.
+ */
 static int verify_duplicate_name(const struct enable *e, struct blocking *db)
 {
     const struct config *c = &e->config;
@@ -228,7 +234,10 @@ static int verify_duplicate_name(const struct enable *e, struct blocking *db)
                        c->member, c->file);
 }
 
-/* A sidecar whose units are detached is stopped first. Without a controller, it adopts the addresses. */
+/*
+ * Will a new sidecar adopt what runs here? A running sidecar with detached units counts as stopped, because
+ * plan_attach() stops it first. A lease without a controller adopts only the floating IPs.
+ */
 static bool will_adopt(const struct enable *e)
 {
     if (enable_hooks_adoption_flags(&e->hooks) != 0)
@@ -244,7 +253,10 @@ static int run_init(void *context)
     return verb_init_previewed(context);
 }
 
-/* If the sidecar cannot read the lease, it stops a running controller, and no member starts it. */
+/*
+ * Reads and checks the lease before any change. A sidecar that cannot read the lease would stop a running
+ * controller, and no member would start it again.
+ */
 static int read_and_verify_lease(struct enable *e, struct plan *plan)
 {
     _cleanup_(blocking_closep) struct blocking *own_db = NULL;
@@ -277,7 +289,7 @@ static int read_and_verify_lease(struct enable *e, struct plan *plan)
     return plan_selftest(plan, &e->selftest, db, e->service.running);
 }
 
-/* After init: the administrator could read the lease, but the sidecar must. */
+/* Checks that the sidecar's account can read the lease. So far, perhaps only the administrator's has. */
 static int require_lease(void *context)
 {
     const struct enable *e = context;
@@ -441,7 +453,10 @@ static void warn_about_side_effects(const struct enable *e)
                      controller);
 }
 
-/* A host without a configuration can be refused before it has read the lease. */
+/*
+ * Does another member hold the lease? On a host without a configuration, enable may have failed before it
+ * read the lease. Then this reads it through the connection of the setup.
+ */
 static bool other_member_holds(const struct enable *e)
 {
     static struct config named;
@@ -468,7 +483,7 @@ static void warn_about_two_controllers(const struct enable *e, const struct unit
         return;
     bool other_holds = other_member_holds(e);
 
-    /* A real run may be one of many that a playbook has started. So it also warns if it cannot know. */
+    /* A real run warns even without a known holder: a playbook may be enabling other hosts right now. */
     if (!other_holds && (e->options.dry_run || e->is_alone))
         return;
     output_error(

@@ -18,11 +18,13 @@
 #include "util/utf8.h"
 
 #define UNCHANGED  "Nothing was changed"
-#define MANY_FILES 1000 /* writing them takes a while */
+#define MANY_FILES 1000 /* from this count on, an export is slow and announces itself */
 
 /* ------------------------------------------------------------------ export */
 
-/* The owner would store the copy, and the controller may read it. */
+/*
+ * Refuses a directory that overlaps a synced path: the copy would be synced, and the controller may read it.
+ */
 static int verify_export_directory(const struct files_job *job)
 {
     char cwd[PATH_MAX] = "", path[2 * PATH_MAX];
@@ -118,7 +120,10 @@ static int push(struct files_job *job)
     return r == CLI_OK ? print_stored(f) : r;
 }
 
-/* The operator may be on the wrong host. A restore undoes the seed, if the key stays. */
+/*
+ * Warns if the seed replaces files that another host has stored, because the operator may be on the wrong
+ * host. A restore can undo the seed, as long as the key is the same.
+ */
 static void warn_of_replaced_files(const struct files *f, const struct manifest *own)
 {
     char size[FORMAT_BYTES_SIZE], own_size[FORMAT_BYTES_SIZE];
@@ -134,7 +139,7 @@ static void warn_of_replaced_files(const struct files *f, const struct manifest 
         files_head_number(f));
 }
 
-/* Another key than the stored files have is allowed: that is how the key is changed. */
+/* Checks that a seed is allowed. This host's key need not fit the stored files: a seed can change the key. */
 static int verify_seed(struct files *f, struct membership *ret_lease, bool sidecar_runs)
 {
     const struct config *c = f->config;
@@ -176,7 +181,10 @@ static int verify_seed(struct files *f, struct membership *ret_lease, bool sidec
     return r;
 }
 
-/* R18.23: the worker accepts no mount, because its seed may come after the next boot. */
+/*
+ * R18.23: accepts the changed mounts of the synced paths now. The worker must not do that itself: it may
+ * store the seed only after the next boot, when the mounts can differ again.
+ */
 static int accept_mounts(const struct disk_settings *disk)
 {
     struct disk_mount mount;
@@ -227,7 +235,10 @@ static int seed(struct files_job *job)
 
 /* ------------------------------------------------------------------ off */
 
-/* Without stored files it serves only to let members with the option lead. */
+/*
+ * Refuses `files off` if the lease never had stored files, and this host lacks the option sync. With that
+ * option, `files off` is useful even before the first seed: it lets the member lead.
+ */
 static int require_sync(const struct files *f, struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;

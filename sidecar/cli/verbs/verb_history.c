@@ -113,7 +113,10 @@ static int read_history(struct blocking *db, const char *lease, uint64_t since_n
 {
     _cleanup_(table_freep) struct table *t = NULL;
     char oldest[32], condition[64] = "";
-    /* The time of the oldest event that can be shown limits the work of the view. No row: all events fit. */
+    /*
+     * Find the time of the oldest event that we can show, so that the view reads no older ones. Without a
+     * row, all events fit.
+     */
     int r = session_query(db, "cannot read the history", &t, NTH_EVENT_TIME_SQL, lease, SHOWN_ROWS_MAX);
 
     if (r != CLI_OK)
@@ -208,7 +211,10 @@ static void print_reason(const struct table *t, size_t row)
         printf(" (by %s%s%s)", login, login[0] && who[0] ? " as " : "", who);
 }
 
-/* Six columns leave no room for the reason. So the date is a heading, and the last three make one text. */
+/*
+ * A terminal is too narrow for six columns. So the date becomes a heading, and WHAT, REASON and WHO are
+ * joined.
+ */
 static void print_for_terminal(const struct table *t)
 {
     char day[sizeof "2026-01-31"] = "";

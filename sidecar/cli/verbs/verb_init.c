@@ -26,7 +26,7 @@
 
 /* ---------------------------------------------------------------- replicas */
 
-/* Names the step that filtered replicas need, before init sends its first DDL. */
+/* Before its first DDL, init warns that replicas with a table filter must be prepared. */
 
 static const char *const signs[] = {
     [REPLICA_UNKNOWN] = "this account cannot see whether the database has an asynchronous replica",
@@ -77,7 +77,7 @@ static size_t count_sockets(const struct config *c)
     return sockets;
 }
 
-/* The server tells the sidecars' own account which host pattern it has. */
+/* Finds the host pattern of the sidecars' account: logs in with that account, and asks the server. */
 static bool find_tcp_host_by_login(const struct config *c, const char *password, char ret[LOGIN_HOST_SIZE])
 {
     for (size_t i = 0; i < c->endpoint_count; i++) {
@@ -97,7 +97,7 @@ static bool find_tcp_host_by_login(const struct config *c, const char *password,
     return false;
 }
 
-/* An upgrade or a repair must not undo an earlier --account-host. */
+/* Finds the host pattern that the account has now, so that a later init keeps an earlier --account-host. */
 static int find_tcp_host(const struct cli_options *o, const struct config *c, struct blocking *db,
                          const char *password, bool warn, char ret[LOGIN_HOST_SIZE])
 {
@@ -200,13 +200,15 @@ static int verify_server(const struct config *c, struct blocking *db)
     return CLI_OK;
 }
 
-/* Only enable has these flags. On the first host it gives init a temporary configuration. */
+/*
+ * Only `enable` has the flags that name a controller or a tracked unit, so they show that it is the caller.
+ */
 static bool is_called_by_enable(const struct cli_options *o)
 {
     return cli_names_controller(o) || o->tracked_units[0];
 }
 
-/* It advises no GRANT: from the wrong account, that would change only the other nodes. */
+/* The remedy avoids GRANT: run by the wrong account, a GRANT would take effect only on the other nodes. */
 static int print_role_refusal(const struct cli_options *o, int r, const char *role)
 {
     if (r == SCHEMA_ROLE_ORPHANED)
@@ -323,7 +325,7 @@ static int explain_result(const struct cli_options *o, const struct schema_plan 
                           const struct blocking *db, int r, const char *step,
                           const struct blocking_error *error)
 {
-    /* A connection that was given up on has no endpoint any more. */
+    /* A timeout drops the connection, which leaves its endpoint empty. */
     bool timed_out = r == SCHEMA_FAILED && blocking_endpoint(db)[0] == '\0';
 
     switch (r) {
@@ -471,7 +473,7 @@ int verb_init_preview(const struct cli_options *o, const struct config *c, struc
     if (r != CLI_OK)
         return r;
     db = db ?: own_db;
-    /* enable has yet to write the file, or the user of this dry run may not read it. */
+    /* The password is unknown if enable has yet to write its file, or a dry run's user may not read it. */
     bool known = c->password_file[0] && endpoint_password_read(c->password_file, password) == ENDPOINT_OK;
 
     if (c->password_file[0]) {

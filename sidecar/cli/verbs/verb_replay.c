@@ -119,7 +119,7 @@ static enum outcome replay_file(struct trace_reader *r, FILE *f)
     return set_damaged(r, strerror(errno));
 }
 
-/* FILE.1 came before FILE. */
+/* Replays FILE.1 first, if it exists: it has the older part of a rotated trace. */
 static enum outcome replay_files(struct trace_reader *r, const char *path)
 {
     static const char *const formats[] = {"%s.1", "%s"};
@@ -178,7 +178,7 @@ static void print_location(const struct trace_reader *r)
         fprintf(stderr, "%s: ", r->path);
 }
 
-/* Untrusted: a damaged file may hold anything. */
+/* Prints '?' for each unprintable byte, because a damaged trace may contain anything. */
 static void print_untrusted(const char *label, const char *text)
 {
     fprintf(stderr, "  %s ", label);

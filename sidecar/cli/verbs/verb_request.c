@@ -49,7 +49,7 @@ static int read_damaged_as_held(struct blocking *db, const char *lease, struct l
     struct blocking_error error = {0};
     int r = query_damaged_row(db, lease, &t, &error);
 
-    /* An account without privileges gets the first error for a missing view, too. */
+    /* For a missing view, an account without privileges gets "access denied" instead of "no such table". */
     if (error.error == ER_TABLEACCESS_DENIED_ERROR || error.error == ER_NO_SUCH_TABLE)
         return output_fail(CLI_FAILED, "the lease row is malformed, and the schema is from an earlier "
                                        "version that cannot repair it. No request was written\n"
@@ -160,7 +160,10 @@ static int read_and_verify_lease(struct blocking *db, struct blocking_request_ar
     return r == CLI_TIMEOUT ? CLI_FAILED : r; /* not CLI_TIMEOUT: nothing can happen later */
 }
 
-/* In a stall a live holder neither renews nor sends heartbeats, and causal reads may still answer. */
+/*
+ * Refuses a release in a write stall. A live holder then looks dead: it neither renews nor sends heartbeats.
+ * Our causal reads may still answer, so they do not reveal the stall.
+ */
 static int rule_out_stall(struct blocking *db, struct blocking_request_args *request,
                           const struct config *config, struct lease_row *row)
 {
@@ -169,7 +172,7 @@ static int rule_out_stall(struct blocking *db, struct blocking_request_args *req
 
     if (r == CLI_OK)
         r = read_lease_leniently(db, false, request->lease, row, NULL);
-    /* The stall may have ended just now. */
+    /* If the row has changed, a stall may have ended just now. Then repeat the checks. */
     return r == CLI_OK && row->version.counter != counter
                ? read_and_verify_lease(db, request, &config->timing, row)
                : r;
@@ -193,7 +196,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
     r = session_require_reads(db, "cannot read the lease, so no request was written");
     if (r != CLI_OK)
         return r;
-    /* A switchover needs no leader to end a back-off. */
+    /* A switchover is allowed without a leader, because it also ends its target's back-off. */
     if (row.state == LEASE_ROW_FREE && request->action != ACTION_ACK &&
         request->action != ACTION_SWITCHOVER && !repairs)
         return output_fail(CLI_NO_LEADER, "nobody holds the lease %s: there is no leader to ask for \"%s\"",

@@ -67,7 +67,8 @@ static void verify_directory(const struct config *c, const char *option, const c
 {
     int r = fsio_check_writable(FSIO_PATH(path, "probe"));
 
-    if (r < 0 && (geteuid() == 0 || !c->controller_unit[0])) /* only root can run units */
+    /* With units the sidecar runs as root, so another user's lack of access is no error. */
+    if (r < 0 && (geteuid() == 0 || !c->controller_unit[0]))
         config_errors_add(
             errors, CONFIG_NONFATAL,
             "%s: %s: this user cannot write to %s: %s. Choose another directory, or check as the "
@@ -106,7 +107,7 @@ static int require_all_verified(void)
     return session_require_readable_files("it is unknown whether the configuration has mistakes");
 }
 
-/* systemctl prints nothing of a reload, so this is said before it. */
+/* Names the changed options that need a restart. We say it here, as `systemctl reload` shows no output. */
 static void announce_restart(const struct config *c)
 {
     struct config_changes changes;

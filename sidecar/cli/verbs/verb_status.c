@@ -29,9 +29,12 @@
 
 /* ---------------------------------------------------------------- --is-leader */
 
-/* status --is-leader: the answer of /leader as an exit code, for any user (R34). Only a mistake prints. */
+/* status --is-leader gives any user the answer of /leader as an exit code (R34). It prints only errors. */
 
-/* The sidecar goes on leading while its file has a mistake, or is closed to this user. */
+/*
+ * Finds run_dir even if the configuration has an error, or this user may not read it. A running sidecar keeps
+ * leading in both cases, so the question still needs an answer.
+ */
 static int find_run_dir(const struct cli_options *o, struct config *c)
 {
     static struct config_errors errors;
@@ -60,7 +63,11 @@ static int ask_sidecar(const struct config *c)
     static struct view view;
     const char *path = FSIO_PATH(c->run_dir, CONTROLLER_LEADER_FILE);
     struct leader_times times = {0};
-    bool needs_file = status_says_leader(c); /* a silent "no" would then stop the job on all hosts */
+    /*
+     * If status.json says "leader", a missing leader file is an error. With a silent "no" on the leader, a
+     * job that depends on this answer would run on no host.
+     */
+    bool needs_file = status_says_leader(c);
     int r = leader_file_read(path, &times);
 
     if (r < 0 && r != -ENOENT)
@@ -238,7 +245,7 @@ static const char *explain_sync_state(const char *state)
     return state;
 }
 
-/* The problem of a member that may not lead is usually in its reason already. */
+/* Prints the state of file sync. Leaves out its problem if the line "not leader:" already shows it. */
 static void print_sync(const json_t *status)
 {
     static struct sync_summary head;

@@ -105,7 +105,7 @@ static bool wait_and_read_state(struct block_job *job)
     return true;
 }
 
-/* Also without a wait, a warning or a refusal may be due. */
+/* Reads the state, with retries on other endpoints. Even --no-wait needs it, for warnings and refusals. */
 static void read_first_state(struct block_job *job)
 {
     read_state(job);
@@ -147,7 +147,10 @@ static int print_unreadable(const struct block_job *job)
 
 /* ------------------------------------------------------------------ stop */
 
-/* It changes while the holder's sidecar runs. After a restart that one does not renew, but will release. */
+/*
+ * A number that changes as long as the holder's sidecar runs. It includes the heartbeat, because a restarted
+ * sidecar no longer renews the lease, but will still release it.
+ */
 static uint64_t sum_holder_counters(const struct lease_rows *s)
 {
     for (const struct rows_member *m = s->members; m < s->members + s->count; m++)
@@ -212,7 +215,7 @@ static void read_outcome(struct block_job *job)
         _cleanup_(table_freep) struct table *t =
             blocking_query_or_null(job->latest.db, STOP_OUTCOME_SQL, job->config->name);
 
-        if (!t && !job->latest.row.syncs) /* else the files are unknown, too */
+        if (!t && !job->latest.row.syncs) /* with file sync, require_files_known() reports the failure */
             session_require_reads(job->latest.db, "warning: it is unknown whether the stop needed force");
         if (utf8_copy(job->outcome, sizeof job->outcome, table_text(t, 0, 0)) > 0 || !t || t->rows == 0)
             break;
@@ -234,7 +237,10 @@ static int require_files_known(const struct block_job *job)
                                  "the files are stored. Repeat this before you start it on another host");
 }
 
-/* R18. @was_held: this command has seen the controller stop. Else the owner's own row counts. */
+/*
+ * R18: fails if the stop has left changed files unstored. If this command has seen the controller stop
+ * (@was_held), the outcome of that stop tells. Otherwise the row of the files' owner does.
+ */
 static int verify_files_stored(const struct block_job *job, bool was_held)
 {
     char owner[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1];
@@ -262,7 +268,10 @@ static int verify_files_stored(const struct block_job *job, bool was_held)
         owner, why[0] ? ": " : "", why, owner);
 }
 
-/* Earlier versions repeat their rejected claim, which interrupts the search for a rogue controller (R13). */
+/*
+ * Warns of sidecars of an earlier version. While the lease is stopped they keep repeating their rejected
+ * claim, and that interrupts their search for a rogue controller (R13).
+ */
 static void warn_about_legacy_members(const struct block_job *job)
 {
     const struct listing listing = lease_rows_listing(&job->latest, job->config);
@@ -356,7 +365,10 @@ static int verify_started(const struct block_job *job)
     return CLI_NO_LEADER;
 }
 
-/* R12.2. It waits for the hold, and not for a leader: the migration may stop all commits. */
+/*
+ * start --hold (R12.2). Waits for the hold, but not for a leader: the controller's schema migration may block
+ * all commits, including the heartbeat that would show the leader.
+ */
 static int start_with_hold(struct block_job *job, struct config *config)
 {
     const struct cli_options *o = job->options;
