@@ -1,6 +1,7 @@
 """R9: the operator's own scripts run before each start, and after each stop or fence."""
 
 import re
+import re
 import signal
 
 import pytest
@@ -57,6 +58,7 @@ def test_lease_stays_until_the_scripts_succeed(pair, group):
     assert first.cli("step-down", "--no-wait").returncode == 0
     wait_for("three fences", lambda: calls(group).count("m1 a fence 0") >= 3, 5)
     assert second.starts() == [] and "An extra hook has failed" in first.log_text()
+    assert re.search(r" epoch=[1-9]\d* attempt=\d+ extra_hooks=", first.log_text())
     (first.dir / "b.fence").unlink()
     assert group.wait_leader(10, other_than=first) is second
 

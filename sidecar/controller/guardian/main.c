@@ -185,7 +185,7 @@ static bool floating_ips_are_gone(const struct guardian *g, unsigned attempt)
                   "A floating IP cannot be removed, so the stop does not count. The fence repeats. A living "
                   "sidecar keeps the lease until then",
                   "Remove it with ip address del", "lease=%s member=%s epoch=%llu attempt=%u error=\"%s\"",
-                  c->lease, c->member, (unsigned long long)g->hook.epoch, attempt,
+                  c->lease, c->member, (unsigned long long)atomic_load(&g->page->epoch), attempt,
                   strerror(-g->floating_ip_error));
     return g->floating_ip_error == 0;
 }
@@ -246,7 +246,8 @@ static bool run_extra_hooks(struct guardian *g, const char *reason, unsigned att
                   "keeps the lease until then",
                   "See the lines with event=hook-output. Fix the hook, or remove extra_hooks and reload",
                   "lease=%s member=%s epoch=%llu attempt=%u extra_hooks=%s outcome=%s", c->lease, c->member,
-                  (unsigned long long)g->hook.epoch, attempt, path, hook_outcome_name(outcome));
+                  (unsigned long long)atomic_load(&g->page->epoch), attempt, path,
+                  hook_outcome_name(outcome));
     return outcome == HOOK_OK;
 }
 
