@@ -175,6 +175,13 @@ static bool is_volatile(const char *path)
 }
 
 /* Warns of paths that a boot empties. The exit code stays 0: another service may write them at each boot. */
+static void warn_if_volatile(const char *path, struct findings *f)
+{
+    if (is_volatile(path))
+        findings_add(f, FINDING_WARN_EXIT_0, TOPIC, path, "move it, unless something writes it at each boot",
+                     "the configuration needs it, but a boot empties that directory");
+}
+
 static void check_paths(const struct config *c, struct findings *f)
 {
     const char *const paths[] = {
@@ -183,10 +190,19 @@ static void check_paths(const struct config *c, struct findings *f)
         c->extra_hooks,   c->precheck,      c->notify,   c->state_dir, c->libexec_dir};
 
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
-        if (is_volatile(paths[i]) && (i == 0 || strcmp(paths[i], paths[i - 1]) != 0))
-            findings_add(f, FINDING_WARN_EXIT_0, TOPIC, paths[i],
-                         "move it, unless something writes it at each boot",
-                         "the configuration needs it, but a boot empties that directory");
+        if (i == 0 || strcmp(paths[i], paths[i - 1]) != 0)
+            warn_if_volatile(paths[i], f);
+    for (const struct config_webhook *w = c->webhooks.list; w < c->webhooks.list + c->webhooks.count; w++) {
+        warn_if_volatile(w->secret_file, f);
+        warn_if_volatile(w->ca_file, f);
+    }
+    for (enum script_option i = 0; i < SCRIPT_COMMANDS; i++) {
+        const char *command = scripts_value(&c->scripts, i);
+        int length = (int)strcspn(command, " \t"); /* only the program: an argument may be a password */
+
+        if (i == 0 || strncmp(command, scripts_value(&c->scripts, i - 1), (size_t)length + 1) != 0)
+            warn_if_volatile(FORMAT(HOOK_COMMAND_SIZE, "%.*s", length, command), f);
+    }
 }
 
 /* R10.4: warns if the member is named after its host, and will come back under another name. */

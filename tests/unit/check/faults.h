@@ -301,6 +301,10 @@ FAULT(unit_runs_with_stale_status, set_role_and_unit_activity("leader", "active"
 FAULT(unit_in_run, unit_disabled(); facts.host.units[0].is_volatile = true)
 FAULT(sidecar_disabled, strcpy(facts.host.service_state, "disabled"))
 FAULT(password_in_tmp, strcpy(facts.host.service_state, "enabled"); strcpy(config.password_file, "/tmp/a"))
+FAULT(script_in_tmp, strcpy(facts.host.service_state, "enabled");
+      strcpy(config.scripts.demote_command, "/tmp/ctl stop"))
+FAULT(secret_in_run, strcpy(facts.host.service_state, "enabled");
+      strcpy(config.webhooks.list[config.webhooks.count++].secret_file, "/run/a"))
 FAULT(address_conflict, strcpy(members[0].detail.network.conflict, "02:00:00:00:00:01 has 10.0.0.9"))
 FAULT(unit_stopped_on_follower, set_role_and_unit_activity("follower", "inactive"))
 static void set_check_result(const char *role, enum controller_state result)

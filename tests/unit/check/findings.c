@@ -226,6 +226,8 @@ static const struct {
     {CASE(unit_in_run), FINDING_WARN, "boot", "only until the next boot", "/etc/systemd/system"},
     {CASE(sidecar_disabled), FINDING_WARN, "boot", "disabled", "systemctl enable galera-lease@cmon"},
     {CASE(password_in_tmp), FINDING_WARN_EXIT_0, "boot", "a boot empties", "move it"},
+    {CASE(script_in_tmp), FINDING_WARN_EXIT_0, "boot", "a boot empties", "move it"},
+    {CASE(secret_in_run), FINDING_WARN_EXIT_0, "boot", "a boot empties", "move it"},
     {CASE(address_conflict), FINDING_FAIL, "network", "another machine answers", "remove the address"},
     {CASE(unit_state_unknown), FINDING_SKIP, "unit", "systemctl: not checked", NULL},
     {CASE(runs_on_leader), FINDING_OK, "hooks", "runs, and this member leads", NULL},
