@@ -5,7 +5,7 @@ import os
 
 import pytest
 from inputs import OWNER_RULE, NOBODY, PRIVATE_RULE, check, config_text, set_owner, mkdir, write
-from program import VALID_CONFIG, needs_root, run
+from program import BUILD, VALID_CONFIG, needs_root, run
 
 
 def hook_group_writable(d):
@@ -294,3 +294,10 @@ def test_unusable_webhook_secret_is_refused(directory, prepare, reason):
     prepare(directory)
     text = VALID_CONFIG + 'webhooks = (\n{ url = "http://h";\nsecret_file = "DIR/password"; });\n'
     assert check(directory, text) == (2, [f"CONF:4: webhooks: secret_file: DIR/password {reason}"])
+
+
+def test_hook_that_rejects_its_configuration_in_silence_is_an_error(tmp_path):
+    write(tmp_path / "hook", 0o755, text="#!/bin/sh\n# galera-lease: check-config\nexit 1\n")
+    text = config_text(promote='"DIR/hook"', libexec_dir=f'"{BUILD}/sidecar/controller/libexec"')
+    code, lines = check(tmp_path, text)
+    assert code != 0 and any("DIR/hook has rejected" in line for line in lines), lines

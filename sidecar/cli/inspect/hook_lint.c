@@ -277,6 +277,9 @@ static void run_hook(struct hook_check *check, const char *path)
 
     if (outcome == HOOK_FAILED && check->last_line[0])
         add_problem(check->errors, check->last_line);
+    else if (outcome == HOOK_FAILED)
+        add_problem(check->errors,
+                    FORMAT(PATH_MAX, "%s has rejected its configuration, and printed no reason", path));
     else if (outcome == HOOK_TIMED_OUT)
         unreadable_note(FORMAT(PATH_MAX, "the configuration of %s", path), ETIME);
 }
