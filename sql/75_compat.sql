@@ -54,7 +54,7 @@ BEGIN
 END$$
 
 -- Describes how a member's files differ from the leader's. Empty: no difference is known. Both arguments have
--- the layout path:hash,path:hash, or are "?" until the files are read. In place of a hash, a word may give the
+-- the form path:hash,path:hash, or are "?" until the files are read. In place of a hash, a word may give the
 -- reason why there is none.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 FUNCTION galera_lease.file_drift(mine TEXT, leaders TEXT)

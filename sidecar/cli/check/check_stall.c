@@ -192,7 +192,7 @@ static size_t check_node_list(const struct check_facts *facts, struct findings *
         return add_at_level(
             FINDING_NOTE, f, NULL, cause,
             advise("the local socket is not enough: list every node in endpoints, set tls_ca, "
-                   "run {init} with --account-host, and restart the sidecar"));
+                   "run {init} with --account-host, and reload the sidecar"));
     return add_at_level(FINDING_NOTE, f, NULL, cause,
                         "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
                         "arbitrator (garbd) takes no pulses: replace it with a database node");

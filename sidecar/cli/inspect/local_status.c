@@ -139,11 +139,6 @@ struct local_status local_status_last(const struct config *config)
 
 /* ---------------------------------------------------------------- the file itself */
 
-static long long status_integer(const json_t *o, const char *key)
-{
-    return json_integer_value(json_object_get(o, key));
-}
-
 /* Returns 0 or -errno. */
 static int load(const struct config *c, json_t **ret)
 {
@@ -152,7 +147,7 @@ static int load(const struct config *c, json_t **ret)
     int r = fsio_read(path, text, sizeof text, NULL);
 
     *ret = r < 0 ? NULL : json_loads(text, JSON_REJECT_DUPLICATES, NULL);
-    long long pid = status_integer(*ret, "pid");
+    long long pid = number_of(*ret, "pid");
 
     if (r == -EFBIG || (r == 0 && (pid <= 0 || pid > INT32_MAX))) {
         json_decref(*ret);
@@ -194,13 +189,13 @@ json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret
     struct stat st;
     bool has_time = stat(FSIO_PATH(c->run_dir, "status.json"), &st) == 0;
     json_t *s = status_file_read_any(c);
-    long long pid = status_integer(s, "pid");
+    long long pid = number_of(s, "pid");
 
     if (!s || (kill((pid_t)pid, 0) < 0 && errno != EPERM)) {
         json_decref(s);
         return NULL;
     }
-    *ret_age_s = (long long)time(NULL) - status_integer(s, "written");
+    *ret_age_s = (long long)time(NULL) - number_of(s, "written");
     /* The file is stale after three missed renewals. Setting the wall clock back does not make it stale. */
     *ret_fresh = *ret_age_s <= (long long)(3 * c->timing.renew_ns / LEASE_NS_PER_S) + 2;
     if (*ret_fresh && has_time)

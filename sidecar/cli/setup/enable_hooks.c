@@ -25,7 +25,7 @@
 #include "util/wordlist.h"
 
 #define POLL_NS         (250 * NS_PER_MS)
-#define SETTLE_NS       (3 * LEASE_NS_PER_S) /* a daemon that lacks something often ends just after its start */
+#define SETTLE_NS       (3 * LEASE_NS_PER_S) /* a daemon that lacks something often ends this soon */
 #define READ_TIMEOUT_NS (5 * LEASE_NS_PER_S)
 
 #define LINES_MAX   10

@@ -418,7 +418,7 @@ static void print_result(const struct disable *d, bool changed)
                "lead until this host is enabled again\n",
                unit);
     else if (d->departure != DEPARTURE_NOT_UNDER_LEASE)
-        printf("%s is stopped and blocked here: nothing can start it, also after a boot or a purge.%s\n"
+        printf("%s is stopped and blocked here: nothing can start it, also after a boot or apt purge.%s\n"
                "To run it without the lease, make sure that no other host does, and remove %s\n",
                unit, departure_text(d->departure), units_block_path(&d->units, path));
     else if (changed)

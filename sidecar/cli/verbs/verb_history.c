@@ -300,7 +300,7 @@ static int print_events(const struct cli_options *o, struct blocking *db, const 
         return CLI_FAILED;
     fflush(stdout);
     if (first_shown_row(t) > 0)
-        output_error("these are the newest %d; give a shorter --since, or ask for older ones in SQL: "
+        output_error("these are the newest %d; ask for older ones in SQL: "
                      "galera-lease-sql(7)",
                      SHOWN_ROWS_MAX);
     return CLI_OK;

@@ -47,7 +47,8 @@
 #define SELFTEST_EPOCHS           "galera_lease.selftest_epoch"
 #define SELFTEST_INSERT_EPOCH_SQL "INSERT INTO " SELFTEST_EPOCHS " VALUES ('%" PRIu64 "', 1)"
 #define SELFTEST_READ_EPOCH_SQL   "SELECT epoch FROM " SELFTEST_EPOCHS " WHERE name = '%" PRIu64 "'"
-#define SELFTEST_RAISE_EPOCH_SQL  "UPDATE " SELFTEST_EPOCHS " SET epoch = epoch + 1 WHERE name = '%" PRIu64 "'"
+
+#define SELFTEST_RAISE_EPOCH_SQL "UPDATE " SELFTEST_EPOCHS " SET epoch = epoch + 1 WHERE name = '%" PRIu64 "'"
 #define SELFTEST_GUARD_SQL                                                                                   \
     "INSERT INTO galera_lease.selftest_guard VALUES (UNHEX(MD5(UUID())), '%" PRIu64 "', %" PRIu64 ")"
 
