@@ -1,4 +1,4 @@
-/* The sidecar around the core: what node.c and execute.c do, a command at a time. */
+/* The sidecar around the core: what daemon/sidecar.c and execute.c do, a command at a time. */
 #include "world.h"
 
 #define QUEUE 8

@@ -1,5 +1,6 @@
 /*
- * The sidecar around the core: what node.c and execute.c do, with simulated processes, disk and database.
+ * The sidecar around the core: what daemon/sidecar.c and execute.c do, with simulated processes, disk and
+ * database.
  *
  * Commands mean the same as in execute.c. An immediate result is queued, so steps never nest.
  */
@@ -29,8 +30,8 @@ static void random_nonce(struct world *w, uint8_t *bytes)
 }
 
 /*
- * Draws entropy as node.c does. Two clones get the same numbers within one second, which is worse than on a
- * real kernel.
+ * Draws entropy as daemon/sidecar.c does. Two clones get the same numbers within one second, which is worse
+ * than on a real kernel.
  */
 static void draw_entropy(struct world *w, struct host *h, uint8_t *bytes)
 {

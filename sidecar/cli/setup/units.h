@@ -48,7 +48,7 @@ bool units_are_blocked(const struct config *config, const struct units *units);
 /* The one drop-in whose removal lifts the block for all units. Returns @ret. */
 const char *units_block_path(const struct units *units, char ret[PATH_MAX]);
 
-/* Lists the units and former units that are not under another lease. */
+/* Lists the units that this lease has now or had earlier, except those under another lease. */
 void units_list_for_lease(const struct config *config, const struct units *units,
                           char ret[UNIT_SET_NAMES_SIZE]);
 

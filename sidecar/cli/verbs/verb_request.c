@@ -178,7 +178,7 @@ static int rule_out_stall(struct blocking *db, struct blocking_request_args *req
                : r;
 }
 
-/* Writes the request. Having no leader is a result, not a failure. */
+/* Writes the request. A lease without a leader has its own exit code, CLI_NO_LEADER. */
 static int send_request(struct blocking *db, struct blocking_request_args *request,
                         const struct config *config, const struct cli_options *o, uint64_t *ret_request)
 {

@@ -34,7 +34,7 @@
 
 #define PAGE_TEXT_MAX 64
 #define PAGE_PATH_MAX 512
-/* A repeated fence attempt may take up to this many times K and the check's budget. */
+/* In a repeated fence, the fence hook and the check hook each get up to this many times their budget. */
 #define PAGE_BUDGET_FACTOR_MAX 4
 
 /* In run_dir: "EPOCH TIME REASON" of a fence that outlasted its sidecar. The next start reports it. */
