@@ -22,7 +22,10 @@ static bool is_read_only(const char *directory)
     return statvfs(directory, &st) == 0 && (st.f_flag & ST_RDONLY);
 }
 
-/* Refuses a custom driver: its fence may fail in the sandbox, and that would show only in an emergency. */
+/*
+ * Refuses a user's own hooks for the controller: their fence may fail in the sandbox, and that would show
+ * only in an emergency.
+ */
 bool confinement_allows_config(const struct config *c)
 {
     const char *option = sandbox_custom_driver_option(c);

@@ -1,4 +1,4 @@
-/* Start and end of the sidecar: the lock, the state file, the guardian's page, the loop. */
+/* Start and end of the sidecar: the lock, the state file, the guardian's shared memory, the loop. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -136,7 +136,10 @@ static void fill_lease_config(const struct config *c, struct lease_config *ret)
     memcpy(ret->member, c->member, sizeof ret->member);
 }
 
-/* The file starts with the boot id, so that a file from another boot can be recognised. */
+/*
+ * Writes this sidecar's random id to @path. The file starts with the boot id, so that a file from another
+ * boot can be recognised.
+ */
 static int write_incarnation(const struct sidecar *sc, const char *path)
 {
     char text[INCARNATION_SIZE + 1];
@@ -181,7 +184,7 @@ static void take_adoption_request(const struct config *c, struct lease_saved_sta
     saved->adopt_restart = flags & ADOPTION_RESTART;
 }
 
-/* 0 or an exit code. */
+/* Takes the lock, loads what the previous sidecar left, and creates the loop. Returns 0 or an exit code. */
 static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
 {
     const struct config *c = sc->config;

@@ -51,7 +51,9 @@ static uint64_t find_old_guardian(const struct config *c)
     return sidecar != 0 && !pidref_alive(sidecar) && pidref_alive(guardian) ? guardian : 0;
 }
 
-/* The previous guardian keeps the lock until it has confirmed the stop (R7). */
+/*
+ * Waits for the lock in state_dir. The previous guardian keeps the lock until it has confirmed the stop (R7).
+ */
 static int wait_for_lock(const struct config *c, int *ret_fd, uint64_t *ret_old_guardian)
 {
     uint64_t since_ns = clocks_boot_ns();

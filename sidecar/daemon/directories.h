@@ -2,6 +2,8 @@
 /*
  * Creates state_dir and run_dir if needed, and reserves them for this sidecar. state_dir has the lock that
  * admits only one sidecar (R7); the guardian has a copy of that lock. A file in run_dir names its owner.
+ *
+ * The guardian is a second process that kills (fences) the controller before the lease ends.
  */
 #include "config/config.h"
 
@@ -15,7 +17,10 @@
  */
 int directories_acquire(const struct config *config, int *ret_lock_fd, uint64_t *ret_old_guardian);
 
-/* Tells the next sidecar who has the lock. Without this record, it waits until the lock is free. */
+/*
+ * Records our own and our guardian's process in run_dir. From that, the next sidecar can tell that only a
+ * guardian has the lock. Without this record, it waits until the lock is free.
+ */
 void directories_record_guardian(const struct config *config, uint64_t guardian);
 
 /* Logs that the sidecar cannot start because a resource is missing. Returns the exit code. */

@@ -17,7 +17,7 @@ struct event_queue {
     unsigned count;
 };
 
-/* The clocks and the entropy of @event are filled in later. */
+/* Appends a copy of @event. sidecar.c fills in its `now` and `entropy` when it passes it to the core. */
 void event_queue_push(struct event_queue *queue, const struct lease_event *event);
 bool event_queue_pop(struct event_queue *queue, struct lease_event *ret); /* the oldest; false: none */
 

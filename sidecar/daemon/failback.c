@@ -52,7 +52,7 @@ void failback_supervise(struct sidecar *sc)
         *f = (struct failback){.since_slow_ns = sc->lease.now.slow_ns};
         strcpy(f->holder, sc->lease.row.holder);
     }
-    /* Also read the facts when the wait begins, so that the status can show them. */
+    /* Ask the database what could prevent a failback. Also ask when the wait begins, for the status. */
     if (begins || is_due(sc))
         client_read_failback_facts(sc->client);
 }

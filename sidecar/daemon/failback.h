@@ -12,6 +12,7 @@ struct failback {
     struct failback_facts facts; /* as last read */
 };
 
-void failback_supervise(struct sidecar *sidecar); /* once a second */
+/* Times the wait for a failback, and then asks the database whether one is allowed. Call once a second. */
+void failback_supervise(struct sidecar *sidecar);
 void failback_request_if_allowed(struct sidecar *sidecar, const struct client_answer *facts);
 struct view_failback failback_status(const struct sidecar *sidecar);

@@ -74,7 +74,10 @@ void history_observe_leader(struct sidecar *sc)
             .age_ms = m->seen_ms,
             .silent = rows_member_silent(m, sc->config->timing.ttl_ns / LEASE_NS_PER_MS, &l->row)};
         strcpy(last->name, m->member.name);
-        /* No heartbeat arrives in a write stall, so the leader's last pulse is a sign of life, too (R15). */
+        /*
+         * No heartbeat arrives in a write stall. The leader then raises a counter on each node (a pulse,
+         * R15), so count that as a sign of life, too.
+         */
         if (l->pulse.seen_slow_ns != 0)
             last->age_ms =
                 min_u64(last->age_ms, sub_u64(l->now.slow_ns, l->pulse.seen_slow_ns) / LEASE_NS_PER_MS);

@@ -1,5 +1,9 @@
 #pragma once
-/* The history in the database: adds events, and removes old ones. */
+/*
+ * The history in the database: adds events, and removes old ones.
+ *
+ * A note is a message in which the core (the lease state machine) reports an event, such as a role change.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -33,13 +37,14 @@ void history_observe_leader(struct sidecar *sidecar); /* after each read of the 
 void history_add_lost_leader(struct sidecar *sidecar, enum lease_reason acquired_for);
 
 void history_log_if_refused(struct sidecar *sidecar, const struct client_answer *answer);
-void history_prune_if_due(struct sidecar *sidecar); /* once a second */
+/* On the leader, deletes old events from time to time. Call once a second. */
+void history_prune_if_due(struct sidecar *sidecar);
 void history_continue_pruning(struct sidecar *sidecar, const struct client_answer *answer);
 
 /*
  * Call for each note of the core. Delays history events and heartbeats briefly during a handover. A handover
  * causes about ten such writes. Galera commits all writes in one order, so they would slow down the release,
- * the claim and the causal reads. The event for the beginning of the stop is not delayed: readers must see it
- * before they see the next leader.
+ * the successor's claim, and its reads. The event for the beginning of the stop is not delayed: readers must
+ * see it before they see the next leader.
  */
 void history_defer_in_handover(struct sidecar *sc, const struct lease_command *c);

@@ -51,8 +51,9 @@ void members_send_heartbeat(struct sidecar *sc)
 
 /*
  * R10: a lagging endpoint shows old versions of our member row, one after another. That looks like a live
- * sidecar with our name, so only a causal read may prove a duplicate. All reads are causal until the name is
- * known to be ours. Later, a read is causal only after another incarnation was seen.
+ * sidecar with our name, so only a causal read, which waits until its node has caught up, may prove a
+ * duplicate. All reads are causal until the name is known to be ours. Later, a read is causal only after our
+ * row has shown another sidecar's id.
  */
 void members_read(struct sidecar *sc)
 {

@@ -1,5 +1,9 @@
 #pragma once
-/* The member table: writes this member's heartbeat, and reads those of the others. */
+/*
+ * The member table: writes this member's heartbeat, and reads those of the others.
+ *
+ * A causal read first waits until its node has applied all earlier commits.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -20,9 +24,11 @@ struct members {
     bool read_causally; /* another sidecar may have our name: only a causal read can tell */
 };
 
-void members_exchange(struct sidecar *sidecar); /* each heartbeat interval */
+/* Sends our heartbeat, and reads the member table. Call once in each heartbeat interval. */
+void members_exchange(struct sidecar *sidecar);
 void members_send_heartbeat(struct sidecar *sidecar);
-void members_announce_priority(struct sidecar *sidecar); /* after the steps of the core */
+/* Asks for a heartbeat now if our priority or readiness has changed. Call after the core's steps. */
+void members_announce_priority(struct sidecar *sidecar);
 void members_read(struct sidecar *sidecar);
 /*
  * Handles a read of the member table. Returns false if the list shows another sidecar with our name, but may

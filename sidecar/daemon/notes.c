@@ -1,3 +1,7 @@
+/*
+ * Logs each note, and adds it to the history. A note is a message in which the core (the lease state machine)
+ * reports an event, such as a role change.
+ */
 #include "daemon/notes.h"
 
 #include <inttypes.h>
@@ -28,7 +32,10 @@
 #include "util/log.h"
 #include "util/utf8.h"
 
-/* The log text for each note. log_note() handles the missing notes itself, because they need more fields. */
+/*
+ * The log text for each note. log_note() formats the notes without an entry itself, because they need more
+ * fields.
+ */
 static const struct note_text {
     enum log_level level;
     const char *msg, *hint;
@@ -259,7 +266,10 @@ void notes_raise_rogue_if_due(struct sidecar *sc)
     escapes_clear_alarm(&sc->escapes);
 }
 
-/* If it started no controller, the sidecar ends even though the check hook has not confirmed a stop. */
+/*
+ * Logs an error if the sidecar ends although the check hook has not confirmed a stop. That happens only if
+ * this sidecar has started no controller.
+ */
 void notes_log_exit(const struct sidecar *sc)
 {
     if (!sc->lease.controller.stopped)

@@ -244,8 +244,8 @@ static void clear_steps(struct sidecar *sc)
 
 /*
  * R28: reports options that a reload has refused, but that are in effect anyway. That happens after a
- * restart, because a new sidecar has no old values to keep. floating_ip is left out: a refused address is
- * withheld, and is reported separately (R19).
+ * restart, because a new sidecar has no old values to keep. floating_ip is left out: a refused address is not
+ * added, and is reported separately (R19).
  */
 static void record_refusal(const struct reload *r)
 {
@@ -295,7 +295,7 @@ static void tell_parts(struct sidecar *sc, const char *applied)
 
     log_set_level_by_name(sc->config->log_level);
     queue_settings(sc);
-    floating_ips_reload(sc); /* always: an unchanged address may no longer be refused */
+    floating_ips_reload(sc); /* even if unchanged: an earlier refusal of an address may be over */
     for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
         if (has_any(applied, parts[i].options))
             parts[i].reload(sc);

@@ -14,7 +14,10 @@
 struct sidecar;
 struct reload;
 
-/* @config belongs to the sidecar. A reload changes it in the loop's thread. Negative: an errno. */
+/*
+ * Installs the handler for SIGHUP. @config is the active configuration. A reload changes it in the loop's
+ * thread. Negative: an errno.
+ */
 int reload_start(struct sidecar *sidecar, struct config *config);
 
 const struct view_reload *reload_status(const struct reload *reload);

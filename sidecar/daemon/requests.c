@@ -6,6 +6,11 @@
  *
  * A previous run of this sidecar may have claimed requests and left them without an outcome. No other member
  * answers those, so the next run does at its start.
+ *
+ * Terms:
+ *  - A hold is a longer lease that an operator asks for (R12).
+ *  - A note is a message in which the core (the lease state machine) reports an event, such as a role change.
+ *  - A rehearsal is a trial claim that tests whether a member could take the lease over (R36).
  */
 #include <stdio.h>
 #include <string.h>
@@ -262,7 +267,8 @@ static bool refuse_if_silent(struct sidecar *sc, const char *target)
 }
 
 /*
- * Has @m only just started? Until it reads the lease, it cannot say whether it may take a free one at once.
+ * Has the member @m only just started? Until it reads the lease, it cannot say whether it may take a free one
+ * at once.
  */
 static bool is_booting(const struct rows_member *m)
 {
@@ -334,7 +340,10 @@ static bool has_successor(const struct sidecar *sc)
     return false;
 }
 
-/* The outcome has little room, so it gives the cause without the list of nodes. */
+/*
+ * Refuses the request because of @member's failed rehearsal. The outcome has little room, so it gives the
+ * cause without the list of nodes.
+ */
 static void refuse_for_rehearsal(struct sidecar *sc, const char *member, const char *failure)
 {
     const char *cause = strstr(strstr(failure, " on ") ?: failure, ": ");
@@ -402,8 +411,8 @@ static bool refuse_if_unfit(struct sidecar *sc)
 }
 
 /*
- * R20, R25: refuses a failback or a drill during a hold or a package upgrade. The sender has checked that,
- * too, but the hold or upgrade may have begun since.
+ * R20, R25: refuses an automatic switchover (failback) or a test (drill) during a hold or a package upgrade.
+ * The sender has checked that, too, but the hold or upgrade may have begun since.
  */
 static bool refuse_in_maintenance(struct sidecar *sc)
 {
@@ -417,7 +426,10 @@ static bool refuse_in_maintenance(struct sidecar *sc)
     return true;
 }
 
-/* Was --force given? A stop of the lease counts as forced, so that unstored files cannot prevent it (R18). */
+/*
+ * Was --force given? A stop of the lease counts as forced, so that a failure to store the synced files cannot
+ * prevent it (R18).
+ */
 static bool is_forced(const struct rows_request *q)
 {
     return q->origin == ORIGIN_STOP || starts_with(q->reason, ACTION_FORCE_PREFIX);
@@ -448,7 +460,7 @@ static bool refuse_if_unstored(struct sidecar *sc)
 
 /*
  * R19: refuses a handover if this host would keep an address that the successor adds as a floating IP. The
- * keeper thread finds that out, so the request may have to wait. True: do not hand over now.
+ * thread in address/ip_keeper.c finds that out, so the request may have to wait. True: do not hand over now.
  */
 static bool may_keep_address(struct sidecar *sc)
 {

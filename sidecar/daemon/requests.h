@@ -1,5 +1,10 @@
 #pragma once
-/* The requests of operators, which arrive through the database. */
+/*
+ * The requests of operators, which arrive through the database.
+ *
+ * The leader claims a request, that is, marks its row as taken, before it executes it. A hold is a longer
+ * lease that an operator asks for (R12).
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -19,7 +24,7 @@ struct requests {
         REQUEST_CLAIM_UNKNOWN, /* a claim may have been applied, or may still be */
         REQUEST_AWAITS_TARGET, /* the target of the switchover may not take the lease yet (R11.9) */
         REQUEST_FORCE_STOP,    /* daemon/controller/force_stop.h handles the request */
-        REQUEST_SEEKS_ADDRESS, /* waits for floating_ips_kept() */
+        REQUEST_SEEKS_ADDRESS, /* checking whether this host would keep a successor's floating IP */
         REQUEST_EXECUTED
     } state;
     uint64_t executed_ns;  /* when it was executed or began to wait, by clocks_boot_ns() */
@@ -33,14 +38,16 @@ struct requests {
     char hold_reason[ROWS_TEXT_MAX + 1]; /* who asked for that hold, and why */
 };
 
-void requests_query_if_announced(struct sidecar *sidecar,
-                                 const struct client_answer *answer); /* to a write of the lease */
+/* Reads the requests if @answer, the answer to a write of the lease, says that one is open. */
+void requests_query_if_announced(struct sidecar *sidecar, const struct client_answer *answer);
 void requests_claim_next(struct sidecar *sidecar, const struct client_answer *answer);
 void requests_execute_if_claimed(struct sidecar *sidecar, const struct client_answer *answer);
-void requests_query_unfinished(struct sidecar *sidecar); /* after each read of the member table */
+/* Looks for requests that a previous sidecar left open. Call after each read of the member table. */
+void requests_query_unfinished(struct sidecar *sidecar);
 void requests_abandon_unfinished(struct sidecar *sidecar, const struct client_answer *answer);
 void requests_apply_note(struct sidecar *sidecar, const struct lease_command *note);
-void requests_continue_move(struct sidecar *sidecar); /* after each report about the floating IPs */
+/* Retries a handover that waits for its target, or for a report about the floating IPs. */
+void requests_continue_move(struct sidecar *sidecar);
 void requests_advance_force_stop(struct sidecar *sidecar);
 /* R12.2: must the promote hook still wait, because a hold may have been requested for this start? */
 bool requests_delay_start(const struct sidecar *sidecar);

@@ -22,7 +22,10 @@
 
 static void on_wake(void *userdata);
 
-/* R1, R7: subtracts the time since the state file was read. The process may have stalled for any time. */
+/*
+ * R1, R7: shortens the saved lease by the time since the state file was read. The process may have stalled
+ * for any time.
+ */
 static void subtract_elapsed(const struct sidecar *sc, struct lease_saved_state *saved)
 {
     struct clocks_instant now;
@@ -49,7 +52,7 @@ static void step_core(struct sidecar *sc, struct lease_event *event)
     /* The HTTP path /leader must stop saying "leader" before a hook or the guardian stops the controller. */
     status_post(sc);
     tracing_record_step(&sc->tracing, &sc->lease, event, &commands);
-    /* Do this before the commands: one may finish a request, whose outcome must mention unstored files. */
+    /* Before the commands: one may finish a request, whose outcome must say if syncing the files failed. */
     sync_child_update(sc);
     execute_commands(sc, &commands);
     pauses_update(sc);
@@ -198,8 +201,9 @@ static void stop_if_schema_foreign(struct sidecar *sc, const struct client_answe
 }
 
 /*
- * Passes a node's answer to a survey or pulse (R15) to the core. An error gets only a debug line, because it
- * says nothing about the connection for the lease. `galera-lease check` explains such errors.
+ * Passes a node's answer to a probe to the core. Probes find the nodes, and keep the lease in a write stall
+ * (R15). An error gets only a debug line, because it says nothing about the connection for the lease.
+ * `galera-lease check` explains such errors.
  */
 static void on_probe(struct sidecar *sc, const struct client_answer *a)
 {
@@ -385,9 +389,9 @@ static int start_client(struct sidecar *sc)
 }
 
 /*
- * Tells the core what the guardian's page shows: first that a fence has begun, then that the stop is
- * confirmed. The core steps in between, because it may order a new fence. An earlier confirmation is then no
- * longer valid.
+ * Tells the core what the guardian has written to our shared memory page: first that a fence has begun, then
+ * that the stop is confirmed. The core steps in between, because it may order a new fence. An earlier
+ * confirmation is then no longer valid.
  */
 static void read_page(struct sidecar *sc)
 {

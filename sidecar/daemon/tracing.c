@@ -115,7 +115,10 @@ void tracing_end(struct tracing *t)
 
 /* ---------------------------------------------------------------- failed assertions */
 
-/* An armed guardian also fences when the sidecar dies. The order only makes it start sooner. */
+/*
+ * Tells the guardian to kill the controller, if one may run. The guardian would do so anyway once the sidecar
+ * has aborted; the order only makes it start sooner.
+ */
 static void order_fence_if_armed(struct sidecar *sc)
 {
     struct page_clock clock = {0};

@@ -17,8 +17,8 @@ struct tracing {
 };
 
 /*
- * Call before the first step. @path NULL: trace in memory only. Returns 0, or logs and returns -errno. From
- * now on, a failed assertion of the core orders the fence and saves the trace.
+ * Starts tracing. Call before the core's first step. @path NULL: trace in memory only. Returns 0, or logs and
+ * returns -errno. From now on, a failed assertion of the core orders the fence and saves the trace.
  */
 int tracing_start(struct sidecar *sidecar, const char *path);
 

@@ -15,7 +15,10 @@
 #include "util/wordlist.h"
 
 #define LOSS_TOLERANCE_NS (3 * NS_PER_S) /* a link may flap, and a network manager may restart */
-/* During a hold, each renewal gives the lease the same end time, within this tolerance. */
+/*
+ * While an operator has extended the lease (a hold, R12), each renewal gives the lease the same end time,
+ * within this tolerance.
+ */
 #define SAME_END_NS (100 * NS_PER_MS)
 
 static void give_order(struct sidecar *sc, enum ip_keeper_task task)
@@ -162,7 +165,10 @@ void floating_ips_reload(struct sidecar *sc)
     give_order(sc, f->order.task);
 }
 
-/* A resume and an adoption run no promote hook, so the keeper learns here that this member leads. */
+/*
+ * Tells the keeper thread that this member leads. The promote hook is not the place for that: it does not run
+ * if the sidecar takes over a running controller.
+ */
 void floating_ips_update(struct sidecar *sc)
 {
     if (sc->lease.role == LEASE_LEADER && sc->floating_ips.order.task != IP_KEEPER_LEAD)
@@ -186,7 +192,7 @@ static void log_network(const struct sidecar *sc, const struct uplink_report *be
                   LOG_QUOTE(now->conflict));
 }
 
-/* R36.4: a member whose rehearsal has failed ranks after the others. */
+/* R36.4: a member whose trial takeover (rehearsal) has failed ranks after the others. */
 static bool ranks_before(const struct lease_member *a, const struct lease_member *b)
 {
     return a->cannot_claim != b->cannot_claim ? b->cannot_claim : a->priority > b->priority;
@@ -214,7 +220,8 @@ static const struct rows_member *find_answered_follower(const struct sidecar *sc
 
 /*
  * Current member rows are needed for a handover to a better connected follower (R27). They are also needed
- * while we withhold an address: the machine that answers for it may be the leader, which has just added it.
+ * while we do not add an address because another machine answers for it: that machine may be the leader,
+ * which has just added it.
  */
 bool floating_ips_needs_members(const struct sidecar *sc)
 {

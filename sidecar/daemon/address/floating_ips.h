@@ -1,5 +1,8 @@
 #pragma once
-/* Ties the floating IPs to the start and the stop of the controller (R19). ip_keeper.h does the work. */
+/*
+ * Ties the floating IPs to the start and the stop of the controller (R19). A thread, the keeper
+ * (ip_keeper.h), adds and removes them.
+ */
 #include "daemon/address/ip_keeper.h"
 #include "daemon/address/used_ips.h"
 #include "optional/address/uplink_move.h"
@@ -21,7 +24,8 @@ struct floating_ips {
 
 int floating_ips_init(struct sidecar *sidecar); /* 0 or -errno */
 void floating_ips_reload(struct sidecar *sidecar);
-void floating_ips_update(struct sidecar *sidecar); /* after each step */
+/* Tells the keeper when this member has begun to lead. Call after each step of the core. */
+void floating_ips_update(struct sidecar *sidecar);
 void floating_ips_take_report(struct sidecar *sidecar);
 
 /* Takes note of the addresses that the lease uses now. Call it after each read of the members. */

@@ -1,3 +1,8 @@
+/*
+ * The keeper thread gives each floating IP a lifetime that ends before the lease does. So the kernel removes
+ * the address even if the sidecar hangs. The guardian's page is the memory that the sidecar shares with the
+ * guardian process.
+ */
 #include "daemon/address/ip_keeper.h"
 
 #include <errno.h>
@@ -74,7 +79,7 @@ static struct owned_ip *find_or_add_owned(struct ip_keeper *k, const struct addr
     return find_owned(k, address);
 }
 
-/* An earlier sidecar or `enable` may have recorded addresses in run_dir. */
+/* Adds the addresses recorded in run_dir to k->owned. An earlier sidecar or `enable` may have left some. */
 static int read_records(struct ip_keeper *k)
 {
     struct address list[OWNED_MAX];
@@ -186,8 +191,8 @@ static int set_lifetime(struct ip_keeper *k, struct owned_ip *o, const struct in
 }
 
 /*
- * This thread may be frozen between reading the deadline and setting the lifetime. So it reads the deadline
- * again afterwards.
+ * Adds the address, or extends its lifetime. This thread may be frozen between reading the deadline and
+ * setting the lifetime, which would then end too late. So it checks the deadline again afterwards.
  */
 static bool renew(struct ip_keeper *k, struct owned_ip *o, const struct interface_address *place)
 {
@@ -206,8 +211,8 @@ static bool renew(struct ip_keeper *k, struct owned_ip *o, const struct interfac
 /* ---------------------------------------------------------------- one pass */
 
 /*
- * A packet may be lost, and a switch port may not forward yet. So the announcement repeats, with growing
- * pauses.
+ * Tells the network that the address is on this host. A packet may be lost, and a switch port may not forward
+ * yet. So the announcement repeats, with growing pauses.
  */
 static void announce_if_due(struct ip_keeper *k, struct owned_ip *o, const struct interface *interface)
 {
@@ -248,7 +253,10 @@ static bool must_be_added_anew(const struct ip_keeper *k, const struct interface
            (promotes_secondaries("all") || promotes_secondaries(found->interface->name));
 }
 
-/* @found: where this host has the address; NULL: nowhere. True: it is at @place now. */
+/*
+ * Puts the address at @place, renews it and announces it. @found: where this host has the address; NULL:
+ * nowhere. True: it is at @place now.
+ */
 static bool keep_in_place(struct ip_keeper *k, struct owned_ip *o, const struct interface_address *place,
                           const struct interface_address *found, const struct interfaces *host)
 {
@@ -445,7 +453,7 @@ static void run_pass(struct ip_keeper *k)
         k->pause_ns = min_u64(k->pause_ns, QUICK_PASS_NS);
 }
 
-/* With the lock held. */
+/* Passes the report to the loop's thread, and wakes it if the report has changed. Hold the lock. */
 static void publish(struct ip_keeper *k)
 {
     k->gone_by_ns = 0;

@@ -3,12 +3,15 @@
  * The thread that adds, renews, announces and removes the floating IPs (R19). It takes the deadline from the
  * guardian's page, so an address never gets more time than the controller has. On every member it also
  * watches their networks (R27).
+ *
+ * The keeper withholds (does not add) a new address until a probe shows that no other machine has it. The
+ * guardian's page is the memory that the sidecar shares with the guardian process.
  */
 #include "controller/guardian/page.h"
 #include "optional/address/uplink.h"
 
 enum ip_keeper_task {
-    IP_KEEPER_KEEP,   /* only renew what an earlier sidecar has left: a resume or an adoption may follow */
+    IP_KEEPER_KEEP,   /* only renew what an earlier sidecar has left: this one may go on leading */
     IP_KEEPER_START,  /* add the addresses at once, for a start; a new one only if it is free */
     IP_KEEPER_LEAD,   /* like START, but each address that this host lacks counts as new */
     IP_KEEPER_REMOVE, /* remove all floating IPs from this host */
@@ -63,7 +66,7 @@ int ip_keeper_new(const char *lease, const char *run_dir, const struct page *pag
 void ip_keeper_set_order(struct ip_keeper *keeper, const struct ip_keeper_order *order);
 void ip_keeper_get_report(struct ip_keeper *keeper, struct ip_keeper_report *ret);
 
-/* Call it when the guardian's page has an earlier deadline. */
+/* Wakes the keeper, so that it shortens the addresses' lifetimes. Call when the deadline became earlier. */
 void ip_keeper_wake(struct ip_keeper *keeper);
 
 /*

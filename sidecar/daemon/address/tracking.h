@@ -4,6 +4,9 @@
  * may hang.
  *
  * Thread: the loop's. No function blocks.
+ *
+ * A tracked unit is a systemd unit in the option track_unit. It must run on the leader, but the sidecar never
+ * starts or stops it.
  */
 #include "controller/systemd/track.h"
 #include "util/problem.h"

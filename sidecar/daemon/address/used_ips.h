@@ -10,7 +10,7 @@
 
 struct used_ips {
     const struct config *config;
-    pthread_mutex_t lock; /* the loop's thread needs it only to write */
+    pthread_mutex_t lock; /* guards the fields below; the loop's thread may read `list` without it */
     char list[FLOATING_IPS_TEXT_SIZE];
     bool saving, changed;
 };
@@ -23,5 +23,5 @@ void used_ips_load(struct used_ips *used, const struct config *config, bool refu
 
 bool used_ips_has(const struct used_ips *used, const struct address *address);
 
-/* @list: as in util/wordlist.h. A thread saves it. False: nothing has changed. */
+/* Replaces the list with @list (see util/wordlist.h), and saves it in a thread. False: it is unchanged. */
 bool used_ips_set(struct used_ips *used, const char *list);

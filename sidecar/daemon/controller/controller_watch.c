@@ -164,8 +164,8 @@ static void watch_main(void *userdata)
     if (fd >= 0 && pidref_alive(main_ref) && loop_watch(sc->loop, fd, watch_main, sc) >= 0) {
         sc->controller.main_fd = steal_fd(&fd);
     } else if (process_main_died(sc->config->run_dir)) {
-        loop_set_timer(sc->loop, TIMER_MAIN_PROCESS, DEATH_REPEAT_NS, watch_main,
-                       sc); /* repeat: the core reacts only once it leads */
+        /* Report the death again later: the core ignores it until its role is LEADER. */
+        loop_set_timer(sc->loop, TIMER_MAIN_PROCESS, DEATH_REPEAT_NS, watch_main, sc);
         log_last_lines_of_main(sc);
         queue_part_ended(sc);
     } else if ((fd >= 0 || process_read_main(sc->config->run_dir) != main_ref) &&

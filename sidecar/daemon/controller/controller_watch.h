@@ -4,6 +4,8 @@
  * once, and logs their output.
  *
  * Thread: the loop's. No function blocks.
+ *
+ * Each tree runs below a supervisor process, which an outer supervisor watches.
  */
 #include "controller/controller.h"
 #include "controller/hook/hook.h"
@@ -24,10 +26,10 @@ struct controller_watch {
     struct watched_tree trees[TREE_MAX];
 };
 
-/* Also takes over the processes that the previous sidecar left running. */
+/* Begins to watch. Also takes over the processes that the previous sidecar left running. */
 void controller_watch_init(struct sidecar *sidecar);
 
-/* Call before a promote, when no process of the last promote is left. */
+/* Forgets the last promote's process trees. Call before a new promote, when all of them have ended. */
 void controller_watch_reset(struct sidecar *sidecar);
 
 /* After a promote: takes over the surviving processes from @run. */
@@ -36,5 +38,6 @@ void controller_watch_take_trees(struct sidecar *sidecar, struct hook_run *run);
 /* The processes of the promote hook have ended. Records how, unless we stopped them. */
 void controller_watch_record_exit(const struct sidecar *sidecar);
 
-struct controller_ref controller_watch_ref(const struct sidecar *sidecar); /* for the probe and the kill */
-bool controller_watch_any_left(const struct sidecar *sidecar);             /* may any process be left? */
+/* Describes the controller's processes, for controller_probe() and controller_kill(). */
+struct controller_ref controller_watch_ref(const struct sidecar *sidecar);
+bool controller_watch_any_left(const struct sidecar *sidecar); /* may any process be left? */

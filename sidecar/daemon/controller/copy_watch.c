@@ -20,8 +20,8 @@
 #define TICKS_PER_PASS 3
 #define HANG_TICKS     30
 /*
- * Report only copies of this age. A younger one may still write the pid file; the check hook then finds it,
- * and it is stopped.
+ * Report a copy of the daemon only once it has run this long. A younger one may still write the pid file; the
+ * check hook then finds it, and it is stopped.
  */
 #define REPORT_AGE_MS 3000
 

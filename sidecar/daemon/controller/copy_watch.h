@@ -18,11 +18,14 @@ struct copy_watch;
  */
 int copy_watch_init(struct sidecar *sidecar, bool adopts);
 
-/* Call it once a second. */
+/* Reports the last search's result, and starts the next search when it is due. Call it once a second. */
 void copy_watch_tick(struct sidecar *sidecar);
 
-/* Call when the holder has published a new identity of its daemon (R32.10). */
+/*
+ * Starts a search now, unless one runs. Call when the holder has published a new executable or new arguments
+ * of its daemon (R32.10).
+ */
 void copy_watch_search_now(struct sidecar *sidecar);
 
-/* Call it for each alarm `rogue`, with its @text. The process that it names gets no second alarm. */
+/* Remembers the process named in the @text of an alarm `rogue`, so that it gets no second alarm. */
 void copy_watch_note_alarm(struct sidecar *sidecar, const char *text);

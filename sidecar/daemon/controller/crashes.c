@@ -41,7 +41,10 @@ static void report_crash(struct sidecar *sc, uint64_t at_ms)
     history_add(sc, &event);
 }
 
-/* A follower whose check hook fails also demotes as "unhealthy", but it has no controller. */
+/*
+ * Does this role change mean that our controller has failed? The old role matters: a follower whose check
+ * hook fails also demotes as "unhealthy", but it has no controller.
+ */
 static bool is_crash(const struct lease_command *c)
 {
     return c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_DEMOTING &&

@@ -11,11 +11,14 @@ struct crashes {
     enum lease_reason failed_reason;
 };
 
-/* Call it for each note of the core. @at_ms is the note's wall time. */
+/*
+ * Notices a crash, and reports it once the stop is confirmed. Call it for each event (note) that the core
+ * reports. @at_ms is the note's wall time.
+ */
 void crashes_detect_and_report(struct sidecar *sidecar, const struct lease_command *note, uint64_t at_ms);
 
 /*
- * Reads how the controller of @epoch ended. The drivers write "EPOCH TEXT" into a file. With custom hooks the
- * file is missing or older, and @ret is empty.
+ * Reads how the controller of @epoch ended. The sidecar and the shipped hooks write "EPOCH TEXT" into a file.
+ * With custom hooks the file is missing or older, and @ret is empty.
  */
 void crashes_read_exit_status(const char *run_dir, uint64_t epoch, char *ret, size_t size);

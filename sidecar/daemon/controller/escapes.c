@@ -1,3 +1,7 @@
+/*
+ * Finds controllers that run outside our supervision. A rogue controller is one that runs although the
+ * leader's sidecar has not started it (R13).
+ */
 #include "daemon/controller/escapes.h"
 
 #include <stdio.h>
@@ -104,8 +108,8 @@ static bool expects_controller(const struct lease_saved_state *saved)
 
 /*
  * R13.4: if the check hook found a running controller now, would that be a rogue one? Not if the previous
- * sidecar has left it running. For units, the gate file that allows their start shows that. Their record in
- * run_dir does not, because it remains after a stop.
+ * sidecar has left it running. For systemd units, we tell that from the gate, the file that allows them to
+ * start. The list of units in run_dir would not do, because it remains after a stop.
  */
 static bool may_find_rogue(const struct config *c)
 {
@@ -132,7 +136,10 @@ void escapes_init(struct sidecar *sc, const struct lease_saved_state *saved)
     facts.promote_cgroup = sc->cgroups.controller;
     facts.role = lease_role_name(LEASE_BOOT);
     facts.reason = lease_reason_name(LEASE_REASON_START);
-    /* If the previous guardian still fences, run the check hook only for its output, which says why. */
+    /*
+     * If the previous guardian still fences, run the check hook only for its output, which says why the stop
+     * is not confirmed.
+     */
     if (saved->fencing && config_driver(c)->wraps_scripts)
         hook_run_blocking(&spec, &facts, on_line, sc);
     if (expects_controller(saved) || sc->escapes.needs_no_process || !may_find_rogue(c))

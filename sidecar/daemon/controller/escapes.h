@@ -3,6 +3,9 @@
  * Reports controllers that our supervisors do not track (R13, R32). The core finds a rogue controller only
  * while ours is confirmed stopped. This part also finds one at the sidecar's start, at a promote, and beside
  * the leader's own controller.
+ *
+ * A supervisor is our process above the promote hook, which tracks all that the hook starts. A rogue
+ * controller is one that runs although the leader's sidecar has not started it (R13).
  */
 #include <stdbool.h>
 
@@ -15,7 +18,7 @@ struct sidecar;
 
 struct escapes {
     char rogue[DETAIL_TEXT_SIZE];  /* what the last hook printed about a rogue controller, or empty */
-    char notice[DETAIL_TEXT_SIZE]; /* the last SCRIPTS_NOTICE of that hook */
+    char notice[DETAIL_TEXT_SIZE]; /* that hook's last line with the prefix SCRIPTS_NOTICE */
     bool alarm_due;                /* for notes_raise_rogue_if_due() */
     char alarm_text[DETAIL_TEXT_SIZE];
     bool only_reported;    /* the alarm is for a copy of the daemon that we do not stop */
@@ -36,7 +39,8 @@ void escapes_end_hook(struct sidecar *sidecar, enum hook_outcome outcome);
 void escapes_report_copy(struct sidecar *sidecar, const char *text);
 
 /*
- * Records the daemon's identity that the last holder has published (controller/identity.h). True: it is new.
+ * Saves in run_dir how to recognise the controller's daemon (controller/identity.h), as the last holder has
+ * published it. True: that identity is new.
  */
 bool escapes_observe_members(struct sidecar *sidecar);
 

@@ -27,7 +27,7 @@ void force_stop_begin(struct sidecar *sc)
 {
     sc->force_stop = (struct force_stop){.phase = FORCE_STOP_STORING, .since_ns = clocks_boot_ns()};
     if (syncs(sc))
-        local_tell_worker(sc->config->run_dir, SYNC_FIFO_PUSH); /* without a worker, the time runs out */
+        local_tell_worker(sc->config->run_dir, SYNC_FIFO_PUSH); /* if no worker runs, the drill times out */
 }
 
 static bool refuse(char outcome[TEXT_SIZE], const char *why, const char *detail)

@@ -11,11 +11,14 @@ struct sidecar;
 struct force_stop {
     enum { FORCE_STOP_NONE, FORCE_STOP_STORING, FORCE_STOP_ASKED, FORCE_STOP_FENCING } phase;
     uint64_t since_ns; /* when storing the files began; later, when the stop began. CLOCK_BOOTTIME */
-    uint64_t snapshot; /* 0: no files are synced */
-    uint64_t fences;   /* page.fences before the stop */
+    uint64_t snapshot; /* the number of the snapshot stored before the kill; 0: no files are synced */
+    uint64_t fences;   /* the guardian's count of fences before the stop */
 };
 
 void force_stop_begin(struct sidecar *sidecar); /* for the current request */
 
-/* Call after each step of the core, and each callback. True: the forced stop has ended, with @ret_outcome. */
+/*
+ * Moves on to the next phase if possible. Call after each step of the core, and each callback. True: the
+ * forced stop has ended, with @ret_outcome.
+ */
 bool force_stop_advance(struct sidecar *sidecar, char ret_outcome[ROWS_TEXT_MAX + 1]);

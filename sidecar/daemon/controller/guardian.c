@@ -215,9 +215,9 @@ static uint64_t idle_tick_limit(const struct lease_timing *t)
 }
 
 /*
- * A suspended guardian (debugger, SIGSTOP, frozen cgroup) looks alive, but does not stop the controller.
- * SIGKILL still works, and the next guardian finds the order in the page (R5). We count ticks, not time,
- * because this process may have been suspended too.
+ * A suspended guardian (debugger, SIGSTOP, frozen cgroup) looks alive, but does not stop the controller. So
+ * we kill a guardian whose fence makes no progress. The next one finds the order in the shared memory (R5).
+ * We count ticks, not time, because this process may have been suspended too.
  */
 void guardian_supervise(struct sidecar *sc)
 {

@@ -1,5 +1,10 @@
 #pragma once
-/* The sidecar's link to its guardian: starts and restarts it, passes on commands, and reports its fences. */
+/*
+ * The sidecar's link to its guardian: starts and restarts it, passes on commands, and reports its fences.
+ *
+ * Both processes share one page of memory. The guardian is a second process that kills (fences) the
+ * controller before the lease ends.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -27,12 +32,17 @@ void guardian_extend(struct sidecar *sidecar, const struct lease_command *comman
 void guardian_disarm(struct sidecar *sidecar);
 void guardian_fence(struct sidecar *sidecar, uint64_t epoch);
 
-void guardian_start(void *sidecar); /* retried while it fails, or while the predecessor lives */
+/* Starts the guardian. A timer tries again while that fails, or the previous guardian has the lock. */
+void guardian_start(void *sidecar);
 
-/* Call when the guardian's descriptor is readable. False: there was no report. */
+/*
+ * Takes the guardian's wake-up call, and logs any change of the watchdog. Call when guardian_report_fd() is
+ * readable. False: there was no report.
+ */
 bool guardian_read_report(struct sidecar *sidecar);
 void guardian_queue_fencing(struct sidecar *sidecar);
-void guardian_queue_if_stopped(struct sidecar *sidecar); /* only if the guardian has confirmed the stop */
+/* Tells the core of the stop, once the guardian has confirmed it and the floating IPs are gone. */
+void guardian_queue_if_stopped(struct sidecar *sidecar);
 
 /*
  * Call every second. Kills a guardian that ignores an order to fence, so that a new guardian fences. A leader

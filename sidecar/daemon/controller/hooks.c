@@ -1,3 +1,9 @@
+/*
+ * Runs the core's hooks. A hook may be a directory of several programs, its parts. Extra hooks are the user's
+ * additions to promote and demote. A quick check answers a check without running the hook. The tracked
+ * processes are those that the promote hook has started. A rogue controller is one that runs although the
+ * leader's sidecar has not started it (R13).
+ */
 #include "daemon/controller/hooks.h"
 
 #include <stdio.h>
@@ -136,7 +142,10 @@ static void record_outcome(struct sidecar *sc, enum hook_outcome outcome)
                                                            : sc->hooks.last_line);
 }
 
-/* NULL: run no extra hooks. Units that `disable` leaves running keep what these hooks have set up. */
+/*
+ * The path of the extra hooks to run; NULL: none. They are skipped if `disable` has left the units running,
+ * because those units still need what the hooks have set up.
+ */
 static const char *extra_hooks(const struct sidecar *sc)
 {
     return !hook_is_empty(sc->config->extra_hooks) && !unit_is_detached(sc->config->run_dir)

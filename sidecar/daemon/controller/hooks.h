@@ -1,5 +1,10 @@
 #pragma once
-/* Runs the promote, demote and check hooks for the core, one at a time. */
+/*
+ * Runs the promote, demote and check hooks for the core, one at a time.
+ *
+ * Extra hooks are the user's additions: they run before the promote hook, and after the demote hook. A quick
+ * check answers a check inside the sidecar, without the hook.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -39,7 +44,10 @@ int hooks_init(struct sidecar *sidecar); /* 0 or -errno */
 void hooks_reload(struct sidecar *sidecar);
 void hooks_start(struct sidecar *sidecar, const struct lease_command *command);
 void hooks_kill(struct sidecar *sidecar, uint32_t id);
-/* Continues a start or a stop that waits for the floating IPs, or a start that waits for a hold (R12.2). */
+/*
+ * Continues a start or a stop that waits for the floating IPs, or a start that waits because an operator may
+ * have asked for a longer lease (R12.2).
+ */
 void hooks_continue(struct sidecar *sidecar);
 
 /*

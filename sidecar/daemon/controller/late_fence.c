@@ -93,9 +93,10 @@ static void log_if_exit_waits(struct sidecar *sc)
 }
 
 /*
- * Writes the lease's end into the guardian's page, and raises the alarm if the controller stops after it. It
- * uses only a deadline that the database has confirmed. One from the state file would cause false alarms: it
- * is earlier than the lease's real end, and the controller has usually stopped already.
+ * Writes the lease's end into the memory shared with the guardian, and raises the alarm if the controller
+ * stops after that time. This function uses only a deadline that the database has confirmed. One from the
+ * state file would cause false alarms: it is earlier than the lease's real end, and the controller has
+ * usually stopped already.
  */
 void late_fence_update(struct sidecar *sc)
 {

@@ -1,5 +1,9 @@
 #pragma once
-/* The alarm for a stop that was not confirmed before the lease ended (R5.14, R5.15). */
+/*
+ * The alarm for a stop that was not confirmed before the lease ended (R5.14, R5.15).
+ *
+ * The guardian is a second process that kills (fences) the controller before the lease ends.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -21,8 +25,11 @@ struct lost_holder {
     uint64_t epoch;
 };
 
-void late_fence_update(struct sidecar *sidecar);        /* after each step of the core */
-void late_fence_report_record(struct sidecar *sidecar); /* at the start: reports a guardian's saved alarm */
+/* Raises the alarm if our controller's stop is late. Call after each step of the core. */
+void late_fence_update(struct sidecar *sidecar);
+/* Raises the alarm that the previous guardian has saved in state_dir. Call at the start. */
+void late_fence_report_record(struct sidecar *sidecar);
 
-void late_fence_note_takeover(struct sidecar *sidecar); /* when we claim an expired lease */
+/* Remembers the previous holder, whose stop may be unconfirmed. Call when we claim an expired lease. */
+void late_fence_note_takeover(struct sidecar *sidecar);
 void late_fence_observe_members(struct sidecar *sidecar);

@@ -12,7 +12,7 @@
 struct sidecar;
 
 struct packages {
-    uint64_t waits_since_ns; /* when the wait for a package began; 0: no wait */
+    uint64_t waits_since_ns; /* when the wait for the upgrade began; 0: no wait */
     int wait_fd;             /* a socket to the waiting thread. Either side ends the wait by closing it */
     bool restarts;           /* true from the beginning of the wait until the next promote hook */
     bool controller_runs;    /* at the last update */
@@ -22,7 +22,7 @@ struct packages {
     char old_program[DETAIL_TEXT_SIZE];
     uint64_t old_program_epoch;
 
-    /* Only the poller's thread uses these. */
+    /* Only the background thread that reads the installed version (`poller`) uses these. */
     uint64_t polled_fingerprint;
     char polled_version[ROWS_WORD_MAX + 1];
 };
@@ -34,7 +34,8 @@ void packages_end(struct packages *packages);
 void packages_begin_wait(struct sidecar *sidecar);
 void packages_end_wait(struct sidecar *sidecar);
 
-void packages_update(struct sidecar *sidecar); /* after each step */
+/* Ends the wait once the controller starts. Call after each step of the core. */
+void packages_update(struct sidecar *sidecar);
 bool packages_wait_is_overdue(const struct sidecar *sidecar);
 
 /* Each returns "" if the version is unknown, or if no replaced program was found. */

@@ -68,7 +68,7 @@ bool quick_check_start(struct quick_check *q, uint32_t id, enum hook_outcome exp
         return false;
     q->id = id;
     q->outcome = expected;
-    /* With scripts, daemon/controller/copy_watch.h searches for rogue controllers instead. */
+    /* Search for a controller that we did not start. For a user's scripts, copy_watch.c does that. */
     q->command.scan_rogue = scan_rogue && q->driver != DRIVER_SCRIPTS;
     q->busy = thread_start_detached(check_thread, q, STACK_SIZE) == 0;
     return q->busy;

@@ -17,7 +17,7 @@
 
 struct quick_check {
     int fd;
-    bool busy; /* until the answer is taken; meanwhile checks run the hook */
+    bool busy; /* true until quick_check_take(); no other quick check starts meanwhile */
     uint32_t id;
     enum driver_id driver; /* of the check hook */
     struct command command;

@@ -19,7 +19,7 @@
 
 /* ---------------------------------------------------------------- directories */
 
-/* Writes nothing, so an idle disk stays idle. */
+/* Checks only the permissions and the free space. It writes nothing, so an idle disk stays idle. */
 static bool seems_writable(const char *directory)
 {
     struct statvfs v;

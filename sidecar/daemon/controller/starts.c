@@ -56,8 +56,8 @@ void starts_observe_members(struct sidecar *sc)
         if (start->result == START_GOOD && start->epoch > s->up_epoch)
             note_up(s, start->epoch);
         /*
-         * The latest start has failed. Take the outage's beginning from that member's row, because it may be
-         * earlier than this sidecar's start.
+         * The latest start has failed. Take the outage's beginning from that member's row, because the outage
+         * may be older than this sidecar.
          */
         if (start->result == START_FAILED && start->epoch == epoch && epoch != 0) {
             s->up_epoch = min_u64(s->up_epoch, epoch - 1);
@@ -229,8 +229,9 @@ static bool is_failure(const struct sidecar *sc, const struct lease_command *c)
 }
 
 /*
- * R22.3: after a failed start, the controller starts again, and a drill moves the lease away at once. True if
- * that second run was shorter than the failed one. It then proves nothing, even if it passed a check.
+ * R22.3: after a failed start, the controller starts again, and a drill (a test of the failover) moves the
+ * lease away at once. True if that second run was shorter than the failed one. It then proves nothing, even
+ * if it passed a check.
  */
 static bool drill_cuts_retry_short(const struct sidecar *sc, const struct lease_command *c)
 {
@@ -241,7 +242,10 @@ static bool drill_cuts_retry_short(const struct sidecar *sc, const struct lease_
            s->failure.epoch + 1 == c->note.epoch && clocks_boot_ns() - s->opened_ns < s->failed_after_ns;
 }
 
-/* A stop that needs a fence counts as an outage. Records its beginning before a heartbeat reports it. */
+/*
+ * If the guardian must kill the controller, the stop counts as an outage. Records that the outage began when
+ * the controller last worked, so that the next heartbeat can report that time.
+ */
 static void track_failed_stop(struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;

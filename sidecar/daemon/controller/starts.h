@@ -12,7 +12,7 @@ struct sidecar;
 
 struct starts {
     struct member_start last; /* START_NEVER: none since this sidecar began */
-    uint64_t down_since_ns;   /* up_ns at the last failure; 0: there was none */
+    uint64_t down_since_ns;   /* when the outage began: up_ns at the last failure; 0: none */
     uint64_t open_epoch;      /* of the start that has no result yet; 0: none */
     bool resumed;             /* an earlier sidecar began the start of open_epoch */
     bool promote_ran;         /* false: the last start failed before a controller could read its files */
@@ -28,10 +28,15 @@ struct starts {
 };
 
 void starts_apply_note(struct sidecar *sidecar, const struct lease_command *note);
-void starts_update(struct sidecar *sidecar);          /* after the steps of the core */
-void starts_observe_members(struct sidecar *sidecar); /* after each read of the members */
+/* Records a good start, and that our controller still works. Call after the steps of the core. */
+void starts_update(struct sidecar *sidecar);
+/* Records when a controller last worked on another host. Call after each read of the member table. */
+void starts_observe_members(struct sidecar *sidecar);
 
-/* For a promote or demote hook that has ended, or could not begin (@run is NULL). @detail may be empty. */
+/*
+ * Records the failure, if any, of a promote or demote hook that has ended, or could not begin (@run is NULL).
+ * @detail may be empty.
+ */
 void starts_record_hook(struct sidecar *sidecar, const struct hook_run *run, enum hook_outcome outcome,
                         const char *detail);
 void starts_record_timeout(struct sidecar *sidecar); /* records the running hook if it is out of time */

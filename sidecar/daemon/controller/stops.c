@@ -16,8 +16,9 @@
 #include "util/utf8.h"
 
 /*
- * How long tracked processes may remain after the check hook says "stopped". Workers may outlive their daemon
- * for a moment, but a helper that never ends must not use up all of stop_timeout.
+ * How long the tracked processes, which the promote hook has started, may remain after the check hook says
+ * "stopped". Workers may outlive their daemon for a moment, but a helper that never ends must not use up all
+ * of stop_timeout.
  */
 #define LEFTOVERS_NS (5 * NS_PER_S)
 #define LOG_WAIT_NS  (1 * NS_PER_S)
@@ -68,7 +69,7 @@ bool stops_keeps_waiting(struct sidecar *sc, enum hook_outcome outcome)
     return true;
 }
 
-/* Keeps only the first cause, because it explains the later ones. */
+/* Records why a planned stop needed force. Keeps only the first cause, because it explains the later ones. */
 static void record_force(struct sidecar *sc, const char *why)
 {
     struct current_stop *s = &sc->stops.current;

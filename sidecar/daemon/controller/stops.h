@@ -1,5 +1,10 @@
 #pragma once
-/* How a stop goes: whether a graceful one still waits (R5.11), and whether it needed force (R5.13). */
+/*
+ * Follows a planned (graceful) stop of the controller: whether it must still wait for the controller to end
+ * (R5.11), and whether the controller had to be killed (R5.13).
+ *
+ * The tracked processes are those that the promote hook has started.
+ */
 #include "controller/hook/hook.h"
 #include "database/sql/member_detail.h"
 #include "lease/core/lease.h"

@@ -21,8 +21,8 @@
 #define STACK_SIZE       ((size_t)512 * 1024)
 #define REPORT_REPEAT_MS 1000
 /*
- * The thread keeps its references to the units this long after its watch. So systemd does not unload them
- * before the thread in packages.c has its own references.
+ * systemd may unload a stopped unit that no client refers to. So the thread keeps its references this long
+ * after it stops watching, until the thread in packages.c has taken its own.
  */
 #define KEEP_LOADED_MS 5000
 
@@ -93,7 +93,7 @@ static void apply_requested_stop(struct sidecar *sc, enum watch_result result, c
     log_info("controller", describe_stop(result), stays ? advise(HEALTH_RESTART_HINT) : NULL,
              "lease=%s epoch=%" PRIu64 " why=%s", sc->config->name, sc->lease.own.epoch, LOG_QUOTE(text));
     if (result == WATCH_UPGRADING) {
-        /* The unit's own ExecStopPost= may not have recorded the stop. */
+        /* Record in run_dir that an upgrade has stopped the unit. Its ExecStopPost= may not have done so. */
         package_stop_set(sc->config->run_dir, PACKAGE_STOPPED);
         packages_begin_wait(sc);
     }
@@ -153,7 +153,10 @@ static void stop_thread(struct sidecar *sc)
     sc->unit_watch = (struct unit_watch){0};
 }
 
-/* If this fails, the next step tries again. Meanwhile the routine check sees a dead daemon. */
+/*
+ * Starts the thread that watches the units. If this fails, the next step tries again. Meanwhile the routine
+ * check sees a dead daemon.
+ */
 static void start_thread(struct sidecar *sc, uint64_t epoch)
 {
     struct watch_task *t = calloc(1, sizeof *t);

@@ -20,7 +20,10 @@ struct unit_watch {
 /* Call after each step: starts or ends the thread as the role demands. */
 void unit_watch_update(struct sidecar *sidecar);
 
-/* Call before the core hears that the promote hook has failed. */
+/*
+ * If a requested stop has cancelled the units' start, tells the core so, and the start does not count as
+ * failed. Call before the core hears that the promote hook has failed.
+ */
 void unit_watch_explain_failed_start(struct sidecar *sidecar);
 
 /* ---------------------------------------------------------------- for the other parts */

@@ -12,7 +12,10 @@
 #include "util/log.h"
 #include "util/macro.h"
 
-/* The sidecar and the guardian both thaw before the limit, because they may have to wait for a CPU. */
+/*
+ * The controller may be frozen for SYNC_PAUSE_MAX_NS at most. The sidecar thaws it, or else the guardian
+ * does. Both aim earlier, because they may have to wait for a CPU.
+ */
 #define OWN_LIMIT_NS      (SYNC_PAUSE_MAX_NS - 50 * NS_PER_MS)
 #define GUARDIAN_LIMIT_NS (SYNC_PAUSE_MAX_NS - 30 * NS_PER_MS)
 #define THAW_RETRY_NS     (10 * NS_PER_MS)
@@ -53,7 +56,10 @@ static void end_pause(void *userdata)
     count_pause(sc);
 }
 
-/* A start or a stop is never paused. A pause also needs a guardian, which thaws if the sidecar hangs. */
+/*
+ * May the controller be frozen now? Not while it starts or stops. The guardian must run, too, because it
+ * thaws the controller if the sidecar hangs.
+ */
 static bool may_pause(const struct sidecar *sc)
 {
     return sc->lease.role == LEASE_LEADER && !sc->lease.handover.active && guardian_pid(&sc->guardian) != 0 &&

@@ -18,7 +18,8 @@ struct pauses {
 int pauses_connect(struct sidecar *sidecar);
 void pauses_disconnect(struct sidecar *sidecar);
 
-void pauses_update(struct sidecar *sidecar); /* after each step of the core */
+/* Thaws the controller if a stop or handover has begun, or the guardian is gone. Call after each step. */
+void pauses_update(struct sidecar *sidecar);
 
 static inline void pauses_init(struct pauses *pauses)
 {

@@ -1,3 +1,7 @@
+/*
+ * The sidecar's side of file sync. A push writes the changed files to the database. Until then they are
+ * unstored. The owner of the synced files is the host where the controller started last.
+ */
 #include "daemon/files/sync_child.h"
 
 #include <errno.h>
@@ -26,7 +30,7 @@
 #define STEADY_NS        (10 * NS_PER_S) /* a worker that runs this long ends a crash loop */
 #define PUBLISH_NS       (4 * NS_PER_S)  /* the worker itself publishes unstored changes after 3 s */
 #define DEATHS_MAX       3
-#define REPORTS_MAX      8 /* in one callback */
+#define REPORTS_MAX      8 /* reports read in one callback, so that the loop stays responsive */
 
 static const struct problem silence = {"The worker for files does not answer",
                                        "Check whether a disk of this host hangs"};
@@ -303,7 +307,7 @@ void sync_child_init(struct sidecar *sc)
 
 /* ------------------------------------------------------------------ the core's orders */
 
-/* The core has stopped waiting for a task, and the worker has not done it. */
+/* Raises an alarm if the core has stopped waiting before the worker stored or prepared the files. */
 static void report_missed_task(struct sidecar *sc)
 {
     static const struct problem late = {"The worker for files did not finish in time",

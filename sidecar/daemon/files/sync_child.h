@@ -2,6 +2,8 @@
 /*
  * Starts and watches the worker that syncs files (sync_messages.h). Passes the core's orders to it, and its
  * answers, notes and status back. The loop never waits for it.
+ *
+ * Files are unstored while the database lacks their latest changes.
  */
 #include "daemon/child_process.h"
 #include "daemon/files/sync_messages.h"
@@ -26,9 +28,12 @@ struct sync_child {
 };
 
 void sync_child_init(struct sidecar *sidecar);
-void sync_child_update(struct sidecar *sidecar);    /* after the core's steps */
-void sync_child_supervise(struct sidecar *sidecar); /* once a second */
-void sync_child_reload(struct sidecar *sidecar);    /* when an option of the worker has changed */
+/* Sends the core's order to the worker if it has changed. Call after each step of the core. */
+void sync_child_update(struct sidecar *sidecar);
+/* Restarts a worker that has ended, and reports a silent one. Call once a second. */
+void sync_child_supervise(struct sidecar *sidecar);
+/* Restarts the worker. Call when one of its options has changed. */
+void sync_child_reload(struct sidecar *sidecar);
 void sync_child_end(struct sidecar *sidecar);
 
 static inline bool sync_child_allows_election(const struct sync_child *child)

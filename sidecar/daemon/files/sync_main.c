@@ -2,6 +2,10 @@
  * The worker process of file sync: runs optional/files/protocol.h with optional/files/steps.h, and talks to
  * its sidecar. It may block on the disk or the database for any time. The kernel kills it when the sidecar
  * dies.
+ *
+ * The files are stored in the database as snapshots. The head names the newest one. The usage is what they
+ * cost the database, in space and writes. The owner of the synced files is the host where the controller
+ * started last.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -52,15 +56,17 @@ struct sync_worker {
     struct sync_protocol protocol;
     struct steps steps;
     struct sync_loss loss;
-    struct problem setup_problem; /* if set, only reads run: they show whether syncing is off */
+    /* Why the setup has failed. The worker then only reads the database, to see whether syncing is off. */
+    struct problem setup_problem;
     int fifo_fd;
     size_t first_endpoint;
     struct sync_report sent;
     uint64_t sent_ns, setup_ns, published_ns;
-    uint64_t usage_ns, usage_token; /* the time and the head's token at the last read of the usage */
+    /* When the usage was last read, and the head's token then. Each write of the files changes the token. */
+    uint64_t usage_ns, usage_token;
     struct {
         struct sync_gap found;
-        struct sync_id root; /* the head's root at the last search */
+        struct sync_id root; /* identifies the snapshot that find_gap() searched last */
         bool as_owner;
         uint64_t due_ns;
     } gap;

@@ -4,6 +4,9 @@
  * sidecar's own program under another name, so both are always of the same build.
  *
  * The sidecar sends a struct lease_sync_order whenever that changes. The worker sends reports.
+ *
+ * Changes are unstored until the worker has written them to the database. The owner of the synced files is
+ * the host where the controller started last.
  */
 #include "database/facts/sync_summary.h"
 #include "optional/files/protocol.h"
@@ -20,7 +23,7 @@ enum {
 /* The worker sends one of these bytes to SYNC_PAUSE_FD. The sidecar answers with a struct sync_pause. */
 enum { SYNC_PAUSE_BEGIN, SYNC_PAUSE_END };
 
-/* The worker reports at least this often, but only between two steps. */
+/* The worker reports at least this often, unless it is blocked on the disk or the database. */
 #define SYNC_REPORT_EVERY_NS (5 * LEASE_NS_PER_S)
 
 struct sync_report {
@@ -36,7 +39,8 @@ struct sync_report {
     bool has_note, alarm;
     enum sync_note note;
     struct problem text;
-    uint64_t files_age_ms; /* of SYNC_NOTE_OLD, if the history has a column for it; else 0 */
+    /* For SYNC_NOTE_OLD: how old the files are. 0 if the history table has no column for that. */
+    uint64_t files_age_ms;
 };
 
 /* The main() of SYNC_PROGRAM. */

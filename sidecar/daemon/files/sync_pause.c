@@ -20,7 +20,7 @@
 #define REST_POLL_NS (NS_PER_MS / 5)
 #define SYSTEMD_NS   NS_PER_S
 
-/* Without its sidecar the worker ends. */
+/* Sends @request to the sidecar, and waits for the answer. Exits if the sidecar is gone. */
 static struct sync_pause ask_sidecar(char request)
 {
     struct sync_pause answer;

@@ -2,6 +2,8 @@
 /*
  * Changes this member's list of conditions (database/sql/conditions.h). A call that changes nothing is cheap.
  * A change is logged, and reaches the core, the status and the other members after the current callback.
+ *
+ * A condition is one thing that is wrong with a member (R35).
  */
 #include "database/sql/conditions.h"
 

@@ -1,3 +1,7 @@
+/*
+ * Builds the details that this member publishes for the other members. A condition is one thing that is wrong
+ * with a member (R35).
+ */
 #include "daemon/status/detail.h"
 
 #include <errno.h>
@@ -30,7 +34,7 @@ static void set_text(struct member_setting *setting, const char *text)
     member_setting_set(setting, &text, 1);
 }
 
-/* Only the program's name: its arguments may differ by host, and may have secrets. */
+/* Publishes only the program's name: its arguments may differ by host, and may have secrets. */
 static void describe_command(const char *line, struct member_setting *ret)
 {
     char program[CONFIG_URL_MAX];
@@ -122,7 +126,10 @@ static void describe_network(const struct uplink_report *r, struct member_networ
     utf8_copy(ret->conflict, sizeof ret->conflict, r->conflict);
 }
 
-/* R19: reports the new floating IPs that this member withholds. */
+/*
+ * R19: reports the new floating IPs that this member does not add, for example because another machine has
+ * them.
+ */
 static void update_withheld(struct sidecar *sc)
 {
     const struct ip_keeper_report *r = floating_ips_report(&sc->floating_ips);

@@ -1,5 +1,9 @@
 #pragma once
-/* Publishes this member's settings, its conditions and its last start (database/sql/member_detail.h). */
+/*
+ * Publishes this member's settings, its conditions and its last start (database/sql/member_detail.h).
+ *
+ * A condition is one thing that is wrong with a member (R35).
+ */
 #include "config/config.h"
 #include "database/sql/member_detail.h"
 
@@ -15,5 +19,5 @@ struct detail {
  */
 void detail_publish(struct sidecar *sidecar);
 
-/* The names of the hooks in @path, which may be empty. It can block, so a poller calls it. */
+/* Lists the names of the hooks in @path, which may be "". It can block: do not call it in the loop. */
 void detail_list_extra_hooks(const char *path, struct member_setting *ret);

@@ -50,7 +50,8 @@ bool errors_throttle(struct sidecar *sc, const char *text)
 
 /*
  * Should the last error be logged? In a write stall every write times out, so timeouts are logged less often.
- * They are not logged at all while pulses extend the lease (R15): that has its own log lines.
+ * They are not logged at all while the leader keeps its lease through the stall (R15): that case has its own
+ * log lines.
  */
 static bool admit_to_log(struct sidecar *sc)
 {

@@ -1,3 +1,7 @@
+/*
+ * Finds out whether this member is fit to lead. The start check looks for anything that would surely make the
+ * controller's start fail. A condition is one thing that is wrong with a member (R35).
+ */
 #include "daemon/status/fitness.h"
 
 #include <stdio.h>
@@ -24,7 +28,10 @@
 /* Wait this long for the first start check. One that hangs must not keep this member from being elected. */
 #define START_CHECK_WAIT_NS LEASE_NS_PER_S
 
-/* These conditions follow from the state of other parts, which may change with each step of the core. */
+/*
+ * Updates the conditions that say what this member waits for: a package upgrade, the synced files, or its
+ * first checks. Any step of the core may change them.
+ */
 static void update_waits(struct sidecar *sc)
 {
     static const struct problem package = {"a package manager has stopped it here, and still runs",
@@ -140,7 +147,7 @@ static void keep_first_line(void *userdata, const char *line)
         snprintf(result->text, sizeof result->text, "%s", line);
 }
 
-/* Runs in the poller's thread. Reads only data that never changes while the sidecar runs. */
+/* Runs the precheck hook, in a background thread. It needs no lock: it reads only constant data. */
 static void run_precheck(void *userdata, struct poller_result *ret)
 {
     const struct sidecar *sc = userdata;
@@ -174,7 +181,7 @@ static void on_precheck(void *userdata)
 
 /* ---------------------------------------------------------------- start check */
 
-/* Runs in the poller's thread. */
+/* Runs the start check, in a background thread. Also lists the extra hooks, and looks up our address. */
 static void run_start_check(void *userdata, struct poller_result *ret)
 {
     struct sidecar *sc = userdata;

@@ -1,8 +1,11 @@
 #pragma once
 /*
- * Tells the core what this member's conditions allow (R9, R11). It also finds the conditions that belong to
- * no other part: those of the controller's database node, the watchdog, the precheck hook and the start
- * check.
+ * Tells the core whether this member may be elected, and could start the controller (R9, R11). It also finds
+ * the conditions that belong to no other part: those of the controller's database node, the watchdog, the
+ * precheck hook and the start check.
+ *
+ * A condition is one thing that is wrong with a member (R35). A poller is a thread that repeats a blocking
+ * test, and passes each result to the event loop.
  */
 #include "daemon/controller/start_check.h"
 #include "database/sql/rows.h"
@@ -23,14 +26,17 @@ struct fitness {
     struct member_setting extra_hooks, listed_extra_hooks;
 };
 
-/* If a configured precheck cannot start, this member never leads. */
+/* Starts the pollers. If a configured precheck cannot start, this member never leads. */
 void fitness_start(struct sidecar *sidecar);
 void fitness_end(struct fitness *fitness);
 
 void fitness_report_if_changed(struct sidecar *sidecar);
-void fitness_update_endpoint(struct sidecar *sidecar);  /* after a database answer or a tick */
-void fitness_update_watchdog(struct sidecar *sidecar);  /* after a report of the guardian */
-void fitness_note_save_failed(struct sidecar *sidecar); /* the state file could not be written */
+/* Updates the conditions about the controller's database node. Call after each answer and tick. */
+void fitness_update_endpoint(struct sidecar *sidecar);
+/* Sets or clears the condition for an unusable watchdog. Call after a report of the guardian. */
+void fitness_update_watchdog(struct sidecar *sidecar);
+/* Makes the next start check test state_dir. Call when the state file could not be written. */
+void fitness_note_save_failed(struct sidecar *sidecar);
 
 /* ---------------------------------------------------------------- for the other parts */
 

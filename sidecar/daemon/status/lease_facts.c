@@ -70,7 +70,10 @@ void lease_facts_record_answer(struct sidecar *sc, const struct client_answer *a
     }
 }
 
-/* Corrects @hold from our own state, which on the holder is newer than the last read of the members. */
+/*
+ * Corrects @hold, the operator's extension of the lease (R12) as last read from the database. We hold the
+ * lease, so our own state in @v is newer.
+ */
 static void update_own_hold(const struct view *v, struct rows_hold *hold)
 {
     if (v->hold_left_ns == 0)
@@ -86,7 +89,7 @@ static bool is_older_than(uint64_t read_ns, uint64_t limit_ns)
 
 void lease_facts_make_report(struct sidecar *sc, struct view *v)
 {
-    static struct rows_member members[LEASE_MEMBERS_MAX + 1]; /* only the pages in use cost memory */
+    static struct rows_member members[LEASE_MEMBERS_MAX + 1]; /* static: unused entries cost no memory */
     static struct sync_summary files;
     struct known_facts *k = &sc->facts;
     const struct view_now now = {.clocks = v->at, .wall_s = v->details.written_s};

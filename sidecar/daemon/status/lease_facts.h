@@ -25,8 +25,9 @@ static inline void lease_facts_expect_alarm(struct known_facts *facts)
     facts->alarms_asked_ns = 0;
 }
 
-void lease_facts_query_if_due(struct sidecar *sidecar); /* once a second */
+/* Queries the open alarms and the recent crashes when that is due. Call once a second. */
+void lease_facts_query_if_due(struct sidecar *sidecar);
 void lease_facts_record_answer(struct sidecar *sidecar, const struct client_answer *answer);
 
-/* Fills the report of the view, from the rest of the view. */
+/* Judges the lease's health from the status snapshot @view, and writes the result to view->report. */
 void lease_facts_make_report(struct sidecar *sidecar, struct view *view);

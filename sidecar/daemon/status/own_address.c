@@ -40,8 +40,8 @@ void own_address_look(struct sidecar *sc)
 }
 
 /*
- * Logs a new address, or sets a condition for a lost one. A host that never had an address in that network
- * gets no condition, because it may be at another site.
+ * Logs a new address, or reports a lost one as a problem (condition) of this member. A host that never had an
+ * address in that network gets no condition, because it may be at another site.
  */
 static void report_change(struct sidecar *sc)
 {

@@ -6,16 +6,19 @@ struct sidecar;
 
 struct own_address {
     char *active;                   /* the option in the active configuration */
-    char found[CONFIG_TEXT_MAX];    /* under config_lock */
-    uint64_t due_ns;                /* belongs to the poller */
-    char promoted[CONFIG_TEXT_MAX]; /* what the last promote hook got */
-    bool hooks_got_it;              /* ... and the user's own code ran in that hook */
+    char found[CONFIG_TEXT_MAX];    /* the result of the last lookup; protected by config_lock */
+    uint64_t due_ns;                /* when the next lookup is due; only own_address_look() uses it */
+    char promoted[CONFIG_TEXT_MAX]; /* the address that the last promote hook got */
+    bool hooks_got_it;              /* that promote ran a user's hook, which may have used the address */
 };
 
-/* After the configuration was read. @config: the active one. Hold config_lock if the poller runs. */
+/*
+ * Starts over with the address in @config, the active configuration. Call after that was read or reloaded.
+ * Hold config_lock if another thread may be in own_address_look().
+ */
 void own_address_reset(struct own_address *own, struct config *config);
 
-/* Looks up this host's address. The start check's thread calls it, so it needs no thread of its own. */
+/* Looks up this host's address. A background thread of fitness.c calls it regularly. */
 void own_address_look(struct sidecar *sidecar);
 
 /* Applies the address that own_address_look() has found. Call it in the loop's thread. */

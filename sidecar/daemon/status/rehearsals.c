@@ -34,7 +34,10 @@ static void take_results(struct sidecar *sc)
     condition_set_each(sc, CONDITION_LOOKUP, &report.lookup, may_ever_claim(sc));
 }
 
-/* Waits until all nodes have answered, so that a fault of all nodes is logged and published only once. */
+/*
+ * Takes the results of a trial takeover only once all nodes have answered, so that a fault of all nodes is
+ * logged and published only once.
+ */
 void rehearsals_update(struct sidecar *sc)
 {
     if (!client_rehearses(sc->client))

@@ -1,7 +1,13 @@
 #pragma once
-/* Tells the client how often to rehearse a takeover, and makes conditions of the results (R36). */
+/*
+ * Tells the database client how often to rehearse, and reports failures as conditions of this member.
+ *
+ * A rehearsal is a trial claim that tests whether a member could take the lease over (R36).
+ */
 
 struct sidecar;
 
-void rehearsals_tick(struct sidecar *sidecar);   /* once a second, after the client's tick */
-void rehearsals_update(struct sidecar *sidecar); /* after the client's answers */
+/* Reports the results so far, and plans the next rehearsal. Call once a second, after client_tick(). */
+void rehearsals_tick(struct sidecar *sidecar);
+/* Reports the results if the rehearsal has ended. Call after client_dispatch(). */
+void rehearsals_update(struct sidecar *sidecar);

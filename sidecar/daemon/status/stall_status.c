@@ -1,3 +1,7 @@
+/*
+ * Detects and logs write stalls. While Galera stalls writes, the holder extends its lease by pulses: on each
+ * node, it raises a counter that is not replicated (R15).
+ */
 #include "daemon/status/stall_status.h"
 
 #include <inttypes.h>
@@ -92,7 +96,10 @@ struct freshness stall_status_freshness(const struct sidecar *sc)
     return (struct freshness){0};
 }
 
-/* Logs a stall at intervals. The holder skips the first line, because a note of the core has logged it. */
+/*
+ * Logs a stall at intervals. The holder skips the first line, because notes.c has logged the stall's
+ * beginning.
+ */
 static void log_stall(struct sidecar *sc)
 {
     struct stall_status *s = &sc->stall_status;

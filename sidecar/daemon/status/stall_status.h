@@ -1,5 +1,10 @@
 #pragma once
-/* What this sidecar knows about a write stall, for its status, HTTP and the log. It decides nothing. */
+/*
+ * What this sidecar knows about a write stall, for its status, HTTP and the log. It decides nothing.
+ *
+ * While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter that
+ * is not replicated (R15).
+ */
 #include "database/facts/freshness.h"
 
 struct client_answer;
@@ -15,8 +20,8 @@ struct stall_status {
     bool holder_pulsing;               /* the holder leads by pulses (R15), as last reported in the status */
 };
 
-void stall_status_track_writes(struct sidecar *sidecar,
-                               const struct client_answer *answer); /* after the step */
+/* Records when our writes last got through. Call after the core has handled @answer. */
+void stall_status_track_writes(struct sidecar *sidecar, const struct client_answer *answer);
 void stall_status_track_holder(struct sidecar *sidecar);
 void stall_status_update(struct sidecar *sidecar);
 

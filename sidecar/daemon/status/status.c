@@ -67,7 +67,8 @@ static void collect_stall(const struct sidecar *sc, struct view *v)
     v->pulse_unreadable = !l->holding && l->watch.row_known && l->row.marked && l->row.pulse == 0;
     v->stall_timeout_ns = l->config.settings.stall_timeout_ns;
     v->stall_cover = lease_stall_cover(l);
-    if (l->stall.deadline_ns > v->db_answered_fast_ns + valid_ns) /* confirmed pulses count as an answer */
+    /* In a write stall, pulses (R15) replace renewals. Count the last ones as an answer of the database. */
+    if (l->stall.deadline_ns > v->db_answered_fast_ns + valid_ns)
         v->db_answered_fast_ns = l->stall.deadline_ns - valid_ns;
 }
 
@@ -148,7 +149,7 @@ static void collect_details(struct sidecar *sc, struct view_details *d)
     d->receiver_count = notifications_status(&sc->notifications, d->receivers);
 }
 
-/* Posts the whole view if there is an HTTP process. */
+/* Updates the status snapshot (the view), and copies it to the HTTP process, if there is one. */
 static void collect_and_post(struct sidecar *sc, bool with_details)
 {
     struct view *v = &sc->status.view;

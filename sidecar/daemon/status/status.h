@@ -4,6 +4,8 @@
  * service manager. Nothing here waits for the HTTP process.
  *
  * The view's details take locks and format texts, so they are not collected for each step.
+ *
+ * The view is that snapshot. Its findings are the results of judging the lease's health.
  */
 #include "report/view.h"
 
@@ -21,7 +23,7 @@ struct status {
 /* Collects the whole view, and passes it to all readers. */
 void status_write(struct sidecar *sidecar);
 
-/* Call after new facts. status.json is rewritten only if the findings have changed. */
+/* Recomputes the findings after a database answer. Asks for a new status.json only if they changed. */
 void status_update_report(struct sidecar *sidecar);
 
 /*

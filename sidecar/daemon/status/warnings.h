@@ -14,4 +14,5 @@ struct warnings {
 };
 
 void warnings_check_config(const struct config *config);
-void warnings_check_servers(struct sidecar *sidecar); /* checks the servers in the last status */
+/* Warns if a connected server has an old or unknown version, or an old schema. */
+void warnings_check_servers(struct sidecar *sidecar);

@@ -1,3 +1,7 @@
+/*
+ * Builds the reason and the remedy for each status of the core. A hold is a longer lease that an operator
+ * asks for (R12). A condition is one thing that is wrong with a member (R35).
+ */
 #include "daemon/status/why_not.h"
 
 #include <stdio.h>

@@ -1,5 +1,9 @@
 #pragma once
-/* Explains why this member does not lead, from the core's status and the first condition that causes it. */
+/*
+ * Explains why this member does not lead, from the core's status and the first condition that causes it.
+ *
+ * A condition is one thing that is wrong with a member (R35).
+ */
 #include "database/sql/rows.h"
 
 struct sidecar;

@@ -250,7 +250,8 @@ void http_child_supervise(struct sidecar *sc)
 }
 
 /*
- * Call after the loop has ended. Waits briefly for the exit, so that the port is free for the next sidecar.
+ * Kills the HTTP process. Call after the loop has ended. Waits briefly for the exit, so that the port is free
+ * for the next sidecar.
  */
 void http_child_end(struct sidecar *sc)
 {

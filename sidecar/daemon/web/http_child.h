@@ -30,9 +30,12 @@ struct http_child {
 };
 
 /* Without http_listen all of these do nothing. */
-void http_child_init(struct sidecar *sidecar);      /* creates the double buffer */
-void http_child_supervise(struct sidecar *sidecar); /* once a second, after a view is posted */
-void http_child_reload(struct sidecar *sidecar);    /* ends the process; the next one has the new options */
+/* Creates the shared memory (double buffer) through which the process gets our status. */
+void http_child_init(struct sidecar *sidecar);
+/* Starts the process if it is due. Call once a second, after the status was written to the buffer. */
+void http_child_supervise(struct sidecar *sidecar);
+/* Ends the process. The next one starts with the new options. */
+void http_child_reload(struct sidecar *sidecar);
 void http_child_end(struct sidecar *sidecar);
 
 /* The HTTP port to publish in the member table; 0: HTTP is not served. */

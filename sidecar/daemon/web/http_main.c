@@ -45,7 +45,10 @@ static void send_report(enum http_report_kind kind, int value)
     send(HTTP_REPORT_FD, &r, sizeof r, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-/* Reads the clock for each request. If the sidecar hangs, the reply then shows that its last view is old. */
+/*
+ * Reads the clock for each request. If the sidecar hangs, the reply then shows that the sidecar's last status
+ * is old.
+ */
 static bool on_request(void *userdata, const char *path, const struct http_counts *counts,
                        struct handler_reply *reply)
 {

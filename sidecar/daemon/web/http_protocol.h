@@ -9,9 +9,9 @@
 
 /* The descriptors of the HTTP process. The first three are /dev/null. */
 enum {
-    HTTP_BUFFER_FD = 3, /* read-only */
-    HTTP_PAGE_FD,       /* the guardian's page, read-only */
-    HTTP_REPORT_FD,     /* a socket */
+    HTTP_BUFFER_FD = 3, /* shared memory with the sidecar's status, read-only */
+    HTTP_PAGE_FD,       /* memory shared with the guardian, which shows a fence; read-only */
+    HTTP_REPORT_FD,     /* a socket for sending struct http_report to the sidecar */
 };
 
 enum http_report_kind {

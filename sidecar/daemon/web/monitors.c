@@ -29,7 +29,10 @@ static bool is_probe_cancelled(void *userdata)
            atomic_load(&m->health_version) != q->version;
 }
 
-/* Runs in the poller's thread. While this member does not lead, it sends no request and the tag is 0. */
+/*
+ * Requests health_url, in a background thread. Sets ret->tag to the epoch that the answer is about. While
+ * this member does not lead, it sends no request, and the tag stays 0.
+ */
 static void run_health_probe(void *userdata, struct poller_result *ret)
 {
     struct sidecar *sc = userdata;
@@ -154,7 +157,10 @@ static void renew_drift(struct sidecar *sc)
               c->name, strerror(-r));
 }
 
-/* Runs in the poller's thread. The tag is the version of the options. */
+/*
+ * Hashes the controller's files, in a background thread. ret->tag gets the version of the options, so that
+ * the loop can drop a result from before a reload.
+ */
 static void compute_drift_digest(void *userdata, struct poller_result *ret)
 {
     struct sidecar *sc = userdata;
@@ -171,8 +177,8 @@ static void compute_drift_digest(void *userdata, struct poller_result *ret)
 }
 
 /*
- * A partial hash is that of a directory without its synced paths. The schema revision that supports them also
- * added the members' details, so test for those.
+ * Does the schema support partial hashes, which cover a directory without its synced paths? The same schema
+ * revision added the members' detail columns, so we test whether our row has those.
  */
 static bool schema_knows_partial_hashes(const struct sidecar *sc)
 {
@@ -216,7 +222,7 @@ static void on_drift_digest(void *userdata)
     memcpy(m->digest, result.text, sizeof m->digest);
     log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
              sc->config->name, sc->config->member, m->digest);
-    sc->heartbeat_due = true; /* drift affects the ranking */
+    sc->heartbeat_due = true; /* a member whose files differ from the leader's ranks lower */
 }
 
 void monitors_set_drift(struct sidecar *sc, const char *drift)

@@ -1,5 +1,10 @@
 #pragma once
-/* Polls the controller's health URL and hashes its files, outside the loop. */
+/*
+ * Polls the controller's health URL and hashes its files, outside the loop.
+ *
+ * Drift means that this member's files differ from the leader's. A poller is a thread that repeats a blocking
+ * test, and passes each result to the event loop.
+ */
 #include <stdatomic.h>
 
 #include "report/view.h"
@@ -10,7 +15,7 @@ struct sidecar;
 
 struct monitors {
     struct poller *health;            /* NULL: there has been no health URL */
-    struct poller_result last_health; /* tag: the epoch of that answer; 0: none */
+    struct poller_result last_health; /* the URL's last answer; its .tag is the epoch, or 0 for none */
     uint64_t grace_until_ns; /* after a reload of the URL, ignore failures until then, or until it passes */
     struct poller *drift_poller; /* NULL: no files have been compared */
     struct drift *drift;         /* drift_poller's thread owns this and drift_version */
@@ -31,7 +36,10 @@ void monitors_end(struct monitors *monitors);
 /* After each step of the core: tells the pollers whether this member leads. */
 void monitors_update_epoch(struct sidecar *sidecar);
 
-/* @drift: the differing files, from our member row; NULL: the row is missing. */
+/*
+ * Stores and logs which files differ from the leader's. @drift is that list from our row of the member table,
+ * or NULL if the row is missing.
+ */
 void monitors_set_drift(struct sidecar *sidecar, const char *drift);
 
 /* The last result of the health URL. */

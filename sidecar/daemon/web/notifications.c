@@ -94,7 +94,10 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
 
 /* ---------------------------------------------------------------- webhooks */
 
-/* Is the delivery queue ending? False while its pointer is unset: the first delivery may start earlier. */
+/*
+ * Is the delivery queue ending? False while r->delivery_queue is NULL: the queue's thread may run before
+ * add_receiver() has set that pointer.
+ */
 static bool queue_is_abandoned(void *userdata)
 {
     const struct receiver *r = userdata;

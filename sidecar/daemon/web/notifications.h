@@ -2,6 +2,8 @@
 /*
  * Sends role changes and alarms to the notify hook and the webhooks. Each receiver has a delivery queue with
  * its own thread. The lease never waits for a delivery. Failures are only logged and counted.
+ *
+ * A note is a message in which the core (the lease state machine) reports an event, such as a role change.
  */
 #include "report/view.h"
 
@@ -13,22 +15,25 @@ struct notifications {
     size_t count;
 };
 
-/* If a receiver cannot be set up, this is logged and the sidecar still runs. */
+/* Starts a queue for each receiver. If one cannot be set up, this is logged and the sidecar still runs. */
 void notifications_start(struct sidecar *sidecar);
 
-/* Call for every note. Each receiver has its own event filter. */
+/* Queues a notice about @note for each receiver whose event filter accepts it. */
 void notifications_queue_note(struct sidecar *sidecar, const struct lease_command *note,
                               const struct statement_event *event);
 
 /* Sends an alarm that does not come from the core, such as one about synced files. */
 void notifications_queue_alarm(struct sidecar *sidecar, const struct statement_event *event);
 
-/* An unchanged webhook keeps its queue. A changed or removed one tries each of its notices once more. */
+/*
+ * Applies the reloaded webhooks. An unchanged webhook keeps its queue. A changed or removed one tries each of
+ * its notices once more.
+ */
 void notifications_reload(struct sidecar *sidecar);
 
 /* Waits about one second in total for queued notices to be delivered. */
 void notifications_end(struct notifications *notifications);
 
-/* Returns the number of receivers. */
+/* Fills @ret with each receiver's delivery counts and last error. Returns the number of receivers. */
 size_t notifications_status(const struct notifications *notifications,
                             struct view_receiver ret[VIEW_RECEIVERS_MAX]);

@@ -1,7 +1,18 @@
-/* The role ACQUIRING: from the claim to the promote hook (R3, R8, R9). */
+/*
+ * The role ACQUIRING: from the claim to the promote hook (R3, R8, R9).
+ *
+ * Terms:
+ *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
+ *  - In a resume, a restarted sidecar continues the lease of the previous one (R7).
+ *  - In an adoption, a sidecar takes the lease for a controller that already runs (R14).
+ *  - A lease is blocked if an operator has stopped or retired it, so that we may not claim it (R16).
+ */
 #include "lease/core/internal.h"
 
-/* R5, R9: the guardian is armed before the hook starts. */
+/*
+ * Starts the promote hook. The guardian gets our deadline first, so that it can kill the controller in time
+ * even if the sidecar dies (R5, R9).
+ */
 static void promote(struct lease *l, struct lease_commands *out)
 {
     l->epoch_started = l->own.epoch;
@@ -125,7 +136,10 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         return;
     }
     if (watch_blocked(l)) { /* R16: the lease was blocked after our claim, so start nothing */
-        /* R18.13: force the handover. Otherwise a failed push of the files would restart the controller. */
+        /*
+         * R18.13: force the handover. Otherwise a failure to store the synced files would restart the
+         * controller.
+         */
         l->handover.forced = l->config.settings.syncs;
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
         return;

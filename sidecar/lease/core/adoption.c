@@ -4,10 +4,17 @@
  * Until the claim is sent, the controller is not ours, and the role is BOOT. A refusal continues as an
  * ordinary boot, which stops the controller. From the claim on, the guardian is armed, and ACQUIRING takes
  * its usual steps. Only the promote hook is left out.
+ *
+ * The claim is the write that takes the lease. A retired lease is one that an operator has switched off while
+ * its controller keeps running (R16). The guardian is a second process that kills (fences) the controller
+ * before the lease ends.
  */
 #include "lease/core/internal.h"
 
-/* Long enough to watch a free row (R4), and to see that a dead sidecar no longer uses our name (R10). */
+/*
+ * Long enough to wait out any lease that the database has forgotten (R4), and to see that a dead sidecar no
+ * longer uses our name (R10).
+ */
 uint64_t lease_adoption_timeout_ns(const struct lease_timing *t)
 {
     return lease_timing_watch_ns(t->ttl_ns) + lease_timing_peer_timeout_ns(t);
@@ -84,7 +91,10 @@ static bool drive_check(struct lease *l, struct lease_commands *out)
     return true;
 }
 
-/* An adoption does not wait for its turn (R11): if another member won, it would start a second controller. */
+/*
+ * May the claim be sent now? We do not let better-ranked members go first (R11): if another member won, it
+ * would start a second controller.
+ */
 static bool may_claim(const struct lease *l)
 {
     return l->adoption.state == LEASE_ADOPTION_WAITING && l->watch.row_known && follow_electable(l) &&
@@ -118,7 +128,10 @@ static void send_claim(struct lease *l, struct lease_commands *out)
     send_write(l, out, LEASE_WRITE_ACQUIRE);
 }
 
-/* In BOOT. False: no adoption is under way, and the ordinary boot decides. */
+/*
+ * Takes the adoption's next step in the role BOOT. False: no adoption is under way, and the ordinary boot
+ * decides.
+ */
 bool adoption_decide(struct lease *l, struct lease_commands *out)
 {
     if (l->adoption.until_fast_ns == 0)
@@ -144,8 +157,8 @@ bool adoption_decide(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * R14.8: restarts the controller instead of adopting it. This start is the first under the lease, so no files
- * are pushed before it (R18).
+ * R14.8: restarts the controller instead of adopting it. This start is the first under the lease, so the
+ * synced files are not stored in the database before it (R18).
  */
 static void begin_restart(struct lease *l, struct lease_commands *out)
 {

@@ -1,4 +1,11 @@
-/* Applies an event to the state. Nothing is decided here. */
+/*
+ * Applies an event to the state. Nothing is decided here.
+ *
+ * Terms:
+ *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
+ *  - A hold is a longer lease that an operator asks for (R12).
+ *  - In a resume, a restarted sidecar continues the lease of the previous one (R7).
+ */
 #include "lease/core/internal.h"
 
 /* Ignores an epoch above the limit: it comes from a row that was edited by hand. */
@@ -11,7 +18,7 @@ static void remember_epoch(struct lease *l, uint64_t epoch)
 /* R8: raises the epoch of our open claim above @epoch, which another member may have used already. */
 static void raise_claim_epoch(struct lease *l, uint64_t epoch)
 {
-    if (l->adoption.epoch != 0) /* R14: this claim keeps the adopted controller's epoch */
+    if (l->adoption.epoch != 0) /* R14: the controller already runs with this claim's epoch */
         return;
     if (l->claim.open && !l->claim.resume && epoch >= l->claim.epoch && epoch <= LEASE_EPOCH_MAX)
         l->claim.epoch = epoch + 1;
@@ -70,7 +77,10 @@ static void remember_row_epochs(struct lease *l, const struct lease_row *row)
         raise_claim_epoch(l, max_u64(row->version.epoch, row->epoch_table));
     remember_epoch(l, row->version.epoch);
     remember_epoch(l, row->epoch_table);
-    /* Remember the next epoch. The leader sees it in our member row and restarts, even an older release. */
+    /*
+     * If two starts had the same epoch, pretend to have seen the next one. The leader reads that in our
+     * member row, and restarts with a higher epoch. This also works with a leader of an older version.
+     */
     if (epoch_used_twice(l, row))
         remember_epoch(l, row->version.epoch + 1);
 }
@@ -91,7 +101,7 @@ static void apply_read(struct lease *l, const struct lease_event *e, struct leas
             lease_emit_note(l, out, LEASE_NOTE_NO_ROW, LEASE_REASON_ROW_MISSING);
         l->watch.row_missing = true;
         l->watch.row_known = false;
-        /* A row that comes back was re-created, so it must be watched like a held row (R4). */
+        /* If the row is created again, its old holder may still lead. So wait a ttl before a claim (R4). */
         l->watch.quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_lost_commit_wait_ns(l));
     }
     if (e->read.result == LEASE_RESULT_OK)
@@ -109,7 +119,7 @@ static void apply_write(struct lease *l, const struct lease_event *e, struct lea
     if (e->write.denied)
         node_list_drop_with_survey(l);
     if (e->write.denied && op.kind == LEASE_WRITE_BUMP && l->holding)
-        l->writes.unresolved = true; /* R16: only a read shows whether the lease is blocked */
+        l->writes.unresolved = true; /* R16: only a read shows whether the lease is stopped or retired */
     resolve_result(l, out, &op, e->write.result, NULL);
 }
 
@@ -218,8 +228,8 @@ static void apply_settings(struct lease *l, const struct lease_event *e)
 }
 
 /*
- * R9: ignores an answer about an earlier start. Only a leader's controller is checked: during promote or
- * demote it does not have to answer.
+ * R9: counts an answer of the health URL, unless it is about an earlier start. Only a leader's controller is
+ * checked: during promote or demote it does not have to answer.
  */
 static void apply_health(struct lease *l, const struct lease_event *e)
 {
@@ -245,7 +255,10 @@ static void apply_part_ended(struct lease *l, const struct lease_event *e)
     if (l->role != LEASE_LEADER)
         return;
     l->controller.next_check_fast_ns = l->now.fast_ns;
-    /* A starting controller has ended entirely. Reset the tolerated failures, and tolerate no more. */
+    /*
+     * All processes of a starting controller have ended, so it gets no more time to become healthy. Failed
+     * checks count from now on, beginning at zero.
+     */
     if (l->startup.active && !e->ended.parts_left) {
         l->startup.ended = true;
         l->controller.check_failures = l->controller.health_failures = 0;

@@ -1,6 +1,6 @@
 /*
- * When a member with a higher priority may ask for the lease (R20). The shell sends that request, like an
- * operator.
+ * When a member with a higher priority may ask for the lease (R20). daemon/failback.c then requests a
+ * switchover, as an operator would.
  */
 #include "lease/core/internal.h"
 
@@ -14,7 +14,7 @@ static uint32_t holder_priority(const struct lease *l)
     return 0;
 }
 
-/* Have we seen the holder renew the row recently? False in any write stall, even if the holder pulses. */
+/* Have we seen the holder renew the row recently? False in any write stall, even if it keeps leading. */
 static bool renewals_commit(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;

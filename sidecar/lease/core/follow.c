@@ -1,11 +1,20 @@
-/* The role FOLLOWER: polling the row, and competing for the lease (R4, R8, R11). */
+/*
+ * The role FOLLOWER: polling the row, and competing for the lease (R4, R8, R11).
+ *
+ * Terms:
+ *  - The members that could lead are the candidates. They go in the order of their rank, from 0.
+ *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
+ *  - A causal read first waits until its node has applied all earlier commits.
+ *  - A hold is a longer lease that an operator asks for (R12).
+ *  - A back-off is a time in which a member lets the others lead first.
+ */
 #include "lease/core/internal.h"
 
 #define RELEASE_POLL_NS (2 * LEASE_NS_PER_MS)   /* while a release is expected at any moment */
 #define RANK_STEP_NS    (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
 #define SPACED_RANKS    2
 #define LAST_RANK       5
-#define ALIGN_STEPS     10  /* steps in one poll interval */
+#define ALIGN_STEPS     10  /* follow_align_polls() shifts reads by 1/10 of a poll interval */
 #define ALIGN_EVERY     128 /* align again after this many renewals: the hosts' timers drift apart */
 
 /*
@@ -194,7 +203,7 @@ static void poll_row(struct lease *l, struct lease_commands *out)
 {
     if (!send_allowed(l) || l->now.fast_ns < l->election.next_poll_fast_ns)
         return;
-    /* Poll quickly only if we could take over: the row needs no watch, and we may compete. */
+    /* Poll quickly only if we could take over: we need not wait for lost commits, and may compete. */
     bool quick = l->watch.row_known && l->row.state != LEASE_ROW_HELD && !l->watch.may_lack_commits &&
                  follow_may_compete(l) && l->now.fast_ns < l->election.quick_poll_until_fast_ns &&
                  is_next_leader(l);
@@ -234,10 +243,10 @@ static bool read_proves_expiry(const struct lease *l)
 }
 
 /*
- * Is the holder of the abandoned lease surely gone? That is in doubt only if the state file says that an
- * earlier boot of this host held the lease: the file may be a copy from a live host. So the row must stay
- * unchanged for the configured ttl. That is enough even in a hold of hours (R12), because a live holder that
- * reaches the database keeps renewing.
+ * This host has left a lease without releasing it. Is the sidecar that held it surely gone? That is in doubt
+ * only if the state file says that an earlier boot of this host held the lease: the file may be a copy from a
+ * live host. So the row must stay unchanged for the configured ttl. That is enough even in a hold of hours
+ * (R12), because a live holder that reaches the database keeps renewing.
  */
 static bool abandoned_holder_gone(const struct lease *l)
 {
@@ -248,8 +257,8 @@ static bool abandoned_holder_gone(const struct lease *l)
 }
 
 /*
- * The row still shows the lease that we left, and the stop is confirmed. A release saves the other members
- * the wait.
+ * The row still shows the lease that we left, and the stop is confirmed. We then release it, so that the
+ * other members need not wait for its expiry.
  */
 static bool abandoned_lease_in_row(const struct lease *l)
 {

@@ -68,8 +68,8 @@ static inline uint64_t give_up_fast_ns(const struct lease *l)
 }
 
 /*
- * R12.3: is a hold active that an operator requested with start_with_hold? It suspends the start's time
- * limits.
+ * R12.3: is the lease extended (a hold) because an operator used start_with_hold? The controller's start has
+ * no time limits meanwhile.
  */
 static inline bool in_start_hold(const struct lease *l)
 {

@@ -17,7 +17,7 @@ static void check_holding_and_stop(const struct lease *l)
 {
     if (l->role == LEASE_FOLLOWER)
         lease_assert(l->controller.stopped && !l->holding && l->stop.phase == LEASE_STOP_NONE);
-    if (!l->holding) /* R15: only a holder pulses */
+    if (!l->holding) /* R15: only a holder extends the lease in a write stall */
         lease_assert(!l->probe.pulse && l->node_list.endpoints == 0);
     if (l->stop.phase == LEASE_STOP_CONFIRMED)
         lease_assert(l->controller.stopped);
@@ -27,10 +27,11 @@ static void check_holding_and_stop(const struct lease *l)
 
 static void check_write(const struct lease *l, const struct lease_command *c)
 {
+    /* R6.1, R7.5: a release needs a stopped controller, and no deadline in the state file. */
     if (c->write.kind == LEASE_WRITE_RELEASE)
-        lease_assert(l->controller.stopped && l->disk.deadline_erased); /* R6.1, R7.5: stop and erase first */
+        lease_assert(l->controller.stopped && l->disk.deadline_erased);
     if (c->write.kind == LEASE_WRITE_ACQUIRE)
-        lease_assert(!watch_blocked(l)); /* R16: no claim on a blocked lease */
+        lease_assert(!watch_blocked(l)); /* R16: no claim on a stopped or retired lease */
     lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
                  c->write.wanted.version.epoch >= c->write.expected.epoch);
 }

@@ -17,7 +17,10 @@ void lead_begin_handover(struct lease *l, enum lease_reason reason)
     l->handover.due_fast_ns = from_now(l, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 }
 
-/* True: stop the controller now. After the announcement, followers get one poll to notice the handover. */
+/*
+ * True: stop the controller now. Once the row announces the handover, we wait one poll interval, so that the
+ * followers notice it first.
+ */
 static bool advance_handover(struct lease *l)
 {
     if (!l->handover.active)
@@ -78,7 +81,7 @@ static void judge_failed_controller(struct lease *l)
     struct lease_verdict *v = &l->verdict;
 
     v->failed = v->started && (v->good_fast_ns == 0 || l->now.fast_ns - v->good_fast_ns < EARLY_CRASH_NS);
-    /* R26.5: in a lease without a controller, each failed start doubles the back-off. */
+    /* R26.5: a lease with only a floating IP counts this failure, which doubles its pause before a retry. */
     l->controller.promote_failures += v->failed && l->config.settings.address_only;
 }
 
@@ -89,7 +92,7 @@ static void handle_controller_failure(struct lease *l, struct lease_commands *ou
     if (l->restart.wanted)
         l->restart.due_fast_ns = from_now(l, restart_pause_ns(l->restart.used++));
     else
-        l->handover.active = true; /* no announcement to wait for: nothing runs any more */
+        l->handover.active = true; /* release without waiting for the followers: nothing runs */
     leave_demote(l, out, LEASE_REASON_UNHEALTHY);
 }
 
@@ -254,7 +257,7 @@ void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason r
     l->startup.active = l->role == LEASE_PROMOTING && l->config.settings.start_timeout_ns != 0;
     l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->controller.dead = false;
-    /* A resumed or adopted controller has already passed a check. */
+    /* Without a promote, we have taken over a running controller, which has already passed a check. */
     l->sync.check_good = l->config.settings.syncs && l->role != LEASE_PROMOTING;
     l->sync.health_good = false;
     l->verdict = (struct lease_verdict){.started = l->role == LEASE_PROMOTING};

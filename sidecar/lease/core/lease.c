@@ -1,4 +1,4 @@
-/* The step, the legal role changes, the timers, and the helpers that every file of the core needs. */
+/* The entry point lease_step(), the legal role changes, the timers, and the core's shared helpers. */
 #include "lease/core/internal.h"
 
 #define EDGE(to) (1u << (to))
@@ -76,7 +76,7 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
     out->list[out->count - 1].note.from = from;
 }
 
-/* We no longer hold the lease. */
+/* Forgets all state of our own lease, after we have released, lost or left it. */
 void lease_clear_holding(struct lease *l)
 {
     l->holding = false;
@@ -192,7 +192,7 @@ static bool is_guardian_command(enum lease_command_type type)
 
 /*
  * Moves the guardian's commands to the front, and keeps the order within both groups (R2: fence at once).
- * Other commands may block: a note writes to a disk that can hang, and killing a hook scans /proc.
+ * Other commands may block: logging writes to a disk that can hang, and killing a hook scans /proc.
  */
 static void put_guardian_first(struct lease_commands *out)
 {
@@ -240,7 +240,10 @@ static uint64_t earlier_wakeup(const struct lease *l, uint64_t wake, uint64_t at
     return at > l->now.fast_ns && at < wake ? at : wake;
 }
 
-/* Surveys need no timer: polls and renewals wake us often enough. */
+/*
+ * The next timer for the probes that keep the lease in a write stall (R15). Starting a survey of the
+ * cluster's nodes needs no timer: polls and renewals wake us often enough.
+ */
 static uint64_t probe_wakeup_ns(const struct lease *l)
 {
     uint64_t wake = earlier_wakeup(l, LEASE_NEVER, stall_next_round_fast_ns(l));

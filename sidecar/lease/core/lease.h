@@ -127,7 +127,10 @@ unsigned lease_rank(const struct lease *lease);
  */
 uint32_t lease_effective_priority(const struct lease *lease);
 
-/* What is left of a back-off (R9, R11), on the fast clock; 0: none. */
+/*
+ * How much longer this member leaves a free lease to the others after a failure or a step-down (R9, R11). On
+ * the fast clock; 0: no such back-off.
+ */
 uint64_t lease_backoff_left_ns(const struct lease *lease);
 
 /*
@@ -167,7 +170,7 @@ bool lease_must_watch_free_row(const struct lease *lease);
 
 /*
  * Is the controller expected to stop without being killed? True for a planned stop, and for the stop after a
- * refused adoption that had adopt_graceful set (R14.7).
+ * refused request to take over a running controller, if that request had adopt_graceful set (R14.7).
  */
 bool lease_stop_is_graceful(const struct lease *lease);
 
@@ -197,11 +200,11 @@ enum lease_stall_cover {
     LEASE_COVER_OFF,           /* stall_timeout is 0, or the server is standalone */
     LEASE_COVER_NEEDS_UPGRADE, /* another member does not read pulses, or the schema has none */
     LEASE_COVER_NEEDS_NODES,   /* some node is not reached, or does not accept pulses */
-    LEASE_COVER_NOT_HOLDER,    /* only a holder keeps a node list */
+    LEASE_COVER_NOT_HOLDER,    /* unknown: only the holder keeps a list of the nodes to pulse on */
 };
 enum lease_stall_cover lease_stall_cover(const struct lease *lease);
 
-/* How long an adoption waits at most before its claim (R14). */
+/* How long a sidecar may wait to claim the lease for a controller that already runs (adoption, R14). */
 uint64_t lease_adoption_timeout_ns(const struct lease_timing *timing);
 
 /* How long an adoption must still watch the free row (R4), on the slow clock. */

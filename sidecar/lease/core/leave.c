@@ -1,4 +1,9 @@
-/* The roles DEMOTING and FENCED: the lease is released only after a confirmed stop (R6, R7). */
+/*
+ * The roles DEMOTING and FENCED: the lease is released only after a confirmed stop (R6, R7).
+ *
+ * A hold is a longer lease that an operator asks for (R12). The guardian is a second process that kills
+ * (fences) the controller before the lease ends.
+ */
 #include "lease/core/internal.h"
 
 /*
@@ -220,7 +225,10 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
     if (in_time && sync_forbid_handover(l) && !l->restart.impossible && !l->writes.lapsed)
         cancel_handover(l);
     if (l->restart.wanted && in_time && !l->shutting_down && !l->handover.active && !l->guardian.fencing) {
-        /* Wait for a check that began during the pause: never start beside a rogue controller (R13). */
+        /*
+         * Delay the restart until it is due, the files are stored, and no package upgrade runs. Also await a
+         * running check: it may find a controller that we did not start (R13).
+         */
         if (l->now.fast_ns < l->restart.due_fast_ns || l->hook.id != 0 || !sync_drive_restart(l) ||
             l->restart.upgrading) {
             send_renewal_if_due(l, out);
@@ -246,7 +254,7 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         drive_release(l, out);
 }
 
-/* FENCED ends once the stop is confirmed and the lease is seen gone. */
+/* FENCED ends once the stop is confirmed and the database shows that we no longer hold the lease. */
 void leave_decide_fenced(struct lease *l, struct lease_commands *out)
 {
     if (l->stop.phase != LEASE_STOP_CONFIRMED) {

@@ -2,6 +2,14 @@
 /*
  * Events (from the shell to the lease state machine), commands (the other way), and the values in both. Their
  * rules are in lease.h.
+ *
+ * Terms:
+ *  - The shell is the code around the core that does all I/O.
+ *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
+ *  - A hold is a longer lease that an operator asks for (R12).
+ *  - While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
+ *    that is not replicated (R15).
+ *  - The guardian is a second process that kills (fences) the controller before the lease ends.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -14,13 +22,19 @@
 #define LEASE_MEMBERS_MAX   128 /* members beyond this are not ranked */
 #define LEASE_ENDPOINTS_MAX 16
 
-#define LEASE_FIRST_CANDIDATES 3 /* in an overload, later ranks wait for this many candidates (R11) */
+/*
+ * While the database is overloaded, only this many of the best-ranked members keep polling the lease at the
+ * full rate. The others pause, so that these can take over in time (R11).
+ */
+#define LEASE_FIRST_CANDIDATES 3
 #define LEASE_INDEX_BITS       4 /* bits in an endpoint's index */
 #define LEASE_COMMANDS_MAX     32
 #define LEASE_HOLD_MAX_NS      (LEASE_NS_PER_S * 3600 * 24) /* the longest ttl of a row, as in the schema */
-#define LEASE_PREFERRED_MAX    3 /* members that rank first because of their files (R18) */
-#define LEASE_FLUSH_NS         (LEASE_NS_PER_S * 20) /* a planned release waits this long for the files */
-#define LEASE_NEVER            UINT64_MAX
+/* At most this many members rank first because they have the newest synced files (R18). */
+#define LEASE_PREFERRED_MAX 3
+/* After a planned stop, the release waits this long for the synced files to be stored. */
+#define LEASE_FLUSH_NS (LEASE_NS_PER_S * 20)
+#define LEASE_NEVER    UINT64_MAX
 /*
  * Upper limits for the row's counter and epoch; sql/35_repair.sql has them, too. Only a manual edit gets near
  * them. A row is malformed if its counter exceeds LEASE_COUNTER_MAX, or if its epoch exceeds
@@ -68,7 +82,7 @@ struct lease_row {
     uint64_t pulse;                  /* in a read: the answering node's pulse counter; 0: unreadable */
     bool stopped;                    /* in a read: the lease is stopped, so no member may claim (R16) */
     bool retired;  /* in a read: no member may claim; the controller may run without the lease */
-    bool reviving; /* in a read: the lease is retired, but retired_by may claim */
+    bool reviving; /* in a read: retired, but the member retired_by may claim */
     char retired_by[LEASE_NAME_MAX + 1];
     bool syncs; /* in a read: only members that sync files may claim (R18); in a write: we sync */
 };
@@ -136,7 +150,7 @@ enum lease_reason {
     LEASE_REASON_REGRESSION,     /* the row went back: the database lost commits */
     LEASE_REASON_HIGHER_EPOCH,   /* a member remembers an epoch above ours */
     LEASE_REASON_PROMOTE_FAILED, /* the promote hook failed or ran out of its budget */
-    LEASE_REASON_UNVERIFIED,     /* the epoch was not seen on the controller's own node */
+    LEASE_REASON_UNVERIFIED,     /* the controller's database node did not show our epoch */
     LEASE_REASON_UNHEALTHY,      /* the controller died or its check failed */
     LEASE_REASON_GUARDIAN,       /* the guardian died again and again, or fenced */
     LEASE_REASON_ROGUE,          /* a controller ran although this member does not lead */
@@ -209,7 +223,7 @@ struct lease_saved_state {
     bool fencing;        /* the previous guardian still fences, and ours starts after it (R7.7) */
     bool rebooted;       /* the nonce is from an earlier boot of this host: its controller is dead */
     bool adopt;          /* an operator asks to keep the running controller (R14) */
-    bool adopt_graceful; /* if the adoption is refused in BOOT, the stop gets stop_timeout */
+    bool adopt_graceful; /* if we refuse `adopt` before a claim, the controller gets stop_timeout to stop */
     bool adopt_restart;  /* restart the controller once the lease is claimed */
 };
 
@@ -248,7 +262,7 @@ static inline bool lease_sync_order_equal(const struct lease_sync_order *a, cons
            a->crashed_early == b->crashed_early;
 }
 
-/* One row of the member table, as read through the background queue. */
+/* One row of the member table. */
 struct lease_member {
     char name[LEASE_NAME_MAX + 1];
     struct lease_nonce incarnation;
@@ -265,8 +279,8 @@ struct lease_member {
 /* What the shell knows about this host. */
 struct lease_fitness {
     bool fit;
-    bool cannot_start; /* unfit, and even a restart on this host would fail (R9) */
-    bool cannot_claim; /* the takeover rehearsal has failed on all endpoints (R36) */
+    bool cannot_start; /* may not be elected, and even a restart on this host would fail (R9) */
+    bool cannot_claim; /* a trial claim (rehearsal) has failed on all endpoints (R36) */
     bool address_lost; /* a floating IP is gone, and cannot be restored (R19) */
     bool tracked_down; /* a systemd unit that the lease tracks counts as down (R26) */
     bool upgrading;    /* a package upgrade has stopped the controller, and not yet started it (R25) */
@@ -279,7 +293,7 @@ struct lease_settings {
     uint32_t max_check_failures;
     bool require_match;  /* this member is not eligible while its files differ from the last leader's */
     bool has_health_url; /* both the check hook and the URL must report healthy */
-    bool address_only;   /* the lease has no controller (R26) */
+    bool address_only;   /* the lease moves only floating IPs, and has no controller (R26) */
     bool syncs;          /* the controller's files move with the lease (R18) */
     uint64_t restart_window_ns; /* a controller that ran this long resets the restart count */
     /* How long a new controller may take to become healthy. 0: failed checks count against it at once. */
@@ -310,7 +324,7 @@ struct lease_event {
         struct {
             uint32_t id;
             uint32_t endpoint; /* index */
-            /* The node is Primary, and it accepts pulses (in a survey) or has pulsed (in a round). */
+            /* The node has a quorum, and it has pulsed. For a survey: it would accept a pulse. */
             bool ok;
             uint64_t instance;
             uint64_t view; /* wsrep_cluster_conf_id */
@@ -368,7 +382,8 @@ struct lease_event {
             uint32_t id; /* the last order that the worker has answered; 0: none */
             bool ok;
             bool corrected; /* starts have failed, and the files on this host were edited just now */
-            char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1]; /* members with unstored files */
+            /* The members that rank first, because they have newer files than the database. */
+            char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
         } sync;
     };
 };
@@ -378,7 +393,7 @@ struct lease_event {
 enum lease_command_type {
     LEASE_COMMAND_READ,
     LEASE_COMMAND_WRITE,
-    LEASE_COMMAND_CANCEL, /* stop waiting for this op; use another connection next */
+    LEASE_COMMAND_CANCEL, /* stop waiting for this statement; use another connection next */
     LEASE_COMMAND_HOOK,
     LEASE_COMMAND_HOOK_KILL,
     LEASE_COMMAND_ARM,    /* guardian: from now on this epoch may act until this deadline */
@@ -387,7 +402,10 @@ enum lease_command_type {
     LEASE_COMMAND_DISARM, /* guardian: the controller is confirmed stopped */
     LEASE_COMMAND_SAVE,
     LEASE_COMMAND_NOTE,
-    /* Send a survey or pulses (R15), and drop the last probe. Each endpoint answers at most once. */
+    /*
+     * Send pulses, or a survey that finds the cluster's nodes (R15). This cancels the previous probe. Each
+     * endpoint answers at most once.
+     */
     LEASE_COMMAND_PROBE,
     /*
      * End the sidecar. The controller's stop is confirmed, or we started no controller and the check hook

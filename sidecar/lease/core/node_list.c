@@ -1,6 +1,12 @@
 /*
  * The node list has one endpoint for each node of the cluster. A survey of the endpoints builds
  * it, and each round of pulses goes to all of them (R15).
+ *
+ * Terms:
+ *  - A survey asks each endpoint which node it leads to, and how many nodes the cluster has.
+ *  - While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
+ *    that is not replicated (R15).
+ *  - A mark in the lease row tells the followers to read that counter.
  */
 #include "lease/core/internal.h"
 
@@ -221,8 +227,8 @@ uint64_t node_list_wait_until_fast_ns(const struct lease *l)
 }
 
 /*
- * True: the start must wait for a confirmed node list. The list can be missing after an unannounced release,
- * because such a lease is claimed at once.
+ * True: the start must wait for a confirmed node list. The list can be missing if the last holder released
+ * the lease without notice: we then claimed it at once, with no time for a survey.
  */
 bool node_list_wait_before_start(struct lease *l, struct lease_commands *out)
 {

@@ -1,4 +1,10 @@
-/* The member table: which members are alive, our rank among them (R11), and who owns our name (R10). */
+/*
+ * The member table: which members are alive, our rank among them (R11), and who owns our name (R10).
+ *
+ * A candidate is a member that could lead. Candidates try to take the lease in the order of their rank, from
+ * 0. While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
+ * that is not replicated (R15).
+ */
 #include "lease/core/internal.h"
 
 /*
@@ -189,9 +195,9 @@ static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
 }
 
 /*
- * R11: does @p still count as a candidate when we compute our rank? In a stall or an overload all heartbeats
- * are late. If the others then counted as dead, every member would rank itself first. So we measure the
- * silence of @p only up to the last time that we saw our own heartbeat arrive.
+ * R11: does @p still count as a candidate when we compute our rank? While the database is stalled or
+ * overloaded, all heartbeats are late. If the others then counted as dead, every member would rank itself
+ * first. So we measure the silence of @p only up to the last time that we saw our own heartbeat arrive.
  */
 static bool keeps_rank(const struct lease *l, const struct lease_peer *p, uint64_t own_heartbeat_slow_ns)
 {
@@ -285,7 +291,10 @@ void peers_begin_yield(struct lease *l)
     extend_yield(l);
 }
 
-/* A new epoch means that the holder has had its turn to start. Call before @row replaces l->row. */
+/*
+ * After our failed start, we let each other member try once. Records that the holder has had this turn if
+ * @row has a new epoch. Call before @row replaces l->row.
+ */
 void peers_record_turn(struct lease *l, const struct lease_row *row)
 {
     if (!yields(l) || row->version.epoch <= l->row.version.epoch)
@@ -328,7 +337,10 @@ uint64_t peers_poll_pause_ns(const struct lease *l)
     return peers_reads_are_slow(l) && !peers_among_first_candidates(l) ? l->election.slow_read_pause_ns : 0;
 }
 
-/* Call for each plain read, also for one that has timed out. */
+/*
+ * Measures how long the read @op took. A slow read means an overloaded database, so later ranks delay their
+ * next poll. Call for each read that is not causal, also after a timeout.
+ */
 void peers_record_read_time(struct lease *l, const struct lease_op *op)
 {
     uint64_t took_ns = l->now.fast_ns - op->sent_fast_ns, ttl_ns = l->config.timing.ttl_ns;

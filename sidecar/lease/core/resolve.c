@@ -3,6 +3,11 @@
  *
  * A confirmed write moves the deadline to its send time + ttl(1-epsilon). UNKNOWN moves nothing. MISMATCH is
  * not yet "lost": a causal read decides.
+ *
+ * Terms:
+ *  - The deadline is the end of our lease, and epsilon is the allowed clock error of 1 %.
+ *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
+ *  - A causal read first waits until its node has applied all earlier commits.
  */
 #include "lease/core/internal.h"
 
@@ -88,7 +93,7 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
     l->deadline_ns =
         add_ns(op->sent_fast_ns, lease_timing_valid_ns((uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS));
     apply_retry_limit(l, op, limit_ns);
-    /* R15: a slow renewal does not lower the deadline that pulses have given. */
+    /* R15: in a write stall, pulses (stall.c) may have given a later deadline than this write. Keep it. */
     l->deadline_ns = max_u64(l->deadline_ns, l->stall.deadline_ns);
     l->writes.renewal_sent_fast_ns = op->sent_fast_ns;
     l->epoch_seen = max_u64(l->epoch_seen, l->own.epoch);
@@ -144,7 +149,10 @@ static void resolve_write(struct lease *l, struct lease_commands *out, const str
     /* We have given up this lease or claim. A later read shows what the write left in the row. */
     if (op->kind != LEASE_WRITE_RELEASE && (l->role == LEASE_FOLLOWER || (!claim && !l->holding)))
         return;
-    /* The abandoned lease is already gone. This mismatch says nothing about an open claim. */
+    /*
+     * We tried to release a lease that we had left earlier, and it is already gone. That says nothing about a
+     * claim that we have sent since.
+     */
     if (op->kind == LEASE_WRITE_RELEASE && !l->holding && result == LEASE_RESULT_MISMATCH)
         return;
     /*
@@ -251,7 +259,7 @@ static void resolve_read(struct lease *l, struct lease_commands *out, const stru
     if (op->controller_endpoint) {
         if (row && l->start_phase == LEASE_START_VERIFY && row->version.epoch == l->own.epoch &&
             nonce_equal(&row->version.nonce, &l->own.nonce) && row->epoch_table == l->own.epoch)
-            l->start_phase = LEASE_START_READY; /* the controller's node shows the epoch */
+            l->start_phase = LEASE_START_READY; /* the controller's database node shows the epoch */
         else
             delay_next_send(l);
         return;

@@ -1,4 +1,11 @@
-/* The role BOOT: a starting sidecar stops its controller, or resumes the lease that it held (R7). */
+/*
+ * The role BOOT: a starting sidecar stops its controller, or resumes the lease that it held (R7).
+ *
+ * Terms:
+ *  - The nonce is the holder's random id in the lease row.
+ *  - A causal read first waits until its node has applied all earlier commits.
+ *  - A hold is a longer lease that an operator asks for (R12).
+ */
 #include "lease/core/internal.h"
 
 /* Continues a handover that the previous sidecar began. */
@@ -32,7 +39,7 @@ static void begin_resume(struct lease *l, struct lease_commands *out)
     l->claim.expected = l->row.version;
     memcpy(l->claim.nonce.bytes, l->entropy, sizeof l->claim.nonce.bytes);
     l->writes.ttl_ns = (uint64_t)l->row.ttl_ms * LEASE_NS_PER_MS;
-    if (l->writes.ttl_ns > l->config.timing.ttl_ns) /* a hold outlives its sidecar (R12) */
+    if (l->writes.ttl_ns > l->config.timing.ttl_ns) /* continue the previous sidecar's hold (R12) */
         l->hold.until_fast_ns = from_now(l, lease_timing_ttl_for_ns(l->deadline_ns - l->now.fast_ns));
     resume_handover(l);
     memcpy(l->claim.previous, l->row.holder, sizeof l->claim.previous);
@@ -75,7 +82,7 @@ static void keep_lease(struct lease *l, struct lease_commands *out)
     l->writes.counter_max = l->own.counter + 1; /* the last renewal may still be applied */
     l->writes.epoch_max = l->own.epoch;
     l->writes.ttl_ns = (uint64_t)l->row.ttl_ms * LEASE_NS_PER_MS;
-    if (l->writes.ttl_ns > l->config.timing.ttl_ns) /* R12: a hold outlives its sidecar */
+    if (l->writes.ttl_ns > l->config.timing.ttl_ns) /* continue the previous sidecar's hold (R12) */
         l->hold.until_fast_ns = from_now(l, l->writes.ttl_ns);
     resume_handover(l);
     lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_RESUME);
@@ -136,8 +143,8 @@ void resume_drive_check(struct lease *l, struct lease_commands *out)
         return;
     }
     /*
-     * The controller was started with the saved epoch. The row may have another epoch by now, after an
-     * unsaved bump or a manual edit.
+     * The controller was started with the saved epoch. The row may have another epoch by now, because the
+     * previous sidecar raised it without saving it, or after a manual edit.
      */
     bool same_epoch = l->guardian.armed && l->guardian.epoch == l->own.epoch;
 

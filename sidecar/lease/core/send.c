@@ -35,7 +35,7 @@ uint64_t lease_hold_left_ns(const struct lease *l)
     return sub_ns(l->hold.until_fast_ns, l->now.fast_ns);
 }
 
-/* R12: a hold is just a longer lease. Each renewal asks for the time that is left of the hold. */
+/* R12: an operator's hold is just a longer lease. Each renewal asks for the time that is left of the hold. */
 static uint64_t wanted_ttl_ns(const struct lease *l)
 {
     return max_u64(l->config.timing.ttl_ns, lease_hold_left_ns(l));
@@ -135,7 +135,10 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
                               .kind = kind,
                               .sent_fast_ns = l->now.fast_ns,
                               .wanted = wanted};
-    /* Only a new version of the row confirms the node list. A retry repeats an earlier version. */
+    /*
+     * R15.6: a new list of the cluster's nodes may be used only after a write has changed the row's version.
+     * A retry does not count, because it repeats an earlier version.
+     */
     l->op.confirms_node_list = wanted.marked && l->writes.retry_limit_ns == 0;
     c->write.op = l->op.id;
     c->write.kind = kind;
@@ -145,7 +148,10 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
         l->writes.renewal_sent_fast_ns = l->now.fast_ns;
 }
 
-/* Keeps the lease alive: resolves unknown writes, and renews when due. True if a statement was sent. */
+/*
+ * Keeps the lease alive: reads the row if a write's outcome is unclear, and renews when due. True if a
+ * statement was sent.
+ */
 bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
 {
     if (!l->holding || !send_allowed(l))
@@ -178,7 +184,10 @@ void send_save(struct lease *l, struct lease_commands *out, enum save_kind kind)
         if (l->claim.open && l->claim.resume)
             c->save.next = l->claim.nonce;
         c->save.epoch = l->own.epoch;
-        /* R4: save no deadline once the lease has run out. A resume could otherwise restart in place. */
+        /*
+         * R4: save no deadline once the lease has run out. Otherwise the next sidecar could resume that
+         * lease, and restart the controller under it.
+         */
         c->save.deadline_ns = l->writes.lapsed ? 0 : l->deadline_ns;
         l->disk.deadline_erased = false;
         l->disk.deadline_ns = max_u64(l->disk.deadline_ns, l->deadline_ns);

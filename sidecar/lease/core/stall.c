@@ -1,4 +1,10 @@
-/* While its renewal hangs, a holder extends its deadline by rounds of pulses (R15). */
+/*
+ * Keeps the lease while Galera stalls all writes, so that renewals hang (R15). The holder then pulses: it
+ * raises a counter that is not replicated, and that followers read as a sign of life. A round sends a pulse
+ * to each node of the cluster. If all succeed, it extends the deadline as a renewal would.
+ *
+ * A hold is a longer lease that an operator asks for (R12).
+ */
 #include "lease/core/internal.h"
 
 /* When the renewal becomes overdue: 0.2 ttl after the last confirmed write, with the default times. */
@@ -34,7 +40,7 @@ static bool may_pulse(const struct lease *l)
     return l->node_list.endpoints != 0 && needs_lease(l) && !stall_timed_out(l) && !deadline_demote_due(l);
 }
 
-/* LEASE_NEVER: no round is planned. */
+/* When the next round of pulses is due; LEASE_NEVER: none is planned. */
 uint64_t stall_next_round_fast_ns(const struct lease *l)
 {
     return may_pulse(l) ? max_u64(renewal_overdue_fast_ns(l), l->stall.next_round_fast_ns) : LEASE_NEVER;
@@ -59,8 +65,8 @@ static void pause_budgets(struct lease *l)
 }
 
 /*
- * All nodes have pulsed. The deadline uses the configured ttl, not the row's: the ttl of a hold may have been
- * shortened meanwhile.
+ * Extends the deadline after all nodes have pulsed. The deadline uses the configured ttl, not the row's: the
+ * ttl of a hold may have been shortened meanwhile.
  */
 static void apply_good_round(struct lease *l, struct lease_commands *out)
 {
@@ -106,7 +112,10 @@ void stall_apply_confirmed_write(struct lease *l, struct lease_commands *out, co
     }
 }
 
-/* Sends the round or the survey that is due. A round replaces a running survey. */
+/*
+ * Sends a round of pulses if the renewal is overdue. Otherwise it sends any survey that is due, to find the
+ * cluster's nodes. A round cancels a running survey.
+ */
 void stall_drive_probes(struct lease *l, struct lease_commands *out)
 {
     if (l->stall.since_fast_ns != 0 && stall_timed_out(l) && !l->stall.timeout_noted &&

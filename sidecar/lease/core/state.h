@@ -1,5 +1,17 @@
 #pragma once
-/* The state of the core. The shell may read it, and only the core changes it. lease.h is the contract. */
+/*
+ * The state of the core. The shell may read it, and only the core changes it. lease.h is the contract.
+ *
+ * Terms:
+ *  - The shell is the code around the core that does all I/O.
+ *  - The fast clock never runs too slowly, and times our own deadlines. The slow clock never runs too fast,
+ *    and times our waits for other members.
+ *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
+ *  - A causal read first waits until its node has applied all earlier commits.
+ *  - While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
+ *    that is not replicated (R15).
+ *  - In a resume, a restarted sidecar continues the lease of the previous one (R7).
+ */
 #include "lease/core/message.h"
 #include "lease/core/timing.h"
 
@@ -26,9 +38,10 @@ struct lease_op {
     bool controller_endpoint;
     enum lease_write kind;
     uint64_t sent_fast_ns;
-    uint64_t sent_slow_ns;   /* set only for a read */
-    uint64_t epoch_seen;     /* the highest epoch known when this causal read was sent; else 0 */
-    bool confirms_node_list; /* a write that was sent after the survey's result was known */
+    uint64_t sent_slow_ns; /* set only for a read */
+    uint64_t epoch_seen;   /* the highest epoch known when this causal read was sent; else 0 */
+    /* This write was sent after the survey ended. Once it is confirmed, pulses may use the result. */
+    bool confirms_node_list;
     struct lease_row wanted;
 };
 
@@ -60,7 +73,7 @@ struct lease_stall {
     uint64_t deadline_ns;         /* fast clock; the deadline from the last round that pulsed on all nodes */
     uint64_t grace_until_fast_ns; /* until then, failed checks are blamed on the stall and ignored */
     uint64_t since_fast_ns;       /* 0: no stall is reported */
-    uint64_t start_pause_ns;      /* added to start_timeout */
+    uint64_t start_pause_ns;      /* time lost in stalls, which is added to start_timeout */
     bool timeout_noted;
 };
 
@@ -94,11 +107,11 @@ enum lease_start_phase {
     LEASE_START_CHECK,  /* resume: does the controller run? */
     LEASE_START_BUMP,   /* a new epoch is needed */
     LEASE_START_SAVE,   /* the epoch is being remembered on disk */
-    LEASE_START_VERIFY, /* the epoch must be seen on the controller's node */
-    LEASE_START_READY,  /* the controller's node shows the epoch: promote */
+    LEASE_START_VERIFY, /* wait until the controller's database node shows the epoch */
+    LEASE_START_READY,  /* that database node shows the epoch: run the promote hook */
 };
 
-/* Progress and outcome of an adoption (R14). */
+/* Progress and outcome of an adoption: taking the lease for a controller that already runs (R14). */
 enum lease_adoption_state {
     LEASE_ADOPTION_NONE,
     LEASE_ADOPTION_CHECKING, /* BOOT: does the controller run? */
@@ -121,7 +134,11 @@ enum lease_adoption_state {
 struct lease_adoption {
     enum lease_adoption_state state;
     uint64_t until_fast_ns; /* BOOT: the claim must be sent by then; 0: no adoption waits */
-    uint64_t epoch;         /* CLAIMING: the controller has this epoch from before a retirement; 0: none */
+    /*
+     * CLAIMING: the epoch that the controller has kept since an operator retired the lease, which left it
+     * running (R16). 0: none.
+     */
+    uint64_t epoch;
     bool graceful, restart; /* adopt_graceful and adopt_restart of struct lease_saved_state */
 };
 
@@ -185,7 +202,7 @@ struct lease_hold {
 /* The row of our name in the member table (R10). */
 struct lease_name {
     enum lease_name_state state;
-    bool overwrite;                       /* the next heartbeat may replace another incarnation */
+    bool overwrite;                       /* our next heartbeat may overwrite another sidecar's row */
     struct lease_nonce previous;          /* the sidecar before us on this host */
     struct lease_nonce other_incarnation; /* the id of another sidecar, found in our row */
     uint64_t other_heartbeat;             /* the heartbeat of the other sidecar */
@@ -212,13 +229,13 @@ struct lease_resume {
     bool pending;                  /* BOOT: the state file gave us a nonce */
     bool mid_promote;              /* the previous sidecar ended during a promote */
     struct lease_nonce next_nonce; /* the nonce of its unanswered resume; zero: none */
-    bool fencing;                  /* its guardian had not confirmed the stop when we started */
+    bool fencing;                  /* that sidecar's guardian had not confirmed the stop when we started */
     struct lease_nonce left_nonce; /* the nonce of its lease, even if we cannot resume; zero: none */
 };
 
 struct lease_controller {
     bool stopped;                /* the stop is confirmed, and nothing was started since */
-    bool dead;                   /* the driver has reported its death; processes may be left */
+    bool dead;                   /* the shell has reported it dead; processes may be left */
     uint64_t next_check_fast_ns; /* next interval check */
     uint32_t check_failures, health_failures, promote_failures; /* consecutive */
 };
@@ -307,12 +324,12 @@ struct lease_election {
     bool fit;          /* as the shell last reported */
     bool drifted;      /* our own row says that our files differ from the last leader's */
     bool differs;      /* our settings differ from the last leader's: we rank lower, but still compete */
-    bool cannot_claim; /* our takeover rehearsal has failed: we rank last, but still compete (R36) */
+    bool cannot_claim; /* our trial claim (rehearsal) has failed: we rank last, but still compete (R36) */
     uint64_t next_poll_fast_ns, quick_poll_until_fast_ns;
     enum lease_poll_phase poll_phase;
     bool heartbeat_was_late;        /* the last heartbeat of our own that we saw came late */
-    uint64_t slow_read_pause_ns;    /* 0: the last plain read was quick */
-    uint64_t backoff_until_fast_ns; /* the end of our back-off */
+    uint64_t slow_read_pause_ns;    /* extra wait after a slow read of the row; 0: it was quick */
+    uint64_t backoff_until_fast_ns; /* until then, we leave a free lease to the other members */
     uint64_t yield_until_fast_ns;   /* our start has failed: until then, other candidates go first (R11.10) */
 };
 

@@ -1,4 +1,8 @@
-/* Stopping the controller, and confirming that it is and stays stopped (R5, R6, R9, R13). */
+/*
+ * Stopping the controller, and confirming that it is and stays stopped (R5, R6, R9, R13).
+ *
+ * The guardian is a second process that kills (fences) the controller before the lease ends.
+ */
 #include "lease/core/internal.h"
 
 #define MIN_DEMOTE_NS       (1 * LEASE_NS_PER_S)  /* a shell script needs this long on a busy host */
@@ -25,7 +29,10 @@ bool lease_stop_is_graceful(const struct lease *l)
  */
 static uint64_t long_demote_budget_ns(const struct lease *l)
 {
-    /* R14.7: after a refused adoption we have no lease, so there is no deadline to meet. */
+    /*
+     * R14.7: we were asked to take over (adopt) a running controller, but could not. We have no lease, so its
+     * stop has no deadline to meet.
+     */
     if (l->role == LEASE_BOOT && l->adoption.graceful)
         return l->config.settings.stop_timeout_ns;
     if (!l->holding || deadline_demote_due(l) || deadline_unenforced(l) || l->epoch_seen > l->own.epoch)
@@ -57,7 +64,7 @@ void stop_begin_demote(struct lease *l, struct lease_commands *out)
     l->stop.wait_until_fast_ns = long_budget != 0 && lease_stop_is_graceful(l) ? l->hook.until_fast_ns : 0;
 }
 
-/* Only the guardian fences; it repeats until its check confirms the stop. */
+/* Orders the guardian to kill the controller. It repeats that until the check hook confirms the stop. */
 void stop_begin_fence(struct lease *l, struct lease_commands *out)
 {
     lease_kill_hook(l, out);
@@ -99,7 +106,10 @@ static bool may_wait(const struct lease *l)
     return l->now.fast_ns < l->stop.wait_until_fast_ns && long_demote_budget_ns(l) != 0;
 }
 
-/* The pause between checks is an eighth of the wait so far, so the stop is noticed at most an eighth late. */
+/*
+ * Runs the check hook after a demote, and plans the next check if the stop may still wait. The pause is an
+ * eighth of the wait so far: a quick stop is noticed quickly, and a slow one causes few checks.
+ */
 static void start_check(struct lease *l, struct lease_commands *out)
 {
     uint64_t pause_ns = (l->now.fast_ns - l->stop.wait_since_fast_ns) / 8;
@@ -148,7 +158,7 @@ void stop_drive(struct lease *l, struct lease_commands *out)
     if (l->stop.phase == LEASE_STOP_WAIT || l->stop.phase == LEASE_STOP_CHECK)
         drive_check(l, out);
     if (stop_is_long(l) && !l->hook.ended && long_demote_budget_ns(l) == 0)
-        stop_begin_demote(l, out); /* run the demote hook again, within demote_budget */
+        stop_begin_demote(l, out); /* the lease is at risk: demote again, within demote_budget */
     else if (l->stop.phase == LEASE_STOP_LONG_DEMOTE || l->stop.phase == LEASE_STOP_DEMOTE)
         drive_demote(l, out);
     else if (l->stop.phase == LEASE_STOP_WAIT && l->hook.id == 0 &&

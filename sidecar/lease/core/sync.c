@@ -1,12 +1,16 @@
 /*
- * When a start or a release waits for the controller's files (R18). The shell's worker moves them: it reads
- * its order from lease_sync_order(), and answers with LEASE_EVENT_SYNC.
+ * Decides when a start or a release must wait for the controller's synced files (R18). A worker process
+ * copies them to and from the database. It gets its order from lease_sync_order(), and answers with
+ * LEASE_EVENT_SYNC.
  */
 #include "lease/core/internal.h"
 
 /* The time for storing the files after an unplanned stop. It is short, because the failover waits. */
 #define UNPLANNED_FLUSH_NS (1 * LEASE_NS_PER_S)
-/* The same before a restart on this host. Files that are not stored in time are still here (R24). */
+/*
+ * The time for storing the files before a restart on this host. Missing it loses nothing, because the
+ * controller starts again on the same disk (R24).
+ */
 #define RESTART_FLUSH_NS (5 * LEASE_NS_PER_S)
 
 static void begin_task(struct lease *l, enum lease_sync_task task, uint64_t budget_ns)
@@ -70,7 +74,7 @@ bool sync_drive_flush(struct lease *l)
 /*
  * Stores the files before a requested restart on this host. False: the restart must wait. If the start fails,
  * the next host needs what the controller wrote when it stopped. A restart after a crash stores nothing,
- * because the last writes may be its cause.
+ * because the last writes may have caused the crash.
  */
 bool sync_drive_restart(struct lease *l)
 {

@@ -58,7 +58,7 @@ void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t)
         low = &default_anchors[i];
         high = i + 1 < ANCHOR_COUNT ? &default_anchors[i + 1] : NULL;
     }
-    if (!high) { /* the line from zero through the last anchor */
+    if (!high) { /* above the last anchor: scale its values in proportion to the ttl */
         high = low;
         low = &zero;
     }

@@ -6,6 +6,9 @@
  * galera-lease.conf(5), TIMES, has a diagram.
  *
  * Units are nanoseconds. Pure: no clock, no allocation.
+ *
+ * The deadline is the end of the holder's lease. R, D, K and M stand for the fields of struct lease_timing
+ * that are labelled so.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -32,7 +35,7 @@ enum lease_timing_problem {
     LEASE_TIMING_OK = 0,
     LEASE_TIMING_TTL_RANGE,         /* ttl outside 1 s .. 1 h */
     LEASE_TIMING_DURATION_RANGE,    /* some duration is zero or above a day */
-    LEASE_TIMING_RENEW_TOO_SLOW,    /* R > ttl/3: fewer than two tries before the demote point */
+    LEASE_TIMING_RENEW_TOO_SLOW,    /* R > ttl/3: fewer than two tries before the leader must demote */
     LEASE_TIMING_SILENCE_TOO_SHORT, /* ttl*(1-epsilon) - (D+K+M) - R is less than one renewal interval */
     LEASE_TIMING_POLL_TOO_SLOW,     /* poll > ttl/4: fail-over would be dominated by polling */
     LEASE_TIMING_MARGIN_TOO_SMALL,  /* M < 2 % of the ttl */
@@ -64,7 +67,10 @@ uint64_t lease_timing_ttl_for_ns(uint64_t valid_ns);
  */
 uint64_t lease_timing_watch_ns(uint64_t ttl_ns);
 
-/* K+M and D+K+M: how long before the deadline the guardian fences and the sidecar demotes (R5). */
+/*
+ * How long before the deadline the controller's stop begins (R5). The guardian kills (fences) it kill_budget
+ * + margin before. The sidecar runs the demote hook another demote_budget earlier.
+ */
 uint64_t lease_timing_fence_lead_ns(const struct lease_timing *t);
 uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t);
 

@@ -1,4 +1,14 @@
-/* What the reads of the row prove: from when on may it be taken (R4, R15, R16)? */
+/*
+ * Works out from our reads of the lease row when we may claim the lease (R4, R15, R16). To watch the row
+ * means to see it unchanged for a whole ttl, so that any holder's lease has expired.
+ *
+ * Terms:
+ *  - Waits are timed on the slow clock, which never runs too fast.
+ *  - A hold is a longer lease that an operator asks for (R12).
+ *  - While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
+ *    that is not replicated (R15).
+ *  - A mark in the lease row tells the followers to read that counter.
+ */
 #include "lease/core/internal.h"
 
 /* ------------------------------------------------------------------ blocked leases */
@@ -138,7 +148,10 @@ void watch_set_held_ttl(struct lease *l, uint64_t ttl_ns)
     l->watch.quorum_ok_slow_ns = min_u64(l->watch.quorum_ok_slow_ns, watch_end_ns);
 }
 
-/* R11: a new row can start quick polling, and end our back-off. */
+/*
+ * R11: polls quickly if @row shows a new handover or release. Ends our back-off (the time in which we let
+ * others lead first) if @row shows that it is no longer needed.
+ */
 static void update_election(struct lease *l, const struct lease_row *row)
 {
     /* Ignore the counter: the leader renews during a handover (R6), which must not prolong quick polling. */
@@ -196,7 +209,10 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
         l->watch.since_slow_ns = now;
         l->watch.ttl_ns = l->config.timing.ttl_ns; /* a lower bound: a ttl edited by hand may be too short */
     }
-    /* A member started above all known epochs. The next regression raises a new alarm (R8). */
+    /*
+     * A member has started with an epoch above all known ones, so the row is no longer behind. Clear the
+     * flag, so that we raise a new alarm if the row goes back again (R8).
+     */
     if (l->watch.row_known && row->version.epoch > l->row.version.epoch &&
         row->version.epoch >= l->epoch_seen && row->state == LEASE_ROW_HELD)
         l->regression = false;
@@ -210,7 +226,10 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
     l->row.target[LEASE_NAME_MAX] = '\0';
     l->watch.row_known = true;
     l->watch.row_missing = false;
-    /* Forget our abandoned lease once the row has another nonce. We must not release it if it reappears. */
+    /*
+     * Forget the lease that we left without a release, once the row has another nonce. We must not release
+     * that lease if it reappears.
+     */
     if (!nonce_equal(&row->version.nonce, &l->abandoned.nonce))
         l->abandoned.nonce = NO_NONCE;
     l->abandoned.release_sent = false;
@@ -315,7 +334,7 @@ bool watch_pulse_seen_recently(const struct lease *l)
            l->now.slow_ns - l->pulse.seen_slow_ns <= t->renew_ns + t->poll_ns + t->ttl_ns / 5;
 }
 
-/* A read has returned the row. */
+/* Updates all that we know about the lease row from the successful read @op. */
 void watch_apply_read(struct lease *l, const struct lease_event *e, const struct lease_op *op)
 {
     follow_align_polls(l, &e->read.row);
