@@ -47,5 +47,5 @@ bool acl_format(struct acl_item *items, size_t count, char ret[ACL_TEXT_SIZE]);
 /* Would the kernel accept the ACL @text? */
 bool acl_is_valid(const char *text, bool of_directory);
 
-/* The widest mode with which no user gains a right when the ACL is lost. */
+/* Returns @mode without the bits that would give a user more rights if the ACL @text were dropped. */
 uint32_t acl_safe_mode(const char *text, uint32_t mode);

@@ -15,7 +15,7 @@ struct busiest {
     struct busiest_file {
         char path[SYNC_TEXT_SIZE]; /* printable; a long path loses its beginning */
         uint64_t bytes;
-        uint64_t weight; /* decides which file leaves a full list */
+        uint64_t weight; /* when `files` is full, a new file replaces the one with the lowest weight */
     } first, files[BUSIEST_FILES];
 };
 

@@ -28,7 +28,9 @@ void gaps_find_on_disk(const struct disk_settings *settings, struct sync_gap *ga
         *gap = found;
 }
 
-/* The first entry that an apply would leave out for @pattern; NULL: none. */
+/*
+ * The first entry of the snapshot @head that this host would skip, because it excludes @pattern. NULL: none.
+ */
 static const char *find_dropped(const struct manifest *head, const char *pattern)
 {
     for (size_t i = 0; i < head->entry_count; i++)

@@ -1,14 +1,19 @@
 #pragma once
-/* Finds a *gap*: data that the next leader would not get, because of the sync settings (R18). */
+/*
+ * Finds a *gap*: data that the next leader would not get, because of the sync settings (R18).
+ *
+ * The *head* is the newest snapshot of the synced files. Its *owner* is the host on which the controller was
+ * started last.
+ */
 
 #include "optional/files/disk/disk.h"
 
 /*
- * For the head's owner: walks the synced paths. Leaves *@gap unchanged if the walk fails before it finds a
- * gap.
+ * Walks the synced paths, and finds links that lead out of them, and databases that syncing would damage.
+ * Only the head's owner calls this. Leaves *@gap unchanged if the walk fails before it finds a gap.
  */
 void gaps_find_on_disk(const struct disk_settings *settings, struct sync_gap *gap);
 
-/* For any other host: compares its settings with those of @head. */
+/* On a host that is not the owner: compares this host's paths and excludes with those of @head. */
 void gaps_find_in_head(const struct disk_settings *settings, const struct manifest *head,
                        struct sync_gap *ret);

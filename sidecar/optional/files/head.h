@@ -4,6 +4,9 @@
  *
  * The *head* names the newest snapshot and its *owner*, the host of the last start. Each start and each push
  * gives it a higher *position*. A host's *record* has the position that this host wrote last.
+ *
+ * A *start* is a start of the controller. A *push* stores a snapshot of the files in the database, and an
+ * *apply* writes one to this host's disk. The *epoch* is a number that rises with each start.
  */
 
 #include "optional/files/types.h"
@@ -40,9 +43,10 @@ struct sync_head {
      * The last snapshot that is not torn, and after which the controller was healthy for a minute; 0: none.
      */
     uint64_t proven;
-    uint64_t restore_epoch; /* older restore requests are ignored, so none can be replayed */
-    uint64_t stored_s;      /* wall time of the snapshot; for retention and display */
-    bool torn;              /* the files changed while they were read; the opposite is *whole* */
+    /* Restore requests from before this epoch are ignored, so an old request cannot be replayed. */
+    uint64_t restore_epoch;
+    uint64_t stored_s; /* wall time of the snapshot; for retention and display */
+    bool torn;         /* the files changed while they were read; the opposite is *whole* */
 };
 
 /* The paths of a partial restore, as digests: see selection.h. */
@@ -79,8 +83,9 @@ struct sync_record {
     bool ran;      /* a controller may have changed the files since their last backup */
     bool forked;   /* the files were backed up, because the head does not descend from them */
     /*
-     * This host keeps its files if only failed starts follow on other hosts (R24.3). It is set when a
-     * controller ran well on the files, or an operator chose or corrected them.
+     * The next start here uses this host's files instead of the head's, provided that all starts on other
+     * hosts have failed in between (R24.3). Set when a controller ran well on these files, or an operator
+     * chose or corrected them.
      */
     bool keeps;
     /*
@@ -138,7 +143,10 @@ uint64_t sync_lineage_inherited(const struct sync_lineage *lineage);
 
 bool sync_restore_pending(const struct sync_stored *stored);
 
-/* Is this host the owner, with a record that is neither behind the head nor ahead of it? */
+/*
+ * Is this host the head's owner? That also requires the head's position to lie between the last one that this
+ * host surely wrote (record->stored) and the last one that it may have written (record->sent).
+ */
 bool sync_record_owns(const struct sync_record *record, const struct sync_stored *stored);
 
 /* The encoders return the size. The decoders return false for any other format. */

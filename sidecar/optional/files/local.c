@@ -101,7 +101,11 @@ enum sync_result local_save_record(const char *state_dir, const struct sync_reco
     return write_file(state_dir, RECORD_FILE, data, w.at, problem);
 }
 
-/* Line 1 is "all EPOCH" or "new EPOCH". Line 2 only makes the text unique. An empty file is a used seed. */
+/*
+ * Reads the seed file: an operator's request to store this host's files. Line 1 is "all EPOCH" or "new
+ * EPOCH". Line 2 is a time, which gives each request its own hash. The file is emptied once the request is
+ * done.
+ */
 enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, struct problem *problem)
 {
     const char *path = FSIO_PATH(state_dir, SEED_FILE);

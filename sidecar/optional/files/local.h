@@ -1,5 +1,11 @@
 #pragma once
-/* What file sync keeps on this host: the key, and in state_dir the record and the seed. All calls block. */
+/*
+ * What file sync keeps on this host: the key, and in state_dir the record and the seed. All calls block.
+ *
+ * The *key* encrypts the stored files. The *record* says what this host has last written to the database. A
+ * *seed* is an operator's request to store this host's files as the source for all other hosts. The *worker*
+ * is the sidecar's child process that syncs the files.
+ */
 
 #include <limits.h>
 
@@ -27,8 +33,8 @@ enum sync_result local_load_key(const char *path, const char *lease, struct seal
                                 struct problem *ret_problem);
 
 /*
- * A missing or damaged record gives an empty one. A record that was copied from another machine gets a new
- * host id, so this host does not count as the head's owner.
+ * Reads the record. A missing or damaged file gives an empty record. A record that was copied from another
+ * machine gets a new host id, so that this host is not mistaken for the one that stored the files.
  */
 enum sync_result local_load_record(const char *state_dir, struct sync_record *ret,
                                    struct problem *ret_problem);

@@ -10,8 +10,9 @@
 #define BOOT_NS 1 /* stands for the time of the boot, because 0 means "no time" */
 
 /*
- * Is the head outdated, because its owner has unstored changes? A short delay without a reported problem is
- * normal, and does not count. The findings in the lease's report use the same rule.
+ * Is the newest snapshot outdated, because the host that stored it has reported later, unstored changes? A
+ * short delay without a reported problem is normal, and gives false. The warnings in the lease's report use
+ * the same rule.
  */
 static bool is_old(const struct store_loss *loss)
 {
@@ -28,7 +29,10 @@ void loss_note_read(struct sync_loss *l, struct sync_protocol *p, const struct s
         protocol_note_unstored(p, max_u64(BOOT_NS, sub_u64(p->now_ns, age_ns)));
     }
     l->has_read = true;
-    /* Note the loss now: the old owner withdraws its sync report once this start has moved the head. */
+    /*
+     * If we are about to start the controller on another host's snapshot, copy that host's report for
+     * loss_take_alarm(). That host withdraws the report as soon as our start is recorded in the database.
+     */
     if (!preparing(p) || current_plan(p) != SYNC_PLAN_APPLY || p->stored.epoch != p->order.epoch)
         return;
     l->epoch = is_old(found) && !protocol_keeps_own(p) ? p->order.epoch : 0;

@@ -1,7 +1,9 @@
 #pragma once
 /*
- * Tracks the changes that an owner had not stored when its worker ended (R18). Its next worker, and the next
- * start on another host, learn of them from the owner's row in the table file_member. Performs no I/O.
+ * Tracks file changes that were not in the database yet when a host's sync worker ended (R18). That host is
+ * the *owner*: the controller was started there last. Its row in the table file_member reports the changes.
+ * So a restarted worker knows their age, and a start on another host can warn that its files are outdated.
+ * Performs no I/O.
  */
 
 #include "optional/files/protocol.h"
@@ -17,7 +19,11 @@ struct sync_loss {
     struct sync_member owner;
 };
 
-/* Call after each successful store_read(). */
+/*
+ * Takes the owner's report of unstored changes from @store. The first call tells @protocol of the changes
+ * that this host's previous worker has reported. During a start, notes whether the snapshot to apply is
+ * outdated. Call after each successful store_read().
+ */
 void loss_note_read(struct sync_loss *loss, struct sync_protocol *protocol, const struct store *store);
 void loss_amend_status(const struct sync_loss *loss, struct sync_status *status);
 

@@ -2,9 +2,9 @@
 /*
  * A manifest lists one snapshot: the synced paths, the excluded patterns, and each entry below those paths.
  *
- * It is stored as chunks. *Pages* hold its encoded text, and the hash of an entry's path decides where a page
- * ends. So a small change gives one new page. The *root* chunk lists the pages. Equal file trees give the
- * same root id.
+ * It is stored as chunks. Its encoded text is split into *pages*. The hash of an entry's path decides where a
+ * page ends, so a new entry does not shift all later pages, and a small change gives one new page. The *root*
+ * chunk lists the pages. Equal file trees give the same root id.
  */
 
 #include "optional/files/chunks.h"
@@ -32,8 +32,9 @@ struct manifest {
     size_t path_count, exclude_count;
     struct manifest_entry *entries; /* sorted: a directory comes directly before its contents */
     size_t entry_count;
-    bool has_access;                /* all ACLs, and the directories above the synced paths, are recorded */
-    struct manifest_entry *parents; /* sorted: those directories, unless root:root with mode 0755 */
+    bool has_access; /* all ACLs, and the directories above the synced paths, are recorded */
+    /* The directories above the synced paths, sorted. Those with root:root and mode 0755 are left out. */
+    struct manifest_entry *parents;
     size_t parent_count;
     uint64_t files, bytes; /* files and links; the sum of their sizes */
     struct sync_id root;
@@ -45,8 +46,9 @@ void manifest_deinit(struct manifest *manifest); /* leaves it empty */
 bool manifest_has_path(const struct manifest *manifest, const char *path);
 
 /*
- * Fetches and checks the manifest of @root. Takes the pages that it can from @similar, which may be NULL.
- * Refuses every entry that is not below one of its paths, or whose parent is not a listed directory.
+ * Fetches and checks the manifest of @root. Pages that @similar (may be NULL) also has are copied from there.
+ * Refuses every entry that is not below one of the manifest's synced paths, or whose parent is not a listed
+ * directory.
  */
 enum sync_result manifest_load(const struct sync_id *root, const struct chunk_source *source,
                                const struct manifest *similar, struct manifest *ret,

@@ -329,8 +329,8 @@ static bool get_record(struct wire *w, const struct manifest *m, struct manifest
 }
 
 /*
- * Accepts a parent with any path. That is safe: an apply looks up only the directories above this host's own
- * synced paths.
+ * Parses the record of a directory above a synced path. It does not check that the directory really is above
+ * one. That is safe: a host looks up only the directories above its own synced paths in this list.
  */
 static enum sync_result parse_parent(struct wire *w, struct manifest *m, struct problem *problem)
 {

@@ -4,8 +4,8 @@
 #include "util/macro.h"
 
 /*
- * The rate limit. A burst may send the bytes of BURST_NS in advance. Even with a full burst, the average over
- * ten minutes stays below 256 KB/s.
+ * The rate limit. After an idle time, a burst may send at once as many bytes as the rate allows in BURST_NS.
+ * Even with a full burst, the average over ten minutes stays below 256 KB/s.
  */
 #define RATE_BYTES_PER_S (128 * UINT64_C(1024))
 #define BURST_NS         (580 * LEASE_NS_PER_S)
@@ -14,8 +14,8 @@
 /*
  * The interval between snapshots grows with their size. Each snapshot of a growing log file sends the file's
  * last chunk and a manifest page again, and other database nodes log both once more when they are deleted.
- * The interval keeps that volume below 2 GB a day. Its maximum ensures that a failover loses less than 3 s of
- * changes.
+ * The interval keeps that volume below 2 GB a day. INTERVAL_MAX_NS ensures that a failover loses less than 3
+ * s of changes.
  */
 #define INTERVAL_BYTES_PER_S (8 * UINT64_C(1024))
 #define INTERVAL_MIN_NS      (1100 * LEASE_NS_PER_MS)
@@ -31,7 +31,10 @@ static uint64_t paid_until_after_commit_ns(const struct sync_pace *pace, uint64_
     return max_u64(pace->paid_until_ns, now_ns) + (bytes + COMMIT_BYTES) * LEASE_NS_PER_S / RATE_BYTES_PER_S;
 }
 
-/* A snapshot that is larger than a whole burst waits only until pace->paid_until_ns. */
+/*
+ * A snapshot that is larger than a whole burst would never fit the limit. So no snapshot waits beyond
+ * pace->paid_until_ns, when the earlier bytes no longer count against the rate.
+ */
 uint64_t pace_allowed_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
 {
     return min_u64(pace->paid_until_ns, sub_u64(paid_until_after_commit_ns(pace, bytes, now_ns), BURST_NS));

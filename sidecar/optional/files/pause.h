@@ -9,7 +9,10 @@
 #define SYNC_PAUSE_MAX_NS (250 * LEASE_NS_PER_MS)
 
 enum sync_pause_result {
-    /* No pause was requested or allowed yet, or the pause does not count (R23.10). */
+    /*
+     * No pause was requested or allowed yet. Also used if the read failed only because of a file that was
+     * read outside the pause: such a try does not show whether pauses help (R23.10).
+     */
     SYNC_PAUSE_NONE,
     SYNC_PAUSE_IMPOSSIBLE, /* pauses are turned off, or there is nothing that we can pause */
     SYNC_PAUSE_MISSED,     /* the controller was not paused for the whole read */

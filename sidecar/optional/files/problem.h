@@ -20,6 +20,9 @@ static inline enum sync_result sync_no_memory(struct problem *problem)
     return SYNC_FAILED;
 }
 
-/* Counts @path, and names it if it is among the first few. sync_names_finish() must follow the last one. */
+/*
+ * Counts @path in @names, and appends it to the text if it is among the first few. After the last path, call
+ * sync_names_finish(), which appends "and N more".
+ */
 void sync_names_add(struct sync_names *names, const char *path);
 void sync_names_finish(struct sync_names *names);

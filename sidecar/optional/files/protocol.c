@@ -1,4 +1,12 @@
-/* Chooses the next step of file sync (R18). */
+/*
+ * Chooses the next step of file sync (R18).
+ *
+ * The *head* is the database row that names the newest snapshot. Its *owner* is the host where the controller
+ * was started last. To *move* the head is to write it with a higher *position*: the lease's epoch, and the
+ * snapshot's number. A *lineage* lists the positions that led to a head. This host's *record* is a local file
+ * with the lineage that it wrote last. To *apply* is to write a snapshot to the disk. A *seed* is an
+ * operator's request to store this host's files for all hosts.
+ */
 #include "optional/files/protocol_internal.h"
 #include "util/macro.h"
 
@@ -41,7 +49,10 @@ void protocol_amend_saved_state(const struct sync_record *r, struct lease_saved_
      * record's. Otherwise this host's old files would count as newer than those of later starts.
      */
     saved->epoch_seen = max_u64(saved->epoch_seen, r->sent.epoch);
-    /* A controller that runs on half-applied files is neither resumed nor adopted. */
+    /*
+     * Treat an interrupted apply as an interrupted start, so that the sidecar does not accept a controller
+     * that runs on half-applied files.
+     */
     saved->mid_promote = saved->mid_promote || r->applying;
 }
 
@@ -67,8 +78,8 @@ struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_p
                              .ends_restore = plan == SYNC_PLAN_SEED || plan == SYNC_PLAN_RESEED};
 
     /*
-     * If our record is ahead of the head, continue the record's lineage. Even a seed continues a lineage,
-     * because each host whose record is not in it backs up its files.
+     * If our record is ahead of the head, continue the record's lineage. Not even a seed begins a new
+     * lineage: the other hosts would miss their own positions in it, and would back up all their files.
      */
     if (sync_position_before(head_position(p), sync_lineage_end(&r->stored)))
         step.head.lineage = r->stored;
@@ -336,7 +347,7 @@ static uint64_t next_wakeup_ns(const struct sync_protocol *p)
 /* Raises an alarm for changes that stay unstored. Repeated delays by the rate limit raise only one. */
 static void alarm_if_blocked(struct sync_protocol *p)
 {
-    /* Restart the alarm's timer during a write stall: a stall is routine, as in a schema change. */
+    /* Restart the alarm's timer while the cluster blocks writes. That is routine, as in a schema change. */
     if (p->order.stalled && p->blocked_since_ns != 0)
         p->blocked_since_ns = p->now_ns;
     p->rate_noted = p->rate_noted && (p->rate_limited || p->now_ns < p->pace.paid_until_ns);

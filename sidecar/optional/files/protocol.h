@@ -16,6 +16,11 @@
  *  - Write under the guard of the step's epoch, and only if the database is still as its last READ found it,
  *    but for its own writes.
  *  - Let one protocol run at a time on a host.
+ *
+ * The main terms from head.h: the *head* is the database row that names the newest snapshot, and its *owner*
+ * is the host where the controller was started last. A host's *record* is a local file that says what this
+ * host has written to the head. A *seed* is an operator's request to store this host's files for all hosts. A
+ * snapshot is *torn* if the files changed while they were read. To *stage* is to prepare an apply.
  */
 
 #include "lease/core/message.h"
@@ -106,7 +111,10 @@ enum sync_plan {
 enum sync_plan protocol_plan(const struct sync_record *record, const struct sync_seed *seed,
                              const struct sync_stored *stored);
 
-/* Adds what the record says to the state that a sidecar starts with. */
+/*
+ * Corrects @saved, the state that a sidecar loads when it starts: raises epoch_seen to the record's epoch,
+ * and sets mid_promote if an apply was interrupted.
+ */
 void protocol_amend_saved_state(const struct sync_record *record, struct lease_saved_state *saved);
 
 /* The progress of the task LEASE_SYNC_PREPARE, which gets the files ready before the controller starts. */
@@ -115,7 +123,7 @@ struct sync_start {
     enum sync_plan plan;
     bool searched; /* the search for edits is done */
     bool restoring, restore_failed, head_damaged;
-    struct problem torn;            /* the alarm for a start on the staged snapshot */
+    struct problem torn;            /* the alarm to raise if the staged snapshot is torn; else empty */
     bool storing_rest, rest_stored; /* a partial restore first stores this host's files */
 };
 
@@ -154,7 +162,8 @@ struct sync_edits {
     uint64_t due_ns, rested_ns; /* rested_ns: the earliest search that a change may trigger */
     bool changed;               /* a change was reported since the last search */
     struct sync_id root;        /* the head's root at the last search */
-    bool failing;               /* at the last search, an edit counted as a correction */
+    /* At the last search our start had failed, so an edit was taken for an operator's fix. */
+    bool failing;
     uint64_t digest, named_digest;
     struct sync_names names;
     struct problem problem; /* why the search has failed after a reported change */
@@ -218,18 +227,19 @@ struct sync_protocol {
     uint64_t unstored_since_ns, blocked_since_ns;
     uint64_t step_began_ns; /* when the last step began; 0: it was a wait */
     bool unstored_noted, regression_noted;
-    uint64_t candidate, candidate_since_ns; /* the snapshot that may become the proven one */
-    uint64_t restored;                      /* the snapshot that our last restore has stored */
-    struct sync_pace pace;                  /* the limit on the rate */
-    bool rate_limited; /* `problem` only delays pushes: a planned stop would store the files */
-    bool rate_noted;   /* that delay has raised its alarm; reset when the load ends */
+    /* The snapshot that becomes sync_head.proven if the controller stays healthy for proof_ns. */
+    uint64_t candidate, candidate_since_ns;
+    uint64_t restored;     /* the snapshot that our last restore has stored */
+    struct sync_pace pace; /* the limit on the rate */
+    bool rate_limited;     /* `problem` only delays pushes: a planned stop would store the files */
+    bool rate_noted;       /* that delay has raised its alarm; reset when the load ends */
 
     struct problem problem;          /* why the last push failed or waits */
     struct problem save_problem;     /* state_dir cannot be written */
     struct problem store_problem;    /* the database does not answer, or keeps refusing our commits */
     unsigned failed_commits;         /* counted since all changes were last stored */
     struct problem start_problem;    /* why the last start failed */
-    uint64_t start_problem_until_ns; /* start_problem keeps this member unfit until this time */
+    uint64_t start_problem_until_ns; /* until then, start_problem bars this member from elections */
     uint64_t pushes, failures;
 };
 
@@ -243,8 +253,9 @@ void protocol_request_push(struct sync_protocol *protocol, uint64_t now_ns);
 void protocol_note_change(struct sync_protocol *protocol, uint64_t now_ns);
 
 /*
- * Call right before each protocol_next(). @package must be fresh: determine it after the last step has ended,
- * and after the last order has arrived.
+ * Tells the protocol whether the package manager has stopped the controller. Call right before each
+ * protocol_next(). @package must be fresh: determine it after the last step has ended, and after the last
+ * order has arrived.
  */
 void protocol_set_package(struct sync_protocol *protocol, enum sync_package package, uint64_t now_ns);
 
@@ -261,9 +272,15 @@ struct sync_step protocol_next(struct sync_protocol *protocol, uint64_t now_ns);
 void protocol_done(struct sync_protocol *protocol, const struct sync_step *step,
                    const struct sync_outcome *outcome, uint64_t now_ns);
 
-/* Leaves files, bytes, the progress and sent_bytes at zero. */
+/*
+ * Fills @ret from the protocol's state. The fields files, bytes, done_bytes, total_bytes and sent_bytes stay
+ * zero, because the protocol does not know them.
+ */
 void protocol_status(const struct sync_protocol *protocol, struct sync_status *ret);
 
-/* False: the next start on this host surely replaces its files with the head (R18, R24). */
+/*
+ * Might the next start on this host use the local files? False: it surely replaces them with the head's
+ * snapshot (R18, R24).
+ */
 bool protocol_may_keep(const struct sync_record *record, const struct sync_seed *seed,
                        const struct sync_stored *stored);

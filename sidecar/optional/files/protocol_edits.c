@@ -5,6 +5,9 @@
  * An *edit* is a change that is made while no controller runs on this host. While starts fail, it is a
  * *correction* if this host's own start or run has failed. Otherwise the next start replaces it, so it is
  * only reported.
+ *
+ * The *head* is the database row that names the newest snapshot. Each start of the controller *moves* the
+ * head: it writes its epoch there, and makes its host the *owner*. A *search* looks for edits on the disk.
  */
 #include "optional/files/protocol_internal.h"
 #include "util/macro.h"
@@ -13,8 +16,11 @@
 #define SEARCH_SOON_NS   (2 * SYNC_S)
 #define SEARCH_EVERY_NS  (40 * SYNC_S)
 #define SEARCH_RARELY_NS (600 * SYNC_S) /* when inotify reports each change */
-#define BETWEEN_TRIES_NS                                                                                     \
-    (3 * SYNC_S) /* a program that keeps writing here must not end each back-off at once */
+/*
+ * The least time between two starts that corrections trigger. Without it, a program that keeps writing to the
+ * files would cancel each wait after a failed start.
+ */
+#define BETWEEN_TRIES_NS   (3 * SYNC_S)
 #define OTHERS_GO_FIRST_NS (2 * SYNC_S)
 #define EXTRA_TRIES_MAX    3
 
@@ -106,9 +112,9 @@ struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_p
     if (!starts_fail(p) || (plan != SYNC_PLAN_APPLY && plan != SYNC_PLAN_KEEP))
         e->suspects = (struct sync_suspects){0};
     e->corrected = e->corrected || (e->correct_ns != 0 && p->now_ns >= e->correct_ns);
-    /* A seed also asks for a start here at once. If another member led first, the seed would expire. */
+    /* `files seed` also asks for a start here at once: that request expires if another member leads first. */
     e->corrected = e->corrected || (plan == SYNC_PLAN_SEED && p->order.stopped);
-    /* Search again after a new head: the leader may have got the same edit. */
+    /* Search again after a new snapshot: if it has the same edit, there is nothing left to report. */
     bool new_head = e->names.count + e->suspects.since > 0 && !sync_id_equal(&e->root, &p->stored.head.root);
 
     if (new_head || (may_correct(p) && !e->failing))
@@ -117,8 +123,8 @@ struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_p
     if (e->changed && needs_set_aside(p, plan) && may_correct(p))
         e->due_ns = 0;
     /*
-     * Do not search during a task. Once we have answered the order for a start, the controller may run before
-     * the next order tells us so. Its writes would then look like edits.
+     * Do not search while the lease core has given us a task, such as to prepare a start. Once we report that
+     * task as done, the controller may run before we hear of it. Its writes would then look like edits.
      */
     return searches(p, plan) && p->order.task == LEASE_SYNC_NONE && !p->order.stalled &&
                    p->now_ns >= e->due_ns
@@ -182,7 +188,7 @@ void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o,
             e->correct_ns = max_u64(p->now_ns, e->tried_ns + BETWEEN_TRIES_NS);
     }
     e->suspects = o->suspects;
-    /* Only the owner scans, so no scan would clear this time here. */
+    /* A scan normally clears change_ns. Only the owner scans, so any other host clears it now. */
     if (current_plan(p) == SYNC_PLAN_APPLY)
         p->scan.change_ns = 0;
     e->changed = false;
@@ -212,8 +218,8 @@ void protocol_forget_edits(struct sync_protocol *p)
 }
 
 /*
- * Adds the edits to @status. Set status->fit first: an unfit member does not report a failed search, because
- * it already reports the fault of its disk.
+ * Adds the edits to @status. Set status->fit first. A member that is unfit to lead does not report a failed
+ * search, because it already reports the fault of its disk.
  */
 void protocol_describe_edits(const struct sync_protocol *p, struct sync_status *status)
 {

@@ -1,5 +1,10 @@
 #pragma once
-/* What the files of the protocol share. */
+/*
+ * What the files of the protocol share.
+ *
+ * The *head* is the database row that names the newest snapshot, and the host that owns it. The *record* is a
+ * local file that says what this host has written to the head.
+ */
 
 #include "optional/files/protocol.h"
 
@@ -70,7 +75,7 @@ void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order
 void protocol_judge_stored(struct sync_protocol *p);
 struct sync_step protocol_record_start_if_due(struct sync_protocol *p);
 
-/* R24: only a failed start has changed the files since they were applied. */
+/* Are all local changes the work of a controller that has failed without ever running well (R24)? */
 static inline bool has_only_failed_writes(const struct sync_protocol *p)
 {
     return p->verdict.crashed && !p->record.keeps;

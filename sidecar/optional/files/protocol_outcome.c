@@ -1,4 +1,11 @@
-/* Applies orders and the outcomes of steps to the state of file sync, and derives its status (R18). */
+/*
+ * Applies orders and the outcomes of steps to the state of file sync, and derives its status (R18).
+ *
+ * An *order* is the lease core's input. The *head* is the database row that names the newest snapshot, and
+ * the *record* is a local file that says what this host has written to the head. A *scan* reads the synced
+ * files, and a *push* stores them. A *flush* is a push for which a stop or an operator waits. A snapshot is
+ * *torn* if the files changed while they were read.
+ */
 #include "optional/files/protocol_internal.h"
 #include "util/advice.h"
 #include "util/macro.h"
@@ -8,7 +15,7 @@
 #define RETRY_NS          (500 * SYNC_MS)
 #define FAILED_PAUSE_NS   (2 * SYNC_S)
 #define BACKUP_RETRY_NS   (10 * SYNC_S)
-#define UNFIT_NS          (60 * SYNC_S) /* how long a failed start makes this member unfit */
+#define UNFIT_NS          (60 * SYNC_S) /* how long a failed start bars this member from elections */
 #define PUBLISH_AFTER_NS  (3 * SYNC_S)  /* changes are reported as unstored after this time */
 #define SCAN_EVERY_MAX_NS (10 * SYNC_S)
 /* Scan again this soon after a snapshot, because inotify does not report further writes through mmap(). */
@@ -91,7 +98,10 @@ void protocol_note_unstored(struct sync_protocol *p, uint64_t since_ns)
         p->unstored_since_ns = since_ns;
 }
 
-/* Dates the change to the beginning of the last step, because no change is reported while a step runs. */
+/*
+ * Notes that a file has changed, and schedules a scan. Changes are reported only between steps, so this one
+ * may be as old as the beginning of the last step. It gets that time.
+ */
 void protocol_note_change(struct sync_protocol *p, uint64_t now_ns)
 {
     protocol_note_edit(p, now_ns);
@@ -180,8 +190,8 @@ static bool same_stored(const struct sync_stored *a, const struct sync_stored *b
 }
 
 /*
- * May we use the result @s of a non-causal read? A database node that lags shows an older head. So we use the
- * result only if it changes no decision.
+ * May we use the result @s of a non-causal read, which does not wait for the database node to catch up? A
+ * node that lags shows an older head. So we use the result only if it changes no decision.
  */
 static bool plain_read_counts(const struct sync_protocol *p, const struct sync_stored *s)
 {
@@ -238,7 +248,7 @@ static void apply_read(struct sync_protocol *p, const struct sync_step *step, co
     if (sync_record_owns(&p->record, s))
         record_own_head(p);
     else
-        p->candidate = 0; /* the snapshot that was to be proven may be lost */
+        p->candidate = 0; /* our snapshot may be lost, so do not mark it as proven later */
     note_regression(p);
 }
 
@@ -449,7 +459,10 @@ void protocol_done(struct sync_protocol *p, const struct sync_step *step, const 
 
     p->step_began_ns = began_ns;
     p->now_ns = now_ns;
-    /* Begin the push anew: the time of an outage must not count towards TORN_AFTER_NS (protocol_push.c). */
+    /*
+     * After a failure, restart the push's timer. A push that has tried for TORN_AFTER_NS (protocol_push.c)
+     * may store a torn snapshot, and a database outage must not use up that time.
+     */
     if (o->result != SYNC_OK)
         p->scan.first_ns = 0;
     if (o->result == SYNC_OK) {

@@ -1,8 +1,8 @@
 /*
  * File sync while the package manager has stopped the controller, as in an upgrade (R25).
  *
- * That stop waits for one last push: the *capture*. All later changes are *withheld*: they are stored only
- * after a good start, or on an operator's request.
+ * That stop waits for one last *push*, which stores the files in the database. That push is the *capture*.
+ * All later changes are *withheld*: they are stored only after a good start, or on an operator's request.
  */
 #include "optional/files/protocol_internal.h"
 #include "util/advice.h"
@@ -72,7 +72,10 @@ void protocol_skip_push(struct sync_protocol *p)
     protocol_end_flush(p, true);
 }
 
-/* Publishes that changes are withheld. A start on another host then raises an alarm (R18.27). */
+/*
+ * Reports the withheld changes as this member's problem. If the controller then starts on another host, that
+ * host raises an alarm, because its files are outdated (R18.27).
+ */
 void protocol_publish_withheld(struct sync_protocol *p)
 {
     if (!p->record.captured || p->flush_ns != 0 || p->order.healthy)

@@ -1,4 +1,11 @@
-/* Chooses the steps that store the files of a running controller (R18). */
+/*
+ * Chooses the steps that store the files of a running controller (R18).
+ *
+ * A *push* scans the files, and commits them to the database as a snapshot. The *head* is the newest
+ * snapshot, and its *owner* is the host where the controller was started last. A scan is *torn* if files
+ * changed during it, and otherwise *whole*. To get a whole scan, we may ask the sidecar for a *pause*, which
+ * freezes the controller briefly. A pause is *missed* if it did not cover the whole read.
+ */
 #include "optional/files/protocol_internal.h"
 #include "util/advice.h"
 #include "util/macro.h"
@@ -22,8 +29,8 @@ static const struct problem too_slow = {
     "Check this host's load. Exclude logs and caches with sync_exclude, never a database's journal or WAL"};
 
 /*
- * The earliest time at which we may ask for a pause. During a task there is no need to wait: the controller
- * has stopped, so the sidecar refuses the pause at once.
+ * The earliest time at which we may ask for a pause. If the lease core waits for this push (an open task), we
+ * may always ask: the controller has stopped then, so the sidecar refuses the pause at once.
  */
 static uint64_t pause_allowed_ns(const struct sync_protocol *p)
 {
@@ -193,7 +200,10 @@ struct sync_step protocol_next_for_owner(struct sync_protocol *p, bool our_epoch
     bool trusted =
         (our_epoch && (p->order.healthy || p->order.task == LEASE_SYNC_FLUSH)) || p->request_ns != 0;
 
-    /* We lead, but no start has moved the head: we have adopted a running controller. Move the head now. */
+    /*
+     * We lead, but the head has an older epoch: the controller was already running, so no start has written
+     * our epoch to the head. Write it now.
+     */
     if (our_epoch && head_position(p).epoch != epoch && !p->order.stalled)
         return protocol_send_commit(p, protocol_make_commit(p, SYNC_PLAN_KEEP, false));
     if (head_position(p).epoch == epoch && trusted && p->record.push_epoch != epoch) {
@@ -215,8 +225,9 @@ struct sync_step protocol_next_for_owner(struct sync_protocol *p, bool our_epoch
 }
 
 /*
- * For a controller that was adopted or resumed: it already ran, so the head was not applied first. This host
- * becomes the owner only if its files equal the head.
+ * Chooses the next step if we lead with a controller that was already running, while another host owns the
+ * head. No start has written the head's files to our disk. So this host becomes the owner only if a scan
+ * shows that its files equal the head.
  */
 struct sync_step protocol_take_over_if_equal(struct sync_protocol *p)
 {

@@ -1,18 +1,22 @@
 /*
  * Records the last good start, and the snapshot with which it began (R24). Most controllers read their
  * settings only once. So a healthy controller does not prove that a start on a later snapshot would work.
+ *
+ * The *head* is the newest snapshot in the database. A snapshot is *whole* if no file changed while it was
+ * read.
  */
 #include "optional/files/protocol_internal.h"
 
 #define RETRY_NS (3 * SYNC_S)
 /*
- * A start on unstored files is credited with its first snapshot only within this time after it was healthy.
+ * A controller may start on files that are in no snapshot yet. The next snapshot is then recorded as the
+ * start's snapshot, but only if it is stored within this time after the controller became healthy.
  */
 #define FIRST_SNAPSHOT_NS (15 * SYNC_S)
 
 /*
- * Does @commit seed new paths? No snapshot has those paths as they were when the controller started. So this
- * commit's snapshot is recorded for the start instead.
+ * Does @commit store newly synced paths for the first time, after `files seed`? No snapshot has those paths
+ * as they were when the controller started. So this commit's snapshot is recorded for the start instead.
  */
 static bool stores_new_paths(const struct sync_protocol *p, const struct sync_step *commit)
 {
@@ -54,8 +58,8 @@ void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order
 }
 
 /*
- * Call when the head equals the files on the disk. If the start began on unstored files, the first whole
- * snapshot is the closest to them. So it is recorded as the start's snapshot.
+ * Records the head as the start's snapshot, if the start began on files that were in no snapshot. The first
+ * whole snapshot is the closest to those files. Call when the head equals the files on the disk.
  */
 void protocol_judge_stored(struct sync_protocol *p)
 {
@@ -88,6 +92,10 @@ struct sync_step protocol_record_start_if_due(struct sync_protocol *p)
     if (!old->recorded || p->order.stalled || p->now_ns < v->retry_ns || old->last.epoch > step.epoch ||
         (last->epoch == old->last.epoch && last->number == old->last.number))
         return NOTHING;
-    v->retry_ns = p->now_ns + RETRY_NS; /* a failing write must not block the pushes */
+    /*
+     * This step goes before all steps that store files. Delay its next try, so that those still run if it
+     * keeps failing.
+     */
+    v->retry_ns = p->now_ns + RETRY_NS;
     return step;
 }

@@ -29,8 +29,9 @@ void retention_choose(const struct sync_snapshot *snapshots, size_t count, const
     struct tier hours = {3600, 24, UINT64_MAX}, days = {86400, 7, UINT64_MAX};
     uint64_t last_whole = retention_last_whole(snapshots, count, UINT64_MAX);
     /*
-     * Keep the last whole snapshot from before the owner changed. If the new owner started on a torn
-     * snapshot, all its later snapshots may have the same damage.
+     * Keep the last whole (consistent) snapshot from before the controller moved to its present host. If that
+     * host started on a torn snapshot, whose files changed while they were read, all later snapshots may have
+     * the same damage.
      */
     uint64_t whole_at_takeover =
         retention_last_whole(snapshots, count, sync_lineage_inherited(&stored->head.lineage));

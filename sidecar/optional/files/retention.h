@@ -1,5 +1,11 @@
 #pragma once
-/* Which snapshots a prune keeps (R18). Pure. */
+/*
+ * Which snapshots a prune keeps (R18). Pure.
+ *
+ * A *prune* deletes old snapshots. The *head* is the newest snapshot, and its *owner* is the host where the
+ * controller was started last. A snapshot is *whole* if no file changed while it was read. It is *proven* if
+ * the controller then stayed healthy for a minute.
+ */
 
 #include "optional/files/head.h"
 
@@ -17,7 +23,8 @@ enum retention { RETENTION_DROP, RETENTION_IF_ROOM, RETENTION_KEEP };
 uint64_t retention_last_whole(const struct sync_snapshot *snapshots, size_t count, uint64_t number);
 
 /*
- * Always keeps the last whole snapshot, and the last one before the owner changed (R23).
+ * Sets @ret[i] to what a prune does with @snapshots[i]. Always keeps the last whole snapshot, and the last
+ * one before the owner changed (R23).
  *
  * Also keeps the head, the proven snapshot, the last good start's, the one of a pending restore, and
  * @candidate, which may become the proven one. If there is room, keeps the previous good start's, the newest

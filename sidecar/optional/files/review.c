@@ -96,7 +96,10 @@ static void review_entries(struct reviewer *r, const struct disk *disk, const st
     }
 }
 
-/* Warns of parent directories that the old format omits. System directories exist on each host anyway. */
+/*
+ * While a member runs a version before 0.4.0, snapshots omit the owner and mode of the directories above the
+ * synced paths. Warns of that, except for system directories, which exist on each host anyway.
+ */
 static void review_own_parents(struct reviewer *r, const struct manifest *manifest)
 {
     _cleanup_(manifest_deinit) struct manifest own = {0};

@@ -25,8 +25,9 @@ struct review {
 };
 
 /*
- * Looks at this host's entries with the paths of @manifest. Reads no contents, and writes nothing.
- * @old_reader: see store_find_old_reader().
+ * Checks the local files that @manifest lists, and adds the problems to @review. Reads no contents, and
+ * writes nothing. @old_reader: the name of a member whose version is too old to read stored ACLs; empty:
+ * none.
  */
 void review_access(const struct disk_settings *settings, const struct manifest *manifest,
                    const char *old_reader, struct review *review);

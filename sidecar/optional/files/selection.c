@@ -49,7 +49,7 @@ bool selection_in_scope(const struct manifest *m, const char *path)
     return false;
 }
 
-/* Adds @entry of @from, after those of its directories that @into lacks. */
+/* Copies @entry from @from to @into. First copies each parent directory of @entry that @into lacks. */
 static enum sync_result add_with_parents(struct manifest *into, const struct manifest *from,
                                          const struct manifest_entry *entry, struct problem *problem)
 {
@@ -82,9 +82,9 @@ static bool copy_scope(struct manifest *into, const struct manifest *from)
 }
 
 /*
- * Copies the directories above the synced paths. The head does not list them for a path that did not exist,
- * so its list may be incomplete. The merged manifest therefore leaves has_access false: an apply then uses
- * its parents only to create missing directories.
+ * Copies the list of the directories above the synced paths. A snapshot omits them for a path that did not
+ * exist, so the merged list may be incomplete. @into->has_access therefore stays false. The restore then uses
+ * the list only to create missing directories, and changes no existing one.
  */
 static bool copy_parents(struct manifest *into, const struct manifest *from)
 {

@@ -1,5 +1,8 @@
 #pragma once
-/* A partial restore takes the selected paths from an older snapshot, and the rest from the head (R18). */
+/*
+ * A partial restore takes the selected paths from an older snapshot, and the rest from the newest snapshot,
+ * the *head* (R18).
+ */
 
 #include "optional/files/head.h"
 #include "optional/files/manifest.h"
@@ -14,6 +17,9 @@ bool selection_has(const struct sync_selection *selection, const char *path);
  */
 bool selection_in_scope(const struct manifest *manifest, const char *path);
 
-/* Replaces *@older by @head with the selected entries of *@older. The result has no root and no pages. */
+/*
+ * Builds the manifest to restore, and stores it in *@older: the selected entries come from *@older, all
+ * others from @head. The result is not encoded, so its fields `root` and `pages` are empty.
+ */
 enum sync_result selection_merge(const struct sync_selection *selection, const struct manifest *head,
                                  struct manifest *older, struct problem *ret_problem);

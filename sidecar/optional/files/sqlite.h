@@ -15,7 +15,10 @@ static inline const char *sqlite_suffix(size_t index)
     return suffixes[index];
 }
 
-/* The length of @path without one of the first @suffixes; 0: it ends with none of them. */
+/*
+ * If @path ends with sqlite_suffix(i) for an i < @suffixes, returns its length without that suffix. Otherwise
+ * returns 0.
+ */
 static inline size_t sqlite_stem_length(const char *path, size_t suffixes)
 {
     const char *dash = strrchr(path, '-');

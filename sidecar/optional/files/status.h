@@ -1,5 +1,10 @@
 #pragma once
-/* What the worker tells its sidecar about the synced files. Times are on CLOCK_BOOTTIME. Plain data. */
+/*
+ * What the worker tells its sidecar about the synced files. Times are on CLOCK_BOOTTIME. Plain data.
+ *
+ * The *head* is the newest snapshot in the database. Its *owner* is the host where the controller was started
+ * last. A *push* stores a snapshot, and an *apply* writes one to this host's disk.
+ */
 
 #include "optional/files/types.h"
 
@@ -19,7 +24,7 @@ enum sync_state {
 enum sync_preference {
     SYNC_PREFER_NONE = 0,
     SYNC_PREFER_UNSTORED = 1,
-    SYNC_PREFER_AHEAD = 2, /* its record is ahead of the head */
+    SYNC_PREFER_AHEAD = 2, /* it has stored a newer head, which the database has lost */
     SYNC_PREFER_SEED = 3,
 };
 
@@ -29,7 +34,11 @@ enum sync_note {
     SYNC_NOTE_SEEDED,
     SYNC_NOTE_RESTORED,
     SYNC_NOTE_CORRECTED,
-    SYNC_NOTE_KEPT, /* raised by the worker, not the protocol; this note and those below are alarms */
+    /*
+     * Local files went into a backup. The worker raises this note itself, while most come from protocol*.c.
+     * This note and all below it are alarms.
+     */
+    SYNC_NOTE_KEPT,
     SYNC_NOTE_UNSTORED,
     SYNC_NOTE_REGRESSION,
     SYNC_NOTE_FAILED,
@@ -52,8 +61,9 @@ struct sync_status {
     uint64_t edited_digest;        /* a hash of the edited files' contents */
     struct sync_suspects suspects; /* set while starts fail */
 
-    char access_warning[SYNC_TEXT_SIZE]; /* on a follower: see disk_access_warning() */
-    char unseeded_path[SYNC_TEXT_SIZE];  /* on the owner: a configured path that the head lacks */
+    /* On a follower: a warning that a directory above a synced path has other rights than on the leader. */
+    char access_warning[SYNC_TEXT_SIZE];
+    char unseeded_path[SYNC_TEXT_SIZE]; /* on the owner: a configured path that the head lacks */
     struct sync_gap gap;
 
     /* the head */

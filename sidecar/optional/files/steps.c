@@ -1,3 +1,8 @@
+/*
+ * Performs the steps that protocol.c chooses. The *head* is the newest snapshot in the database, and its
+ * *owner* is the host where the controller was started last. A *manifest* lists a snapshot's files, and its
+ * *root* is its hash. A snapshot is *torn* if the files changed while they were read.
+ */
 #include "optional/files/steps.h"
 
 #include <inttypes.h>
@@ -134,9 +139,9 @@ static enum sync_result scan_once(struct steps *s, const struct sync_step *step,
 }
 
 /*
- * Replaces the scan's manifest by the head's if both list the same files. The host of an adopted controller
- * becomes the owner only if the two roots are equal. But the same files give another root if the head has the
- * old format, or other parent directories.
+ * Replaces the scan's manifest by the head's if both list the same files. If the sidecar finds the controller
+ * already running, this host becomes the owner only if the two roots are equal. But the same files give
+ * another root if the head has the old format, or other parent directories.
  */
 static enum sync_result take_head_if_equal(struct steps *s, const struct sync_step *step,
                                            const struct sync_record *record, struct problem *problem)
@@ -180,8 +185,9 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, cons
     o->unsteady = s->scan.unsteady;
     o->pause = step->pause ? s->pause : (struct sync_pause){0};
     /*
-     * Do not count the pause if only an entry that it left out has changed. The controller may have changed
-     * that entry before or after the pause, so this does not prove that another program writes (R23.10).
+     * The controller was frozen (a *pause*) for this scan. If files change even then, the protocol concludes
+     * that another program writes them. But here the changed entry was read outside the pause, so the
+     * controller may have changed it. Report that there was no pause (R23.10).
      */
     if (s->scan.guessed_wrong && o->pause.result == SYNC_PAUSE_HELD)
         o->pause.result = SYNC_PAUSE_NONE;
@@ -190,7 +196,10 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, cons
     for (const struct chunk *c = NULL; (c = chunks_next(&m->pages, c));)
         o->new_bytes += chunks_find(&s->store.ids, &c->id) ? 0 : c->size + STORE_ROW_BYTES;
     if (step->seeds)
-        /* Make the next remember_scan() write again: a seed may come with a changed mount. */
+        /*
+         * Make the next remember_scan() write even if the files are unchanged. It also saves their mount, and
+         * an operator may have run `files seed` because that mount has changed.
+         */
         s->remembered = (struct sync_id){0};
     else if (o->new_bytes == 0 && sync_id_equal(&m->root, &s->store.stored.head.root))
         remember_scan(s);
@@ -312,7 +321,8 @@ static enum sync_result stage(struct steps *s, const struct sync_step *step, str
 
     if (r == SYNC_OK && !is_head && step->only.count > 0 && (r = load_head(s, &o->problem)) == SYNC_OK)
         r = selection_merge(&step->only, &s->head, manifest, &o->problem);
-    if (r == SYNC_OK && (is_head || step->paths == SYNC_PATHS_OF_STAGED)) /* a new head needs all paths */
+    /* This snapshot is or becomes the head, so this host must be configured to sync all its paths. */
+    if (r == SYNC_OK && (is_head || step->paths == SYNC_PATHS_OF_STAGED))
         r = require_configured(s, manifest, &o->problem);
     if (r == SYNC_OK)
         r = choose_paths(s, is_head ? SYNC_PATHS_OF_HEAD : step->paths, &paths, &o->problem);

@@ -25,11 +25,11 @@ struct steps {
 
 bool steps_need_database(enum sync_step_kind kind);
 
-/* For a snapshot, sets the time in @step's head. */
+/* Performs @step, and fills @ret. If @step stores a snapshot, also sets step->head.stored_s to now. */
 void steps_perform(struct steps *steps, struct sync_step *step, const struct sync_record *record,
                    struct sync_outcome *ret);
 
-/* The first configured path that the head lacks; "": none, or that is not known. */
+/* The first configured path that the newest snapshot lacks; "": none, or that is not known. */
 const char *steps_unseeded_path(const struct steps *steps);
 
 /*

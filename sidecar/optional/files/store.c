@@ -1,3 +1,8 @@
+/*
+ * Reads the synced files from the database. The *head* is the row that names the newest snapshot, and its
+ * *owner* is the host where the controller was started last. Each write gives that row a new random *token*,
+ * and fails unless the writer knows the previous token.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/random.h>
@@ -438,9 +443,9 @@ enum sync_result store_send_sync_report(struct store *s, const struct statement_
 #define UPGRADE_EVERY_READS 15 /* read again this often: the schema or a member may have been upgraded */
 
 /*
- * Must the table file_start be read again? Not while our copy lists the head's start as good, and the lease
- * is held. That entry is revoked only if the controller crashes early. We notice that, because its host then
- * moves the head again or releases the lease.
+ * Must the table file_start be read again? Not while the lease is held, and our copy lists the latest start
+ * of the controller as good. That entry is revoked only if the controller crashes early. Its host then starts
+ * it again, which gives the head a new epoch, or releases the lease. Either makes us read again.
  */
 static bool may_have_changed(struct store *s)
 {

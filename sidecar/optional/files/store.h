@@ -3,9 +3,10 @@
  * The synced files in the database (sql/70_sync.sql). Encrypts what it writes, and trusts only what it can
  * authenticate. All calls block, each statement for at most limit_ns.
  *
- * The head's row has a random *token*. A write succeeds only if the token is still the one that we last read
- * or wrote, and it sets a new token. After SYNC_RETRY, call store_read() again. The field `broken` says
- * whether the connection must be replaced.
+ * The *head* is the row that names the newest snapshot, and its *owner* is the host where the controller was
+ * started last. That row has a random *token*. A write succeeds only if the token is still the one that we
+ * last read or wrote, and it sets a new token. After SYNC_RETRY, call store_read() again. The field `broken`
+ * says whether the connection must be replaced.
  */
 
 #include "database/blocking/blocking.h"
@@ -19,8 +20,8 @@
 /* The members' sync reports: their rows in the table file_member. */
 struct store_members {
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
-    uint64_t own_digest;         /* see store_has_sync_report() */
-    struct sync_member unstored; /* see sync_summary_unstored(); for display */
+    uint64_t own_digest;         /* a hash of this member's own row, for store_has_sync_report() */
+    struct sync_member unstored; /* for display: the lease holder or owner, if it has unstored changes */
 
     /* The changes that the head's owner has reported as unstored. */
     struct store_loss {
@@ -59,11 +60,13 @@ void store_deinit(struct store *store);
 
 enum sync_result store_read(struct store *store, bool causal, struct problem *ret_problem);
 
-/* Call after store_read(): completes store->stored. It asks the database only if the answer can have changed.
+/*
+ * Reads the controller's last two good starts into store->stored.starts. Unless @causal is set, it reuses the
+ * previous result if the table cannot have changed. Call after store_read(), which clears that field.
  */
 enum sync_result store_read_starts(struct store *store, bool causal, struct problem *ret_problem);
 
-/* Changes nothing if a start after @epoch is recorded. */
+/* Writes @starts to the table file_start, unless a start after @epoch is recorded there. */
 enum sync_result store_record_starts(struct store *store, uint64_t epoch, const struct sync_starts *starts,
                                      struct problem *ret_problem);
 
@@ -117,7 +120,7 @@ struct store_commit {
     uint64_t keep; /* a snapshot to keep if the commit must prune first */
 };
 
-/* Sends the chunks in small transactions. The last one moves the head. */
+/* Sends the chunks in small transactions. The last transaction also writes the new head. */
 enum sync_result store_commit(struct store *store, const struct store_commit *commit,
                               struct problem *ret_problem);
 

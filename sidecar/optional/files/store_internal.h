@@ -3,7 +3,7 @@
 
 #include "optional/files/store.h"
 
-#define STORE_ROW_BYTES 128 /* the quota counts this much more for each chunk */
+#define STORE_ROW_BYTES 128 /* the overhead of a chunk's row, counted towards the tables' size limit */
 
 /* Runs a statement. Pass NULL as @ret_table for a write. */
 enum sync_result store_run(struct store *store, bool causal, const char *sql, struct table **ret_table,

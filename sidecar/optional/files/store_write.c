@@ -1,6 +1,9 @@
 /*
  * The guarded writes of file sync: snapshots, the head, and pruning. *Guarded*: the database accepts them
  * only in the current epoch.
+ *
+ * The *head* is the row that names the newest snapshot. The *epoch* is a number that rises with each new
+ * leader, so a former leader cannot write. A *prune* deletes old snapshots.
  */
 #include <inttypes.h>
 #include <poll.h>
@@ -17,8 +20,9 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 
-#define MB                    (UINT64_C(1) << 20)
-#define BATCH_BYTES           ((size_t)240 << 10) /* with the other rows a transaction has less than 256 KB */
+#define MB (UINT64_C(1) << 20)
+/* The bytes of chunks in one transaction. With its other rows, the transaction stays below 256 KB. */
+#define BATCH_BYTES           ((size_t)240 << 10)
 #define BATCH_CHUNKS          256
 #define KEPT_BYTES            (192 * MB) /* optional snapshots are kept up to this */
 #define PRUNE_AT_BYTES        (224 * MB)
@@ -149,7 +153,10 @@ static enum sync_result batch_make_room(struct batch *b, size_t size, struct pro
 
 /* ------------------------------------------------------------------ pruning */
 
-/* Adds a snapshot's chunks to @live if it fits or must stay. Otherwise sets *@retention to RETENTION_DROP. */
+/*
+ * Adds the chunks of the snapshot @root to @live, the chunks to keep. Sets *@retention to RETENTION_DROP
+ * instead if the snapshot is damaged, or if it is optional and @live would exceed KEPT_BYTES.
+ */
 static enum sync_result keep_snapshot(struct store *s, const struct sync_id *root, enum retention *retention,
                                       struct manifest *previous, struct chunks *live, struct problem *problem)
 {
@@ -177,8 +184,9 @@ static enum sync_result keep_snapshot(struct store *s, const struct sync_id *roo
 }
 
 /*
- * R33: keeps the snapshot from before each forced stop of a drill. Only the last stop can have failed, so the
- * other snapshots stay only if there is room.
+ * A drill tests a failover, and may kill the controller for that. Keeps the snapshot from before each such
+ * kill, in case the kill has damaged the files (R33). Only the last kill can have failed the drill, so the
+ * snapshots of earlier ones stay only if there is room.
  */
 static enum sync_result keep_for_drills(struct store *s, const struct sync_snapshot *list, size_t count,
                                         enum retention *retention, struct problem *problem)
@@ -327,8 +335,8 @@ static enum sync_result add_missing_chunks(struct batch *b, const struct store_c
 }
 
 /*
- * Loads the stored busiest file once in each epoch, because another host may have updated it. An older schema
- * does not store it, which is no failure.
+ * Loads from the database which file causes the most writes. Does so once in each epoch, because another
+ * leader may have updated that value. An older schema lacks the value, which is no failure.
  */
 static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct problem *problem)
 {
@@ -346,7 +354,10 @@ static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct pro
     return SYNC_OK;
 }
 
-/* Sends the directory count and the busiest file, for display. A seed does not count as a change. */
+/*
+ * Sends the directory count and the busiest file, for display. The bytes of `files seed` are not added to any
+ * file's count, because they do not come from changes.
+ */
 static enum sync_result describe_snapshot(struct store *s, const struct store_commit *commit,
                                           struct problem *problem)
 {

@@ -6,5 +6,8 @@
 /* A file that an editor keeps while it is open, or leaves behind. No controller reads it. */
 bool suspects_is_editor_file(const char *path);
 
-/* Names what a restore of @good would change in @head. A new mtime alone is no change. `since` stays 0. */
+/*
+ * Lists the files that differ between @good, the snapshot of the last good start, and @head, the newest
+ * snapshot. A new mtime alone is no difference. The caller sets ret->since.
+ */
 void suspects_find(const struct manifest *good, const struct manifest *head, struct sync_suspects *ret);

@@ -10,7 +10,7 @@
 
 #define SYNC_PATHS_MAX    64
 #define SYNC_EXCLUDES_MAX 64
-#define SYNC_ENTRIES_MAX  10000 /* files and links; the same number of directories */
+#define SYNC_ENTRIES_MAX  10000 /* the limit on files and links; directories have an equal limit */
 #define SYNC_BYTES_MAX    (UINT64_C(64) << 20)
 #define SYNC_TABLES_MAX   (UINT64_C(320) << 20) /* as in sql/70_sync.sql */
 #define SYNC_CHUNK_MAX    ((size_t)64 << 10)    /* bytes before encryption */
@@ -42,7 +42,7 @@ struct sync_names {
     char text[SYNC_TEXT_SIZE]; /* the first few, printable: "/a, /b and 3 more" */
 };
 
-/* What has changed between the snapshot of the last good start and the head. Begins as zero. */
+/* What has changed between the snapshot of the last good start and the newest snapshot. Begins as zero. */
 struct sync_suspects {
     uint64_t since;          /* the snapshot of the last good start */
     struct sync_names names; /* the changed files; those that look like settings come first */
@@ -56,7 +56,7 @@ struct sync_suspects {
 /* What was changed on this host while no controller ran here. Begins as zero. */
 struct sync_found_edits {
     uint64_t digest;         /* a hash of all edits; 0: none */
-    struct sync_names names; /* the edits that applying the head would undo */
+    struct sync_names names; /* the edits that a start on the newest snapshot would undo */
     uint64_t named_digest;   /* a hash of only the edits in `names` */
     uint64_t touched; /* in the first search after a start: a bit for each file that changed during it */
 };

@@ -1,5 +1,10 @@
 #pragma once
-/* Owners, ACLs and labels of the synced files (R18). An int result is a negative errno on failure. */
+/*
+ * Owners, ACLs and labels of the synced files (R18). An int result is a negative errno on failure.
+ *
+ * A *scan* reads the synced files, and an *apply* writes a snapshot to the disk. A *place* is one configured
+ * path, with its links resolved. A *dynamic user* is one that systemd makes for DynamicUser=.
+ */
 
 #include "optional/files/acl.h"
 #include "optional/files/disk/internal.h"
@@ -62,13 +67,19 @@ bool dynamic_is_private(const char *path);
 /* Updates place->dynamic_id while the path is resolved. @st describes place->real, as resolved so far. */
 void dynamic_note_step(struct place *place, const struct statx *st);
 
-/* owners_name() and owners_id() for an entry of @place. */
+/*
+ * These two convert between the id and the name of a user or group, for an entry of @place. A dynamic user
+ * has another id on each host, so it always gets the name "65534".
+ */
 int place_owner_name(const struct place *place, struct owners *owners, enum owner_kind kind, uint32_t id,
                      char **ret);
 int place_owner_id(const struct place *place, struct owners *owners, enum owner_kind kind, const char *name,
                    uint32_t *ret);
 
-/* Makes the link that systemd would make, if @manifest has @path in the directory of a dynamic user. */
+/*
+ * If @manifest shows that @path belongs to a dynamic user, does what systemd would do: moves a directory such
+ * as /var/lib/app to /var/lib/private/app, and leaves a link.
+ */
 int dynamic_make_link(const struct manifest *manifest, const char *path);
 
 /* ------------------------------------------------------------------ disk/parents.c */
@@ -89,7 +100,10 @@ struct parents_verdict {
 enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
                                struct parents_verdict *ret, struct problem *problem);
 
-/* Makes the missing directories, and changes those that may be changed. Open @tree again afterwards. */
+/*
+ * Makes the missing directories above the synced paths, with the owner, mode and ACL from @manifest. Also
+ * corrects an existing one, but only if it holds nothing but synced paths. Open @tree again afterwards.
+ */
 enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
                                struct problem *problem);
 

@@ -1,3 +1,8 @@
+/*
+ * Moves local files out of the way of an *apply*, which writes a snapshot to the disk. The *survey* lists the
+ * local files. The *plan* says which of them the apply replaces or removes. *Surplus* files are local files
+ * that a partial survey has left out, because the snapshot lacks them.
+ */
 #include "optional/files/disk/aside.h"
 
 #include <errno.h>
@@ -10,7 +15,10 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-/* The size that is recorded for a file that was not read. It is so large that ignore_lines skips the file. */
+/*
+ * The size that the survey records for a file that it has not read. It is above LINES_FILE_SIZE_MAX, so that
+ * the file is not read later for the option ignore_lines either.
+ */
 #define UNREAD_SIZE    (LINES_FILE_SIZE_MAX + 1)
 #define DRY_VISITS_MAX ((size_t)10 * SYNC_ENTRIES_MAX)
 #define PROGRESS_EVERY 256
@@ -47,8 +55,9 @@ bool aside_is_unread(const struct manifest_entry *entry)
 }
 
 /*
- * Adds a local file to the survey. Reads only a file that may equal @want, or may have lines of ignore_lines.
- * A dry run compares mtimes.
+ * Adds a local file to the survey. Reads it only if it has the size of @want, the snapshot's file, or may
+ * differ from @want just in lines that match ignore_lines. A dry run reads nothing: it takes the files for
+ * equal if their mtimes also match.
  */
 static int add_file(struct aside *a, const struct manifest_entry *want, const struct statx *st, bool dry,
                     struct manifest_entry file)
@@ -427,7 +436,11 @@ static enum sync_result move_planned(struct mover *m, const struct step *step)
 
     strcpy(m->path, step->want.path);
     count_visit(m);
-    if (!m->kept) /* count our hard link, so that the new ctime is not blamed on another program */
+    /*
+     * move() adds a hard link, which changes the file's ctime. Count that link now, or check_unchanged() in
+     * write.c would blame another program, and fail the apply.
+     */
+    if (!m->kept)
         local->stamps[step->stamp - local->stamps].links++;
     return check(m, disk_tree_enter(m->aside->tree, m->path, &folder, &name) ?: move(m, folder, name, true));
 }

@@ -2,6 +2,8 @@
 /*
  * Moves this host's own files out of the way of an apply, if no backup can take a copy (R18). They are
  * renamed within their mount, so their size does not matter. galera-lease never deletes the moved files.
+ *
+ * An *apply* writes a snapshot to the disk. A *survey* first lists the local files.
  */
 
 #include "optional/files/disk/internal.h"
@@ -28,20 +30,20 @@ struct aside {
 };
 
 /*
- * The fallback for a failed disk_survey(). It looks only at the paths that the manifest lists, so the number
- * of other local files does not matter.
+ * Lists the local files in aside->local after disk_survey() has failed, for example on too many files. It
+ * looks only at the paths that the manifest lists, so the number of other local files does not matter.
  */
 enum sync_result aside_survey(struct aside *aside, bool dry, struct problem *problem);
 
 /*
- * Did aside_survey() skip this file's content? Then it counts as unstored, even if the known manifest
- * (disk.h) lists it.
+ * Did aside_survey() list this file without reading it? Then we cannot tell whether a snapshot has its
+ * content, so the file is always kept.
  */
 bool aside_is_unread(const struct manifest_entry *entry);
 
 /*
- * Checks that the surplus files, and those of the `backed_up` steps, can be moved. Adds their names to @kept.
- * Writes nothing.
+ * Checks that the surplus files, and those that the plan marks as `backed_up`, can be moved. Adds their names
+ * to @kept. Writes nothing.
  */
 enum sync_result aside_plan(struct aside *aside, uint64_t epoch, bool dry, struct disk_kept *kept,
                             struct problem *problem);

@@ -21,7 +21,7 @@ static enum sync_result write_copy(struct plan *plan, const struct manifest *man
     _cleanup_(disk_tree_close) struct disk_tree tree = {0};
     int r = disk_tree_open_below(fd, disk_list_of(manifest->paths, manifest->path_count), &tree);
 
-    /* Private: the copy is only for the user who makes it. */
+    /* Create the parent directories with mode 0700: only the user who makes the copy may read it. */
     for (size_t i = 0; r == 0 && i < plan->count; i++)
         if (plan->steps[i].parent == STEP_NO_PARENT)
             r = place_make_parents(disk_tree_place(&tree, plan->steps[i].want.path), 0700);
@@ -108,7 +108,7 @@ enum sync_result disk_export(const struct manifest *manifest, const struct chunk
 
         if (!step)
             return sync_no_memory(ret_problem);
-        /* An owner that this host lacks is no reason to refuse a copy. */
+        /* Ignore a failed lookup: if this host lacks the user or group, the copy belongs to root instead. */
         if (geteuid() == 0) {
             owners_id(&owners, OWNER_USER, step->want.user, &step->uid);
             owners_id(&owners, OWNER_GROUP, step->want.group, &step->gid);
@@ -144,7 +144,10 @@ static void remove_tree(int parent, const char *name)
     unlinkat(parent, name, fd >= 0 ? AT_REMOVEDIR : 0);
 }
 
-/* Backups are ordered by their mtime, not by their epoch: epochs go back when the database is restored. */
+/*
+ * A backup's name is the lease's epoch, a counter that can go back when the database is restored. So backups
+ * are sorted by their mtime instead.
+ */
 struct backup {
     const char *name;
     int64_t time_s;

@@ -1,4 +1,8 @@
-/* Remembers the chunks of each file that a scan has read, so the next scan need not read it. */
+/*
+ * Remembers the chunks of each file that a scan has read, so the next scan need not read it.
+ *
+ * A file counts as unchanged while it has the same *stamp*: its inode, size, link count, mtime and ctime.
+ */
 #include <stdlib.h>
 #include <time.h>
 

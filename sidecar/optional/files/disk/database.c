@@ -17,7 +17,8 @@
 /* Files that only the data directory of a database server has. */
 static const struct marker {
     const char *name, *server;
-    bool never_synced; /* the worker refuses such a directory, too: it may hold the lease itself */
+    /* True: a sync of such a directory fails, as it may hold the lease's database. False: only reported. */
+    bool never_synced;
 } markers[] = {
     {"grastate.dat", "Galera", true},
     {"galera.cache", "Galera", true},

@@ -20,6 +20,9 @@ struct disk_hazard {
 
 typedef void (*disk_hazard_fn)(void *userdata, const struct disk_hazard *hazard);
 
-/* Calls @fn once for each change that the settings need. Goes on after a path that fails. Needs no key. */
+/*
+ * Walks the synced paths, and calls @fn once for each change that the settings need. If one path cannot be
+ * read, it still checks the others. settings->key may be NULL.
+ */
 enum sync_result disk_find_hazards(const struct disk_settings *settings, disk_hazard_fn fn, void *userdata,
                                    struct problem *ret_problem);

@@ -186,7 +186,10 @@ struct disk *disk_free(struct disk *disk)
 
 struct owner {
     enum owner_kind kind;
-    /* The direction of the cached lookup. An id may have several names, so it cannot be reversed. */
+    /*
+     * True: this entry caches a lookup from name to id. False: from id to name. An entry serves only its own
+     * direction, because an id may have several names.
+     */
     bool by_name;
     uint32_t id;
     char *name;

@@ -11,6 +11,8 @@
  * be made, it is moved aside.
  *
  * All calls block. They return SYNC_OK, or fill @ret_problem.
+ *
+ * A *manifest* lists the files of a snapshot. An *apply* writes a snapshot to the synced paths.
  */
 
 #include <limits.h>
@@ -52,8 +54,8 @@ enum disk_scan_flags {
     DISK_FINAL = 1 << 1,     /* also reads the files whose times cannot show a write through mmap() */
     DISK_WATCH = 1 << 2,     /* disk_take_changes() reports later changes */
     DISK_ACCEPT = 1 << 3,    /* a directory that has vanished is no fault */
-    DISK_INSTANT = 1 << 4,   /* the scan shows one instant of all paths, unless it is unsteady */
-    DISK_PAUSE = 1 << 5,     /* with DISK_INSTANT: calls `pause` around the read of the busy entries */
+    DISK_INSTANT = 1 << 4,   /* read all paths as of one instant, or else set disk_scan.unsteady */
+    DISK_PAUSE = 1 << 5,     /* with DISK_INSTANT: freeze the controller to read the busy files */
     DISK_ANY_MOUNT = 1 << 6, /* like DISK_ACCEPT, and accepts a changed mount; never store this scan */
 };
 
@@ -62,14 +64,15 @@ struct disk_scan {
     struct manifest manifest;
     struct chunks contents; /* the files' chunks that @stored lacks, with data */
     bool unsteady;          /* something changed during the scan */
-    bool guessed_wrong;     /* only a quiet entry has changed: see instant.h */
+    bool guessed_wrong;     /* the only change was in an entry that the pause left out as idle */
 };
 
 void disk_scan_deinit(struct disk_scan *scan);
 
 /*
- * Reads @paths, which are among the configured ones. Replaces *@scan, and reuses its contents. A file is read
- * only if it may have changed since the last scan. @stored NULL: no contents are kept.
+ * Reads @paths, which are among the configured ones. Replaces *@scan, the previous scan, and reuses its
+ * chunks. A file is read only if it may have changed since the last scan. @stored has the ids of the chunks
+ * in the database; with NULL, scan->contents stays empty.
  *
  * Fails for: a refused path or file system, an exceeded limit (the problem names the largest files), a hard
  * link that the directory's user could not read, and a configured directory of the known manifest that is
@@ -170,18 +173,19 @@ struct disk_backup {
 };
 
 /*
- * Backs up each file and link that is neither in @manifest nor in the known manifest. Then all that is here
- * counts as known. Changes no synced path: what it cannot copy stays in place, and the next apply moves it
- * aside.
+ * Backs up each file and link that is neither in @manifest nor in the known manifest. Then records all local
+ * files in the known manifest. Changes no synced path: what it cannot copy stays in place, and the next apply
+ * moves it aside.
  */
 enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manifest, struct disk_backup backup,
                                 struct disk_kept *ret_kept, struct problem *ret_problem);
 
 /*
- * Prepares the apply of those paths of @manifest that are in @paths. Checks as disk_dry_run(), fetches
- * all that is needed, and makes the backup. Changes no synced path. @manifest must last until disk_apply().
- * *@ret_changes: the number of entries to write or remove. If it is 0, all that is here is known already, and
- * disk_apply() need not follow. SYNC_DAMAGED names the file.
+ * Prepares the apply of those paths of @manifest that are in @paths. Checks as disk_dry_run(), fetches all
+ * that is needed, and makes the backup. Changes no synced path. @manifest must last until disk_apply().
+ * *@ret_changes: the number of entries to write or remove. If it is 0, the known manifest is already updated,
+ * and disk_apply() need not follow. With SYNC_DAMAGED, @ret_problem names the file whose stored content is
+ * damaged.
  */
 enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, struct disk_list paths,
                             const struct chunk_source *source, struct disk_backup backup, size_t *ret_changes,

@@ -3,8 +3,9 @@
  * can enter, and leaves a link. The user has another id on each host, and a name only while the unit runs.
  * With an id-mapped mount, the files belong to the id 65534 instead.
  *
- * A snapshot stores 65534 for each dynamic user. An apply uses the owner that the directory has on this host:
- * systemd corrects the owners of the files only if that of the directory is wrong.
+ * A snapshot stores 65534 for each dynamic user. When we write a snapshot, the files get the owner that their
+ * directory has on this host. Any other owner would stay wrong, because systemd corrects the files only if
+ * the directory itself has the wrong owner.
  */
 #include <errno.h>
 
@@ -120,8 +121,8 @@ static int hide(const char *directory, const char *hidden, const char *target)
 }
 
 /*
- * Moves the directory into the private one before the apply fills it. systemd would move it only when the
- * unit starts, and until then all users could read the files.
+ * Moves a directory such as /var/lib/app into /var/lib/private before a snapshot is written to it. systemd
+ * would move it only when the unit starts, and until then all users could read the files.
  */
 int dynamic_make_link(const struct manifest *manifest, const char *path)
 {

@@ -5,6 +5,8 @@
  * joined. If it is missing or not valid, a new one is made. So it needs no sync to the disk.
  *
  *   tag:8, for each entry: path, whole:8, shared:8; then the FNV-1a hash of all that:8
+ *
+ * The *head* is the newest snapshot. The next start *applies* it, that is, writes it to this host's disk.
  */
 #include <errno.h>
 
@@ -219,8 +221,9 @@ static void take_baseline(struct search *s, struct disk_start start)
 }
 
 /*
- * Compares one entry with the baseline. If an apply would keep the change, the baseline is updated. Otherwise
- * the file would look edited here as soon as the leader changes it again.
+ * Compares one entry with the baseline. Reports a change that an apply would undo. Any other change goes into
+ * the new baseline. Without that update, the file would look edited here as soon as the leader changes it
+ * again.
  */
 static enum sync_result compare_entry(struct search *s, const char *path, struct hashes was,
                                       const struct manifest_entry *e)
@@ -304,7 +307,7 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
     enum sync_result r = survey(&s);
 
     *ret = (struct sync_found_edits){0};
-    /* Repeat the dry run soon: a local change may also make an apply fail. */
+    /* A local change may make an apply fail. So make disk_dry_run_if_due() test that again soon. */
     disk->dry_run.stable = false;
     if (r != SYNC_OK)
         return r;

@@ -1,3 +1,8 @@
+/*
+ * Proves that a scan shows all files at one instant (R23). A *pause* freezes the controller during the scan.
+ * *Quiet* entries have not changed for some seconds, and are read outside the pause. A *stamp* is an entry's
+ * inode, size, link count, mtime and ctime.
+ */
 #include "optional/files/disk/instant.h"
 
 #include <errno.h>
@@ -116,8 +121,8 @@ void quiet_deinit(struct quiet *quiet)
 }
 
 /*
- * A quiet file must also be in the cache. A file that has changed since this push began is not cached, even
- * if its times do not show the change.
+ * Guesses from its times whether an entry is quiet. A regular file must also be in @cache. An earlier try of
+ * this scan drops a file from the cache if its content has changed, even if its times have not.
  */
 bool quiet_guess(const struct quiet *quiet, const struct stat_cache *cache, struct stamp stamp, uint32_t mode)
 {
@@ -181,8 +186,9 @@ bool quiet_leave_out(struct quiet *quiet, const char *path, const struct folder 
 }
 
 /*
- * The stamp of a quiet entry was older than a clock tick, so any later change gives another stamp.
- * Directories and links therefore need not be read again.
+ * Checks that the entries that the pause has left out are unchanged. The stamp of a quiet entry was older
+ * than a clock tick, so any later change gives another stamp. Directories and links therefore need not be
+ * read again.
  */
 bool quiet_is_unchanged(const struct quiet *quiet, struct disk_tree *tree,
                         uint8_t buffer[MANIFEST_CHUNK_SIZE])

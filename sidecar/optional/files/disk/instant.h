@@ -30,7 +30,10 @@ struct instant {
 bool instant_init(struct instant *instant, uint64_t expected_bytes);
 void instant_deinit(struct instant *instant);
 
-/* The first walk: call instant_copy() before instant_note(). It lowers the size in @st if the file shrank. */
+/*
+ * For the first walk. instant_copy() copies the file @fd into memory, and lowers the size in @st if the file
+ * has shrunk. instant_note() then records the entry's metadata, together with that copy.
+ */
 int instant_copy(struct instant *instant, int fd, struct statx *st);
 bool instant_note(struct instant *instant, const struct statx *st); /* false: no memory */
 
@@ -46,9 +49,9 @@ void instant_release(struct instant *instant, const uint8_t *end);
 /* ------------------------------------------------------------------ quiet entries */
 
 /*
- * Shortens a pause of the controller (R23). *Quiet* entries, which have not changed for some seconds, are
- * noted before the pause, and compared after it. The other entries are noted and compared within it. If
- * nothing differs, all was as noted at one moment of the pause.
+ * Shortens a *pause*, in which the controller is frozen while its files are read (R23). *Quiet* entries,
+ * which have not changed for some seconds, are noted before the pause, and compared after it. The other
+ * entries are noted and compared within it. If nothing differs, all was as noted at one moment of the pause.
  *
  * That an entry is quiet is only a guess. A wrong guess costs another try. Nothing relies on inotify.
  */
@@ -73,8 +76,9 @@ bool quiet_guess(const struct quiet *quiet, const struct stat_cache *cache, stru
 bool quiet_find_subtrees(struct quiet *quiet, const struct stat_cache *cache);
 
 /*
- * May a walk in the pause leave out @path, which is in @folder? Ask in the order of a manifest. The @first
- * walk decides, and the second one leaves out no more than it did.
+ * May a walk in the pause leave out @path, which is in @folder? Yes if it and all below it are quiet. Pass
+ * the paths in sorted order. The second walk (@first is false) may leave out only what the first walk has
+ * left out.
  */
 bool quiet_leave_out(struct quiet *quiet, const char *path, const struct folder *folder, bool first);
 

@@ -1,5 +1,12 @@
 #pragma once
-/* What the files behind disk.h share. A function that returns an int gives a negative errno on failure. */
+/*
+ * What the files behind disk.h share. A function that returns an int gives a negative errno on failure.
+ *
+ * A *manifest* lists the files of a snapshot. A *scan* reads the synced paths into one. An *apply* writes a
+ * snapshot to the disk, and a *stage* prepares that: it makes a *plan*, with one *step* for each path.
+ * *Known* files are safe to replace, because a snapshot or a backup has them. A host's *own lines* match the
+ * option ignore_lines, and an apply keeps them.
+ */
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -28,7 +35,7 @@ struct mount_summary {
     uint32_t type;  /* the magic number of the file system; 0: the mount is unknown */
 };
 
-/* Tells whether an inode has changed. It has no padding. */
+/* Tells whether an inode has changed. It has no padding, so memcmp() can compare two stamps. */
 struct stamp {
     uint64_t device, inode, size, links;
     int64_t mtime_s, ctime_s;
@@ -76,12 +83,12 @@ struct disk {
     struct mount_summary scanned[SYNC_PATHS_MAX]; /* where the last scan found each configured path */
     struct stat_cache cache;
     /*
-     * Names from the last scan. A lookup in a pause could hang: the paused controller may be the name
-     * service.
+     * User and group names from the last scan. A scan that freezes the controller reuses them. A new lookup
+     * could hang then, because the frozen controller may be the name service.
      */
     struct owners owners;
     uint64_t copy_bytes;    /* what the next scan with DISK_INSTANT will probably copy */
-    unsigned wrong_guesses; /* scans in a row in which only a quiet entry changed: see disk/instant.h */
+    unsigned wrong_guesses; /* scans in a row that failed only on an entry that seemed idle */
     struct watches watches;
     struct dry_run dry_run;
     uint64_t *without_acl; /* a cache of inodes that have no ACL: see disk/xattr.c */
@@ -278,7 +285,10 @@ const struct cached *cache_find(const struct stat_cache *cache, const struct sta
 /* Would a change after @read_at give another stamp? Not if the ctime is within a clock tick of @read_at. */
 bool cache_can_trust(const struct stamp *stamp, const struct timespec *read_at);
 
-/* Without memory, it adds nothing. cache_sort() must follow before the next cache_find(). */
+/*
+ * Caches the chunk @ids of the file with @stamp. Adds nothing if memory runs out. Call cache_sort() before
+ * the next cache_find().
+ */
 void cache_add(struct stat_cache *cache, const struct stamp *stamp, bool durable, const struct sync_id *ids,
                size_t id_count);
 void cache_sort(struct stat_cache *cache);
@@ -287,7 +297,10 @@ void cache_sort(struct stat_cache *cache);
 
 void watches_begin(struct watches *watches);
 
-/* Watches the directory @fd. @text: its path, or with @one_name the only name in it that counts. */
+/*
+ * Watches the directory @fd with inotify. @text is the directory's path. With @one_name, @text is instead the
+ * name of one entry, and changes of the other entries are ignored.
+ */
 void watches_add(struct watches *watches, int fd, const char *text, bool one_name);
 
 /* If the scan was complete (@whole), removes the watches that it did not add again. */
@@ -299,8 +312,8 @@ void watches_end(struct watches *watches, bool whole);
 struct survey {
     struct manifest manifest; /* without pages */
     struct stamp *stamps;     /* for each entry */
-    struct manifest skipped;  /* only the paths count: sockets, devices, and what is excluded */
-    struct manifest leftover; /* only the paths count: temporary files of an interrupted apply */
+    struct manifest skipped;  /* sockets, devices and excluded entries; only their paths are set */
+    struct manifest leftover; /* temporary files of an interrupted apply; only their paths are set */
 };
 
 void survey_deinit(struct survey *survey);
@@ -333,10 +346,13 @@ void known_deinit(struct known *known);
 enum sync_result known_load(const struct disk *disk, bool with_entries, struct known *ret,
                             struct problem *problem);
 
-/* Writes only if something has changed. */
+/* Saves @known in the file `known`, unless that file already has the same content. */
 enum sync_result known_save(const struct disk *disk, const struct known *known, struct problem *problem);
 
-/* Replaces the entries at the paths of @manifest, and forgets an unfinished apply. False: no memory. */
+/*
+ * Replaces the known entries within the paths of @manifest by the entries of @manifest. Also clears
+ * known->staged and known->unfinished. False: no memory.
+ */
 bool known_replace(const struct disk *disk, struct known *known, const struct manifest *manifest);
 
 /* Notes that the paths of @tree are as in @manifest, on their present mounts. */
@@ -422,7 +438,7 @@ struct step {
     char *own_acl; /* want.acl, if the step has allocated it */
     bool wanted, changes;
     bool loses_lines; /* @have has ignore_lines that are unsafe to copy: see lines_may_pass() */
-    bool merged;      /* the step owns want.chunks */
+    bool merged;      /* want.chunks was allocated for this step, and is freed with it */
     bool covered;     /* @have needs no backup: @want has its content and access rights */
     bool backed_up;   /* @have goes to the backup */
     bool touched;     /* a directory whose entries have changed */

@@ -7,6 +7,9 @@
  *   ACLs   for each entry: 0 (not recorded) | 1 (none) | 2, text. 0.3.0 neither writes nor reads this part.
  *
  * Every scan reads the head. Only an apply needs the body, so it does not stay in memory.
+ *
+ * It lists the local files that a snapshot or a backup has. An *apply*, which writes a snapshot to the disk,
+ * may replace those without another backup.
  */
 #include <errno.h>
 #include <malloc.h>

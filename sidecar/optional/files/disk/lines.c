@@ -1,4 +1,7 @@
-/* Keeps this host's own lines (ignore_lines) in the text files that an apply writes. */
+/*
+ * Keeps this host's *own lines*, which match the option ignore_lines, when a text file is replaced by the
+ * *incoming* file from a snapshot.
+ */
 #include <errno.h>
 
 #include "optional/files/disk/internal.h"
@@ -94,8 +97,8 @@ static bool offer(struct spare spares[2], const struct text_line *line, const ch
 }
 
 /*
- * Spare lines come only from such files. Otherwise the controller's user could get a line of its choice into
- * a file of root.
+ * Can only root or our own user change this file? Spare lines come only from such files. Otherwise the
+ * controller's user could get a line of its choice into a file of root.
  */
 static bool only_root_can_write(const struct folder *folder, const struct statx *st)
 {

@@ -151,7 +151,7 @@ enum sync_result disk_read_mount(const struct disk_settings *settings, const cha
 
 /* ------------------------------------------------------------------ recording */
 
-/* The file is world-readable, because root may write it for a sidecar with User=. */
+/* Writes the mount record. It is world-readable, because root may write it for a non-root sidecar. */
 static enum sync_result save(const struct disk *disk, const struct disk_mount *mount, struct problem *problem)
 {
     const char *path = RECORD_PATH(disk, mount->path);
@@ -176,7 +176,10 @@ void disk_record_new_mounts(const struct disk *disk)
     }
 }
 
-/* Forgets the files on the old mount. Otherwise the next start would raise an alarm for their removal. */
+/*
+ * Removes the files of the old mount from `known`, our list of the files that were at @path. Otherwise the
+ * next start would raise an alarm for their removal.
+ */
 static enum sync_result forget_files(const struct disk *disk, const char *path, struct problem *problem)
 {
     _cleanup_(manifest_deinit) struct manifest empty = {0};
@@ -190,7 +193,10 @@ static enum sync_result forget_files(const struct disk *disk, const char *path, 
     return known_save(disk, &known, problem);
 }
 
-/* Saves the mount record last: until then the worker writes nothing, so it cannot race with us. */
+/*
+ * Accepts a changed mount for an operator's command. Saves the mount record last. Until then the sidecar's
+ * worker sees the wrong mount and writes nothing, so it cannot race with us.
+ */
 enum sync_result disk_accept_mount(const struct disk_settings *settings, const struct disk_mount *mount,
                                    bool own_files, struct problem *ret_problem)
 {
@@ -199,7 +205,11 @@ enum sync_result disk_accept_mount(const struct disk_settings *settings, const s
 
     if (!own_files && mount->missing[0])
         r = forget_files(&disk, mount->path, ret_problem);
-    if (!own_files) /* the files on the new mount must not count as local edits (R24) */
+    /*
+     * Remove the baseline against which local edits are found. Otherwise the files on the new mount would
+     * look like edits (R24).
+     */
+    if (!own_files)
         unlink(BASELINE_PATH(&disk));
     return r == SYNC_OK ? save(&disk, mount, ret_problem) : r;
 }

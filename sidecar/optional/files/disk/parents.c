@@ -2,8 +2,9 @@
  * The directories above the synced paths. They decide who reaches the files, so a snapshot records their
  * owners, modes and ACLs.
  *
- * An apply sets these on a directory that is missing, or that holds only synced paths. Other programs may
- * depend on any other directory, so it stays unchanged, and a difference is a warning.
+ * An *apply*, which writes a snapshot to the disk, sets these on a directory that is missing, or that holds
+ * only synced paths. Other programs may depend on any other directory, so it stays unchanged, and a
+ * difference is a warning.
  */
 #include <errno.h>
 
@@ -176,8 +177,9 @@ static bool holds_only_synced_paths(const struct parent_walk *w)
 }
 
 /*
- * Finds a directory that protects the files on the leader, but not here: it is closed to other users, and
- * only the leader's path leads through it, by a link. NULL: there is none.
+ * Finds a directory that protects the files on the leader, but not here. On the leader, a synced path leads
+ * through a symbolic link into that directory, which other users cannot enter. On this host, no synced path
+ * leads through it. NULL: there is none.
  */
 static const char *find_bypassed(const struct disk_tree *tree, const struct manifest *manifest)
 {
@@ -263,7 +265,7 @@ static int make_directory(struct parent_walk *w, const struct manifest_entry *wa
 static void warn(struct parent_walk *w, const struct manifest_entry *want)
 {
     const struct manifest_entry *have = &w->here.entry;
-    /* With these sizes the remedy is never cut. */
+    /* Limit the quoted words to 80 and 48 bytes, so that the advised command is never cut off. */
     const char *path = SHELL_WORD(80, w->real, "DIRECTORY");
     const char *owners =
         SHELL_WORD(48, FORMAT(SYNC_TEXT_SIZE, "%s:%s", want->user, want->group), "USER:GROUP");

@@ -325,7 +325,7 @@ static enum sync_result note_directory(struct walk *w, const struct folder *fold
     return w->synced && w->depth > 0 ? disk_refuse_database_in(folder, w->place->real, w->problem) : SYNC_OK;
 }
 
-/* Takes the step to place->name. */
+/* Opens the next component, place->name, in place->parent. @last: the path ends with it. */
 static enum sync_result walk_step(struct walk *w, bool last)
 {
     _cleanup_(folder_close) struct folder child = {.fd = -1};
@@ -510,7 +510,7 @@ int place_make_parents(struct place *place, mode_t mode)
 
         if (r == 0)
             r = descend(&place->parent, place->name, O_RDONLY);
-        /* The umask must not lock the controller's user out. */
+        /* Undo the umask on a directory that we have made, or the controller's user may be locked out. */
         if (r == 0 && made && (place->parent.st.stx_mode & 0777) != mode && is_empty(place->parent.fd) &&
             fchmod(place->parent.fd, mode) < 0)
             r = -errno;

@@ -1,4 +1,7 @@
-/* Finds what would make an apply fail, for a start and for a dry run. Reads no file and no directory. */
+/*
+ * Finds what would make an *apply* fail, that is, the writing of a snapshot to the disk. Runs before the
+ * controller starts, and in a follower's dry run. Reads no file and no directory.
+ */
 #include <errno.h>
 #include <inttypes.h>
 #include <linux/capability.h>
@@ -218,7 +221,7 @@ static enum sync_result check_writable(const struct checker *c, const struct pla
                          "%s is a mount point, and cannot be replaced", SHORT_PATH(place->path));
     if (inside && (place->st.stx_attributes & STATX_ATTR_IMMUTABLE))
         return disk_fail_locked(c->problem, &place->st, place->path);
-    /* An apply temporarily makes a synced directory writable if we own it. */
+    /* Ignore EACCES for a synced directory that we own: the apply makes it writable for a while. */
     if (faccessat(fd, ".", W_OK | X_OK, AT_EACCESS) < 0 &&
         !(errno == EACCES && inside && place->st.stx_uid == geteuid()))
         return disk_fail(c->problem, -errno, "write", place->path);
@@ -266,7 +269,7 @@ static bool seems_here(const struct checker *c, const struct manifest_entry *ent
 
     if (stat_entry(c, entry, &st) < 0)
         return false;
-    /* Lines that match ignore_lines may change the size, but not the mtime. */
+    /* With ignore_lines, compare only the mtime: an apply keeps such local lines, so sizes may differ. */
     return entry->kind != MANIFEST_FILE ||
            (st.stx_mtime.tv_sec == entry->mtime_s && st.stx_mtime.tv_nsec == entry->mtime_ns &&
             (st.stx_size == entry->size || c->disk->ignore_lines.count > 0));
@@ -355,7 +358,10 @@ static enum sync_result check_step(struct disk_tree *tree, const struct plan *pl
     if (folder->st.stx_attributes & (wants_directory && !step->have ? STATX_ATTR_IMMUTABLE : DISK_LOCKED))
         return disk_fail_locked(problem, &folder->st,
                                 FORMAT(PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path));
-    /* The apply makes our own directories writable, and may take over one whose owner changes. */
+    /*
+     * Fail only if the apply cannot get write access to the directory. It can chmod() one that we own. With
+     * CAP_CHOWN it can take over one whose owner changes.
+     */
     if (step->parent == STEP_NO_PARENT || folder->st.stx_uid == geteuid() ||
         faccessat(folder->fd, ".", W_OK | X_OK, AT_EACCESS) == 0 || errno != EACCES ||
         (plan->steps[step->parent].changes && (effective_capabilities() & CAP_TO_MASK(CAP_CHOWN))))

@@ -37,7 +37,7 @@ static bool is_still_linked(const struct folder *folder, const char *name, int f
     ssize_t length = readlink(FORMAT(32, "/proc/self/fd/%d", fd), path, sizeof path - 1);
 
     if (length > 0) {
-        path[length] = '\0'; /* the kernel appends " (deleted)" */
+        path[length] = '\0'; /* the name differs if the link was removed: " (deleted)" follows it */
         if (strcmp(basename(path), name) != 0)
             return false;
     }

@@ -1,11 +1,20 @@
-/* Reads the synced paths into a manifest: in one walk, or in several that prove one instant (R23). */
+/*
+ * Reads the synced paths into a manifest: in one walk, or in several that prove one instant (R23).
+ *
+ * A scan is *unsteady* if a file changed during it. A *pause* freezes the controller to prevent that. To keep
+ * it short, *quiet* entries, which have not changed for some seconds, are read outside the pause. If one of
+ * them changes after all, that was a *wrong guess*.
+ */
 #include <time.h>
 
 #include "optional/files/disk/walk.h"
 #include "util/cleanup.h"
 
 #define WRONG_GUESSES_MAX 2 /* after so many wrong guesses in a row, a pause covers all entries */
-/* Multiplies the size limits after an interrupted apply: files of several snapshots may be on the disk. */
+/*
+ * Multiplies the size limits after an interrupted write of a snapshot: files of several snapshots may be on
+ * the disk.
+ */
 #define UNFINISHED_FACTOR 4
 
 /* ------------------------------------------------------------------ instants */
@@ -46,7 +55,10 @@ static bool hash_copies(struct scanner *s, struct instant *instant, struct manif
     return true;
 }
 
-/* Compares even during a pause: the pause may end early, and it does not stop other writers. */
+/*
+ * Copies the files in one walk, and checks in a second walk that none has changed. It checks even during a
+ * pause: the pause may end early, and it does not stop other writers.
+ */
 static enum sync_result copy_and_compare(struct scanner *s, const struct disk_tree *tree, uint64_t bytes)
 {
     const struct disk_settings *settings = &s->disk->settings;

@@ -1,4 +1,7 @@
-/* Stages a snapshot and applies it, or only tries that in a dry run. */
+/*
+ * *Stages* a snapshot: plans the changes, fetches the contents, and backs up local files. Then *applies* it:
+ * writes it to the synced paths. A *dry run* only checks that this would work.
+ */
 #include "optional/files/disk/stage.h"
 
 #include "util/cleanup.h"
@@ -85,8 +88,9 @@ enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manife
 }
 
 /*
- * An unchanged database is also moved aside if its journal is. The apply must then write the database anew.
- * Otherwise the controller's file and the kept file would be hard links to one inode.
+ * Makes the plan rewrite the files that are moved aside although they equal the snapshot. That happens to a
+ * SQLite database whose journal is moved. Such a move only makes a hard link. Without the rewrite, the
+ * controller would go on changing the kept file.
  */
 static enum sync_result replace_moved(struct stage *s, const struct chunk_source *source)
 {

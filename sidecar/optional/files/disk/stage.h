@@ -1,5 +1,10 @@
 #pragma once
-/* A *stage* is an apply that is planned, but has not changed a synced path yet. For the files stage*.c. */
+/*
+ * A *stage* is an apply that is planned, but has not changed a synced path yet. For the files stage*.c.
+ *
+ * An *apply* writes a snapshot to the disk. Its *plan* has one *step* for each path. The *known manifest*
+ * lists the local files that are safe to replace, because a snapshot or a backup has them.
+ */
 #include "optional/files/disk/access.h"
 #include "optional/files/disk/aside.h"
 
@@ -35,7 +40,7 @@ enum sync_result stage_merge_lines(struct stage *s);
 
 /* ------------------------------------------------------------------ stage_keep.c */
 
-/* Copies what would be lost, or else plans to move it aside. */
+/* Backs up the local files that the apply would lose. If that fails, plans to move them aside instead. */
 enum sync_result stage_keep_changes(struct stage *s, struct disk_backup backup, struct disk_kept *ret_kept);
 
 /*
@@ -57,8 +62,8 @@ enum sync_result stage_remember_local(struct stage *s, struct disk_backup backup
 enum sync_result stage_forget_lost_snapshot(struct stage *s, struct disk_backup backup);
 
 /*
- * Reports that the files stay in place for now. Only a start may change the synced paths, and move them
- * aside.
+ * For files that could not be copied to a backup: says in kept->directory that they stay in place. They are
+ * moved aside later, because only a start of the controller may change the synced paths.
  */
 enum sync_result stage_leave_in_place(struct stage *s, struct disk_backup backup, struct disk_kept *kept);
 

@@ -1,4 +1,9 @@
-/* Keeps the local files that an apply would lose, and records which files are safe to replace. */
+/*
+ * Keeps the local files that an apply would lose, and records which files are safe to replace.
+ *
+ * An *apply* writes a snapshot to the disk. A file is *known*, and safe to replace, if a snapshot or a backup
+ * has it.
+ */
 #include <errno.h>
 #include <stdio.h>
 
@@ -23,7 +28,8 @@ static bool needs_backup(const struct stage *s, const struct step *step, struct 
     if (aside_is_unread(step->have))
         return true;
     /*
-     * These two cases back up even a known file, but only on the first try. Only a few backups are kept, so
+     * Back up even a known file if the database may have lost its snapshot (backup.all), or if the apply
+     * drops its lines that match ignore_lines. Do so only on the first try: only a few backups are kept, so
      * those of the retries would push out the first one.
      */
     if ((backup.all && !s->known.backed_up) || (step->loses_lines && !s->known.unfinished))
@@ -108,7 +114,10 @@ static void choose_kept(struct stage *s, struct disk_backup backup, struct disk_
     }
 }
 
-/* Reports no problem if it fails, because the caller then moves the files aside. */
+/*
+ * Copies the files marked `backed_up` to a new backup. Reports no problem if it fails, because the caller
+ * then moves the files aside.
+ */
 static enum sync_result copy_to_backup(struct stage *s, uint64_t epoch, struct disk_kept *kept)
 {
     const struct manifest *local = &s->local.manifest;

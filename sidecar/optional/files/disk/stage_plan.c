@@ -149,7 +149,10 @@ static bool writes_file(const struct step *step)
     return step->wanted && step->changes && step->want.kind == MANIFEST_FILE;
 }
 
-/* A file that only gets another time, mode or owner needs nothing from the database. */
+/*
+ * Reads the content from the local file if only its time, mode or owner changes. That content then need not
+ * be fetched from the database.
+ */
 enum sync_result stage_reuse_local_contents(struct stage *s)
 {
     for (size_t i = 0; i < s->plan.count; i++) {

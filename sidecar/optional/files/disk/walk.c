@@ -1,3 +1,7 @@
+/*
+ * One walk over the synced paths. A file's *stamp* is its inode, size, link count, mtime and ctime. While the
+ * stamp is unchanged, a walk can take the ids of the file's chunks from a cache.
+ */
 #include "optional/files/disk/walk.h"
 
 #include <errno.h>
@@ -11,7 +15,9 @@
 
 #define READ_TRIES 3   /* reads of a file that keeps changing, in disk_survey() */
 #define OPEN_TRIES 100 /* for an entry that is replaced between two system calls */
-/* A walk goes on past the limits, to name the largest files. */
+/*
+ * A walk that exceeds a size limit goes on up to this many entries, so its error can name the largest files.
+ */
 #define VISITS_MAX (UINT64_C(10) * SYNC_ENTRIES_MAX)
 
 #define REMEDY_LIMIT                                                                                         \
@@ -262,7 +268,10 @@ static enum sync_result read_file(struct scanner *s, const struct folder *folder
 
     if (fd < 0)
         return look_again_or_fail(s, fd);
-    /* Check this before instant_copy(). A copy that is then abandoned would be noted for the next entry. */
+    /*
+     * Start again if the file was replaced, or its rights changed, since its ACL was read. Check that before
+     * instant_copy(): an abandoned copy would be taken for the content of the next entry.
+     */
     if (!xattr_acl_fits(&s->acl, &st))
         return LOOK_AGAIN;
     if (!fits(s, &st))
@@ -326,7 +335,8 @@ static enum sync_result scan_file(struct scanner *s, const struct folder *folder
     if (s->walk == WALK_SYNC)
         return is_durable(s, disk_stamp(st)) ? SYNC_OK : sync_file(s, folder, name);
     if (s->before_pause && !quiet_guess(&s->quiet, &s->disk->cache, disk_stamp(st), st->stx_mode))
-        return add_entry(s, file_entry(s, st), st); /* a busy file is read in the pause */
+        /* Only list a file that has changed recently. It is read later, while the controller is frozen. */
+        return add_entry(s, file_entry(s, st), st);
     if (!fits(s, st) || (disk_may_read(folder, st) && take_from_cache(s, st)))
         return add_entry(s, file_entry(s, st), st);
     return read_file(s, folder, name, last_try);

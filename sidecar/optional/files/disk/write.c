@@ -1,9 +1,10 @@
 /*
- * Carries out a plan: for an apply, a backup or an export.
+ * Carries out a *plan*, which has one *step* for each path to write or remove. It serves a backup, an export,
+ * or an *apply*, which writes a snapshot to the synced paths.
  *
- * No file changes in place, because it may be a hard link to any other. New files are written in batches: one
- * commit of the file system's journal then serves many of them. We avoid syncfs(), because it would also wait
- * for the writes of a database on the same file system.
+ * No file changes in place, because it may be a hard link to a file that we must not touch. New files are
+ * written in batches: one commit of the file system's journal then serves many of them. We avoid syncfs(),
+ * because it would also wait for the writes of a database on the same file system.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -410,10 +411,10 @@ static int finish_batch(struct writer *w)
 {
     int r = 0;
 
-    /* Once all data is written, the first fsync() commits the metadata of all files. */
+    /* Wait for the data of all files first. Then the first fsync() below commits the metadata of all. */
     for (size_t i = 0; r == 0 && i < w->batch_count; i++) {
         w->current = w->batch[i].step;
-        /* This call consumes the error of a failed write, so fsync() would not report it. */
+        /* Check the result here: this call clears the error of a failed write, so fsync() would miss it. */
         if (w->batch[i].fd >= 0 && sync_file_range(w->batch[i].fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 &&
             errno != ENOSYS && errno != EPERM)
             r = -errno;
@@ -507,7 +508,7 @@ static int with_directory(struct writer *w, const struct step *step, directory_f
     return folder.st.stx_ino == step->inode ? fn(w, &folder, step) : -ESTALE;
 }
 
-/* Visits only directories that exist: those still to be made have no inode yet. */
+/* Calls @fn for each directory that changes, or whose entries do. Skips those not made yet (inode 0). */
 static int for_changed_directories(struct writer *w, directory_fn fn)
 {
     int r = 0;

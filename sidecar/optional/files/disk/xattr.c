@@ -73,7 +73,8 @@ bool xattr_supports_acls(int fd)
 static int read_items(int fd, bool is_default, struct raw_acl *into)
 {
     struct attribute a;
-    ssize_t size = get_attribute(fd, attribute_name(is_default), NULL, 0); /* most inodes have no ACL */
+    /* Ask only for the size first, because most inodes have no ACL. */
+    ssize_t size = get_attribute(fd, attribute_name(is_default), NULL, 0);
     int r = 0;
 
     if (size >= 0)
@@ -123,8 +124,9 @@ int raw_acl_to_text(const struct raw_acl *acl, struct owners *owners, char ret[A
 }
 
 /*
- * disk->without_acl caches the hashed stamps of inodes that have no ACL. A hit saves four system calls. It
- * cannot be stale, because setting an ACL changes the ctime, and so the stamp.
+ * Reads the ACL of the entry @name. For inodes without an ACL, disk->without_acl caches a hash of their
+ * *stamp*: inode number, size and times. A hit saves four system calls. It cannot be stale, because setting
+ * an ACL changes the ctime, and so the stamp.
  */
 int xattr_see_acl(struct disk *disk, const struct folder *folder, const char *name, const struct statx *st,
                   struct owners *owners, struct seen_acl *ret)
