@@ -26,10 +26,13 @@ struct blocking_config {
     struct endpoint endpoints[LEASE_ENDPOINTS_MAX];
     size_t endpoint_count;
     const char *user;
-    /* These name our statements for the limit in admission.h. NULL: that limit does not apply. */
+    /*
+     * With these names, a write waits while an earlier statement of this member hangs on the server
+     * (admission.h). NULL: it is sent at once.
+     */
     const char *lease, *member;
-    struct endpoint local_socket; /* see struct worker_config */
-    const char *run_dir;          /* for backoff.h; NULL: no back-off */
+    struct endpoint local_socket; /* the first unix socket among the endpoints (local_account.h) */
+    const char *run_dir;          /* where pauses after failed logins are stored; NULL: no pauses */
     const char *password;         /* NULL: none (unix_socket authentication) */
     struct endpoint_tls tls;
     uint64_t limit_ns;             /* for everything together: connecting and all queries */
@@ -38,7 +41,7 @@ struct blocking_config {
     bool experimental_pxc;         /* accept Percona XtraDB Cluster */
     bool dirty_reads;              /* read also where there is no quorum; what is read may be old */
     bool prefer_writable;          /* prefer an endpoint that is writable and has caught up */
-    bool bulk;                     /* for file sync: large statements, and its own lane in admission.h */
+    bool bulk;                     /* for file sync: large statements, which no heartbeat waits for */
     bool for_sidecar;              /* pause after a refused login, which commands do not (backoff.h) */
     struct blocking_error *errors; /* NULL, or one entry per endpoint: why it failed */
 };
@@ -139,7 +142,7 @@ int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
  */
 int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error);
 
-/* What `list`, `status` and `step-down` need, decoded; @causal as above. Lists are malloc'ed: free(). */
+/* These read and decode the lease row, the members and the recent crashes. The caller frees *ret_members. */
 int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
                         bool *ret_found, struct blocking_error *ret_error);
 int blocking_read_members(struct blocking *db, bool causal, const char *lease,

@@ -1,7 +1,8 @@
 #pragma once
 /*
- * Reads the facts for the report on a lease (sidecar/report). No read is causal, so all of them answer during
- * a write stall. Their results are valid only if blocking_failed_read() has no error afterwards.
+ * Reads the facts for the report on a lease (sidecar/report). No read waits for the cluster, so all of them
+ * answer during a write stall. Their results are valid only if blocking_failed_read() has no error
+ * afterwards.
  */
 #include "database/blocking/blocking.h"
 #include "database/facts/freshness.h"
@@ -21,7 +22,9 @@ struct freshness freshness_read(struct blocking *db, const char *lease, const st
  */
 bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns);
 
-/* freshness_read() with freshness_watch(). Reads @row again after a wait. */
+/*
+ * Like freshness_read(), but waits for heartbeats if needed (freshness_watch()), and then reads @row again.
+ */
 struct freshness freshness_read_watched(struct blocking *db, const char *lease, struct lease_row *row,
                                         uint64_t ttl_ms, uint64_t limit_ns);
 

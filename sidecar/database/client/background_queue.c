@@ -103,8 +103,9 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
         return -ENOBUFS;
     }
     /*
-     * A command such as `switchover` reads the history as soon as its request has an outcome. So deferred
-     * events get normal priority, and are stored before that outcome.
+     * A command such as `switchover` reads the history as soon as its request has an outcome. So events that
+     * are queued while we hold the queue back (client_defer_background()) get normal priority, and are stored
+     * before that outcome.
      */
     if (queue->deferred && kind == CLIENT_EVENT && !queue->low_priority_paused)
         entry.low_priority = false;
@@ -186,7 +187,7 @@ static size_t decode_requests(struct background_queue *queue, const struct table
     return count;
 }
 
-/* Operators will want to read events and outcomes later. */
+/* True for history events and the outcomes of requests: operators read them later, so none may be lost. */
 static bool must_be_stored(enum client_kind kind)
 {
     return kind == CLIENT_EVENT || kind == CLIENT_FINISH_REQUEST;
@@ -246,8 +247,9 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
     if (answer_absent(result->error) && queue->entries[0].kind == CLIENT_MEMBERS)
         queue->has_details = false;
     /*
-     * The query that detects these parts of the schema needs the server's tmpdir. After a fault such as a
-     * full tmpdir, assume that they exist if the schema's revision is new enough (R36.8).
+     * The query that detects the table member_detail and the newer columns of `event` needs the server's
+     * tmpdir. After a fault such as a full tmpdir, assume that they exist if the schema's revision is new
+     * enough (R36.8).
      */
     if (remedy_for_server_fault(result->error) && result->facts.revision >= SCHEMA_REVISION_FOR_EVENT_CODES)
         queue->has_details = queue->has_event_codes = true;

@@ -17,9 +17,12 @@ struct background_queue_entry {
     uint64_t request;
     unsigned tries;
     bool causal; /* a read that waits for what was committed before it on any node */
-    /* Set for events, pruning, reads of the history, and outcomes that are retried or from an earlier run. */
+    /*
+     * Set for events, pruning, reads of the history, and requests' outcomes that are retried or from an
+     * earlier run.
+     */
     bool low_priority;
-    bool deferred; /* queued during client_defer_background() */
+    bool deferred; /* queued while the queue was deferred; it waits until that ends */
     char *sql;
 };
 
@@ -32,7 +35,7 @@ struct background_queue {
     struct background_queue_entry entries[CLIENT_QUEUE_MAX];
     size_t count;
     bool first_sent;                                /* the worker has the first entry */
-    bool deferred;                                  /* see client_defer_background() */
+    bool deferred;                                  /* new entries wait (client_defer_background()) */
     bool paused;                                    /* send nothing until the next tick */
     bool low_priority_paused;                       /* the same, for low-priority entries only */
     uint64_t dropped;                               /* statements that found the queue full, or timed out */
@@ -41,7 +44,7 @@ struct background_queue {
     size_t member_count;
     struct sightings sightings;
     struct shared_time shared_time;
-    bool has_pulse_column, has_ready_column; /* as last read: see rows_member */
+    bool has_pulse_column, has_ready_column; /* the table `member` has pulses_at, and ready_at */
     bool has_details;                        /* the schema has the table member_detail */
     bool has_conditions;                     /* the table member_detail has the column `conditions` */
     bool has_event_codes;                    /* the table event has request_origin and last_push */
@@ -68,7 +71,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
 /* Ends the running statement if its connection was closed. */
 void background_queue_end_if_cut_off(struct background_queue *queue);
 
-/* The number of queued events and outcomes. */
+/* The number of history events and request outcomes that still wait to be written to the database. */
 size_t background_queue_unstored_count(const struct background_queue *queue);
 
 /* Handles timeouts and retries. */

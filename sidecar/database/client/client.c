@@ -1,3 +1,9 @@
+/*
+ * Runs the statements on the lease row. The *spare* is a second connection that can replace the lease
+ * connection. A *causal* read first waits until its node has applied all earlier commits. A row that is
+ * *marked for pulses* lets its holder extend the lease by a counter on each node, which is not replicated
+ * (R15).
+ */
 #include "database/client/client.h"
 
 #include <errno.h>
@@ -91,7 +97,7 @@ static void op_send(struct client *client);
  * takeover, a follower must see an unchanged row for a ttl. A change of server restarts that wait if the row
  * is marked for pulses (R15) or the server has just started (R4), which would delay a failover (R17). A
  * renewal restarts the wait anyway, so the move then costs nothing. A causal read is never moved, because it
- * may be meant for the controller's node (R9).
+ * may be meant for the database node that the controller uses (R9).
  */
 static bool repeat_on_first_endpoint(struct client *client, const struct client_answer *answer)
 {

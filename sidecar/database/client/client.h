@@ -60,7 +60,10 @@ struct client_config {
     char run_dir[ENDPOINT_PATH_MAX]; /* for backoff.h; empty: no back-off */
     /* For how long an endpoint may be silent in a connect or a background statement. */
     uint64_t silence_ns;
-    uint64_t hedge_ns;      /* a plain read over TCP goes to the spare, too, after this time; 0: never */
+    /*
+     * A read of the lease over TCP is also sent to the spare if it has no answer after this time; 0: never.
+     */
+    uint64_t hedge_ns;
     uint64_t probe_idle_ns; /* an unused probe connection is closed after this time */
 };
 
@@ -159,10 +162,10 @@ struct client_status {
     size_t queued;
 };
 
-/* Decides when and how this member rehearses a takeover (R36). */
+/* Decides when and how this member *rehearses*: tests that it could log in and claim the lease (R36). */
 struct client_rehearsal_plan {
     bool paused, holds;
-    bool often; /* rehearse often, because this member leads or is among the first candidates */
+    bool often; /* rehearse often, because this member leads or is among the next in line for the lease */
     size_t members;
     uint32_t others_failing; /* the other live members with a failed rehearsal */
     bool marks;              /* set by the client: a claim also writes the columns for pulses (R15) */
@@ -219,12 +222,16 @@ const char *client_cancel(struct client *client, uint32_t id);
 
 /*
  * Sends a *probe* to @endpoints (one bit each); see pulse_sender.h (R15). With the holder's @nonce, it raises
- * each node's pulse counter. With NULL, it only asks each node for its view of the cluster. It replaces the
- * last probe. Each endpoint gives at most one callback. Returns 0 or -errno.
+ * each node's *pulse*, a counter that extends the lease while writes hang. With NULL, it only asks each node
+ * for its view of the cluster. It replaces the last probe. Each endpoint gives at most one callback. Returns
+ * 0 or -errno.
  */
 int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
 
-/* Test logins and claims on each endpoint (R36). Call client_rehearse() after each client_tick(). */
+/*
+ * These test on each endpoint that a login and a claim would work (R36). Call client_rehearse() after each
+ * client_tick().
+ */
 void client_rehearse(struct client *client, struct client_rehearsal_plan *plan);
 void client_repeat_rehearsal(struct client *client);
 bool client_rehearses(const struct client *client);
@@ -238,8 +245,10 @@ int client_read_members(struct client *client, bool causal);
 int client_read_requests(struct client *client, bool causal);
 int client_claim_request(struct client *client, uint64_t request); /* before acting on it */
 int client_finish_request(struct client *client, uint64_t request, const char *outcome);
-/* Requests that our name has claimed, still without an outcome. A causal read: the claim may have gone
- * through another node. */
+/*
+ * Reads the requests that this member has claimed, and that have no outcome yet. The read waits for all
+ * earlier commits, because the claim may have gone through another node.
+ */
 int client_read_unfinished(struct client *client);
 /* Sets @outcome for those @requests that still have none. No retry: check with client_read_unfinished(). */
 int client_abandon_requests(struct client *client, const uint64_t *requests, size_t count,
@@ -276,8 +285,8 @@ uint64_t client_overload_pause_ns(const struct client *client);
 bool client_connected(const struct client *client);
 
 /*
- * Why causal reads fail on the controller's endpoint; no controller can start here then (R9). Returns "" if
- * not tested yet, NULL if they work.
+ * Why causal reads, which wait for all earlier commits, fail on the database node that the controller uses;
+ * no controller can start here then (R9). Returns "" if not tested yet, NULL if they work.
  */
 const char *client_unreachable_reason(const struct client *client);
 
@@ -304,5 +313,8 @@ void client_get_status(const struct client *client, struct client_status *ret_st
 const struct rows_member *client_member_info(const struct client *client, const char *member);
 const struct rows_member *client_members(const struct client *client, size_t *ret_count); /* all members */
 
-/* The client records each read of the members here, once the caller has called sightings_set_timing(). */
+/*
+ * Returns the record of when each heartbeat changed. Each read of the members updates it, once the caller has
+ * called sightings_set_timing().
+ */
 struct sightings *client_sightings(struct client *client);

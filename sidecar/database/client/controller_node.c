@@ -1,3 +1,4 @@
+/* Tests by a regular read that the database node which the controller uses answers, and is writable. */
 #include "database/client/controller_node.h"
 
 #include <stdio.h>
@@ -20,8 +21,8 @@ static bool has_recent_commit(const struct controller_node *node, const struct r
 }
 
 /*
- * A recent write replaces the test read only if the lease uses the same endpoint. Otherwise the connection
- * must stay open, because a controller start needs it.
+ * A recent write replaces the test read only if the lease uses the same endpoint. Otherwise the test reads
+ * must keep their connection open, because a start of the controller reads its new epoch through it.
  */
 static bool commit_replaces_test(const struct controller_node *node, const struct route *route)
 {

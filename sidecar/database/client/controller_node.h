@@ -1,8 +1,9 @@
 #pragma once
 /*
- * Checks whether this member could start its controller now. Before each start, a causal read must see the
- * new epoch on the controller's endpoint (R9). So such a read is tried there every few seconds. If it fails,
- * an elected member would keep the lease for a whole ttl and start nothing.
+ * Checks whether this member could start its controller now. The *controller's endpoint* is the database node
+ * that the controller uses. Before each start, a *causal read*, which waits for all earlier commits, must see
+ * the new epoch there (R9). So such a read is tried there every few seconds. If it fails, an elected member
+ * would keep the lease for a whole ttl and start nothing.
  *
  * No extra read is needed while heartbeats use that endpoint. Galera commits in one order, so a node that has
  * committed a heartbeat has applied all earlier writes. A causal read waits for the same thing.
@@ -25,7 +26,10 @@ struct controller_node {
     uint64_t committed_ns; /* tick time of the last write committed there; 0: never */
 };
 
-/* Once a second. @in_use: the connection is needed for a statement of the lease. */
+/*
+ * Sends the test read when it is due, and notices its timeout. Call it once a second. @in_use: the connection
+ * is needed for a statement of the lease.
+ */
 void controller_node_tick(struct controller_node *node, struct route *route, bool in_use);
 
 /* Handles a result from the connection to the controller's endpoint. */

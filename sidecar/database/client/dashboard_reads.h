@@ -21,10 +21,10 @@ struct dashboard_reads {
     uint64_t handovers_due_ns; /* the earliest next read of the handovers; same clock */
 };
 
-/* Does nothing while the last reads still run. */
+/* Starts to read the handovers, if due, and then the history. Does nothing while the last reads still run. */
 void dashboard_reads_start(struct dashboard_reads *reads, bool has_handovers);
 
 void dashboard_reads_on_result(struct dashboard_reads *reads, struct worker_result *result);
 
-/* Call once a second. */
+/* Closes the connection if it is idle, or if a server is full. Call it once a second. */
 void dashboard_reads_tick(struct dashboard_reads *reads);

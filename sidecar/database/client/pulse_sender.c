@@ -28,7 +28,7 @@ static void send_unsent(struct pulse_sender *sender)
             continue;
         sender->unsent &= ~(1u << i);
         if (!c->worker && route_open_probe(sender->route, c, i) < 0)
-            continue; /* the core's time-out ends the probe */
+            continue; /* this endpoint gives no answer, and the caller's time-out handles that */
         c->since_ns = sender->route->now_ns;
         if (worker_submit(c->worker, sender->id, WORKER_READ, false, sender->sql) == 0)
             sender->route->status.statements++;

@@ -23,10 +23,13 @@ struct pulse_sender {
 
 void pulse_sender_deinit(struct pulse_sender *sender);
 
-/* Call when the endpoints have changed. @indexes maps old indexes to new ones. Cancels the last probe. */
+/*
+ * Moves each connection to its endpoint's new index after a reload. @indexes maps old indexes to new ones.
+ * Cancels the last probe.
+ */
 void pulse_sender_renumber(struct pulse_sender *sender, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
 
-/* See client_probe(). */
+/* Sends a round to @endpoints (one bit each), or a survey if @nonce is NULL. Returns 0 or -errno. */
 int pulse_sender_send(struct pulse_sender *sender, uint32_t id, uint32_t endpoints,
                       const struct lease_nonce *nonce);
 

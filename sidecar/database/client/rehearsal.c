@@ -1,3 +1,7 @@
+/*
+ * A *rehearsal* logs in to an endpoint and tries the statements of a claim, without a commit (R36). It shows
+ * whether a takeover would work. A member's *rank* is its place in the line for the lease.
+ */
 #include "database/client/rehearsal.h"
 
 #include <stdio.h>
@@ -24,7 +28,8 @@
 /* The least time before the first rehearsal. By then the member knows its rank, which sets the interval. */
 #define FIRST_DELAY_NS (5 * NS_PER_S)
 #define QUICK_RETRY_NS (3 * NS_PER_S)
-#define LOGIN_RETRY_NS (11 * NS_PER_S) /* longer than the interval at which an idle spare is pinged */
+/* Longer than CLIENT_PING_INTERVAL_NS, so that by the retry we know whether an old connection still works. */
+#define LOGIN_RETRY_NS (11 * NS_PER_S)
 /*
  * Low-ranked members wait this long per member, so their total rate of logins does not grow with their
  * number.
@@ -97,8 +102,8 @@ bool rehearsal_is_refusal(const struct worker_result *result)
 }
 
 /*
- * A node that is down does not fail the rehearsal. A node that answers only old connections does, as behind a
- * new firewall rule.
+ * True if our last login got no connection, but the same server has since answered an old one, as behind a
+ * new firewall rule. That fails the rehearsal; a node that is simply down does not.
  */
 static bool answers_only_old_connections(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
@@ -118,7 +123,9 @@ static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struc
     if (!refused && !confirmed)
         e->failure.error = 0;
     else if (result->error != e->failure.error || result->connected)
-        /* Not for a repeated login error: its text differs only in a number, and would be published again. */
+        /*
+         * A repeated login error is not stored: a number in its text changes, and we would publish it again.
+         */
         e->failure = *result;
     e->lost_ns = lost ? r->route->now_ns : 0;
     e->lost_instance = r->route->servers[e->connection.endpoint].instance;

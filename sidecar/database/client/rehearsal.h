@@ -3,8 +3,9 @@
  * Rehearses a takeover on each endpoint (R36): a lookup of the host name, a new login, and the statements of
  * a claim. The procedure write_lease claims a scratch lease, and rolls that back.
  *
- * A login costs several times as much as a claim. So the leader and the first candidates keep a connection
- * for three rehearsals. These connections have their own back-off, and their errors move no other connection.
+ * A login costs several times as much as a claim. So the leader and the members that are next in line for the
+ * lease keep a connection for three rehearsals. These connections have their own back-off, and their errors
+ * move no other connection.
  *
  * Thread: the loop's.
  */
@@ -21,8 +22,11 @@ struct rehearsal_endpoint {
     struct worker_facts facts;     /* from the last login that worked */
 
     enum rehearsal_verdict verdict;
-    struct worker_result failure;    /* the last refusal, even if no second one has confirmed it yet */
-    struct worker_result call;       /* the procedure's error, while the lease table's layout is read */
+    struct worker_result failure; /* the last refusal, even if no second one has confirmed it yet */
+    /*
+     * The error for a missing write_lease, kept while we check whether the lease table needs that procedure.
+     */
+    struct worker_result call;
     uint64_t lost_ns, lost_instance; /* the last login got no connection: when, and which server ran there */
 };
 
@@ -32,7 +36,7 @@ struct rehearsal {
     struct rehearsal_endpoint endpoints[CLIENT_ENDPOINTS_MAX];
 };
 
-/* Call once a second. */
+/* Starts the rehearsals that are due, and ends those that have timed out. Call it once a second. */
 void rehearsal_tick(struct rehearsal *rehearsal, const struct client_rehearsal_plan *plan);
 void rehearsal_dispatch(struct rehearsal *rehearsal);
 bool rehearsal_is_running(const struct rehearsal *rehearsal); /* on any endpoint */
@@ -51,7 +55,10 @@ bool rehearsal_knows_better(const struct rehearsal *rehearsal, size_t endpoint);
 
 void rehearsal_get_result(const struct rehearsal *rehearsal, struct client_rehearsal_result *ret);
 
-/* Call when the endpoints have changed. @indexes maps old indexes to new ones. */
+/*
+ * Closes the connections, and moves each endpoint's verdict to its new index after a reload. @indexes maps
+ * old indexes to new ones.
+ */
 void rehearsal_renumber(struct rehearsal *rehearsal, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
 void rehearsal_deinit(struct rehearsal *rehearsal);
 

@@ -1,3 +1,8 @@
+/*
+ * The *lease connection* reads and writes the lease row, and the *spare* stands by to replace it. In a
+ * *race*, the first of the two to answer becomes the lease connection. A *failback* here is the return of
+ * that connection to the first endpoint, which is the preferred one.
+ */
 #include "database/client/route.h"
 
 #include <errno.h>
@@ -15,7 +20,8 @@
 #define LEASE_IO_TIMEOUT_S     86400
 #define FAILBACK_DOUBLINGS_MAX 4
 /*
- * Tries to return to a recovered node without a pause. One is too few: it answers reads before it is synced.
+ * How often we try to return to a recovered node without the usual pause. One try is too few, because a node
+ * answers reads before it is synced.
  */
 #define EARLY_FAILBACKS 3
 
@@ -105,7 +111,8 @@ static int open_role(struct route *route, enum client_connection_role role, size
 
 int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint)
 {
-    struct worker_config config = make_config(route, CLIENT_SPARE, endpoint); /* a probe commits nothing */
+    /* A pulse (pulse_sender.h) commits nothing, so the spare's settings will do. */
+    struct worker_config config = make_config(route, CLIENT_SPARE, endpoint);
 
     return open_connection(route, c, endpoint, &config);
 }
@@ -170,7 +177,8 @@ static bool is_established(const struct route *route, enum client_connection_rol
 
 /*
  * Opens the spare, if possible not on the lease connection's endpoint. That endpoint is allowed while the
- * spare races with an established lease connection, because only that connection may be dead.
+ * spare races with an established lease connection, because the node may be fine and only that connection
+ * dead.
  */
 static void open_spare(struct route *route, size_t endpoint)
 {
@@ -227,7 +235,7 @@ static void adjust_failback_pause(struct route *route)
         route->failback_doublings++;
 }
 
-/* Returns the endpoint that failed. */
+/* Records that the lease connection leaves its endpoint, and returns that endpoint. */
 static size_t note_move(struct route *route)
 {
     size_t failed = route->connections[CLIENT_LEASE].endpoint;
@@ -355,9 +363,9 @@ void route_on_failback_result(struct route *route, const struct worker_result *r
 
 /*
  * Lets a follower return to its first endpoint without the usual pause, once that node has recovered (R17.8).
- * Its current node may be on the leader's host. If that host died, the follower would have to change servers,
- * which restarts its wait for the lease's expiry (R15.4). The pause stays if the first endpoint failed right
- * after our last return.
+ * The follower's current node may be on the leader's host. If that host died, the follower would have to
+ * change servers, which restarts its wait for the lease's expiry (R15.4). The pause stays if the first
+ * endpoint failed right after our last return.
  */
 void route_track_recovery(struct route *route, bool is_down, bool follows)
 {

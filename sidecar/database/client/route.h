@@ -2,6 +2,10 @@
 /*
  * Assigns the client's connections to endpoints. Moves them after a failure, and back later. It sends
  * statements, but interprets neither them nor their answers for the lease. Thread: the loop's.
+ *
+ * The *lease connection* reads and writes the lease row. The *spare* stays connected, if possible to another
+ * node, to replace it. In a *race*, the first of the two to answer becomes the lease connection. The first
+ * endpoint is the preferred one. A *tick* is a call of route_tick(), once a second.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -54,7 +58,7 @@ struct route {
     uint64_t failback_ns;        /* when the lease connection last returned to the first endpoint; 0: never */
     uint64_t background_back_ns; /* the same for the background connection */
     unsigned failback_doublings; /* how often the pause before a return was doubled */
-    bool first_was_down;         /* see route_track_recovery() */
+    bool first_was_down;         /* the controller's database node was down at the last tick */
     unsigned early_failbacks;    /* how many more tries to return need no pause (R17.8) */
     struct client_status status; /* counters and endpoints' errors */
     struct route_unusable unusable[CLIENT_ENDPOINTS_MAX];
@@ -68,7 +72,10 @@ void route_init(struct route *route, const struct client_config *config, int epo
                 const char *extra_condition);
 void route_deinit(struct route *route);
 
-/* Call when the endpoints have changed. @indexes: for each old index, what client_find_endpoint() gave. */
+/*
+ * Moves each endpoint's state to its new index after a reload, and closes the connections to removed
+ * endpoints. @indexes maps each old index to the new one, or to CLIENT_ENDPOINT_GONE.
+ */
 void route_renumber(struct route *route, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
 
 size_t route_next_endpoint(const struct route *route, size_t endpoint);
@@ -76,13 +83,16 @@ size_t route_next_endpoint(const struct route *route, size_t endpoint);
 /* Drops the connection. Its thread ends by itself, even if it is stuck now. */
 void route_close_role(struct route *route, enum client_connection_role role);
 
-/* For the connections of pulse_sender.h and rehearsal.h, which never move. 0 or -errno. */
+/* These open a connection that stays on @endpoint, for pulse_sender.h and rehearsal.h. 0 or -errno. */
 int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint);
 int route_open_rehearsal(struct route *route, struct route_connection *c, size_t endpoint,
                          uint32_t password_tries);
 void route_close(struct route *route, struct route_connection *c);
 
-/* Connects where that is needed. 0, -EBUSY (still connecting, or another answer is awaited), or -errno. */
+/*
+ * Sends @sql on the connection of @role, and connects first if needed. Returns 0, -EBUSY (still connecting,
+ * or another answer is awaited), or -errno.
+ */
 int route_submit(struct route *route, enum client_connection_role role, uint32_t id, enum worker_kind kind,
                  bool causal, const char *sql);
 
@@ -101,12 +111,12 @@ bool route_worth_switching(const struct route *route);
  */
 void route_replace_suspect(struct route *route);
 
-/* The lease connection's node is stalled. It changes roles with the spare, and both stay open. */
+/* Swaps the lease connection and the spare, because writes hang on the former's node. Both stay open. */
 void route_swap_with_spare(struct route *route);
 
 /*
- * The lease connection failed while no statement was waiting. The next statement reopens it on the next
- * endpoint. This avoids a reconnect loop when all endpoints refuse.
+ * Closes a lease connection that failed while no statement was waiting. The next statement reopens it on the
+ * next endpoint. This avoids a reconnect loop when all endpoints refuse.
  */
 void route_defer_reconnect(struct route *route);
 
@@ -119,7 +129,7 @@ void route_replace_with_spare(struct route *route);
 /* Can a ping of the spare show whether only the lease connection's endpoint is silent? Not during a race. */
 bool route_spare_can_decide(const struct route *route);
 
-/* The lease connection is busy and slow, but it stays open. The spare takes its role if it answers first. */
+/* Starts a race: pings the spare, and leaves the slow lease connection open. */
 void route_race_with_spare(struct route *route);
 
 /* Remembers what an endpoint answered. */
@@ -151,8 +161,9 @@ bool route_fail_back(struct route *route);
 void route_tick(struct route *route, uint64_t now_ns, bool can_move, bool background_queue_busy);
 
 /*
- * Call before each tick, to notice when the first endpoint recovers. @is_down: the controller's node fails
- * its test (controller_node.h). @follows: another member holds the lease.
+ * Lets a follower return to the first endpoint without a pause once that has recovered. Call it before each
+ * tick. @is_down: the database node that the controller uses fails its test (controller_node.h). @follows:
+ * another member holds the lease.
  */
 void route_track_recovery(struct route *route, bool is_down, bool follows);
 

@@ -19,7 +19,7 @@ void route_slow_record_result(struct route *route, const struct worker_result *r
         l->earlier_write_ns = l->write_ns;
         l->write_ns = result->took_ns;
     }
-    /* This skips timeouts, whose result has no kind. They use route_slow_set_write_hangs(). */
+    /* A timeout's result has no kind, so its caller must use route_slow_set_write_hangs() instead. */
     if (result->kind == WORKER_WRITE || result->kind == WORKER_LEASE_WRITE)
         l->write_hangs = result->error == WORKER_ERROR_STALLED;
 }

@@ -16,8 +16,8 @@
 void route_slow_record_result(struct route *route, const struct worker_result *result);
 
 /*
- * What overload adds to time-outs, and to the pauses between tests. 0 while a round trip takes
- * at most silence_ns / 16. At most three times silence_ns.
+ * How much longer time-outs and the pauses between tests are, because the nodes answer slowly. It is 0 while
+ * a round trip takes at most 1/16 of the normal time-out (silence_ns), and at most three such time-outs.
  */
 uint64_t route_slow_extra_ns(const struct route *route);
 
@@ -31,8 +31,9 @@ uint64_t route_slow_timeout_ns(const struct route *route);
 uint64_t route_slow_silence_ns(const struct route *route, const struct route_connection *c);
 
 /*
- * What is added to the pause between two heartbeats. It is also long while our writes hang: that may be an
- * overload in which only commits are slow, and in a stall a heartbeat is useless.
+ * What is added to the pause between two heartbeats. The pause is also long while our writes hang. Either the
+ * nodes are overloaded and only commits are slow, or writes are stalled and a heartbeat would not arrive
+ * anyway.
  */
 uint64_t route_slow_pause_ns(const struct route *route);
 

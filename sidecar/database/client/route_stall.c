@@ -6,8 +6,8 @@ static const enum client_connection_role roles_by_priority[CLIENT_CONNECTIONS] =
     CLIENT_LEASE, CLIENT_BACKGROUND, CLIENT_CONTROLLER, CLIENT_SPARE, CLIENT_FAILBACK, CLIENT_DASHBOARD};
 
 /*
- * The limit must exceed the time between two refusals on one connection, including a tick. Otherwise we would
- * forget a stall while it lasts.
+ * Does a stall or failure that we saw at @at_ns still count? In a stall, each refused statement updates that
+ * time. The limit must exceed the gap between two refusals, or we would forget a stall while it lasts.
  */
 static bool is_recent(const struct route *route, uint64_t at_ns)
 {

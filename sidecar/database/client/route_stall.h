@@ -8,7 +8,7 @@
  *   1  probe connection;
  *   2  of a verb: `galera-lease check` connects to each endpoint, and a node may be listed twice.
  *
- * File sync adds two: its worker's connection, and one statement that waits in its own lane.
+ * File sync adds two: its worker's connection, and one statement that waits for the cluster.
  *
  * A sidecar learns of a stall by its first timeout or WORKER_ERROR_STALLED on that server. It then closes the
  * connections above the limit. That error itself closes no connection. A connection moves only to an endpoint

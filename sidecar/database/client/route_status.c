@@ -53,7 +53,10 @@ static void update_unusable(struct route *route, size_t endpoint, const struct w
     }
 }
 
-/* The reason expires after two ttl, because a follower makes no lease write that could clear it. */
+/*
+ * Why the endpoint is unusable, or NULL. The reason expires after five endpoint time-outs (silence_ns),
+ * because a follower makes no lease write that could clear it.
+ */
 static const char *recent_unusable_reason(const struct route *route, size_t endpoint)
 {
     const struct route_unusable *unusable = &route->unusable[endpoint];

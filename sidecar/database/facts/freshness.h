@@ -20,7 +20,7 @@ enum holder_evidence {
     EVIDENCE_NONE,
     EVIDENCE_RENEWAL, /* it has just renewed */
     EVIDENCE_LOCAL,   /* it runs on this host, and reports that it leads */
-    EVIDENCE_PULSE,   /* it pulses instead of renewing (R15) */
+    EVIDENCE_PULSE,   /* its renewals hang, but it raises an unreplicated counter, the pulse (R15) */
 };
 
 struct freshness {
@@ -42,7 +42,10 @@ struct backlog {
 /* Is the node blocked or far behind? A busy node has a short queue too, but it commits. */
 bool freshness_backlog_persists(struct backlog first, struct backlog second);
 
-/* @ttl_ms: as in rows_member_silent(). @blocked: the result of freshness_backlog_persists(). */
+/*
+ * Decides from @ages whether the rows are current. @ttl_ms: the configured ttl; 0: unknown. @blocked: the
+ * result of freshness_backlog_persists().
+ */
 struct freshness freshness_classify(const struct lease_row *row, uint64_t ttl_ms, struct freshness_ages ages,
                                     bool blocked);
 

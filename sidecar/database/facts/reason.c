@@ -42,7 +42,10 @@ const char *reason_origin_label(enum action_origin origin)
     return origin == ORIGIN_FAILBACK ? " (failback)" : origin == ORIGIN_DRILL ? " (drill)" : "";
 }
 
-/* The label must stand right before the first ": ". The rest is free text, which could contain it, too. */
+/*
+ * Does @reason have the label of @origin, such as " (drill)", right before its first ": "? The rest is free
+ * text, which could contain the label by chance.
+ */
 static bool has_label(const char *reason, enum action_origin origin)
 {
     const char *label = reason_origin_label(origin), *found = strstr(reason, label);

@@ -33,17 +33,23 @@ struct sightings {
 
 void sightings_set_timing(struct sightings *sightings, uint64_t heartbeat_ns, uint64_t renew_ns);
 
-/* Record one read. */
+/* These note which counters a read at @now_ms has shown, and so when each one has changed. */
 void sightings_record_lease(struct sightings *sightings, const struct lease_row *row, uint64_t now_ms);
 void sightings_record_members(struct sightings *sightings, const struct rows_member *members, size_t count,
                               uint64_t now_ms);
 
-/* Corrects seen_ms, and sets pace, as of the last read. A member without a sighting stays as it is. */
+/*
+ * Clamps the age of the member's heartbeat (seen_ms) to what we saw, and sets `pace`, as of the last read. A
+ * member without a sighting stays as it is.
+ */
 void sightings_correct_member(const struct sightings *sightings, struct rows_member *member);
 
 /* The time since the lease row changed, as of the last read. @stamp_age_ms: by the wall clocks. */
 uint64_t sightings_lease_age_ms(const struct sightings *sightings, uint64_t stamp_age_ms);
 
-/* Errors are ignored: without the file, a verb only has to watch the rows itself. */
+/*
+ * These write and read the file in @run_dir. Errors are ignored: without the file, a verb only has to watch
+ * the rows itself.
+ */
 void sightings_save(const struct sightings *sightings, const char *run_dir);
 void sightings_load(struct sightings *sightings, const char *run_dir);

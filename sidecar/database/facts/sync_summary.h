@@ -8,7 +8,7 @@
 
 #define SYNC_SUMMARY_TEXT_SIZE 512
 
-/* Unstored changes count as late after this time. A usual push ends much sooner. */
+/* Unstored changes count as late after this time. Storing them usually takes much less. */
 #define SYNC_SUMMARY_LATE_MS 10000
 
 /*
@@ -63,7 +63,10 @@ void sync_usage_decode(const struct table *table, struct sync_usage *usage);
 void sync_summary_set_member(struct sync_summary *summary, const struct sync_member *member);
 const struct sync_member *sync_summary_find(const struct sync_summary *summary, const char *name);
 
-/* The holder or the owner, if it has unstored changes; else NULL. Other members have set theirs aside. */
+/*
+ * Returns the holder or the owner, if it has file changes that are not in the database; else NULL. Other
+ * members do not count: they put such changes into a local backup.
+ */
 const struct sync_member *sync_summary_unstored(const struct sync_summary *summary,
                                                 const struct lease_row *row);
 

@@ -1,3 +1,7 @@
+/*
+ * A *lane* is a group of our connections. Their statements carry the same *tag*, an SQL comment. A statement
+ * waits until SHOW PROCESSLIST, "the list", shows no other one with its tag (admission.h).
+ */
 #include "database/link/admission.h"
 
 #include <inttypes.h>
@@ -95,7 +99,7 @@ static bool read_lane(struct link *link, struct worker_result *result, struct la
         update_lane(lane, threads, link);
         return true;
     }
-    /* A conflict can hit any statement: repeat the query. */
+    /* After a conflict the lane counts as occupied, so that we ask again. After other errors it is free. */
     *lane = (struct lane){.occupied = result->error == ER_LOCK_DEADLOCK};
     return !answer_disconnected(result->error) && link_ignore_error(result);
 }

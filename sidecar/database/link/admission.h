@@ -2,11 +2,12 @@
 /*
  * Limits the server threads that a member leaves behind in a write stall.
  *
- * A write or a causal read waits for the cluster. Its server thread stays when we close the connection, and
- * KILL does not end it. So each such statement carries a *tag*, an SQL comment that identifies the member and
- * the *lane*, which is a group of its connections. The statement is sent only when SHOW PROCESSLIST shows no
- * statement with that tag. The server keeps that list, so the limit also holds across restarts, commands, and
- * endpoints that lead to one node.
+ * A write waits for the cluster, and so does a *causal read*, which must see all earlier commits. In a stall,
+ * the statement's server thread stays when we close the connection, and KILL does not end it. So each such
+ * statement carries a *tag*, an SQL comment that identifies the member and the *lane*, which is a group of
+ * its connections. The statement is sent only when SHOW PROCESSLIST shows no statement with that tag. The
+ * server keeps that list, so the limit also holds across restarts, commands, and endpoints that lead to one
+ * node.
  *
  * A write skips SHOW PROCESSLIST if the previous write of its connection has just succeeded. So the limit
  * costs no extra query in normal operation. In a stall, a member has at most these waiting threads on a node:
@@ -46,5 +47,5 @@ void admission_format_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, cons
  */
 bool admission_wait(struct link *link, bool writes, struct worker_result *result);
 
-/* Call after each write. */
+/* Records a write's result. After a success, writes skip admission_wait()'s query for admission_valid_ns. */
 void admission_record_write(struct link *link, bool succeeded);

@@ -57,7 +57,10 @@ static inline enum lease_result answer_classify_ok(bool changed, bool left_node)
     return left_node ? LEASE_RESULT_OK : LEASE_RESULT_UNKNOWN;
 }
 
-/* Never OK or MISMATCH: there was an error. @error is the server's or the connector's number. */
+/*
+ * Returns REFUSED if the failed statement surely changed nothing, else UNKNOWN. @error is the server's or the
+ * connector's number.
+ */
 enum lease_result answer_classify(enum server server, enum answer_stage stage, unsigned error);
 
 /* The node says that it has no quorum. */
@@ -92,7 +95,10 @@ static inline bool answer_procedure_missing(unsigned error)
     return error == ER_SP_DOES_NOT_EXIST || error == ER_PROCACCESS_DENIED_ERROR;
 }
 
-/* The schema lacks what the statement names, or hides it from this account. Such a read has not failed. */
+/*
+ * The schema lacks what the statement names, or hides it from this account. Callers take that as "it does not
+ * exist", and not as a failed read.
+ */
 static inline bool answer_absent(unsigned error)
 {
     return answer_table_missing(error) || answer_column_missing(error) || answer_procedure_missing(error) ||

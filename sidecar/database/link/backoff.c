@@ -70,7 +70,8 @@ static int open_record(int dir_fd, const char *name)
 }
 
 /*
- * The name is a hash of the endpoint and its settings, so a command with other certificates has its own file.
+ * Opens the file with this endpoint's pauses. Its name is a hash of the endpoint and its settings, so a
+ * command with other certificates has its own file.
  */
 static int open_endpoint_record(const struct worker_config *c, bool of_rehearsals)
 {
@@ -101,8 +102,8 @@ static void lock_and_load(int fd, struct record *ret)
 }
 
 /*
- * @record NULL: nothing has changed. Even an empty record is written, to reserve its space in case run_dir
- * fills up later.
+ * Writes @record to the file, unless it is NULL. Even an empty record is written, to reserve its space in
+ * case run_dir fills up later.
  */
 static void store_and_unlock(int fd, const struct record *record)
 {
@@ -144,7 +145,8 @@ static uint64_t pause_length_ns(const struct worker_config *config, const struct
 }
 
 /*
- * If since_ns is in the future, it is from an earlier boot. The subtraction then wraps, which ends the pause.
+ * Does the pause @p still last? If since_ns is in the future, it is from an earlier boot. The subtraction
+ * then wraps, which ends the pause.
  */
 static bool is_paused(const struct worker_config *config, const struct pause *p, size_t kind, uint64_t files,
                       uint64_t now_ns)

@@ -11,9 +11,9 @@
  * it. A process that cannot write the record still obeys it. No process waits for another one: a race between
  * two costs one more try.
  *
- * Rehearsals have records of their own, so they pause no real connection (R36.5). No takeover waits for them,
- * so their pauses are longer: up to a day for a handshake, and an hour for a refused password. A real login
- * that succeeds ends them.
+ * *Rehearsals*, the test logins that check whether a takeover would work, have records of their own, so they
+ * pause no real connection (R36.5). No takeover waits for them, so their pauses are longer: up to a day for a
+ * handshake, and an hour for a refused password. A real login that succeeds ends those pauses.
  *
  * A reload, or a change of a TLS or password file, allows one try at once. Only a success resets the pause.
  *
@@ -40,7 +40,10 @@ struct backoff_attempt {
 bool backoff_try_begin(const struct worker_config *config, uint64_t now_ns,
                        struct backoff_attempt *ret_attempt, struct worker_result *result);
 
-/* @failed: BACKOFF_NONE after a success, or after an error that needs no pause. */
+/*
+ * Records a try: a failure starts a pause, and a success clears all. @failed: BACKOFF_NONE after a success,
+ * or after an error that needs no pause.
+ */
 void backoff_record_result(const struct worker_config *config, uint64_t now_ns,
                            const struct backoff_attempt *attempt, enum backoff_kind failed,
                            const struct worker_result *result);

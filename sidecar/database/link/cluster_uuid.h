@@ -8,13 +8,13 @@
 #define CLUSTER_ACCEPTED_SQL "SELECT uuid FROM galera_lease.cluster WHERE id = 1"
 
 /*
- * During DDL, Galera erases the uuid in grastate.dat. If all nodes crash then, they recover as a cluster
- * without a uuid. They then skip the state transfer, although they stopped at different commits. So their
- * data may differ.
+ * True if the cluster runs with a uuid of all zeros. During DDL, Galera erases the uuid in grastate.dat. If
+ * all nodes crash then, they recover as a cluster without a uuid. They then skip the state transfer, although
+ * they stopped at different commits. So their data may differ.
  */
 static inline bool cluster_lacks_uuid(const struct worker_facts *facts)
 {
-    /* A node that has not joined yet has no uuid either. */
+    /* A node that has not joined yet has no uuid either, so only a Primary node counts. */
     return facts->primary && strcmp(facts->cluster, "00000000-0000-0000-0000-000000000000") == 0;
 }
 

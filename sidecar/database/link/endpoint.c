@@ -113,7 +113,7 @@ bool endpoint_is_remote(const struct endpoint *endpoint)
 #define BOM        "\xef\xbb\xbf" /* the byte-order mark that some editors put before UTF-8 */
 #define BUFFER_MAX (sizeof BOM - 1 + ENDPOINT_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
 
-/* Text copied from a website may have no-break spaces or zero-width marks. Old editors save Latin-1. */
+/* Finds no-break spaces and zero-width marks, as in text from a website, and bytes that are not UTF-8. */
 static bool has_invisible_char(const char *text)
 {
     for (size_t step; *text; text += step) {

@@ -34,7 +34,7 @@ struct endpoint_tls {
     char fingerprint[ENDPOINT_FINGERPRINT_SIZE];
 };
 
-/* SHA-1, as OpenSSL prints it. Connectors before 3.4 know no other hash. */
+/* Is @text a SHA-1 fingerprint, as OpenSSL prints it? Connectors before 3.4 know no other hash. */
 bool endpoint_fingerprint_ok(const char *text);
 
 enum endpoint_result {

@@ -82,7 +82,7 @@ static bool fill_error(struct worker_result *result, enum lease_result outcome, 
 
 bool link_set_refused(struct worker_result *result, unsigned error, const char *format, ...)
 {
-    char text[2 * sizeof result->text]; /* utf8_copy() cuts it between two characters */
+    char text[2 * sizeof result->text]; /* oversized, so that utf8_copy() can cut at a whole character */
     va_list args;
 
     va_start(args, format);
@@ -98,13 +98,14 @@ bool link_set_error(struct link *link, enum answer_stage stage, struct worker_re
 
     if (error == 0)
         return fill_error(result, outcome, CR_SERVER_LOST, "connection lost");
-    if (error == ER_ACCESS_DENIED_ERROR && stage == ANSWER_STAGE_READ) /* we are logged in already */
+    /* We are logged in already, so this "access denied" is about the definer of a view. */
+    if (error == ER_ACCESS_DENIED_ERROR && stage == ANSWER_STAGE_READ)
         return fill_error(
             result, outcome, ER_NO_SUCH_USER,
             "the account galera_lease_owner@localhost is missing: the views run with its rights");
     /*
-     * The trigger itself is intact. If a statement is interrupted while it opens the table, that node can
-     * cache a false parse error. It gets its own number, because ER_PARSE_ERROR would count as permanent.
+     * A node can cache a false parse error for an intact trigger, if a statement is interrupted while it
+     * opens the table. We give that error its own number, because ER_PARSE_ERROR counts as permanent.
      */
     if (error == ER_PARSE_ERROR && strstr(mysql_error(link->mysql), "has an error in its body"))
         error = WORKER_ERROR_BROKEN_TRIGGER;
@@ -216,8 +217,8 @@ static bool duplicate_socket(struct link *link)
 }
 
 /*
- * The connector checks only what we ask for: our CA, the certificate's host name, and encryption. It cannot
- * check the CA alone: with neither host name nor fingerprint it logs in to a server that offers no TLS.
+ * Requires TLS, and a certificate with the right fingerprint or host name. We must ask for one of the two:
+ * with only a CA, the connector would log in to a server that offers no TLS.
  */
 static void set_tls_options(struct link *link)
 {

@@ -21,8 +21,8 @@ struct link {
     bool causal;                        /* the session waits before each read (causal_switch in dialect.h) */
     bool replication_proven;            /* its writes are replicated (replication.h) */
     char last_gtid[64];                 /* the GTID of its last write; empty: not read since that write */
-    uint64_t admitted_until_ns;         /* until then, a write needs no admission (admission.h) */
-    bool admission_refused;             /* the last admission was refused */
+    uint64_t admitted_until_ns;         /* until then, writes skip the search for a hanging statement */
+    bool admission_refused;             /* the last such search ended with a refusal (admission.h) */
     _Atomic uint64_t login_step_ns;     /* when a running login last got an answer; 0: none runs */
 
     pthread_mutex_t lock; /* protects the fields below */
@@ -45,7 +45,10 @@ void link_close(struct link *link);
 /* Sends one statement; the first result set goes to @ret_table, others are read and dropped. */
 bool link_run_submitted(struct link *link, enum answer_stage stage, const char *sql,
                         struct worker_result *result, struct table **ret_table);
-/* The same for the worker's own statements around an operation. Their errors are REFUSED. */
+/*
+ * The same for the worker's own statements around an operation. Their errors have the outcome REFUSED, never
+ * UNKNOWN.
+ */
 bool link_run_auxiliary(struct link *link, const char *sql, struct worker_result *result,
                         struct table **ret_table);
 

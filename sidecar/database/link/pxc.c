@@ -3,7 +3,10 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-/* R30: this statement runs a stored function, so it must open no table that DDL could need. */
+/*
+ * Kept apart from PASSED_SQL: a statement that runs a stored function must open none of our tables, because
+ * DDL can hang when it aborts such a statement (R30).
+ */
 #define FILTERS_SQL "SELECT galera_lease.count_replication_filters(), @@sql_log_bin"
 #define PASSED_SQL                                                                                           \
     "SELECT cluster FROM galera_lease.selftest WHERE result = 'passed' AND version LIKE "                    \

@@ -34,7 +34,7 @@ static void store_gtid(struct link *link, const struct table *table, size_t colu
 struct options {
     bool wsrep_off;        /* wsrep_on is OFF */
     char engine[32];       /* the lease table's engine; empty if it is InnoDB */
-    bool event_not_innodb; /* the table that the proof uses is not InnoDB */
+    bool event_not_innodb; /* the table `event`, which gets the test write, is not InnoDB */
 };
 
 static bool read_options(struct link *link, struct worker_result *result, struct options *ret)

@@ -32,8 +32,9 @@
  * One transaction that inserts a row and deletes it: it is replicated and leaves nothing. It returns the last
  * written GTID before and after. Equal values mean that it was not replicated. The handler rolls back on
  * errors, because a session with an open transaction would never commit the lease. The process list shows
- * only the current part of the block, so the commit needs its own @tag (admission.h). The GTID also stays the
- * same if Galera replays the commit after a conflict, so the test makes up to three tries.
+ * only the current part of the block, so the COMMIT carries @tag, the SQL comment by which we find our
+ * hanging statements there (admission.h). The GTID also stays the same if Galera replays the commit after a
+ * conflict, so the test makes up to three tries.
  */
 #define REPLICATION_PROOF_SQL(insert, remove, tag)                                                           \
     "BEGIN NOT ATOMIC DECLARE before_it TEXT DEFAULT WSREP_LAST_WRITTEN_GTID(); DECLARE tries INT DEFAULT "  \
@@ -44,13 +45,15 @@
     "SELECT before_it, WSREP_LAST_WRITTEN_GTID(); END"
 
 /*
- * Call before any write; tests once per connection. False: writes are not replicated, or the test failed.
- * Then @result says why, and the write must not be sent. Always true without a cluster.
+ * Makes the test write, unless this connection has passed it already. Call it before any write. False: writes
+ * are not replicated, or the test failed. Then @result says why, and the write must not be sent. Always true
+ * without a cluster.
  */
 bool replication_test_before_write(struct link *link, bool is_lease, struct worker_result *result);
 
 /*
- * Call after a lease write was answered. False: the write does not count. Then @result is REFUSED (nothing
- * changed) or UNKNOWN (the row changed on this node, and maybe on others).
+ * Checks by the GTID that the lease write that was just answered was replicated. False: the write does not
+ * count. Then @result is REFUSED (nothing changed) or UNKNOWN (the row changed on this node, and maybe on
+ * others).
  */
 bool replication_confirm_write(struct link *link, struct worker_result *result);

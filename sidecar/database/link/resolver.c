@@ -125,7 +125,7 @@ static struct name *find_name(const char *host)
     return name;
 }
 
-/* Connections share one lookup. NULL: there is no memory. */
+/* Starts a lookup in a thread, unless one runs for this name already. NULL: there is no memory. */
 static struct name *begin_lookup(const struct worker_config *config)
 {
     pthread_mutex_lock(&names_lock);

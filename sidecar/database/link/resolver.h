@@ -4,16 +4,18 @@
  * fails, or takes longer than 0.25 s. They are stored in run_dir, so the worker for files, the verbs and the
  * next sidecar have them, too.
  *
- * The connector takes one host, which it both resolves and expects in the certificate. So it must get the
- * name, and this file replaces getaddrinfo() for that one call. All other calls reach the C library.
+ * The connector takes one host, which it both resolves and expects in the certificate. So we must pass it the
+ * name. To make it use our addresses, resolver.c overrides getaddrinfo() during the connect. All other calls
+ * reach the C library.
  *
  * Thread: the worker's; any for the last two functions.
  */
 #include "database/link/worker.h"
 
 /*
- * Call these around mysql_real_connect(). False: the name has no address, not even an old one, and @result
- * says why. A socket or an address needs no lookup.
+ * The first looks up the endpoint's name. Until the second is called, mysql_real_connect() in this thread
+ * gets those addresses. False: the name has no address, not even an old one, and @result says why. A socket
+ * or an address needs no lookup.
  */
 bool resolver_begin_connect(const struct worker_config *config, struct worker_result *result);
 void resolver_end_connect(void);

@@ -123,7 +123,7 @@ static bool read_schema_version(struct link *link, struct worker_result *result)
     return link_ignore_error(result);
 }
 
-/* Only for reporting: a schema of an earlier revision still works. */
+/* Reads the schema's revision. An old or unknown one refuses no connection: older schemas still work. */
 static bool read_revision(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *table = NULL;
@@ -142,8 +142,9 @@ static bool read_revision(struct link *link, struct worker_result *result)
 }
 
 /*
- * Any cluster is allowed if the row, the table or the privilege to read it is missing. That is the case with
- * a schema of an earlier version, until init runs again.
+ * Refuses a node whose cluster uuid differs from the one that init has stored. Any cluster is allowed if the
+ * row, the table or the privilege to read it is missing. That is the case with a schema of an earlier
+ * version, until init runs again.
  */
 static bool check_cluster(struct link *link, struct worker_result *result)
 {
@@ -165,9 +166,9 @@ static bool check_cluster(struct link *link, struct worker_result *result)
 }
 
 /*
- * We cannot detect a restart of a standalone server, so each connection counts as a new instance. After a
- * reconnect, the core then restarts its wait before a takeover, unless the server's age rules out lost
- * commits (R4).
+ * Accepts a server without Galera, if so configured. We cannot detect its restarts, so each connection gets a
+ * random instance id, as if the server had restarted. After a reconnect, the core then restarts its wait
+ * before a takeover, unless the server's age rules out lost commits (R4).
  */
 static bool accept_standalone(struct link *link)
 {

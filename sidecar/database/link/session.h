@@ -11,7 +11,10 @@ bool session_parse_writable(const char *read_only);
 /* Fills link->facts. Returns false if the connection is unusable; @result says why. */
 bool session_start(struct link *link, struct worker_result *result);
 
-/* Call before each operation. False: the setting could not be changed, so the link was closed. */
+/*
+ * Sets whether reads first wait for all earlier commits, on servers where that is a session variable. Call it
+ * before each operation. False: the setting could not be changed, so the link was closed.
+ */
 bool session_set_causal(struct link *link, bool causal, struct worker_result *result);
 
 /* Fetches the full text of an error that was cut to MySQL's limit: see fail() in sql/20_dialect.sql. */

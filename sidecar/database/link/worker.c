@@ -38,7 +38,10 @@ struct worker {
     uint32_t op_id;
     enum worker_kind op_kind;
     bool op_causal;
-    /* The thread uses this until it has the result. It puts a prefix into the PREFIX_SIZE bytes before it. */
+    /*
+     * The statement, inside sql_buffer. The thread uses it until the result is ready, and may write a prefix
+     * into the PREFIX_SIZE bytes before the statement.
+     */
     char *op_sql;
     struct worker_result result;
 
@@ -57,7 +60,7 @@ static void library_init(void)
 
     sigaction(SIGPIPE, NULL, &old);
     library_init_error = mysql_library_init(0, NULL, NULL);
-    /* The connector ignores SIGPIPE process-wide. Children would inherit that. */
+    /* The connector ignores SIGPIPE process-wide. Undo that, or our children would inherit it. */
     sigaction(SIGPIPE, &old, NULL);
 }
 

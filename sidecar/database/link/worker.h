@@ -40,7 +40,7 @@
 
 struct worker_config {
     struct endpoint endpoint;
-    struct endpoint local_socket; /* the listed socket, if there is one (local_account.h) */
+    struct endpoint local_socket; /* the first unix socket among the endpoints, if any (local_account.h) */
     char user[ENDPOINT_USER_MAX + 1];
     char password[ENDPOINT_PASSWORD_MAX + 1];
     char password_file[ENDPOINT_PATH_MAX]; /* if set, read at each connect instead, to allow rotation */
@@ -54,14 +54,19 @@ struct worker_config {
     bool for_background_queue;  /* background connection: never writes the lease */
     bool bulk;                  /* for file sync: long statements, and large cells in answers */
     char extra_condition[WORKER_CONDITION_MAX]; /* SQL, evaluated with each lease write; empty: none */
-    char tag[WORKER_TAG_SIZE];   /* from admission_format_tag(); empty: every statement is sent at once */
+    /*
+     * An SQL comment that marks our statements. A write or causal read waits while the server still runs a
+     * statement with this tag (admission.h). Empty: every statement is sent at once.
+     */
+    char tag[WORKER_TAG_SIZE];
     uint64_t admission_wait_ns;  /* a statement is refused after this wait; 0: it waits until cancelled */
     uint64_t admission_poll_ns;  /* the longest pause between two queries of that wait, if above 0.1 s */
     uint64_t admission_valid_ns; /* after a good write, writes skip that wait for this long */
-    char backoff_dir[ENDPOINT_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
+    char backoff_dir[ENDPOINT_PATH_MAX]; /* where pauses after failed logins are stored; empty: no pauses */
     bool for_command;                    /* the connection belongs to a command, not to the sidecar */
-    bool for_rehearsal;                  /* the connection commits nothing, and has its own back-off */
-    uint32_t password_tries;             /* ... which allows so many refused passwords in a row */
+    /* only tests a takeover (R36); has its own pauses after failed logins */
+    bool for_rehearsal;
+    uint32_t password_tries; /* such tests stop after so many refused passwords in a row */
 };
 
 /* Facts about the server, read when we connected. Only up_ns and lacks_selftest change later. */
@@ -71,8 +76,8 @@ struct worker_facts {
      * A lower bound of the server's uptime that does not depend on its wall clock. It is the smaller of
      * Uptime and the InnoDB master thread's loops (active + idle), minus 2 s, minus 10 % for a slewed clock.
      * Measured when idle, under load and under DDL: the loops exceed the true age by up to 0.8 s, never 1 s,
-     * because the first loop counts at once. A frozen process does not catch up on missed loops.
-     * We add the age of the connection, on our RAW clock. Otherwise a spare that connected to a newly started
+     * because the first loop counts at once. A frozen process does not catch up on missed loops. We add the
+     * age of the connection, on our RAW clock. Otherwise an idle connection that connected to a newly started
      * server would always report it as newly started (R4).
      */
     uint64_t up_ns;
@@ -142,7 +147,10 @@ bool worker_wait_abandoned(uint64_t limit_ns);
 /* Readable when a result is ready. */
 int worker_fd(const struct worker *worker);
 
-/* -EBUSY: the last operation was not taken yet. -E2BIG: @sql exceeds WORKER_SQL_MAX, or the bulk limit. */
+/*
+ * Starts an operation. A @causal read first waits until the node has applied all earlier commits. -EBUSY: the
+ * last result was not taken yet. -E2BIG: @sql exceeds WORKER_SQL_MAX, or the bulk limit.
+ */
 int worker_submit(struct worker *worker, uint32_t id, enum worker_kind kind, bool causal, const char *sql);
 
 /* 1: filled @ret_result; 0: nothing there. */
@@ -151,7 +159,7 @@ int worker_take_result(struct worker *worker, struct worker_result *ret_result);
 /* Aborts the running call. The result follows soon: UNKNOWN (write) or REFUSED. */
 void worker_cancel(struct worker *worker);
 
-/* What an error applies to. Another endpoint may work if it applies only to this one. */
+/* What an error applies to. After WORKER_SCOPE_ENDPOINT, another endpoint may work. */
 enum worker_scope {
     WORKER_SCOPE_NONE,     /* no error, or a lost conflict */
     WORKER_SCOPE_DATABASE, /* schema, privileges, or the statement: the same everywhere, unless this endpoint

@@ -91,7 +91,7 @@ static bool account_needs_no_change(const struct sink *sink, const struct schema
            (login_needs_no_change(sink, account) || is_foreign(sink, account, role));
 }
 
-/* Avoids granting the role again, which not every administrator may do. */
+/* Does the account have @role already? We then skip the GRANT, which not every administrator may run. */
 static bool has_role(const struct sink *sink, const struct schema_account *account, const char *role)
 {
     return account_matches(sink, sink_dialect(sink)->accounts->count_role, account, role);

@@ -7,7 +7,8 @@
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
-#define STABLE_POLLS 10 /* an init without the lock counts as finished after this many unchanged polls */
+/* An older init takes no lock. It counts as finished once the schema is unchanged for this many polls. */
+#define STABLE_POLLS 10
 
 /* Version 0: the schema is missing or incomplete. */
 static int read_version(struct sink *sink, uint64_t *ret_version)
@@ -108,7 +109,10 @@ static bool lease_row_exists(const struct sink *sink, const struct schema_plan *
             found && (row.epoch_table != 0 || row.version.epoch == 0));
 }
 
-/* The pulse table is created before the lease row, so that the first leader can use it. */
+/*
+ * Creates the pulse table, by which a leader keeps its lease while writes hang (R15). This comes before the
+ * lease row, so that the first leader can use it.
+ */
 static int create_pulse(struct schema_work *w)
 {
     if (w->skip_schema || schema_pulse_ready(w->sink, w->plan))
@@ -210,8 +214,9 @@ static int check_uuid(const struct schema_work *w)
 }
 
 /*
- * If init repairs the schema, we assume that the lease row exists. A damaged schema may be unreadable, and an
- * account that may repair it may also insert the row.
+ * Checks the privileges for the lease row and the accounts. If init repairs the schema, we assume that the
+ * lease row exists. A damaged schema may be unreadable, and an account that may repair it may also insert the
+ * row.
  */
 static int check_lease_privileges(struct schema_work *w)
 {

@@ -48,7 +48,7 @@ static inline bool sink_lost_race(const struct sink *sink)
 /* Returns SCHEMA_FAILED once a read has failed, because later decisions may rest on its missing answer. */
 int sink_require_reads(struct sink *sink);
 
-/* These send nothing after a failed read. */
+/* These run statements, or print them if the sink is a file. They send nothing after a failed read. */
 int sink_run(struct sink *sink, const char *step, const char *sql);
 int sink_runf(struct sink *sink, const char *step, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -58,14 +58,17 @@ int sink_insert_lease(struct sink *sink, const struct schema_plan *plan);
 void sink_warn(const struct sink *sink, const char *text);
 void sink_pause(void); /* between two polls or attempts */
 
-/* proof.c: returns 0, SCHEMA_NOT_REPLICATED or an error. Creates the lock table if it is missing. */
+/*
+ * proof.c. Tests that our writes reach the cluster. Returns 0, SCHEMA_NOT_REPLICATED or an error. Creates the
+ * lock table if it is missing.
+ */
 int schema_proof_test_replication(struct sink *sink, const struct schema_plan *plan);
-/* Returns 0, SCHEMA_GUARD_BROKEN or an error. */
+/* Tests that the procedure guard() refuses a wrong epoch. Returns 0, SCHEMA_GUARD_BROKEN or an error. */
 int schema_proof_test_guard(struct sink *sink);
 
 /* roles.c. Prints a statement that stops the script on a PXC that may not replicate CREATE ROLE. */
 void schema_roles_print_check(FILE *file);
-/* Returns SCHEMA_ROLE_DENIED or SCHEMA_ROLE_ORPHANED. */
+/* Reports that we may not grant @role: SCHEMA_ROLE_ORPHANED if no account may, else SCHEMA_ROLE_DENIED. */
 int schema_roles_refuse(struct sink *sink, const char *role);
 /* Calls schema_roles_refuse() if @sql grants a role and MariaDB would refuse it. Needs no privilege. */
 int schema_roles_check_grant(struct sink *sink, const char *sql);
@@ -75,10 +78,10 @@ void schema_roles_print_grant_check(FILE *file);
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_pulse_create(struct sink *sink, const struct schema_plan *plan);
 
-/* password.c. Printed SQL needs these two before schema_password_set(). */
+/* password.c. These two print the SQL variables that the printed schema_password_set() then uses. */
 void schema_password_print_placeholder(const struct sink *sink);
 int schema_password_print_variables(struct sink *sink, const struct schema_account *account);
-/* @verb is CREATE USER or ALTER USER. */
+/* Sets the account's password or socket login. @verb is CREATE USER or ALTER USER. */
 int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account);
 /*
  * These cover the sidecars' accounts for all host patterns, also those of an earlier init. The server may

@@ -1,5 +1,6 @@
 /*
- * Changes the layout of the lease table (R31). init may be killed at any time: after each statement, a claim
+ * Changes the *layout* of the lease table: with triggers, where an UPDATE claims the lease, or plain, where
+ * only the procedure write_lease may (R31). init may be killed at any time: after each statement, a claim
  * still locks out the transactions of the old epoch. No DDL here can fail on a valid row. That matters
  * because Galera's nodes vote on a failed DDL, and evict those that disagree.
  *
@@ -18,7 +19,7 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-/* As in sql/00_lock.sql and sql/10_tables.sql. */
+/* The names of two CHECK constraints, as in sql/00_lock.sql and sql/10_tables.sql. */
 #define INIT_BLOCK  "init_needs_galera_lease_0_5_0"
 #define CLAIM_BLOCK "claim_needs_galera_lease_0_5_0"
 #define NO_NONCE    "x'00000000000000000000000000000000'"
@@ -166,8 +167,8 @@ static int drop_triggers(struct schema_work *w)
 }
 
 /*
- * Drops the foreign keys first. While they exist, DDL on the lease table must wait for the locks of the
- * controller's transactions that have called guard().
+ * Changes to the plain layout, and drops the foreign keys first. While those keys exist, DDL on the lease
+ * table must wait for the locks of the controller's transactions that have called guard().
  */
 static int change_to_plain(struct schema_work *w)
 {
@@ -222,7 +223,10 @@ static bool init_block_fits(const struct schema_work *w)
 
 void schema_layout_choose(struct schema_work *w)
 {
-    /* A dropped lease table is recreated without triggers. If it had them, old sidecars need them back. */
+    /*
+     * If the lease table was dropped, init recreates it without triggers. A missing INIT_BLOCK shows that it
+     * had triggers. We then add them again, because old sidecars need them.
+     */
     bool had_triggers = w->version == SCHEMA_VERSION && w->survey.known &&
                         w->survey.layout == SCHEMA_LAYOUT_NONE && !has_init_block(w);
 

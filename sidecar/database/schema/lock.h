@@ -12,7 +12,7 @@
 #define SCHEMA_LOCK_TIMEOUT_NS (10 * LEASE_NS_PER_S)
 #define SCHEMA_LOCK_NONCE_SIZE (2 * LEASE_NONCE_SIZE + 1) /* in hexadecimal digits */
 
-/* Tells our nonces from those of an init before 0.5.0: see sql/00_lock.sql. */
+/* Our nonces begin with this. A CHECK in sql/00_lock.sql can then refuse the lock to an init before 0.5.0. */
 #define SCHEMA_LOCK_NONCE_PREFIX "00050000"
 
 struct schema_lock {

@@ -15,7 +15,10 @@ enum login {
 /* The hash that the server stores. It allows password guessing, but no login by itself. */
 bool login_hash(enum server server, const char *password, char ret[static LOGIN_HASH_SIZE]);
 
-/* @stored is the result of the query dialect_accounts.login. @password NULL: a login as the OS user. */
+/*
+ * Does the account accept @password? @stored is the result of the query dialect_accounts.login. @password
+ * NULL: a login as the OS user.
+ */
 enum login login_compare(enum server server, const char *stored, const char *password);
 
 /* Like login_compare(), for an account on the server. Sends neither the password nor its hash. */

@@ -43,10 +43,14 @@ enum schema_part_kind {
 struct schema_part {
     enum schema_part_kind kind;
     enum schema_file file;
-    const char *step;           /* like "10_tables.sql, statement 3" */
-    const char *name;           /* like "TABLE lease", "VIEW leader", "ROLE galera_lease_reader" */
-    const char *const *sql;     /* one statement, or on MySQL the steps that replace code; ends with NULL */
-    const char *permanent_body; /* SHA-256: a procedure with this body must not be dropped; mostly NULL */
+    const char *step;       /* like "10_tables.sql, statement 3" */
+    const char *name;       /* like "TABLE lease", "VIEW leader", "ROLE galera_lease_reader" */
+    const char *const *sql; /* one statement, or on MySQL the steps that replace code; ends with NULL */
+    /*
+     * For a procedure that must always exist: the SHA-256 of its body, else NULL. init does not drop and
+     * recreate the procedure if the stored body has this hash.
+     */
+    const char *permanent_body;
     const char *digest;         /* a hash of this part's text in sql/ */
     const char *table;          /* for an index: its table, like "TABLE request" */
     const char *const *columns; /* for a table: its column definitions; ends with NULL */

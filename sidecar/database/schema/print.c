@@ -78,8 +78,8 @@ static void print_summary(const struct sink *sink, const struct schema_plan *pla
 /* ------------------------------------------------------------------ the statements */
 
 /*
- * The script never drops a routine with permanent_body. If the stored body is not ours, these statements make
- * the next init replace it.
+ * The script never drops a routine that must always exist (permanent_body), so an old body may remain. In
+ * that case these statements clear its recorded digest, which makes the next init replace it.
  */
 static void print_permanent_checks(FILE *file, const struct schema_part_set *code)
 {
@@ -109,7 +109,10 @@ static int print_revision_record(FILE *file, enum server server, enum schema_fil
     return r < 0 ? r : 0;
 }
 
-/* If a file has code, its revision is recorded first (see reserve_revision() in work.c). */
+/*
+ * Prints one file of sql/. A statement before it records the new revision of its views and routines, so that
+ * an older init does not replace them if the script is interrupted.
+ */
 static int print_file(FILE *file, enum server server, enum schema_file index)
 {
     struct schema_part_set code = schema_survey_pending_code(server, NULL, index, index);

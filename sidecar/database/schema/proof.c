@@ -13,7 +13,7 @@
 #include "database/schema/internal.h"
 #include "util/cleanup.h"
 
-/* Never the id of the lock row. Concurrent inits usually get different ids. */
+/* The id of the test row. It is never 1, the lock's own row. Concurrent inits usually get different ids. */
 #define PROOF_ID "2 + CONNECTION_ID() MOD 250"
 #define PROOF_SQL                                                                                            \
     REPLICATION_PROOF_SQL("INSERT INTO galera_lease.schema_lock (id) VALUES (" PROOF_ID ")",                 \
@@ -73,7 +73,10 @@ static int explain_not_replicated(struct sink *sink)
     return SCHEMA_NOT_REPLICATED;
 }
 
-/* Refuses a PXC node with a replication filter. Unlike a sidecar, init cannot use our routines for that. */
+/*
+ * Refuses a PXC node with a replication filter. We query the server directly, because the routines that a
+ * sidecar uses for this may not exist yet.
+ */
 static int check_pxc_filters(struct sink *sink)
 {
     _cleanup_(table_freep) struct table *log = NULL, *filters = NULL;

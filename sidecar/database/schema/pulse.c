@@ -1,11 +1,14 @@
-/* Creates the pulse table of a lease (database/sql/pulse.h). sql/ cannot: its name depends on the lease. */
+/*
+ * Creates the table for a lease's *pulse*: a counter that the leader raises to keep the lease while writes
+ * hang (database/sql/pulse.h). The files in sql/ cannot create it, because its name depends on the lease.
+ */
 
 #include "database/schema/internal.h"
 #include "database/sql/pulse.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-/* SELECT is granted first: the leader relies on pulses once it may insert, and followers must read them. */
+/* SELECT is granted before INSERT, so that followers can read pulses before the leader can send any. */
 static const struct {
     const char *before, *after;
 } steps[] = {

@@ -63,7 +63,10 @@ enum schema_result {
     SCHEMA_BAD_PLAN, /* a name, user, host or password that may not be used */
 };
 
-/* Would init create a role that this node may not replicate? Ask blocking_failed_read() afterwards. */
+/*
+ * Would init create a role that this node may not replicate? The answer is valid only if
+ * blocking_failed_read() has no error afterwards.
+ */
 bool schema_roles_are_unsafe(struct blocking *db);
 
 /* Writes the whole plan as SQL for the client of @server. @hide_passwords puts a placeholder instead. */
@@ -72,11 +75,15 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
 enum schema_change {
     SCHEMA_CHANGE_NONE,
     SCHEMA_CHANGE_SOME,
-    SCHEMA_CHANGE_PROTECTION, /* the changes include a procedure that the triggers of protected tables call */
+    /* the changes include a procedure that our triggers on the user's tables call */
+    SCHEMA_CHANGE_PROTECTION,
     SCHEMA_CHANGE_FIRST_INSTALLATION,
 };
 
-/* Finds out what schema_apply() would change. Refuses as that would, as far as reads alone can tell. */
+/*
+ * Finds out what schema_apply() would change. It only reads, and returns those refusals of schema_apply()
+ * that need no write to detect.
+ */
 int schema_preview(struct blocking *db, const struct schema_plan *plan, enum schema_change *ret,
                    char *ret_step, struct blocking_error *ret_error);
 

@@ -46,8 +46,8 @@
     "t.s AND p.Table_name = t.t AND FIND_IN_SET('Trigger', p.Table_priv)) LIMIT 1000"
 
 /*
- * Accounts that are exempt from the guard need a special row in the table `epoch` (sql/37_protect.sql). This
- * query finds out whether that row is missing, as after a restore.
+ * Accounts that may write a protected table without the lease need a special row in the table `epoch`
+ * (sql/37_protect.sql). This query finds out whether that row is missing, as after a restore.
  */
 #define LACKS_EXEMPT_EPOCH_SQL                                                                               \
     "SELECT 1 FROM galera_lease.writer WHERE member = '' AND NOT EXISTS "                                    \
@@ -126,7 +126,7 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
 {
     *ret = (struct schema_survey){0};
     const struct dialect *dialect = blocking_dialect(db);
-    /* Digests detect manual edits. The server computes them, because it stores a view in its own wording. */
+    /* Digests detect manual edits. The server computes them, because it rewrites the text of a view. */
     const char *sql = FORMAT(WORKER_SQL_MAX, "%s UNION ALL %s UNION ALL %s", dialect->schema->digests,
                              dialect->schema->accounts, OTHER_OBJECTS_SQL);
     int r = survey_routine_table(db, error);

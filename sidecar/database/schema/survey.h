@@ -1,5 +1,10 @@
 #pragma once
-/* Compares the schema in a database with the schema that this program would create. */
+/*
+ * Compares the schema in a database with the schema that this program would create.
+ *
+ * A *part* is one statement of sql/. A *protected* table is a user's table with our triggers. The *owner* is
+ * the account that our views, routines and triggers run as.
+ */
 #include "database/blocking/blocking.h"
 #include "database/schema/layout.h"
 #include "database/schema/part.h"
@@ -25,7 +30,10 @@ enum schema_part_state {
     SCHEMA_DIFFERS, /* its text differs, and is not from a later revision */
 };
 
-/* Returns enum blocking_result. Always call schema_survey_deinit() afterwards. */
+/*
+ * Reads which objects, columns and grants exist. Returns enum blocking_result. Always call
+ * schema_survey_deinit() afterwards.
+ */
 int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *ret_error);
 void schema_survey_deinit(struct schema_survey *survey);
 
@@ -35,7 +43,7 @@ bool schema_names_have(const struct table *names, const char *name);
 /* Does the object exist, like "TABLE lease"? */
 bool schema_survey_has_object(const struct schema_survey *survey, const char *object);
 
-/* @definition is one of @table's columns. Sets @ret_name to "table.column". */
+/* Must init add the column @definition to @table? Sets @ret_name to "table.column". */
 bool schema_survey_needs_column(const struct schema_survey *survey, const struct schema_part *table,
                                 const char *definition, char ret_name[static SCHEMA_NAME_SIZE]);
 
@@ -48,7 +56,7 @@ bool schema_survey_changes_protection(const struct schema_survey *survey);
 /* The revision that last completed the schema; 0: no revision is recorded. */
 uint64_t schema_survey_revision(const struct schema_survey *survey);
 
-/* Some parts of one server, by index. */
+/* A set of parts. `has` is indexed like schema_texts[server].parts. */
 struct schema_part_set {
     enum server server;
     bool has[SCHEMA_PARTS_MAX];
@@ -69,7 +77,8 @@ int schema_survey_reserve_sql(char *sql, size_t size, const struct schema_part_s
 
 /*
  * Builds the statement that records revision and digests after @code was replaced. The length or -errno.
- * @shown false: the account may not read mysql.proc. The next init with that right replaces the code.
+ * @shown false: the account may not read mysql.proc. The server's digests then stay empty, so the next init
+ * that may read them replaces the code again.
  */
 int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_set *code, bool shown);
 

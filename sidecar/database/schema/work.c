@@ -42,7 +42,7 @@ static void list_missing_privileges(enum server server, const struct table *gran
         {"INDEX", ours, mysql},
         {"REFERENCES", ours, mysql},
         {"ROLE_ADMIN", NULL, mysql && !has_super},
-        {"SELECT", "*", mysql}, /* else it cannot read the routines of the owner */
+        {"SELECT", "*", mysql}, /* needed to read the routines of our owner account */
         {"SHOW VIEW", ours, mysql},
         {"UPDATE", ours, true},
         {"GRANT OPTION", "*", pxc},
@@ -139,7 +139,7 @@ int schema_work_check_privileges(struct schema_work *w)
     return 0;
 }
 
-/* May the account insert into the lease table? Some administrators have no other privilege in our schema. */
+/* May the account insert into the lease table? A grant on that table alone counts, too. */
 static bool may_insert_lease(const struct table *grants)
 {
     char object[GRANT_OBJECT_SIZE];

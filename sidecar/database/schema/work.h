@@ -1,5 +1,10 @@
 #pragma once
-/* Finds and runs the schema statements that init needs. Only for apply.c and layout.c. */
+/*
+ * Finds and runs the schema statements that init needs. Only for apply.c and layout.c.
+ *
+ * A *part* is one statement of sql/. *Code* means views, routines and triggers. The *layout* says whether the
+ * lease table has triggers (layout.h).
+ */
 #include "database/schema/internal.h"
 #include "database/schema/survey.h"
 
@@ -12,13 +17,13 @@ struct schema_work {
     bool parts_missing;     /* a required part is not there */
     bool parts_differ;      /* a required part differs from our text */
     bool older_revision;    /* the schema has an earlier revision */
-    bool needs_log_less;    /* a part of the optional file is missing or differs */
+    bool needs_log_less;    /* a part of the optional sql/95_log.sql is missing or differs */
     char role_to_grant[64]; /* a role to grant to another role; empty: none */
     bool skip_schema;       /* this account may not read the schema, or not change it */
     bool skip_reported;
     enum schema_layout wanted_layout;
 
-    struct schema_part_set unrecorded_code; /* code that is not recorded yet */
+    struct schema_part_set unrecorded_code; /* installed, but not yet listed in the table schema_code */
 };
 
 /* Reads the schema, and fills in all fields of @work but `version`. */
@@ -33,7 +38,7 @@ int schema_work_check_lease_privileges(struct schema_work *work, bool lease_exis
 /* Runs the needed statements of the files @from to @to. */
 int schema_work_run(struct schema_work *work, enum schema_file from, enum schema_file to);
 
-/* Grants the owner TRIGGER on the protected tables where that is missing. */
+/* Grants our owner account TRIGGER on the user's tables that have our triggers, where that is missing. */
 int schema_work_grant_triggers(struct schema_work *work);
 
 /* Records the revision of the installed code. Runs last, so that interrupted work is repeated. */

@@ -191,7 +191,10 @@ static bool commit_takeover(struct run *run, const struct test_node *a)
            step_commit_epoch(run, a->db);
 }
 
-/* The control inserts a row without a foreign key. */
+/*
+ * Makes B's transaction *guarded*: inserts a row with a foreign key to @epoch, which must conflict with a
+ * takeover. The control inserts a row without a foreign key.
+ */
 static bool insert_guard(struct run *run, const struct test_node *b, uint64_t epoch, bool control)
 {
     return control ? step_write(run, b->db, SELFTEST_INSERT_SQL, run->id, SELFTEST_SPARE_ROW)
@@ -263,8 +266,8 @@ static enum round play_triggers(struct run *run, struct test_node *a, struct tes
 }
 
 /*
- * InnoDB's loop counters must not outrun the clock, or a restarted server would seem old (R4). The control
- * uses Bytes_sent, which rises faster.
+ * We estimate a server's uptime from InnoDB's loop counters. Tests that they rise at most once a second, or a
+ * restarted server would seem old (R4). The control uses Bytes_sent, which rises faster.
  */
 static enum round play_age(struct run *run, struct test_node *a, struct test_node *b, bool control)
 {

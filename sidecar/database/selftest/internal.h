@@ -1,5 +1,9 @@
 #pragma once
-/* The state of a run, and the steps that its cases share. */
+/*
+ * The state of a run, and the steps that its cases share.
+ *
+ * A *round* plays a test case once, on two nodes: A writes first, and B is tested.
+ */
 #include "database/selftest/selftest.h"
 #include "database/sql/selftest_sql.h"
 

@@ -13,7 +13,7 @@
 
 #define ROUNDS          5
 #define VOID_ROUNDS_MAX 20 /* for one case on one node */
-#define SUSPECT_ROUNDS  3  /* so many suspect rounds in a row count as a failure */
+#define SUSPECT_ROUNDS  3  /* a case fails after so many rounds in a row with ROUND_SUSPECT */
 #define BALLAST_MAX     16
 #define FLOW_CONTROL_NS LEASE_NS_PER_S /* the longest wait for flow control; short pauses are normal */
 #define FLOW_POLL_NS    (20 * LEASE_NS_PER_MS)
@@ -87,7 +87,8 @@ static void add_node(struct run *run, struct test_node node, struct selftest_res
 }
 
 /*
- * A silent endpoint is no error here: another endpoint may reach the same node. The nodes are counted later.
+ * Connects to one endpoint, and adds its node to the run. A silent endpoint is no error here, because another
+ * one may reach the same node. connect_nodes() checks that no node is missing.
  */
 static void connect_node(struct run *run, const struct blocking_config *k, struct selftest_result *result)
 {
@@ -116,7 +117,7 @@ static void connect_nodes(struct run *run, const struct blocking_config *all, st
     struct blocking_config k = *all;
 
     k.endpoint_count = 1;
-    k.lease = NULL; /* no admission tag: heartbeats must not wait for our statements */
+    k.lease = NULL; /* or the sidecar's heartbeats would wait for our statements (admission.h) */
     for (size_t i = 0; i < all->endpoint_count; i++) {
         k.endpoints[0] = all->endpoints[i];
         k.limit_ns = min_u64(STEP_LIMIT_NS, clocks_until_ns(run->end_ns));
@@ -215,8 +216,9 @@ static void run_case(struct run *run, size_t number, struct selftest_result *res
 }
 
 /*
- * Call only after the case "arrival" has passed. A node that missed these rows could not apply a later update
- * of them, and the cluster would evict it.
+ * Inserts the rows that all nodes will update. The case "arrival" must first have shown that writes reach
+ * every node. A node that missed these rows could not apply a later update of them, and the cluster would
+ * evict it.
  */
 static void insert_shared_rows(struct run *run)
 {
@@ -301,7 +303,10 @@ static uint64_t find_oldest_run(struct run *run)
     return id;
 }
 
-/* A row that was not replicated is deleted on its own node, so that the DELETE is not replicated either. */
+/*
+ * Deletes the rows of this run, and those of an abandoned one. If the case "arrival" has not passed, a row
+ * may exist only on the node that wrote it. So each row is then deleted through that node.
+ */
 static void delete_rows(const struct run *run, uint64_t oldest_id)
 {
     for (const struct test_node *n = run->nodes; !run->has_shared_rows && n < run->nodes + run->node_count;

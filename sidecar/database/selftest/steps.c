@@ -123,7 +123,10 @@ bool step_await(struct run *run, const struct test_node *node, const char *sql, 
     }
 }
 
-/* All nodes commit in one order. So a node that shows a later write has applied the earlier ones. */
+/*
+ * Makes one more write, and waits until every node shows it. All nodes commit in one order. So a node that
+ * shows a later write has applied the earlier ones.
+ */
 bool step_await_all_nodes(struct run *run, const struct test_node *writer)
 {
     const char *sql = FORMAT(256, SELFTEST_READ_SQL, run->id, writer->number);

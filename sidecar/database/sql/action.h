@@ -53,10 +53,16 @@ static const struct action_spec action_specs[] = {
 
 #define ACTION_COUNT (sizeof action_specs / sizeof action_specs[0])
 
-/* How an operator's reason begins if a handover is to happen although files are not stored (R18). */
+/*
+ * How an operator's reason begins if a handover is to happen although the synced files have changes that are
+ * not in the database (R18).
+ */
 #define ACTION_FORCE_PREFIX "force: "
 
-/* The prefix for a handover although no successor has passed its rehearsal (R36.7). It follows "force: ". */
+/*
+ * The prefix for a handover although each possible successor has failed its test of a claim (R36.7). If a
+ * reason has both prefixes, "force: " comes first.
+ */
 #define ACTION_IGNORE_REHEARSAL_PREFIX "ignore-rehearsal: "
 
 /* Who has filed a request: the column request.origin. */
@@ -72,7 +78,10 @@ enum action_origin {
 static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop", "failback", "drill",
                                                               "start"};
 
-/* A failback's reason is prefix, member, suffix. Before revision 12, only this text identifies one (R20). */
+/*
+ * In a *failback*, a preferred member asks for the lease (R20). Its request has the reason "failback: NAME is
+ * preferred". Before schema revision 12, only this text identifies such a request.
+ */
 #define ACTION_FAILBACK_PREFIX "failback: "
 #define ACTION_FAILBACK_SUFFIX " is preferred"
 

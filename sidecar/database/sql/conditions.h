@@ -6,6 +6,8 @@
  *
  * To add a condition, give it a name here and a row in conditions.c, and call condition_set()
  * (daemon/status/condition.h). Pure. Thread: any.
+ *
+ * A *rehearsal* is a member's regular test that it could claim the lease (R36).
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -34,7 +36,8 @@ enum condition_code {
     CONDITION_PRECHECK_UNCHECKED,
     CONDITION_PRECHECK,
     /*
-     * A tracked unit runs only where another lease is held (R26.7). That is no fault, so it ranks last here.
+     * The member needs a systemd unit that runs only on the leader of another lease (R26.7). That is no
+     * fault, so it comes last in this group.
      */
     CONDITION_OTHER_LEASE,
 
@@ -48,17 +51,19 @@ enum condition_code {
     CONDITION_ADDRESS_STALE,
 
     /*
-     * The member does not add a new floating IP (R19). First of this group, because other members act on it.
+     * The member does not add a new floating IP, which may be in use elsewhere (R19). This comes first in its
+     * group, because other members need it, and pending_step in member_detail holds only the first one.
      */
     CONDITION_WITHHELD,
-    CONDITION_CORRECTION,  /* the configuration has an error */
-    CONDITION_ENABLE,      /* `galera-lease enable` has refused the options, or has not run */
-    CONDITION_REFUSED,     /* ... and a starting sidecar has applied the refused options anyway */
-    CONDITION_FILES_OFF,   /* the option sync was removed, but the files still move */
-    CONDITION_SEED,        /* a synced path is not stored */
-    CONDITION_DECLARATION, /* the promote hook has left no process, without controller_untracked (R32) */
-    CONDITION_PID_FILE,    /* the pid file does not name the daemon that runs */
-    CONDITION_DATABASE,    /* like EXCLUDE and LINK: file sync would lose or damage data (R18.28) */
+    CONDITION_CORRECTION, /* the configuration has an error */
+    CONDITION_ENABLE,     /* `galera-lease enable` has refused the options, or has not run */
+    CONDITION_REFUSED,    /* ... and a starting sidecar has applied the refused options anyway */
+    CONDITION_FILES_OFF,  /* the option sync was removed, but the lease still syncs files */
+    CONDITION_SEED,       /* no host has stored a first copy of a synced path yet */
+    /* The promote hook has left no process to track, and the option controller_untracked is not set (R32). */
+    CONDITION_DECLARATION,
+    CONDITION_PID_FILE, /* the pid file does not name the daemon that runs */
+    CONDITION_DATABASE, /* like EXCLUDE and LINK: file sync would lose or damage data (R18.28) */
     CONDITION_EXCLUDE,
     CONDITION_SIDECAR_RESTART,
     CONDITION_CONTROLLER_RESTART, /* new extra hooks have not run yet */
@@ -70,7 +75,7 @@ enum condition_code {
 };
 
 enum condition_effect {
-    EFFECT_WARNS = 1 << 0, /* it becomes a finding, with its text and remedy unchanged */
+    EFFECT_WARNS = 1 << 0, /* reports show it as a warning, with its text and remedy unchanged */
     EFFECT_STEP = 1 << 1,  /* an operator must do something; the report builds a sentence from the text */
     EFFECT_RANKS_LAST = 1 << 2,      /* the member ranks after the others, but may still be elected */
     EFFECT_UNFIT = 1 << 3,           /* the member is not eligible (R11) */

@@ -2,6 +2,8 @@
 /*
  * All that differs between the kinds of server, except the schema (sql/) and the error numbers
  * (database/link/answer.c). A connection finds its kind when it logs in. Pure. Thread: any.
+ *
+ * PXC is Percona XtraDB Cluster. A *causal read* first waits until its node has applied all earlier commits.
  */
 #include <stdbool.h>
 
@@ -16,11 +18,16 @@ enum server { SERVER_MARIADB, SERVER_MYSQL, SERVER_PXC, SERVER_KINDS };
 /* For init: how the schema is read and changed. */
 struct dialect_schema {
     const char *digests;    /* a query for the name and a hash of each stored view, routine and trigger */
-    const char *accounts;   /* our owner and roles, in the same columns */
+    const char *accounts;   /* a query for our owner account and our roles, with the same columns */
     const char *add_column; /* format: table, definition */
-    const char *privilege_facts; /* may SUPER set a definer? Is SUPER needed? Does the table lease exist? */
+    /* A query with three columns: may SUPER set a definer? Is SUPER needed? Does the table `lease` exist? */
+    const char *privilege_facts;
     const char *definer_privilege;
-    const char *routine_grants; /* format: name, type. The GRANTs that a DROP loses; NULL: none is dropped */
+    /*
+     * A query for the GRANTs that a routine loses when init drops it to replace it. It takes the routine's
+     * name and type. NULL: this server replaces routines without a DROP.
+     */
+    const char *routine_grants;
     const char *has_body; /* format: name, SHA-256. Counts the procedures with our definer and that body */
 };
 
@@ -47,12 +54,12 @@ struct dialect {
 
     const char *settings; /* the first statement of a session; it must work in every sql_mode */
     const char *identity; /* version, wsrep_on, node name, read_only, provider, limits of logins */
-    const char
-        *is_durable; /* 1: a crash loses no commit. Set only for plain MySQL: see database/link/session.c */
+    /* A query that gives 1 if a crash of the server loses no commit. Only plain MySQL has it. */
+    const char *is_durable;
     const char *causal_prefix; /* makes one statement a causal read */
-    const char *causal_switch; /* format: 0 or 1, for the whole session; NULL: not needed */
+    const char *causal_switch; /* turns causal reads on (1) or off (0) for the session; NULL: not needed */
     const char *sending_state; /* in the process list: the thread writes to its client */
-    const char *prune;         /* format: lease, days, lease, days */
+    const char *prune;         /* deletes old history; takes lease, days, lease, days */
     const char *status_table;
 
     const struct dialect_schema *schema;
@@ -83,8 +90,8 @@ bool dialect_detect(const struct table *variables, struct dialect_allowed allowe
  * Each session sets these itself, because the server's defaults, the account or init_connect may have changed
  * them. Connection options would not do, because init_connect runs after them. For example, completion_type
  * CHAIN would keep a transaction open: lease writes would get OK and never commit. Lock waits are short, so
- * that a blocked takeover soon moves to another node. Its write, replicated from there, aborts the
- * transaction that has the lock.
+ * that a blocked takeover soon moves to another node. The takeover's write, replicated from there, then
+ * aborts the transaction that has the lock.
  */
 #define DIALECT_COMMON_SETTINGS                                                                              \
     "SET SESSION sql_mode = 'STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', "       \
@@ -93,7 +100,9 @@ bool dialect_detect(const struct table *variables, struct dialect_allowed allowe
     "sql_safe_updates = 0, sql_big_selects = 1, sql_select_limit = 18446744073709551615, "                   \
     "sql_quote_show_create = 1, time_zone = '+00:00', unique_checks = 1, group_concat_max_len = 1048576"
 
-/* With wsrep_dirty_reads a causal read would not wait, and a node without a quorum would answer reads (R4).
+/*
+ * Galera's session settings. We turn wsrep_dirty_reads off: with it, a causal read would not wait, and a node
+ * without a quorum would answer reads (R4).
  */
 #define DIALECT_WSREP_SETTINGS                                                                               \
     ", wsrep_OSU_method = 'TOI', wsrep_retry_autocommit = 0, wsrep_sync_wait = 0, wsrep_dirty_reads = 0"

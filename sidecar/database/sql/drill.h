@@ -1,5 +1,10 @@
 #pragma once
-/* The statements of `galera-lease drill`. They need SCHEMA_REVISION_FOR_DRILL. Pure. Thread: any. */
+/*
+ * The statements of `galera-lease drill`. They need SCHEMA_REVISION_FOR_DRILL. Pure. Thread: any.
+ *
+ * A *drill* moves the controller between the members, to test the failover. In a *forced stop* it has the
+ * controller killed, to test the fence hook.
+ */
 #include <inttypes.h>
 
 #include "database/sql/rows.h"
@@ -69,7 +74,7 @@ enum drill_verdict {
 struct drill_answer {
     enum drill_verdict verdict;
     uint64_t snapshot;            /* the whole snapshot stored just before the stop; 0: no files are synced */
-    uint32_t hooks;               /* config_fence_digest() */
+    uint32_t hooks;               /* a hash of the member's check hook, fence hook and kill_budget */
     char text[ROWS_TEXT_MAX + 1]; /* times and exit codes, for operators */
 };
 

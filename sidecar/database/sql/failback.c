@@ -14,13 +14,19 @@
     "OR EXISTS (SELECT 1 FROM galera_lease.request r WHERE lease = l.name AND asked_at > " LAST_DAY          \
     " AND " DRILL_UNTIL " > UTC_TIMESTAMP(3))"
 
-/* The epochs that drills have caused. With DISTINCT, the server reads the requests only once. */
+/*
+ * The epochs that *drills*, the test handovers of `galera-lease drill`, have caused. With DISTINCT, the
+ * server reads the requests only once.
+ */
 #define DRILLS_SQL                                                                                           \
     "SELECT DISTINCT " ACTION_EPOCH_SQL " + 1 AS first_epoch, " DRILL_EPOCH                                  \
     " AS last_epoch FROM galera_lease.request r "                                                            \
     "WHERE lease = '%s' AND " DRILL_EPOCH " > " ACTION_EPOCH_SQL
 
-/* The epoch of another member's last event of one kind. The server reads the index event_kind backwards. */
+/*
+ * The epoch of the last event @what of a member other than the holder, outside a drill. The ORDER BY lets the
+ * server read the index event_kind backwards.
+ */
 #define LAST_OF_OTHERS_SQL(what)                                                                             \
     "COALESCE((SELECT epoch FROM galera_lease.event a WHERE lease = '%s' AND what = '" what "' "             \
     "AND member <> l.holder "                                                                                \
@@ -28,8 +34,8 @@
     "ORDER BY epoch DESC LIMIT 1), 0)"
 
 /*
- * A change of leader may have only one of these events. A claim whose answer was lost has no "acquired", and
- * the adoption of a running controller has no "promoting".
+ * We look for both events, because a change of leader may record only one of them. A claim whose answer was
+ * lost has no "acquired", and the adoption of a running controller has no "promoting".
  */
 #define LAST_ACQUIRED_SQL LAST_OF_OTHERS_SQL("acquired")
 #define LAST_PROMOTED_SQL LAST_OF_OTHERS_SQL("promoting")
@@ -54,7 +60,8 @@
 
 /*
  * Does the procedure failback() exist? MySQL does not list the procedures that a role may call, so we look
- * for a column that was added with it. The revision read at our login may be outdated by a later init.
+ * for a column that was added with it. We cannot use the schema revision that we read at our login, because
+ * init may have run since.
  */
 #define HAS_PROCEDURE_SQL                                                                                    \
     "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' "                  \

@@ -7,9 +7,13 @@
 
 struct failback_facts {
     uint64_t epoch;
-    bool busy;          /* a hold or a drill lasts, or a request for this epoch is open */
-    bool chosen;        /* an operator's switchover or step-down has made the holder the leader */
-    uint64_t failures;  /* this member's failbacks of the last day that no planned release has followed */
+    bool busy;   /* `galera-lease hold` or `drill` is in effect, or a request is open */
+    bool chosen; /* an operator's switchover or step-down has made the holder the leader */
+    /*
+     * This member's failbacks of the last day that count as failed, because the member has not released the
+     * lease in a planned way since.
+     */
+    uint64_t failures;
     bool has_procedure; /* the schema has failback(), from revision 12 on */
 };
 

@@ -26,7 +26,7 @@ enum handover_column {
 
 /*
  * Arguments: the lease; "" or HANDOVERS_SINCE_SQL; the number of rows. The join supplies the columns that the
- * view lacks before revision 18. It comes after the LIMIT, or the server would read the whole view.
+ * view lacks before revision 18. The join comes after the LIMIT, or the server would read the whole view.
  */
 #define HANDOVERS_SQL                                                                                        \
     "SELECT at, epoch, from_member, to_member, cause, reason, who, login, ROUND(downtime_s * 1000), "        \

@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The table member_detail: what must agree between members, and each one's last start (R22). A heartbeat
- * replicates its whole row. So these texts have a row of their own, which is written only when it changes.
+ * The table member_detail: the settings that must agree between members, and each member's last start of the
+ * controller (R22). They are not in the table `member`, whose rows each heartbeat rewrites and replicates. A
+ * row here is written only when it changes.
  *
  * Pure. Thread: any.
  */
@@ -42,13 +43,16 @@ struct member_sync {
     char access[DETAIL_TEXT_SIZE]; /* a warning about a parent directory's rights */
 };
 
-/* The first condition with EFFECT_STEP. Before 0.6.0, members publish and read no other one. */
+/*
+ * The most important thing that an operator must still do for this member (EFFECT_STEP in conditions.h).
+ * Members before 0.6.0 know only this entry, and not the whole list of conditions.
+ */
 struct member_pending {
     enum condition_code step;
     char what[DETAIL_TEXT_SIZE]; /* its text, such as the options or the path concerned; may be empty */
 };
 
-/* Which networks of the floating IPs answer this member (R27). */
+/* Do neighbours on the networks of the floating IPs answer this member (R27)? Each IP has one bit. */
 struct member_network {
     uint64_t answered, silent;
     char neighbours[DETAIL_TEXT_SIZE], conflict[DETAIL_TEXT_SIZE];
@@ -66,7 +70,7 @@ struct member_detail {
     char conditions[CONDITIONS_JSON_SIZE]; /* read them with member_detail_conditions() */
     struct member_network network;
     char old_program[DETAIL_TEXT_SIZE]; /* a program that was replaced on disk, and still runs (R25) */
-    uint64_t down_ms; /* the time without a working controller, if the cause is on its host. Else 0 */
+    uint64_t down_ms; /* how long no controller has worked, if this member's host is the cause; else 0 */
 };
 
 /*
@@ -94,7 +98,10 @@ struct member_detail {
     "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' AND "              \
     "table_name = 'member_detail' AND column_name = 'ip_conflict')"
 
-/* @first: where MEMBER_DETAIL_COLUMNS_SQL begins. @seen_ms: the age of the member's heartbeat. */
+/*
+ * Decodes one member's details. @first: the column where MEMBER_DETAIL_COLUMNS_SQL begins. @seen_ms: the age
+ * of the member's heartbeat.
+ */
 void member_detail_decode(const struct table *table, size_t row, size_t first, uint64_t seen_ms,
                           struct member_detail *ret);
 
@@ -127,11 +134,14 @@ const char *member_setting_identity(const struct member_setting *setting);
  */
 void member_detail_list_addresses(const struct member_detail *detail, char *list, size_t size);
 
-/* Has the member published @address as a floating IP, and surely does not withhold it? */
+/*
+ * True if the member has published @address as a floating IP, and surely does not *withhold* it. A member
+ * withholds a new address, and does not add it, until it has found that address free (R19.8).
+ */
 bool member_detail_uses_address(const struct member_detail *detail, const char *address);
 
 /* One bit for each setting that both have published, and that differs. */
 unsigned member_detail_differences(const struct member_detail *a, const struct member_detail *b);
 
-const char *setting_name(enum setting setting); /* the option's name; "controller" stands for several */
+const char *setting_name(enum setting setting); /* the option's name; "controller" covers several options */
 const char *start_result_name(enum start_result result); /* as in the schema */

@@ -22,7 +22,7 @@
 
 #define NODE_CLUSTER_SIZE_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'"
 
-/* For a causal read that needs no privilege. */
+/* Sent as a causal read, this waits until the node has applied all earlier commits. It needs no privilege. */
 #define NODE_CATCH_UP_SQL "SELECT 1"
 
 #define NODE_STATUS_SQL                                                                                      \
@@ -32,7 +32,7 @@
 
 #define NODE_CERTIFICATE_END_SQL "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'"
 
-/* MySQL names a generated CA relative to its data directory. */
+/* The path of the server's CA file. MySQL may give a relative path, so we prepend its data directory then. */
 #define NODE_CA_FILE_SQL                                                                                     \
     "SELECT COALESCE(CONCAT(IF(LEFT(@@global.ssl_ca, 1) IN ('', '/'), '', @@global.datadir), "               \
     "@@global.ssl_ca), '')"

@@ -5,8 +5,8 @@
  * back raises it. That is not replicated, so it does not wait in a write stall.
  *
  * Measured: FLUSH TABLES, OPTIMIZE and a rebuild keep the counter. When the server reloads the table, the
- * counter may fall back a little, but it still shows the last pulse. TRUNCATE resets it. read_only and FLUSH
- * TABLES WITH READ LOCK refuse the INSERT.
+ * counter may fall back a little, but not to its value before the last pulse. TRUNCATE resets it. read_only
+ * and FLUSH TABLES WITH READ LOCK refuse the INSERT.
  *
  * A pulse raises the counter to at least the node's wall time, in microseconds since 1970. That is for
  * display: only a change of the counter decides anything.
@@ -30,7 +30,10 @@
     "(SELECT auto_increment FROM information_schema.tables WHERE table_schema = 'galera_lease' AND "         \
     "table_name = " PULSE_TABLE_SQL ")"
 
-/* What a node answers to a probe; see the event in lease/core/message.h. */
+/*
+ * A node's answer to pulse_statement(). `instance` identifies this start of the server. `view` and `size` are
+ * the number and size of the cluster's membership, as that node sees it.
+ */
 struct pulse_answer {
     bool ok;
     uint64_t instance, view;

@@ -159,7 +159,7 @@ static void set_blocked(struct rows_member *m)
     strcpy(m->why_not, ROWS_BLOCKED_TEXT);
 }
 
-/* Does the member's rehearsal fail on all its nodes? The cause goes to @buf, which may be NULL. */
+/* Has the member's test of a claim (R36) failed on all its nodes? @buf gets the cause, and may be NULL. */
 static bool find_claim_failure(const struct rows_member *m, char *buf, size_t size)
 {
     struct conditions all;
@@ -172,7 +172,7 @@ static bool find_claim_failure(const struct rows_member *m, char *buf, size_t si
     return failure != NULL;
 }
 
-/* An older schema stores no conditions. The cause is then taken from the heartbeat's why_not. */
+/* An older schema lacks the column `conditions`. The cause is then taken from the heartbeat's why_not. */
 const char *rows_member_claim_failure(const struct rows_member *m, char *buf, size_t size)
 {
     if (!m->member.cannot_claim)

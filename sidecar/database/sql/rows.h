@@ -2,6 +2,9 @@
 /*
  * Converts between database rows and C values. Rows are untrusted: if one column is out of bounds, the whole
  * row is malformed. Pure. Thread: any.
+ *
+ * A *hold* is a longer lease that an operator has asked for. A *rehearsal* is a member's regular test that it
+ * could claim the lease. The *pulse* is a counter by which a leader extends its lease while writes hang.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -35,9 +38,9 @@ bool rows_nonce_is_zero(const struct lease_nonce *nonce);
 
 /* What this host has seen of a member's heartbeat (database/facts/sightings.h). */
 enum rows_pace {
-    ROWS_PACE_BY_AGE,  /* seen_ms says how long ago it changed */
-    ROWS_PACE_UNKNOWN, /* it was not watched for long enough */
-    ROWS_PACE_STOPPED, /* it has missed two heartbeats while it was watched */
+    ROWS_PACE_BY_AGE,  /* seen_ms says how long ago the heartbeat changed */
+    ROWS_PACE_UNKNOWN, /* we have not watched the heartbeat for long enough */
+    ROWS_PACE_STOPPED, /* the member has missed two heartbeats while we watched */
 };
 
 /* The columns of statement_read_members() that follow those of the member's own row. */
@@ -53,12 +56,12 @@ enum {
 
 /* Codes for those texts of rows_member.why_not that programs must recognise. "It" is the member. */
 enum rows_reason {
-    ROWS_REASON_UNPUBLISHED, /* rows_member_reason() never returns this */
+    ROWS_REASON_UNPUBLISHED, /* the member has published no code; rows_member_reason() derives one */
     ROWS_REASON_OTHER,
     ROWS_REASON_LEADS,
     ROWS_REASON_UNPROVEN,        /* it leads, and its controller was not checked yet */
     ROWS_REASON_STARTING,        /* it leads, and its controller has given only bad answers */
-    ROWS_REASON_UNSTOPPED,       /* its stop has failed, or is over its time limit */
+    ROWS_REASON_UNSTOPPED,       /* the stop of its controller has failed, or is overdue */
     ROWS_REASON_HELD,            /* a normal follower */
     ROWS_REASON_WAITS,           /* a follower that waits for a silent holder */
     ROWS_REASON_BACKOFF,         /* it backs off, as after a failed start or a step-down (R9, R11) */
@@ -68,7 +71,7 @@ enum rows_reason {
     ROWS_REASON_NO_SYNC,         /* R18: it lacks the option sync */
     ROWS_REASON_UPGRADING,       /* R25: it holds the lease while apt upgrades the controller */
     ROWS_REASON_UPGRADE_OVERDUE, /* ... for longer than start_timeout */
-    ROWS_REASON_TRACKED_DOWN,    /* R26: it leads, although a tracked unit is down */
+    ROWS_REASON_TRACKED_DOWN,    /* R26: it leads, although a systemd unit that it needs is down */
     /* R4.3: it must see a free row unchanged for a ttl before a claim. rows_member_reason() returns HELD. */
     ROWS_REASON_WATCHES,
     ROWS_REASON_CANNOT_CLAIM, /* R36: its rehearsal has failed on all its nodes */
@@ -97,11 +100,11 @@ struct rows_member {
     bool has_pulse_column; /* member.pulses_at exists, and we can read the pulse */
     bool has_ready_column; /* member.ready_at and clock_offset_ms exist */
     bool has_takeover;     /* false: it could not take over, or its version does not say */
-    uint64_t takeover_ms;  /* see lease_takeover_ns() */
+    uint64_t takeover_ms;  /* how soon the member could take over */
 
     enum rows_reason reason; /* read it with rows_member_reason() */
     struct member_detail detail;
-    bool cut_off;     /* a service network answers another member, but not this one (R27) */
+    bool cut_off;     /* a floating IP's network answers another member, but not this one (R27) */
     bool blocked;     /* its version cannot claim on a lease table without triggers */
     bool held_last;   /* it is the current or last holder; known only with details */
     unsigned differs; /* settings that differ from that holder's: a bit for each enum setting */
@@ -131,13 +134,16 @@ struct rows_request {
     uint64_t age_ms;  /* by the answering node's wall clock */
 };
 
-/* Versions up to 0.3.0 publish no code. Then the sentence in why_not decides. */
+/* Returns the member's reason code. Versions up to 0.3.0 publish none, so we derive it from why_not. */
 enum rows_reason rows_member_reason(const struct rows_member *member);
 
 /* Why the member's claim would fail, as a sentence (R36). NULL unless its rehearsal fails on all nodes. */
 const char *rows_member_claim_failure(const struct rows_member *member, char *buf, size_t size);
 
-/* The member_setting_identity() of the last holder, else of any member, else "". */
+/*
+ * Returns the description of the controller's process that the last holder has published, or else that of any
+ * member, or else "". See member_setting_identity().
+ */
 const char *rows_controller_identity(const struct rows_member *members, size_t count);
 const char *rows_reason_code(enum rows_reason reason); /* as in member.reason_code */
 
@@ -159,13 +165,13 @@ bool rows_request_decode(const struct table *table, size_t row, struct rows_requ
  */
 size_t rows_members_decode(const struct table *table, struct rows_member *ret_members, size_t max);
 
-/* May the next read of the members use STATEMENT_HAS_DETAILS? */
+/* Has this read of the members found the table member_detail? The next read may then join it. */
 bool rows_members_have_details(const struct table *table);
 
 /* Has a read of the members found the columns request_origin and last_push in the table event? */
 bool rows_events_have_codes(const struct table *table);
 
-/* @column has hold_until, and the next one hold_reason. */
+/* Copies the end of the hold from @column of the first row, and its reason from the next column. */
 void rows_hold_decode(const struct table *table, size_t column, struct rows_hold *ret);
 
 /* Does this read of the lease come from a schema with all the columns that it reads? */
@@ -175,7 +181,7 @@ bool rows_lease_has_all_columns(const struct table *table);
 
 const char *rows_state_name(enum lease_row_state state); /* as in the schema */
 
-/* Is the lease stopped or retired? */
+/* Is the lease closed to claims? *Stopped*: no controller may run. *Retired*: it runs without the lease. */
 static inline bool rows_lease_is_blocked(const struct lease_row *row)
 {
     return row->stopped || row->retired;

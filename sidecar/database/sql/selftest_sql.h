@@ -52,7 +52,10 @@
 #define SELFTEST_GUARD_SQL                                                                                   \
     "INSERT INTO galera_lease.selftest_guard VALUES (UNHEX(MD5(UUID())), '%" PRIu64 "', %" PRIu64 ")"
 
-/* R30: a write set that changes an epoch must change the child table, too. A real claim does the same. */
+/*
+ * A transaction that changes an epoch also inserts and deletes a row of the foreign key's child table, as a
+ * real claim does. Otherwise concurrent DDL on that table could hang a node (R30).
+ */
 #define SELFTEST_INSERT_CHILD_SQL                                                                            \
     "INSERT INTO galera_lease.selftest_guard SELECT UNHEX(MD5(name)), name, epoch FROM " SELFTEST_EPOCHS     \
     " WHERE name = '%" PRIu64 "'"
@@ -66,6 +69,5 @@
 #define SELFTEST_OLDEST_RUN_SQL   "SELECT MIN(run) FROM " SELFTEST_ROWS
 #define SELFTEST_DELETE_ROWS_SQL  "DELETE FROM " SELFTEST_ROWS " WHERE run = %" PRIu64
 #define SELFTEST_DELETE_EPOCH_SQL "DELETE FROM " SELFTEST_EPOCHS " WHERE name = '%" PRIu64 "'"
-#define SELFTEST_RECORD_PREFIX                                                                               \
-    "CALL galera_lease.selftest_record('%s', " /* then the cluster and a detail                              \
-                                                */
+/* The caller appends the cluster's uuid, a detail text and ")". */
+#define SELFTEST_RECORD_PREFIX "CALL galera_lease.selftest_record('%s', "

@@ -14,7 +14,7 @@
 
 #include "database/sql/table.h"
 
-/* A stamp of the current row of member or event, on the shared time. */
+/* Converts a timestamp column of the table `member` or `event` to the shared time. */
 #define SHARED_TIME_OF(stamp) stamp " + INTERVAL COALESCE(clock_offset_ms, 0) * 1000 MICROSECOND"
 
 /* A subquery for every schema revision: if its table lacks clock_offset_ms, the outer 0 is used. */
@@ -46,5 +46,8 @@ struct shared_time {
 /* 0: not known yet. */
 uint64_t shared_time_now_ms(const struct shared_time *time, uint64_t boot_ms);
 
-/* @column has the node's time, and the next one the newest heartbeat. */
+/*
+ * Updates @time from a read of the members. @column has the node's wall time, which only the first update
+ * uses. The next column has the time of the newest heartbeat.
+ */
 void shared_time_update(struct shared_time *time, const struct table *table, size_t column, uint64_t boot_ms);

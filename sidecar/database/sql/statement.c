@@ -152,7 +152,7 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     strbuf_init(&s, buffer, size);
     if (flags & STATEMENT_CALL)
         return call_write_lease(&s, lease, expected, wanted, hold_reason, flags & STATEMENT_UNMARK);
-    /* R18: the variable tells the trigger that the sidecar of this epoch syncs files. */
+    /* R18: @galera_lease_syncs tells the lease table's trigger that this sidecar syncs files. */
     strbuf_add(&s, "UPDATE galera_lease.lease SET epoch = %s%" PRIu64 ", counter = %" PRIu64 ", nonce = ",
                wanted->syncs ? "@galera_lease_syncs := " : "", wanted->version.epoch,
                wanted->version.counter);
@@ -194,7 +194,8 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
 int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,
                        const char *member, bool marks)
 {
-    const struct lease_version scratch = {.epoch = 1}; /* as add_scratch_lease makes it */
+    /* as the procedure add_scratch_lease creates the row */
+    const struct lease_version scratch = {.epoch = 1};
     struct lease_row wanted = {
         .version = {.epoch = 2, .counter = 1, .nonce = {{1}}}, .ttl_ms = 10000, .state = LEASE_ROW_HELD};
     struct strbuf s;
@@ -218,7 +219,10 @@ int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step,
 
 /* How soon the member could take over. Negative: it has published no time. NULL: the schema is too old. */
 #define TAKEOVER_MS(row) "COALESCE(TIMESTAMPDIFF(MICROSECOND, " row "seen_at, " row "ready_at) DIV 1000, -1)"
-/* 0.5 stands for a missing column, because no real offset is a fraction. */
+/*
+ * NULL if the schema lacks clock_offset_ms. The query below then supplies 0.5 for that column, a value that
+ * no real row has.
+ */
 #define TAKEOVER_MS_OR_NULL "IF(clock_offset_ms <=> 0.5, NULL, " TAKEOVER_MS("") ")"
 #define TAKEOVER_MS_ANY_REVISION                                                                             \
     "(SELECT (SELECT " TAKEOVER_MS_OR_NULL " FROM galera_lease.member p WHERE p.lease = m.lease AND "        \
@@ -424,7 +428,10 @@ int statement_write_heartbeat(char *buffer, size_t size, const char *lease, cons
         if (h->take_over) {
             strbuf_add(&s, "%s%s = VALUES(%s)", i > 0 ? ", " : "", c, c);
         } else {
-            /* Another incarnation's row stays as it is: nothing changed = MISMATCH. */
+            /*
+             * Keep the old value if another run of a sidecar wrote the row. The statement then changes
+             * nothing, which the caller sees as MISMATCH.
+             */
             strbuf_add(&s, "%s%s = IF(incarnation = ", i > 0 ? ", " : "", c);
             statement_add_nonce(&s, incarnation);
             strbuf_add(&s, ", VALUES(%s), %s)", c, c);

@@ -5,6 +5,10 @@
  * are numbers, hex, checked names, or quoted.
  *
  * All builders return the length, or -E2BIG / -EINVAL. Pure. Thread: any.
+ *
+ * An *incarnation* is the random id of one run of a sidecar. A *hold* is a longer lease that an operator has
+ * asked for. The *pulse* is a counter by which a leader extends its lease while writes hang (pulse.h). The
+ * *mark* is the column of the lease row that allows this.
  */
 #include <stdarg.h>
 #include <stdbool.h>
@@ -29,8 +33,8 @@ struct statement_heartbeat {
     bool ended;            /* the last heartbeat: marks the sidecar as ended */
     bool reads_pulse;      /* set by the client, if it can read the pulse */
     bool has_ready_column; /* set by the client */
-    uint64_t shared_ms;    /* set by the client (database/sql/shared_time.h); 0: unknown */
-    uint64_t takeover_ns;  /* see lease_takeover_ns() */
+    uint64_t shared_ms;    /* the members' shared clock (shared_time.h), set by the client; 0: unknown */
+    uint64_t takeover_ns;  /* how soon this member could take over; LEASE_NEVER: it could not */
     const char *address;   /* NULL is written as "", also for the texts below */
     const char *role;
     const char *why_not;
@@ -43,13 +47,16 @@ struct statement_heartbeat {
 struct statement_event {
     uint64_t number;         /* 1, 2, ... in this run of the sidecar; prevents duplicates on a retry */
     uint64_t at_ms;          /* wall time of the event; after an outage it is written much later */
-    int64_t clock_offset_ms; /* set by the client (database/sql/shared_time.h) */
+    int64_t clock_offset_ms; /* the members' shared clock minus our wall clock; set by the client */
     uint64_t epoch;
     const char *member; /* NULL: the event is about this member */
     const char *what;   /* short word: "acquired", "released", "fenced" ... */
     const char *reason;
     bool alarm; /* stays open until an operator acknowledges it */
-    /* For the event "files-old": the age of the oldest missing change. 0: none. Needs schema revision 13. */
+    /*
+     * For the event "files-old": the age of the oldest file change that the started controller lacks. 0:
+     * none. Needs schema revision 13.
+     */
     uint64_t files_age_ms;
     /*
      * request_origin says who filed the request behind this event: one of action_origin_names. last_push says
@@ -80,13 +87,16 @@ void statement_add_quoted(struct strbuf *statement, const char *text, size_t max
 void statement_add_nonce(struct strbuf *statement, const struct lease_nonce *nonce);
 int statement_end(const struct strbuf *statement);
 
-/* Builds a whole statement. */
+/* Like vsnprintf() and snprintf(), but they return -E2BIG if the statement does not fit. */
 int statement_vformat(char *buffer, size_t size, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));
 int statement_format(char *buffer, size_t size, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* The lease row, for rows_lease_decode(). @has_columns: pulse (R15) and stop (R16) columns surely exist. */
+/*
+ * Selects the lease row, for rows_lease_decode(). Set @has_columns only if the schema surely has the columns
+ * for pulses (R15) and for a stop (R16): the query is then cheaper.
+ */
 int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns);
 
 enum statement_flag {
@@ -99,14 +109,14 @@ enum statement_flag {
 
 /*
  * One conditional write that commits by itself (R2). Returns -EINVAL if @wanted may not follow @expected: the
- * counter must rise by one, the epoch must not fall (bump: must rise), and the nonce must fit @kind.
- * @hold_reason: the reason shown for a hold; NULL: keep the stored reason.
+ * counter must rise by one, the epoch must not fall (for LEASE_WRITE_BUMP it must rise), and the nonce must
+ * fit @kind. @hold_reason: the reason shown for a hold; NULL: keep the stored reason.
  */
 int statement_write_lease(char *buffer, size_t size, const char *lease, enum lease_write kind,
                           const struct lease_version *expected, const struct lease_row *wanted,
                           const char *hold_reason, unsigned flags);
 
-/* The statements of a rehearsal (R36). None changes a row for good. */
+/* The statements of a *rehearsal*, which tests that a takeover would work (R36). None commits a change. */
 enum statement_rehearsal {
     REHEARSE_UPDATE, /* may the account renew? */
     REHEARSE_CALL,   /* the claim of a scratch lease; before revision 20 it matches no row */
@@ -116,12 +126,15 @@ enum statement_rehearsal {
 int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,
                        const char *member, bool marks);
 
-/* What the schema is known to have. With no flag, the statement fits every revision, and detects these. */
+/*
+ * Tells statement_read_members() which optional columns and tables surely exist. Without a flag, its query
+ * works with every schema revision, and its result shows which of them exist.
+ */
 enum statement_schema {
     STATEMENT_HAS_PULSE = 1,
     STATEMENT_HAS_READY = 2,
     STATEMENT_HAS_DETAILS = 4,
-    STATEMENT_FIND_EVENT_CODES = 8, /* see rows_events_have_codes() */
+    STATEMENT_FIND_EVENT_CODES = 8, /* also look for the newer columns of the table `event` */
     STATEMENT_HAS_CONDITIONS = 16,
 };
 

@@ -1,5 +1,10 @@
 #pragma once
-/* The statements of file sync (R18), as formats. The caller completes those that end with _PREFIX. */
+/*
+ * The statements of file sync (R18), as formats. The caller completes those that end with _PREFIX.
+ *
+ * File sync stores the controller's files in the database as *snapshots*, which consist of encrypted
+ * *chunks*. The *head* is the row that names the newest snapshot.
+ */
 #include <inttypes.h>
 
 #include "database/sql/member_detail.h"
@@ -14,8 +19,8 @@
     "s.lease = l.name AND s.number = h.snapshot WHERE l.name = '%s'"
 
 /*
- * The members' sync reports. The last column is true if a later snapshot has made the row obsolete. Version
- * 0.3.0 names no snapshot in `number`.
+ * Reads each member's report of the file changes that it has not stored. The last column is true if a later
+ * snapshot has made the row obsolete. Version 0.3.0 names no snapshot in `number`.
  */
 #define SYNC_REPORTS_SQL                                                                                     \
     "SELECT f.member, f.preference, f.epoch, f.number, f.problem, f.remedy, GREATEST(0, "                    \
@@ -26,7 +31,7 @@
     "galera_lease.file_snapshot s ON s.lease = h.lease AND s.number = h.snapshot WHERE f.lease = '%s' "      \
     "ORDER BY f.preference DESC, f.epoch DESC, f.number DESC, f.member LIMIT %d"
 
-/* These two need revision 13. */
+/* These two need revision 13 of the schema. */
 #define SYNC_USAGE_SQL                                                                                       \
     "SELECT bytes_per_day, rate_percent, directories FROM galera_lease.files WHERE lease = '%s'"
 #define SYNC_BUSIEST_SQL "SELECT busiest FROM galera_lease.file_head WHERE lease = '%s'"
@@ -40,8 +45,9 @@
     "sidecar"
 
 /*
- * The last two good starts and their snapshots. The last column is true if all members record their starts.
- * It tests for their rows in member_detail, because each version that writes those also records starts.
+ * Reads the epochs and snapshots of the controller's last two good starts. The last column is true if all
+ * members run a version that records its starts. We recognise such a version by the member's row in
+ * member_detail.
  */
 #define SYNC_STARTS_SQL                                                                                      \
     "SELECT s.epoch, s.snapshot, s.previous_epoch, s.previous_snapshot, NOT EXISTS (SELECT 1 FROM "          \
@@ -56,7 +62,7 @@
 #define SYNC_SNAPSHOTS_SQL                                                                                   \
     "SELECT number, sealed FROM galera_lease.file_snapshot WHERE lease = '%s' ORDER BY number DESC LIMIT %d"
 
-/* The second %s is "=" for the first page. */
+/* Lists one page of chunk ids. The second %s is "=" for the first page, which turns `>` into `>=`. */
 #define SYNC_CHUNK_IDS_SQL                                                                                   \
     "SELECT id, size FROM galera_lease.file_chunk WHERE lease = '%s' AND id >%s x'%s' ORDER BY id LIMIT %d"
 

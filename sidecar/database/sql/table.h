@@ -26,7 +26,7 @@ struct table {
     bool bulk;                /* only TABLE_BULK_BYTES_MAX limits the cells */
 };
 
-/* A NULL @table counts as empty. The cell, or NULL when out of range or SQL NULL. */
+/* Returns the cell, or NULL if it is out of range or SQL NULL. A NULL @table counts as empty. */
 const struct table_cell *table_cell(const struct table *table, size_t row, size_t column);
 
 /* Text of a cell; "" when there is none. Not sanitised. */
@@ -39,10 +39,10 @@ const char *table_text_or_null(const struct table *table, size_t row, size_t col
 /* For SHOW VARIABLES and SHOW STATUS: the value of @name; NULL: it is not listed. */
 const char *table_find_value(const struct table *table, const char *name);
 
-/* false: not there, or not a plain decimal number that fits. */
+/* Parses a cell as a decimal number. False: the cell is missing, or is no number that fits. */
 bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value);
 
-/* NULL: no columns, too many, or no memory. */
+/* Creates an empty table. NULL: @columns is 0 or too large, or memory ran out. */
 struct table *table_new(size_t columns);
 
 /* Copies a row. False: a limit is exceeded, or memory ran out. The table must then be freed. */

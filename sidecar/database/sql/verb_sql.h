@@ -1,5 +1,8 @@
 #pragma once
-/* The statements of the verbs, as formats. Each %s is a checked name, unless a comment says otherwise. */
+/*
+ * The statements of the verbs (the subcommands of galera-lease), as printf formats. Each %s is a validated
+ * name of a lease or member, unless a comment says otherwise.
+ */
 #include <inttypes.h>
 
 #include "database/sql/action.h"
@@ -20,15 +23,17 @@
 
 #define HISTORY_FROM_SQL " AND at >= '%s'"
 
-/* The second %s is empty, or HISTORY_FROM_SQL. Older schemas lack the last columns. */
+/*
+ * The second %s is empty, or HISTORY_FROM_SQL. We select *, because an older schema's view has fewer columns.
+ */
 #define HISTORY_SQL                                                                                          \
     "SELECT * FROM (SELECT * FROM galera_lease.history WHERE lease = "                                       \
     "'%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64                                                    \
     " SECOND%s ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number"
 
 /*
- * With a constant schema name, the server opens no table of other databases for this query. The pulse tables
- * are left out, because there is one for each lease.
+ * With a constant schema name, the server opens no table of other databases for this query. The tables
+ * pulse_* (pulse.h) are left out, because their number grows with the leases.
  */
 #define WHERE_OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%%'"
 
@@ -43,7 +48,10 @@
     "COALESCE(" SHARED_TIME_QUERY(SHARED_TIME_OF("l.renewed_at"),                                            \
                                   HOLDER_ROW_SQL) ", l.renewed_at, l.created_at)"
 
-/* The milliseconds since the last renewal, and the hold. */
+/*
+ * Reads the milliseconds since the last renewal, and the end and reason of the *hold*, which is a longer
+ * lease that an operator has asked for.
+ */
 #define RENEWAL_SQL                                                                                          \
     "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, " RENEWED_AT_SQL ", " SHARED_TIME_NOW_SQL                 \
     ") DIV 1000), hold_until, hold_reason FROM galera_lease.lease_and_epoch l WHERE name = '%s'"
@@ -71,8 +79,8 @@
  * The fourth column guesses whether the lease was restored from a backup, so that its epoch must be raised. A
  * restore creates the tables again, so they are newer than the last renewal. A state transfer, DDL on all
  * three tables, or a wrong clock can look the same. An idle lease then gets a needless new epoch and an
- * alarm. A retired lease never counts as restored: its controller still runs, and guard() would refuse its
- * transactions after a new epoch.
+ * alarm. A retired lease never counts as restored: its controller still runs, outside the lease. After a new
+ * epoch the procedure guard() would refuse that controller's transactions.
  */
 #define RESTORED_LEASE_SQL                                                                                   \
     "SELECT COALESCE(e.epoch, l.epoch), l.counter, l.state <> 'free', "                                      \
@@ -105,6 +113,6 @@
 #define NEWEST_MEMBER_ADDRESS_SQL                                                                            \
     "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1"
 
-/* The protected tables of the lease %s. */
+/* Queries about the *protected* tables of the lease %s: those of the user's tables that have our triggers. */
 #define LEASE_WRITERS_SQL  "SELECT 1 FROM galera_lease.writer WHERE lease = '%s' LIMIT 1"
 #define UNACKED_TABLES_SQL "CALL galera_lease.count_unacked_tables('%s')"

@@ -7,11 +7,14 @@
  * tables only gain columns that have defaults.
  */
 #define SCHEMA_VERSION 1
-/* Rises with every change of sql/ (tests/lint/check-schema): init replaces no text of a later revision. */
+/*
+ * The revision rises with every change of the files in sql/ (tests/lint/check-schema). It keeps an older
+ * `galera-lease init` from replacing views and routines that a newer one has installed.
+ */
 #define SCHEMA_REVISION    20
 #define SCHEMA_VERSION_SQL "SELECT MAX(version) FROM galera_lease.schema_version"
 
-#define VERSION_MINIMUM "10.5.28" /* for the oldest supported series */
+#define VERSION_MINIMUM "10.5.28" /* the oldest MariaDB release that we support */
 
 enum version_result {
     VERSION_OK = 0,
@@ -21,7 +24,7 @@ enum version_result {
 
 /*
  * Checks the result of `SELECT VERSION()`, like "10.11.14-MariaDB-0+deb12u2-log". With VERSION_TOO_OLD,
- * @ret_wanted is the next version that has no known bug. It may be NULL.
+ * @ret_wanted is the next version that has no known bug. @ret_wanted may be NULL.
  */
 enum version_result version_check(const char *text, const char **ret_wanted);
 
@@ -43,7 +46,10 @@ enum version_result version_check(const char *text, const char **ret_wanted);
 #define SCHEMA_REVISION_FOR_SET_PATH 8
 bool version_has_set_path(const char *text);
 
-/* From this patch release of 8.4 on, PXC replicates CREATE ROLE under validate_password. */
+/*
+ * From this patch release of 8.4 on, Percona XtraDB Cluster (PXC) replicates CREATE ROLE even while
+ * validate_password is installed.
+ */
 #define VERSION_PXC_ROLES_PATCH 10
 bool version_pxc_replicates_roles(const char *text);
 
