@@ -1,7 +1,6 @@
 """R9: the operator's own scripts run before each start, and after each stop or fence."""
 
 import re
-import re
 import signal
 
 import pytest
