@@ -80,7 +80,7 @@ def test_times_come_from_the_passed_cases_of_a_report(copy):
 
 @pytest.mark.parametrize(
     "parts, rounds",
-    [(["fleet"] * 4, 1), (["fleet"] * 5, 2), (["system", "fleet"], 2), (["cluster-mutants"] * 2, 2)],
+    [(["fleet"] * 4, 1), (["fleet"] * 5, 2), (["system", "fleet"], 2), (["bench"] * 2, 2)],
 )
 def test_slices_run_side_by_side_within_their_shares(parts, rounds):
     slices = tool()
