@@ -3,7 +3,7 @@
  * The *drivers*: the kinds of controller. Each is an adapter over the four hooks. config_load() chooses one,
  * and other code gets its properties from config_driver().
  *
- * A new driver needs a name here, a row in driver.c, a hook in hooks/, and the option that selects it.
+ * A new driver begins with a name here, and a row in driver.c. ARCHITECTURE.md lists the other places.
  */
 #include <stdbool.h>
 

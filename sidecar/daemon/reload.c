@@ -301,7 +301,7 @@ static void tell_parts(struct sidecar *sc, const char *applied)
             parts[i].reload(sc);
     if (wordlist_has(applied, "tls"))
         warnings_check_config(sc->config);
-    sc->heartbeat_due = true; /* for the ranking and the member list */
+    sc->heartbeat_due = true; /* tell the other members our new priority and address */
 }
 
 static void apply_config(struct reload *r)

@@ -163,8 +163,8 @@ static bool confirms_stop(const struct sidecar *sc, enum hook_outcome outcome)
 }
 
 /*
- * Did a hook with a single part fail before it ran anything? The launcher exits with CHILD_EXIT_EXEC if its
- * exec fails, and so does a shell that cannot find a program.
+ * Did a hook with one script and no extra hooks fail before it ran anything? The launcher exits with
+ * CHILD_EXIT_EXEC if its exec fails, and so does a shell that cannot find a program.
  */
 static bool ran_nothing(const struct hook_run *run, enum hook_outcome outcome)
 {

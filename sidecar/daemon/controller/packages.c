@@ -92,8 +92,8 @@ void packages_begin_wait(struct sidecar *sc)
 }
 
 /*
- * Ends the wait when the controller starts. Losing the lease does not end it: the member keeps waiting as a
- * follower, and cannot be elected meanwhile.
+ * Ends the wait for a package upgrade when the controller starts. Losing the lease does not end that wait:
+ * the member keeps waiting as a follower, and cannot be elected meanwhile.
  */
 void packages_update(struct sidecar *sc)
 {

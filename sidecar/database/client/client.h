@@ -237,7 +237,7 @@ void client_repeat_rehearsal(struct client *client);
 bool client_rehearses(const struct client *client);
 void client_get_rehearsal_result(const struct client *client, struct client_rehearsal_result *ret);
 
-/* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
+/* These queue a statement. 0, -ENOBUFS (queue full), -EALREADY (that kind is queued), -EINVAL, -ENOMEM. */
 int client_send_heartbeat(struct client *client, const struct statement_heartbeat *heartbeat);
 int client_send_detail(struct client *client, const struct member_detail *detail); /* or -ENOTSUP */
 int client_report_sync(struct client *client, const struct statement_sync_report *report);

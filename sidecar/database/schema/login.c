@@ -104,7 +104,7 @@ static const char *choose_tcp_host(const struct table *accounts)
 
 bool login_read_tcp_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE])
 {
-    bool valid = rows_name_ok(user); /* schema_apply() refuses any other name */
+    bool valid = rows_name_ok(user); /* an invalid name is no failed read: schema_apply() refuses it */
     _cleanup_(table_freep) struct table *accounts =
         valid ? blocking_query_or_null(db, blocking_dialect(db)->accounts->sidecar_logins, user) : NULL;
 

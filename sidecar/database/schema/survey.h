@@ -94,7 +94,7 @@ struct schema_inventory {
     enum schema_layout layout;
     unsigned missing_count, missing_tables, outdated_count;
     char missing[300], outdated[300];     /* as many names as fit */
-    uint32_t checksums[SCHEMA_PARTS_MAX]; /* by part, to compare two nodes; 0: none */
+    uint32_t checksums[SCHEMA_PARTS_MAX]; /* of routines and privileges, to compare nodes; else 0 */
 };
 
 static inline bool schema_inventory_is_before(const struct schema_inventory *r, unsigned revision)

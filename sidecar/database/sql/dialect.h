@@ -53,7 +53,7 @@ struct dialect {
     bool needs_proof; /* R21: requires a passed selftest, and no replication filter */
 
     const char *settings; /* the first statement of a session; it must work in every sql_mode */
-    const char *identity; /* version, wsrep_on, node name, read_only, provider, limits of logins */
+    const char *identity; /* queries version, wsrep_on, node name, read_only, provider and login limits */
     /* A query that gives 1 if a crash of the server loses no commit. Only plain MySQL has it. */
     const char *is_durable;
     const char *causal_prefix; /* makes one statement a causal read */

@@ -89,7 +89,7 @@ struct rows_member {
     char address[ROWS_ADDRESS_MAX + 1];
     uint16_t port;                   /* the controller's port */
     uint16_t http_port;              /* 0: none */
-    char role[ROWS_WORD_MAX + 1];    /* lease_role_name() */
+    char role[ROWS_WORD_MAX + 1];    /* lease_role_name(), or "ended" once the sidecar has exited */
     char why_not[ROWS_TEXT_MAX + 1]; /* why it is not the leader; a leader: empty, or ROWS_STARTING_TEXT */
     char version[ROWS_WORD_MAX + 1]; /* the controller's version */
     char sidecar[ROWS_WORD_MAX + 1]; /* the sidecar's version */

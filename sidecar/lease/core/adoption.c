@@ -23,8 +23,8 @@ uint64_t lease_adoption_timeout_ns(const struct lease_timing *t)
 void adoption_begin(struct lease *l, const struct lease_saved_state *saved)
 {
     /*
-     * A controller of the previous sidecar has an old epoch, or is incomplete. It is resumed or stopped (R7),
-     * never adopted.
+     * Adopt only on request, and never a controller that the previous sidecar started or was starting. That
+     * one has an old epoch, or is half started, so it is resumed or stopped (R7).
      */
     if (!saved->adopt || l->stop.required || saved->mid_promote)
         return;

@@ -226,7 +226,7 @@ struct lease_disk {
 
 /* What the previous sidecar on this host has left (R7). */
 struct lease_resume {
-    bool pending;                  /* BOOT: the state file gave us a nonce */
+    bool pending;                  /* BOOT: a resume is possible, and not yet decided */
     bool mid_promote;              /* the previous sidecar ended during a promote */
     struct lease_nonce next_nonce; /* the nonce of its unanswered resume; zero: none */
     bool fencing;                  /* that sidecar's guardian had not confirmed the stop when we started */

@@ -188,7 +188,7 @@ int folder_open(const struct folder *parent, const char *name, struct folder *re
 /* Makes a private directory, and opens it. -ESTALE: another program was faster, or has swapped it. */
 int folder_make(const struct folder *parent, const char *name, struct folder *ret);
 
-/* Opens the directory @path, and makes it with @mode if it is missing. Follows only trusted links. */
+/* Opens the directory @path, or makes it with @mode. Follows no link that another user could replace. */
 enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *ret, struct problem *problem);
 
 /* Is @path a directory such as /etc or /var/lib? */

@@ -6,9 +6,10 @@
  *   body   for each entry: list:1, entry (see manifest_format.c)
  *   ACLs   for each entry: 0 (not recorded) | 1 (none) | 2, text. 0.3.0 neither writes nor reads this part.
  *
+ * depth and type describe the path's mount. list says whether the entry is in place, or only staged.
  * Every scan reads the head. Only an apply needs the body, so it does not stay in memory.
  *
- * It lists the local files that a snapshot or a backup has. An *apply*, which writes a snapshot to the disk,
+ * The body lists the files that a snapshot or a backup has. An *apply*, which writes a snapshot to the disk,
  * may replace those without another backup.
  */
 #include <errno.h>
