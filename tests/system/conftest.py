@@ -159,6 +159,7 @@ def group(lab, tmp_path, request):
     request.addfinalizer(lambda: replace_hung_cluster(lab, request.node))
     lab.repair()
     drop_unless_plain(lab.nodes[0])
+    lab.flush_grant_tables()
     for parent in (tmp_path, *tmp_path.parents):
         if str(parent).startswith("/tmp/"):
             parent.chmod(0o755)

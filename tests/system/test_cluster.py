@@ -71,6 +71,7 @@ def test_lease_fails_over_when_leader_is_cut_off(running_group, lab):
 @expect_events(MISSES_DEADLINE + "; * acquired * 2; * leading * *")
 def test_lease_recovers_after_cluster_restart(running_group, lab):
     wait_for("the watch on its controller", lambda: running_group.observer.watched, 5)
+    lab.flush_grant_tables()
     for node in lab.nodes:
         node.kill()
     wait_for("the controller's end", lambda: not running_group.observer.watched, TTL + 1, strict=True)

@@ -413,12 +413,20 @@ class Lab:
         self.wait_complete()
         self.wait_min_uptime()
 
+    def flush_grant_tables(self):
+        """Writes the grant tables to their files. After a kill, MariaDB's recovery of their unwritten changes
+        can leave a corrupt index, which fails every later test on this cluster."""
+        for node in self.nodes:
+            with contextlib.suppress(pymysql.MySQLError), node.connect() as connection:  # only a precaution
+                connection.query("SET wsrep_on = OFF, lock_wait_timeout = 1")
+                connection.query("FLUSH LOCAL TABLES mysql.procs_priv, mysql.tables_priv, mysql.proc")
+
     def replace_if_hung(self):
         """Starts a new cluster if a node no longer applies commits. Returns what the old nodes showed."""
         try:
             self.repair()
             for node in self.nodes:
-                node.query_retry("SELECT 1 FROM mysql.db", timeout_s=15, init_command=SYNC_WAIT)
+                node.query_retry("SELECT 1 FROM mysql.procs_priv", timeout_s=15, init_command=SYNC_WAIT)
             return ""
         except (pymysql.MySQLError, TimeoutError, FileNotFoundError):  # a joining node has no pid file yet
             evidence = "\n".join(node.evidence() for node in self.nodes)
