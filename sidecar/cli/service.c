@@ -43,7 +43,7 @@ int service_load_config(const struct cli_options *o, bool verify, struct config 
     snprintf(path, sizeof path, SERVICE_CONFIG_DIR "%s.conf", ret->name);
     if (strcmp(path, o->config_path) != 0)
         return output_fail(CLI_USAGE,
-                           "the service of lease %s reads %s, not %s: move the configuration there",
+                           "the sidecar of lease %s reads %s, not %s: move the configuration there",
                            ret->name, path, o->config_path);
     return service_require_root(o);
 }

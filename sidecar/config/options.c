@@ -9,8 +9,7 @@
 #define FIELD(field) offsetof(struct config, field), sizeof(((struct config *)0)->field)
 
 const struct option_row option_rows[] = {
-    {"name", OPTION_NAME, OPTION_REQUIRED, FIELD(name), NULL, 0, 0,
-     "the lease: one name per controller service"},
+    {"name", OPTION_NAME, OPTION_REQUIRED, FIELD(name), NULL, 0, 0, "the lease: one name per controller"},
     {"member", OPTION_NAME, 0, FIELD(member), NULL, 0, 0, "this member", "the host name"},
     {"address", OPTION_TEXT, OPTION_RELOADABLE, FIELD(address), "", 0, 0,
      "the address of this controller for people and clients; a network, like \"10.0.0.0/24\", means this "

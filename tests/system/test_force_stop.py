@@ -45,7 +45,7 @@ def test_one_host_passes_and_check_remembers_it(group, begin_drill):
     demotes = only.log_text().count("hook=demote")
     assert notes(only) == ["fence and check on m1"]
     unasked = begin_drill("--force-stop")
-    assert unasked.output(2) == "" and "a crash for the service" in unasked.errors
+    assert unasked.output(2) == "" and "a crash for the controller" in unasked.errors
     assert begin_drill("--force --yes").output(2) == "" and requests(group, "drill") == []
     stop = begin_drill(FORCE).report("passed")["m1"]["forced_stop"]
     assert stop["verdict"] == "passed" and "fence: exit 1" in stop["detail"]

@@ -57,7 +57,7 @@ struct error_case {
 
 static const struct error_case error_cases[] = {
     {"",
-     {": name: is missing (the lease: one name per controller service)",
+     {": name: is missing (the lease: one name per controller)",
       ": endpoints: is missing (Galera nodes in order of preference: \"unix:/path\" or \"host:port\")",
       ": user: is missing (database account of the sidecar)",
       ": promote: is missing (hook: start the controller)", ": demote: is missing (hook: stop it gracefully)",

@@ -174,7 +174,7 @@ static void note_unproven_fences(const struct check_facts *facts, struct finding
 {
     if (facts->database.unproven_fences[0])
         findings_add(f, FINDING_NOTE, "hooks", NULL,
-                     advise("when a crash of the service is acceptable: {drill --force-stop}"),
+                     advise("when a crash of the controller is acceptable: {drill --force-stop}"),
                      "no forced stop has proved your own %s on %s",
                      !config_has_own_check(facts->config)  ? "fence"
                      : config_has_own_fence(facts->config) ? "fence and check"

@@ -80,7 +80,7 @@ static void print_forced_plan(const struct drill *d, const char *lease)
         if (h->result == DRILL_UNTESTED)
             fprintf(stderr, ", %s", h->name);
     fprintf(stderr,
-            "\nEach time this is a crash for the service: it loses what it has not saved.\n"
+            "\nEach time this is a crash for the controller: it loses what it has not saved.\n"
             "Each host must confirm the stop within kill_budget, start again, and stay healthy for %" PRIu64
             " s.\n"
             "The drill ends at the first failure. If a stop is not confirmed, the service stays down until "

@@ -150,7 +150,7 @@ static int confirm(struct job *j)
     if (!isatty(STDIN_FILENO))
         return output_verb_fail(CLI_USAGE, "drill",
                                 "there is no terminal to ask: give --yes. " NOTHING_MOVED);
-    if (!terminal_confirm(j->drill.force_stop ? "Crash the service on each host?" : "Begin the drill?"))
+    if (!terminal_confirm(j->drill.force_stop ? "Crash the controller on each host?" : "Begin the drill?"))
         return output_verb_fail(CLI_FAILED, "drill", "not confirmed. " NOTHING_MOVED);
     int r = plan(j, &again);
 
