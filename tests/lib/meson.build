@@ -1,4 +1,5 @@
 executable('ticker', 'programs/ticker.c')
+executable('canary', 'programs/canary.c', override_options: 'b_sanitize=none')
 executable('job_writer', 'programs/job_writer.c', dependencies: [dep_mariadb, dep_threads])
 shared_library('wallclock', 'preload/wallclock.c')
 shared_library('noentropy', 'preload/noentropy.c')

@@ -50,7 +50,7 @@ def wait_for(what, condition, timeout, strict=False):
             return value
         if took > limit:
             raise TimeoutError(f"{what}: not within {limit} s")
-        time.sleep(0.01)
+        time.sleep(0.01 if strict or took < 1 else 0.03)  # the CPU limits how many tests run at once
 
 
 def wait_value(what, read, accept, timeout):

@@ -9,6 +9,9 @@ from typing import NamedTuple
 from members.sidecars import wait_for
 from observers.walltime import WallTime
 
+# How often the ticks are read. They carry their own times, and an exit ends the wait at once.
+POLL_MS, WATCHING_POLL_MS = 10, 25
+
 
 class Span(NamedTuple):
     """One run of a controller. The times are those of CLOCK_BOOTTIME."""
@@ -40,12 +43,12 @@ class Observer:
 
     def _new_ticks(self):
         for m in self.group.members:
-            if not m.ticks.exists():
+            if not os.access(m.ticks, os.F_OK):
                 continue
-            with open(m.ticks) as f:
+            with open(m.ticks, "rb", buffering=0) as f:
                 f.seek(self.offsets.get(m.ticks, 0))
                 text = f.read()
-            end = text.rfind("\n") + 1
+            end = text.rfind(b"\n") + 1
             self.offsets[m.ticks] = self.offsets.get(m.ticks, 0) + end
             for line in text[:end].splitlines():
                 at, pid, epoch = map(int, line.split())
@@ -71,7 +74,7 @@ class Observer:
             with self.lock:
                 self._new_ticks()
             poll_start = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
-            ready = {fd for fd, _ in self.poll.poll(5)}
+            ready = {fd for fd, _ in self.poll.poll(WATCHING_POLL_MS if self.watched else POLL_MS)}
             now = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
             with self.lock:
                 for key in [k for k, fd in self.watched.items() if fd in ready]:
