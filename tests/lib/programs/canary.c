@@ -1,5 +1,5 @@
 /*
- * canary FILE: imitates a sidecar's loop. It sleeps briefly, replaces FILE, and starts a program without
+ * canary FILE: imitates a sidecar's loop. It sleeps briefly, replaces FILE, and starts a child without
  * waiting. When its standard input ends, it prints its longest round in seconds. Like the sidecar, it does
  * not count the time that it waited for a CPU.
  */
@@ -16,10 +16,10 @@
 
 #define PAUSE_MS 20
 /*
- * Spawn more often than the longest allowed stall. Then anything that blocks all forks for longer, such as
- * the kernel's cgroup lock, also hits the canary. It misses at most the time between two spawns.
+ * Fork more often than the longest allowed stall. Then anything that blocks all forks for longer, such as
+ * the kernel's cgroup lock, also hits the canary. It misses at most the time between two forks.
  */
-#define SPAWN_EVERY 2
+#define FORK_EVERY 2
 
 /* A clock that stands still while this process waits for a CPU. */
 static double own_time_s(int schedstat)
@@ -44,18 +44,10 @@ static void replace_file(const char *path)
         err(1, "%s", next);
 }
 
-static void spawn(const char *self)
-{
-    if (fork() == 0) {
-        execl(self, self, NULL);
-        _exit(1);
-    }
-}
-
 int main(int argc, char *argv[])
 {
-    if (argc < 2) /* the child of spawn() */
-        return 0;
+    if (argc != 2)
+        return 2;
     int schedstat = open("/proc/self/schedstat", O_RDONLY | O_CLOEXEC);
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     double longest_s = 0;
@@ -65,8 +57,8 @@ int main(int argc, char *argv[])
 
         poll(&input, 1, PAUSE_MS);
         replace_file(argv[1]);
-        if (round % SPAWN_EVERY == 0)
-            spawn(argv[0]);
+        if (round % FORK_EVERY == 0 && fork() == 0)
+            _exit(0);
         double took_s = own_time_s(schedstat) - started_s - PAUSE_MS / 1e3;
 
         if (took_s > longest_s)
