@@ -24,7 +24,7 @@ import test_manual_edits
 import test_roles
 import test_sidecar
 from faults import disks, sabotage
-from faults.mutant import Mutants
+from faults.mutant import Mutants, load_mutants
 from members import sidecars
 from members.sidecars import wait_for
 from observers.expected_events import FAULT_MODULES
@@ -250,7 +250,7 @@ ROWS = [
         "r8-promote-before-epoch-is-on-disk",
         "before its epoch was saved",
     ),
-    row(test_history.test_edited_counter_counts_as_twin, "r2-twin-counts-as-ours", NOT_STOPPED),
+    row(test_history.test_edited_counter_counts_as_twin, "r2-clone-counts-as-ours", NOT_STOPPED),
     row(
         test_sidecar.test_step_down_reports_lost_lease,
         "r2-another-nonce-is-waited-out",
@@ -358,6 +358,11 @@ def test_every_fault_has_a_sabotage():
     sabotaged = {case.values[0].__name__ for case in ROWS}
     sabotaged.update(re.findall(r"^Driver: system .*::(test_\w+)", drivers, re.M))
     assert faults - sabotaged == WITHOUT_SABOTAGE
+
+
+def test_every_named_mutant_exists():
+    named = {how.removeprefix("restarted ") for case in ROWS if isinstance(how := case.values[1], str)}
+    assert named - load_mutants().keys() == set()
 
 
 @pytest.mark.ci
