@@ -31,6 +31,10 @@ def member(group):
     for node in group.lab.nodes:
         member.cli("init", "--socket", str(node.socket))
     member.node.query("DROP USER IF EXISTS by_node, by_node@localhost")
+    # A node that drops the role also takes it from the accounts of other tests.
+    holders = "SELECT user, host FROM mysql.roles_mapping WHERE role = 'galera_lease_sidecar' AND host != ''"
+    for account in member.node.query(holders):
+        member.node.query("GRANT galera_lease_sidecar TO %s@%s", account)
 
 
 def only_on(node, sql):
