@@ -55,8 +55,9 @@ def test_suite_outside_ci_can_be_collected(suite):
 def test_new_mutant_lands_in_a_slice(copy):
     (copy / "tests/mutants/new.txt").write_text("== new\nDriver: unit core\n")
     rows = "".join(f"\n{path.read_text()}" for path in copy.glob("tests/mutants/*.txt")).split("\n== ")
-    without_cluster = [row.split()[0] for row in rows if re.search("\nDriver: (?!system|mysql|fleet)", row)]
-    assert sorted(sliced("mutants", copy)) == sorted(without_cluster)
+    elsewhere = "scenario|system|mysql|fleet"  # the parts ci and cluster-mutants run these drivers
+    expected = [row.split()[0] for row in rows if re.search(f"\nDriver: (?!{elsewhere})", row)]
+    assert sorted(sliced("mutants", copy)) == sorted(expected)
 
 
 def test_new_file_lands_in_a_slice_unless_it_is_broken(copy):
