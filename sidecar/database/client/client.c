@@ -246,12 +246,12 @@ static void on_spare_result(struct client *client, struct worker_result *result)
 }
 
 /*
- * May the lease connection change its server? Not while a statement runs or has an unknown outcome. Nor while
- * we wait for a row that is marked for pulses to expire: that wait would restart (R15).
+ * May the lease connection change its server between two statements? Not while one has an unknown outcome.
+ * Nor while we wait for a row that is marked for pulses to expire: that wait would restart (R15).
  */
 static bool can_switch_safely(const struct client *client)
 {
-    return !client->op.active && !client->outcome_unknown && !awaits_mark_expiry(client);
+    return !client->outcome_unknown && !awaits_mark_expiry(client);
 }
 
 static void op_report_submit_failure(struct client *client)
@@ -305,8 +305,10 @@ int client_dispatch(struct client *client)
     if (client->op.active && client->op.submit_failed)
         op_report_submit_failure(client);
     /* While we follow a held lease, repeat_on_first_endpoint() chooses the moment to move back. */
-    if (can_switch_safely(client) && !client->pulse_mark.held)
+    if (!client->op.active && can_switch_safely(client) && !client->pulse_mark.held)
         route_fail_back(&client->route);
+    if (client->background.count == 0)
+        route_fail_back_background(&client->route);
     hedge_send_if_due(client);
     pulse_sender_dispatch(&client->pulse_sender);
     rehearsal_dispatch(&client->rehearsal);
@@ -315,10 +317,14 @@ int client_dispatch(struct client *client)
     return 0;
 }
 
+/*
+ * Nothing here may wait for a tick without a running statement. The tick shares its wake-up with other
+ * timers, so it can come just after a read or a heartbeat was sent, every time.
+ */
 int client_tick(struct client *client, uint64_t now_ns)
 {
     route_track_recovery(&client->route, !client->controller_node.reachable, client->pulse_mark.held);
-    route_tick(&client->route, now_ns, can_switch_safely(client), client->background.count > 0);
+    route_tick(&client->route, now_ns, can_switch_safely(client));
     controller_node_tick(&client->controller_node, &client->route,
                          client->op.active && client->op.role == CLIENT_CONTROLLER);
     background_queue_tick(&client->background);

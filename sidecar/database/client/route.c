@@ -345,6 +345,26 @@ bool route_fail_back(struct route *route)
     return true;
 }
 
+/*
+ * The background connection follows the lease connection back to the first endpoint. It pauses between its
+ * own tries, because that node may have read_only on. A follower's reads of the lease then work there, but
+ * each try loses a heartbeat.
+ */
+void route_fail_back_background(struct route *route)
+{
+    struct route_connection *background = &route->connections[CLIENT_BACKGROUND];
+
+    if (background->endpoint != 0 && !route_stall_known(route, 0) &&
+        route->connections[CLIENT_LEASE].endpoint == 0 && !route->status.endpoints[0].error &&
+        route_slow_extra_ns(route) == 0 &&
+        route->now_ns - max_u64(route->lease_moved_ns, route->background_back_ns) >=
+            failback_pause_ns(route)) {
+        route_close_role(route, CLIENT_BACKGROUND);
+        route->background_back_ns = route->now_ns;
+        background->endpoint = 0;
+    }
+}
+
 void route_on_failback_result(struct route *route, const struct worker_result *result)
 {
     const struct worker_facts *facts = &result->facts;
@@ -419,27 +439,7 @@ static void tick_spare(struct route *route)
     }
 }
 
-/*
- * The background connection follows the lease connection back to the first endpoint. It pauses between its
- * own tries, because that node may have read_only on. A follower's reads of the lease then work there, but
- * each try loses a heartbeat.
- */
-static void tick_background(struct route *route, bool background_queue_busy)
-{
-    struct route_connection *background = &route->connections[CLIENT_BACKGROUND];
-
-    if (background->endpoint != 0 && !background_queue_busy && !route_stall_known(route, 0) &&
-        route->connections[CLIENT_LEASE].endpoint == 0 && !route->status.endpoints[0].error &&
-        route_slow_extra_ns(route) == 0 &&
-        route->now_ns - max_u64(route->lease_moved_ns, route->background_back_ns) >=
-            failback_pause_ns(route)) {
-        route_close_role(route, CLIENT_BACKGROUND);
-        route->background_back_ns = route->now_ns;
-        background->endpoint = 0;
-    }
-}
-
-void route_tick(struct route *route, uint64_t now_ns, bool can_move, bool background_queue_busy)
+void route_tick(struct route *route, uint64_t now_ns, bool can_move)
 {
     if (route->now_ns == 0) { /* first tick: the stored times are not valid yet */
         route->lease_moved_ns = now_ns;
@@ -449,7 +449,6 @@ void route_tick(struct route *route, uint64_t now_ns, bool can_move, bool backgr
     route->now_ns = now_ns;
     tick_spare(route);
     tick_failback(route, can_move);
-    tick_background(route, background_queue_busy);
 }
 
 /* ------------------------------------------------------------------ begin and end */

@@ -154,11 +154,14 @@ void route_on_failback_result(struct route *route, const struct worker_result *r
  */
 bool route_fail_back(struct route *route);
 
+/* Moves the background statements to the first endpoint, if that is due. Call it while none is queued. */
+void route_fail_back_background(struct route *route);
+
 /*
- * Call once a second. Keeps a spare connected, and returns to the first endpoint when possible.
- * @background_queue_busy: a background statement is queued or running.
+ * Call once a second. Keeps a spare connected. With @can_move it also tests the first endpoint, for
+ * route_fail_back().
  */
-void route_tick(struct route *route, uint64_t now_ns, bool can_move, bool background_queue_busy);
+void route_tick(struct route *route, uint64_t now_ns, bool can_move);
 
 /*
  * Lets a follower return to the first endpoint without a pause once that has recovered. Call it before each

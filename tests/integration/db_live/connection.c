@@ -125,6 +125,18 @@ static void test_cancel_ends_a_blocked_call(void **state)
     assert_true(now_ns() - start_ns < 2 * LEASE_NS_PER_S);
 }
 
+/* Without a spare, the faster of two new connections would replace a failed one. */
+static void wait_spare(struct client *client)
+{
+    struct client_status status;
+
+    do {
+        poll(NULL, 0, 5);
+        client_dispatch(client);
+        client_get_status(client, &status);
+    } while (!status.connections[CLIENT_SPARE].connected || status.connections[CLIENT_SPARE].busy);
+}
+
 /* A cancelled lease statement gets no callback. The next statement uses the spare connection at once. */
 static void test_cancelled_statement_moves_to_the_spare(void **state)
 {
@@ -137,11 +149,7 @@ static void test_cancelled_statement_moves_to_the_spare(void **state)
 
     assert_int_equal(client_read_lease(client, 1, false, false), 0);
     wait_answer(client, &answers);
-    do { /* without a spare, the faster of two new connections would be used */
-        poll(NULL, 0, 5);
-        client_dispatch(client);
-        client_get_status(client, &status);
-    } while (!status.connections[CLIENT_SPARE].connected || status.connections[CLIENT_SPARE].busy);
+    wait_spare(client);
     kill(server_pid, SIGSTOP);
     assert_int_equal(client_write_lease(client, 2, LEASE_WRITE_ACQUIRE, &from, &wanted, NULL), 0);
     client_cancel(client, 2);
@@ -153,6 +161,72 @@ static void test_cancelled_statement_moves_to_the_spare(void **state)
     client_get_status(client, &status);
     assert_int_equal(status.connections[CLIENT_LEASE].endpoint, 1);
     assert_int_equal(status.switches, 1);
+    client_free(client);
+}
+
+static size_t endpoint_of(const struct client *client, enum client_connection_role role)
+{
+    struct client_status status;
+
+    client_get_status(client, &status);
+    return status.connections[role].endpoint;
+}
+
+/* Sends a statement on that connection, and ticks while it runs. */
+static void tick_in_statement(struct client *client, enum client_connection_role role, uint64_t *now)
+{
+    const struct statement_heartbeat beat = {.role = "follower", .take_over = true, .heartbeat = *now};
+
+    assert_int_equal(role == CLIENT_LEASE ? client_read_lease(client, 1, false, false)
+                                          : client_send_heartbeat(client, &beat),
+                     0);
+    client_tick(client, *now += LEASE_NS_PER_S);
+}
+
+static void expect_return(struct client *client, struct answers *answers, enum client_connection_role role,
+                          uint64_t now)
+{
+    assert_int_equal(endpoint_of(client, role), 1);
+    for (unsigned ticks = 0; endpoint_of(client, role) != 0; ticks++) {
+        assert_true(ticks < 1000);
+        tick_in_statement(client, role, &now);
+        wait_answer(client, answers);
+        poll(NULL, 0, 10); /* for the logins */
+    }
+}
+
+static void test_lease_fails_back_if_each_tick_meets_a_read(void **state)
+{
+    struct answers answers = {};
+    struct client *client = client_open(&answers, 2);
+    const struct lease_row held = take_lease(client, &answers);
+    const struct lease_row freed = wanted_row(&held.version, held.version.epoch, 0);
+    (void)state;
+
+    assert_int_equal(write_row(client, &answers, LEASE_WRITE_RELEASE, &held.version, &freed),
+                     LEASE_RESULT_OK);
+    wait_spare(client);
+    kill(server_pid, SIGSTOP);
+    assert_int_equal(client_write_lease(client, 2, LEASE_WRITE_RELEASE, &held.version, &freed, NULL), 0);
+    client_cancel(client, 2);
+    kill(server_pid, SIGCONT);
+    read_row(client, &answers);
+    expect_return(client, &answers, CLIENT_LEASE, now_ns());
+    client_free(client);
+}
+
+static void test_heartbeats_fail_back_if_each_tick_meets_one(void **state)
+{
+    struct answers answers = {};
+    struct client *client = client_open(&answers, 2);
+    uint64_t now = now_ns();
+    (void)state;
+
+    tick_in_statement(client, CLIENT_BACKGROUND, &now);
+    wait_answer(client, &answers);
+    tick_in_statement(client, CLIENT_BACKGROUND, &now);
+    client_tick(client, now += 60 * LEASE_NS_PER_S); /* the heartbeat times out */
+    expect_return(client, &answers, CLIENT_BACKGROUND, now);
     client_free(client);
 }
 
@@ -229,6 +303,8 @@ int db_live_connection(void)
         cmocka_unit_test(test_uptime_grows_only_while_connected),
         cmocka_unit_test(test_cancel_ends_a_blocked_call),
         cmocka_unit_test(test_cancelled_statement_moves_to_the_spare),
+        cmocka_unit_test(test_lease_fails_back_if_each_tick_meets_a_read),
+        cmocka_unit_test(test_heartbeats_fail_back_if_each_tick_meets_one),
         cmocka_unit_test(test_heartbeats_replace_the_controller_probe),
         cmocka_unit_test(test_reads_are_refused_without_a_server),
     };
