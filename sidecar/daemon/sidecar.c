@@ -18,7 +18,7 @@
 #include "util/service.h"
 
 #define TICK_NS       LEASE_NS_PER_S
-#define STOP_EXTRA_US UINT64_C(10000000) /* for bookkeeping, and a busy host */
+#define STOP_EXTRA_US UINT64_C(10000000) /* added to the time that we ask systemd for at a stop */
 
 static void on_wake(void *userdata);
 

@@ -338,9 +338,10 @@ static void run_hook_command(struct sidecar *sc, const struct lease_command *c)
 }
 
 /*
- * May a quick check replace the check hook? Yes if the answer is predictable: the leader's controller runs, a
- * demote has stopped it, or a follower has none. A follower still runs the hook sometimes, because a member
- * that cannot run the hook must not lead.
+ * May we try a quick check before the check hook? Yes if the role tells what to expect: the leader's
+ * controller runs, a demote has stopped it, or a follower has none. If the quick check confirms that, the
+ * hook does not run. A follower still runs it sometimes, because a member that cannot run the hook must not
+ * lead.
  */
 static bool choose_quick_check(struct sidecar *sc, const struct lease_command *c)
 {

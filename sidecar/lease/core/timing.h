@@ -85,7 +85,10 @@ uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t);
  */
 uint64_t lease_timing_failover_ns(const struct lease_timing *t);
 
-/* The heartbeat interval. Heartbeats are rarer than renewals, because each write goes to every node. */
+/*
+ * How often a member writes its own row, to show that it is alive. All members do that, so the interval is
+ * never shorter than that of the renewals, which only the holder writes.
+ */
 uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t);
 
 /*

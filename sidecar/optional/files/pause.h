@@ -10,8 +10,9 @@
 
 enum sync_pause_result {
     /*
-     * No pause was requested or allowed yet. Also used if the read failed only because of a file that was
-     * read outside the pause: such a try does not show whether pauses help (R23.10).
+     * No pause was requested or allowed yet. To keep a pause short, files that have not changed lately are
+     * read outside it. If only such a file changed during the read, the result is also NONE: that read does
+     * not show whether pauses help (R23.10).
      */
     SYNC_PAUSE_NONE,
     SYNC_PAUSE_IMPOSSIBLE, /* pauses are turned off, or there is nothing that we can pause */
