@@ -7,7 +7,7 @@ import time
 import pytest
 
 from members.member_steps import start_follower, start_leader
-from members.scripted import START, add_scripted, is_alive, main_pid, start_by_hand
+from members.scripted import START, add_scripted, is_alive, main_pid, start_by_hand, wait_identity
 from members.sidecars import wait_for
 
 pytestmark = pytest.mark.ci
@@ -65,6 +65,7 @@ def test_copy_that_keeps_the_lease_is_named_after_a_restart(group):
     group.init()
     start_leader(first)
     start_follower(second)
+    wait_identity(second)
     first.home.chmod(0o777)
     first.pid_file.unlink()
     pid = start_by_hand(first, user="nobody")

@@ -12,7 +12,7 @@ import pytest
 
 from members.check_report import CheckReport
 from members.member_steps import hook_script, published_priority, reload, start_follower, start_leader
-from members.scripted import START, STOP, USER, add_scripted, is_alive, main_pid, start_by_hand
+from members.scripted import START, STOP, USER, add_scripted, is_alive, main_pid, start_by_hand, wait_identity
 from members.sidecars import TICKER, boottime_ns, wait_for
 from members.synced import switch_to
 from observers.observer import spans
@@ -32,11 +32,6 @@ def start_pair(group, **options):
     start_leader(first)
     start_follower(second)
     return first, second
-
-
-def wait_identity(member):
-    file = member.run / "identity.holder"
-    wait_for("the leader's program", lambda: file.exists() and f"{USER} appd appd " in file.read_text(), 10)
 
 
 def rogue_alarms(member):

@@ -15,6 +15,7 @@ from members.sidecars import wait_for
 SILENT_S = 3.4  # with a ttl of 6 s, a heartbeat of this age counts as missing
 OK, FAILED, UNKNOWN = 0, 1, 4
 HTTP_PORT = 8008
+SILENT_NODE = "level=warning event=reach "
 
 
 def start_http_members(group, local_only=False, ttl="6s"):
@@ -170,7 +171,10 @@ def test_every_report_names_leader_in_stall(group, kind):
             assert m1.node.address in http_get(member, "/redirect").headers["Location"]
             assert view_states(member) == ["leader", "unclear", "unclear"]
         time.sleep(max(0, stall.left_s() - 1))
-        assert (m1.log_text()[logged[0] :], m2.log_text()[logged[1] :]) == ("", "")
+        for member, length in zip((m1, m2), logged):
+            # A member warns once that its node is stalled. It waits longer for a node that was slow before.
+            assert [line for line in member.log_text()[length:].splitlines() if SILENT_NODE not in line] == []
+            assert member.log_text().count(SILENT_NODE) <= 1
     wait_for("the history", lambda: "stall-ended" in m2.cli("history").stdout, 15)
     assert message in m2.cli("history").stdout
     wait_for("no stall", lambda: all(m.status()["write_stall"] is None for m in group.members), 5)

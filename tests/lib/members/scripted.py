@@ -41,6 +41,12 @@ def add_scripted(group, index, start=START, stop=STOP, daemon_options="", **opti
     return member
 
 
+def wait_identity(member):
+    """A sidecar recognizes copies only after the leader's daemon has run for two seconds."""
+    file = member.run / "identity.holder"
+    wait_for("the leader's program", lambda: file.exists() and f"{USER} appd appd " in file.read_text(), 10)
+
+
 def is_alive(pid):
     try:
         with open(f"/proc/{pid}/stat") as stat:
