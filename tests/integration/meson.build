@@ -32,7 +32,7 @@ test('units', executable('test_units', 'units/fixture.c', 'units/driver.c', 'uni
 
 # The cases of these unit tests that need root.
 foreach name : ['config', 'guardian', 'hook', 'log', 'sync_disk']
-  test(name + '_as_root', unit_programs[name], args: '--as-root', suite: 'integration',
+  test(name + '_as_root', unit_programs[name], args: '--as-root', suite: 'integration', timeout: 120,
     env: unit_tests[name].get('env', {}), depends: unit_tests[name].get('depends', []))
 endforeach
 

@@ -16,7 +16,7 @@ def test_follower_returns_to_its_node_once_that_rejoins(group, lab):
     """R17.8. The usual pause is 32 s at this ttl."""
     leader, follower = (group.add(index, ttl="10s") for index in (1, 2))
     group.init()
-    wait_for("an old server", lambda: int(follower.node.query("SHOW STATUS LIKE 'Uptime'")[0][1]) > 35, 40)
+    wait_for("an old server", lambda: follower.node.age_s() > 38, 40)  # a sidecar counts 90 %, less 2 s
     start_leader(leader)
     start_follower(follower)
     isolate = "SET GLOBAL wsrep_provider_options = 'gmcast.isolate={}'".format
