@@ -137,6 +137,8 @@ void outage_on_command(struct world *w, const struct host *h, const struct lease
         on_role(w, m, c);
     else if (c->type == LEASE_COMMAND_NOTE && c->note.note == LEASE_NOTE_STALLED)
         m->stalled = true;
+    else if (c->type == LEASE_COMMAND_NOTE && c->note.note == LEASE_NOTE_DUPLICATE)
+        m->saw_duplicate = true;
 }
 
 void outage_on_failed_backup(struct world *w, const struct host *h)
@@ -225,6 +227,12 @@ void outage_restart(struct world *w)
         m->from = m->watches_from = w->now;
 }
 
+/* A sidecar that has exited over a duplicate name (R10) takes no lease, so its delays do not count. */
+static bool is_candidate(const struct world *w, const struct host *h)
+{
+    return heal_competes(w, h) && (h->sidecar.alive || !w->outage.members[h->index].saw_duplicate);
+}
+
 /* The member with the shortest delay decides. Only the holder can confirm a stop. */
 bool outage_overdue(struct world *w)
 {
@@ -243,7 +251,7 @@ bool outage_overdue(struct world *w)
             m->from = w->now;
             m->delay = delay;
         }
-        if ((database_head(w)->row.stopped ? holds_row(w, h) : heal_competes(w, h)) &&
+        if ((database_head(w)->row.stopped ? holds_row(w, h) : is_candidate(w, h)) &&
             (!first || m->from < first->from))
             first = m;
     }

@@ -271,7 +271,7 @@ struct outage_member {
     uint64_t watches_from; /* a hold counts from then ... */
     uint64_t from;         /* ... and the time of a failover */
     enum delay delay;      /* the last one */
-    bool told_to_end, stalled;
+    bool told_to_end, stalled, saw_duplicate;
     uint64_t sent_at, confirmed_at, promoted_at, hook_until, stop_until, backoff_until, unfit_until;
     unsigned failed_starts;
     struct lease_row written;     /* its last write */
