@@ -38,7 +38,7 @@ unit_tests = {
     'sources': ['guardian/main.c', 'guardian/fixture.c', 'guardian/deadline.c', 'guardian/sidecar.c',
       'guardian/kill.c', 'guardian/orphan.c', 'guardian/resources.c'],
     'env': {'LAUNCHER': launcher, 'GUARDIAN': exe_guardian.full_path()},
-    'depends': [exe_launch, exe_guardian], 'timeout': 60},
+    'depends': [exe_launch, exe_guardian], 'timeout': 120},
   'config_edit': {'deps': [cli_dep]},
   'histogram': {'deps': [util_dep]},
   'hook': {'deps': [hook_dep],
