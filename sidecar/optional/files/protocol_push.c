@@ -42,9 +42,20 @@ static bool needs_pause(const struct sync_scan *c)
     return c->first_ns != 0 && c->tries.unsteady >= TRIES_WITHOUT_PAUSE;
 }
 
+/*
+ * Should the next scan try to read all files at one instant? Not the first one, and not after a missed pause.
+ * Only an ordinary scan puts new files into the cache, and a pause can leave out only cached files. Without
+ * that scan, many files that appear during a push would make every later pause too short (R23.7).
+ */
+static bool tries_instant(const struct sync_scan *c)
+{
+    return c->first_ns != 0 && c->tries.last_pause != SYNC_PAUSE_MISSED;
+}
+
 static struct sync_step scan_if_due(const struct sync_protocol *p, enum sync_plan plan)
 {
     bool all = plan == SYNC_PLAN_SEED || plan == SYNC_PLAN_RESEED || p->seed.present;
+    bool instant = tries_instant(&p->scan);
 
     if (p->now_ns < p->scan.due_ns)
         return NOTHING;
@@ -52,8 +63,8 @@ static struct sync_step scan_if_due(const struct sync_protocol *p, enum sync_pla
                               .paths = all ? SYNC_PATHS_CONFIGURED : SYNC_PATHS_OF_HEAD,
                               .seeds = plan == SYNC_PLAN_SEED,
                               .verify = p->verify || (plan != SYNC_PLAN_KEEP && p->scan.first_ns == 0),
-                              .instant = p->scan.first_ns != 0,
-                              .pause = needs_pause(&p->scan) && p->now_ns >= pause_allowed_ns(p),
+                              .instant = instant,
+                              .pause = instant && needs_pause(&p->scan) && p->now_ns >= pause_allowed_ns(p),
                               .final = p->flush_ns != 0};
 }
 
