@@ -38,6 +38,9 @@ void perform(const struct sync_step *step)
             o.problem = (struct problem){"torn", "restore"};
     } else if (step->kind == SYNC_SCAN) {
         o.pause = step->pause ? t.pause : o.pause;
+        t.many_new_files = t.many_new_files && step->instant;
+        if (step->pause && t.many_new_files)
+            o.pause = (struct sync_pause){SYNC_PAUSE_MISSED, 200 * MS};
         o.unsteady = t.change_every_ns == BUSY_NS && (o.pause.result != SYNC_PAUSE_HELD || t.outside_writer);
         t.pauses += step->pause;
         t.now_ns += o.pause.length_ns + t.scan_ns;

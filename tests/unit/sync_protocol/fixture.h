@@ -23,6 +23,7 @@ struct host {
     bool unreachable, commits_fail, backup_fails;
     struct sync_pause pause; /* the answer to a request */
     unsigned pauses, torn_commits;
+    bool many_new_files; /* each pause is missed until an ordinary scan has read them */
     bool outside_writer, restores_torn, head_damaged;
     enum sync_package package;
     struct sync_found_edits edits;

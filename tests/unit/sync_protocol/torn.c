@@ -59,6 +59,19 @@ static void test_missed_pause_keeps_the_whole_head(void **state)
     assert_true(head_number() > 1 && t.torn_commits == 0);
 }
 
+static void test_many_files_that_appear_during_a_push_are_stored(void **state)
+{
+    (void)state;
+    t.change_every_ns = BUSY_NS;
+    t.pause = (struct sync_pause){SYNC_PAUSE_HELD, 10 * MS};
+    for (unsigned ms = 0; t.p.scan.first_ns == 0 && ms < 5000; ms += 10)
+        run(10 * MS);
+    assert_true(t.p.scan.first_ns != 0 && head_number() == 1);
+    t.many_new_files = true;
+    run(10 * S);
+    assert_true(head_number() > 1 && t.torn_commits == 0);
+}
+
 static void test_outside_writer_gives_a_torn_snapshot(void **state)
 {
     (void)state;
@@ -117,6 +130,7 @@ int torn_tests(void)
         cmocka_unit_test_setup(test_pauses_take_a_twentieth_of_the_time, lead),
         cmocka_unit_test_setup(test_delayed_push_gets_all_its_tries, lead),
         cmocka_unit_test_setup(test_missed_pause_keeps_the_whole_head, lead),
+        cmocka_unit_test_setup(test_many_files_that_appear_during_a_push_are_stored, lead),
         cmocka_unit_test_setup(test_outside_writer_gives_a_torn_snapshot, lead),
         cmocka_unit_test_setup(test_applied_torn_snapshot_stays_torn, lead),
         cmocka_unit_test_setup(test_restored_torn_snapshot_stays_torn, lead),
