@@ -1,12 +1,14 @@
 """In a write stall, a member holds at most eight server threads on a node (database/client/route_stall.h)."""
 
 import contextlib
+import resource
 import time
 
 import pymysql
 import pytest
 
 from faults import write_stall
+from faults.db_faults import global_variable
 from members.sidecars import wait_for
 from observers.thread_sampler import ThreadSampler
 
@@ -217,3 +219,22 @@ def test_history_survives_stall(group, lab):
         5,
     )
     assert "refused a history entry" not in member.log_text()
+
+
+@pytest.mark.slice
+def test_member_leads_with_long_process_list(group, lab):
+    """With PROCESS, SHOW PROCESSLIST has more rows than the sidecar reads: the application's, too."""
+    member = group.add(1)
+    member.endpoints = endpoints_of(lab, "socket")
+    init_with_socket_account(group)
+    member.node.query("GRANT PROCESS ON *.* TO sidecar@localhost")
+    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    with global_variable(member.node, "max_connections", 1200), contextlib.ExitStack() as stack:
+        for _ in range(1030):
+            stack.enter_context(member.node.connect())
+        group.start()
+        group.wait_leader(10)
+        wait_renewal(member, 10)
+        listed = member.cli("list", inside=True)
+        assert listed.returncode == 0, listed.stdout + listed.stderr

@@ -101,6 +101,8 @@ static bool read_lane(struct link *link, struct worker_result *result, struct la
     }
     /* After a conflict the lane counts as occupied, so that we ask again. After other errors it is free. */
     *lane = (struct lane){.occupied = result->error == ER_LOCK_DEADLOCK};
+    if (result->error == WORKER_ERROR_MALFORMED) /* the list is too long, and the connection still works */
+        return link_ignore_error(result);
     return !answer_disconnected(result->error) && link_ignore_error(result);
 }
 
