@@ -1,6 +1,7 @@
 """Many runs of init at once, as from a configuration manager. All succeed, and the cluster's other writes
 continue."""
 
+import concurrent.futures
 import os
 import signal
 import subprocess
@@ -18,6 +19,7 @@ ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))  # for each initial state
 # Seconds that an ordinary INSERT may be blocked. A deadlock never ends, and one DDL on a busy disk can take a
 # second.
 BLOCKED_MAX_S = 4.0
+LOCK_TIMEOUT_S = 10
 
 
 @pytest.fixture
@@ -138,6 +140,13 @@ def test_init_completes_work_of_killed_init(hosts, lab):
     first.send_signal(signal.SIGKILL)
     first.wait()
     assert lab.nodes[0].causal("SELECT COUNT(*) FROM galera_lease.schema_version") == ((0,),)
-    took, blocked_s = run_inits(hosts[1:4], lab)
-    assert took < 30 and blocked_s < BLOCKED_MAX_S
+    read_holder = "SELECT nonce FROM galera_lease.schema_lock"
+    killed, started = lab.nodes[0].causal(read_holder), time.monotonic()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        inits = pool.submit(run_inits, hosts[1:4], lab)
+        # The time of the DDL that follows depends on the machine's load.
+        wait_for("a new holder", lambda: lab.nodes[0].query_retry(read_holder) != killed, 30, strict=True)
+        assert time.monotonic() - started >= LOCK_TIMEOUT_S
+    _, blocked_s = inits.result()
+    assert blocked_s < BLOCKED_MAX_S
     assert lab.nodes[0].causal("SELECT MAX(version) FROM galera_lease.schema_version") == ((1,),)
