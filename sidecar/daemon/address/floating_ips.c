@@ -57,7 +57,7 @@ static const struct ip_keeper_address *find_reported(const struct floating_ips *
     return NULL;
 }
 
-/* The row of peer @i; NULL: it has none, or it is this member. */
+/* The member table's row of peer @i; NULL: it has none, or it is this member. */
 static const struct rows_member *other_member(const struct sidecar *sc, size_t i)
 {
     const char *name = sc->lease.peers[i].member.name;
@@ -75,8 +75,8 @@ static bool is_in_use(const struct sidecar *sc, const struct address *a)
         const struct rows_member *m = other_member(sc, i);
 
         /*
-         * A leader before 0.5.0 also publishes addresses that it has not added. So ignore such a member while
-         * a reload has refused our addresses.
+         * A leader older than version 0.5.0 also lists addresses in its row that it has not added. So ignore
+         * such a member while the checks of a reload have rejected our option floating_ip.
          */
         if (!m || (wordlist_has(sc->refusal.options, "floating_ip") && strverscmp(m->sidecar, "0.5") < 0))
             continue;
@@ -166,8 +166,8 @@ void floating_ips_reload(struct sidecar *sc)
 }
 
 /*
- * Tells the keeper thread that this member leads. The promote hook is not the place for that: it does not run
- * if the sidecar takes over a running controller.
+ * Tells the thread that adds the addresses that this member leads. That cannot be tied to the promote hook,
+ * which does not run if the sidecar takes over a running controller.
  */
 void floating_ips_update(struct sidecar *sc)
 {
@@ -192,13 +192,16 @@ static void log_network(const struct sidecar *sc, const struct uplink_report *be
                   LOG_QUOTE(now->conflict));
 }
 
-/* R36.4: a member whose trial takeover (rehearsal) has failed ranks after the others. */
+/* R36.4: a member whose trial write of the lease has failed ranks after the others. */
 static bool ranks_before(const struct lease_member *a, const struct lease_member *b)
 {
     return a->cannot_claim != b->cannot_claim ? b->cannot_claim : a->priority > b->priority;
 }
 
-/* The first in rank among the followers that are eligible and better connected; NULL: none. */
+/*
+ * The best-ranked follower that can lead, and gets answers in a floating IP's network where we get none.
+ * NULL: there is none.
+ */
 static const struct rows_member *find_answered_follower(const struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;
@@ -311,7 +314,7 @@ bool floating_ips_unchecked(const struct floating_ips *f)
     return f->order.ips.count > 0 && f->report.order_id == 0;
 }
 
-/* Only a write that shortens the lease can be refused. That happens only when a hold ends. */
+/* Refuses only a write that shortens the lease. That happens only when an operator's hold ends. */
 bool floating_ips_admit_write(struct floating_ips *f, uint32_t ttl_ms)
 {
     uint64_t end_ns = clocks_boot_ns() + ttl_ms * NS_PER_MS;
@@ -329,9 +332,9 @@ void floating_ips_follow_earlier_deadline(struct floating_ips *f)
 }
 
 /*
- * Call for each confirmed write of the lease. An address is lost for good once it has been missing for
- * LOSS_TOLERANCE_NS while renewals commit. If the same broken link also cuts off the database, no handover is
- * needed: the lease runs out, and that stops the controller.
+ * Call for each confirmed write of the lease. Sets lost_for_good, which leads to a handover, once an address
+ * has been missing for LOSS_TOLERANCE_NS while renewals commit. If the same broken link also cuts off the
+ * database, no handover is needed: the lease runs out, and that stops the controller.
  */
 void floating_ips_count_renewal(struct floating_ips *f)
 {

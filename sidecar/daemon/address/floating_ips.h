@@ -16,7 +16,7 @@ struct floating_ips {
     struct ip_keeper_order order;
     struct ip_keeper_report report;
     uint64_t lease_end_ns;  /* the lease's end according to the last write sent; CLOCK_BOOTTIME */
-    uint64_t lost_since_ns; /* the first renewal that was confirmed while an address was lost; 0: none */
+    uint64_t lost_since_ns; /* time of the first lease renewal since an address went missing; 0: none */
     bool lost_for_good;
     struct uplink_move move;
     struct used_ips used;
@@ -24,34 +24,34 @@ struct floating_ips {
 
 int floating_ips_init(struct sidecar *sidecar); /* 0 or -errno */
 void floating_ips_reload(struct sidecar *sidecar);
-/* Tells the keeper when this member has begun to lead. Call after each step of the core. */
+/* Tells the keeper when this member has begun to lead. Call after each step of the lease state machine. */
 void floating_ips_update(struct sidecar *sidecar);
 void floating_ips_take_report(struct sidecar *sidecar);
 
-/* Takes note of the addresses that the lease uses now. Call it after each read of the members. */
+/* Records which addresses the lease uses now. Call after each read of the member table. */
 void floating_ips_observe_use(struct sidecar *sidecar);
 
-/* Is it known whether this member would add @address? Until then, other members must not count on it. */
+/* Is it known yet whether this member would add @address? Until then, it does not publish that address. */
 bool floating_ips_is_decided(const struct floating_ips *floating_ips, const struct address *address);
 
 /*
- * Would this host keep an address that member @target adds as a floating IP? An empty @target means any
- * possible successor. floating_ips_seek_kept() returns false if surely not. Otherwise it asks the keeper
- * thread. floating_ips_kept() returns NULL until the answer is there; an empty reason then means no.
+ * After a handover, would this host still have an address that member @target adds as a floating IP? An empty
+ * @target means any possible successor. floating_ips_seek_kept() returns false if surely not. Otherwise it
+ * asks the keeper. floating_ips_kept() returns NULL until the answer is there; an empty reason then means no.
  */
 bool floating_ips_seek_kept(struct sidecar *sidecar, const char *target);
 const struct problem *floating_ips_kept(const struct floating_ips *floating_ips);
 
 /*
  * R27: hands the lease over if the neighbours in a floating IP's network answer another member, but not us.
- * Call it after each read of the members.
+ * Call after each read of the member table.
  */
 void floating_ips_compare_networks(struct sidecar *sidecar);
-bool floating_ips_needs_members(const struct sidecar *sidecar); /* after a report: read the members now? */
+bool floating_ips_needs_members(const struct sidecar *sidecar); /* read the member table after this report? */
 
 /*
- * floating_ips_add() and floating_ips_remove() give the keeper their order only once. Call them again after
- * each report, for the result.
+ * floating_ips_add() and floating_ips_remove() ask the keeper only once, and do not wait. Call them again
+ * after each of its reports, for the result.
  */
 enum floating_ips_result { FLOATING_IPS_DONE, FLOATING_IPS_PENDING, FLOATING_IPS_FAILED };
 enum floating_ips_result floating_ips_add(struct sidecar *sidecar);

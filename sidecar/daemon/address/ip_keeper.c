@@ -1,7 +1,7 @@
 /*
  * The keeper thread gives each floating IP a lifetime that ends before the lease does. So the kernel removes
- * the address even if the sidecar hangs. The guardian's page is the memory that the sidecar shares with the
- * guardian process.
+ * the address even if the sidecar hangs. It reads the deadline from the guardian's page: memory shared with
+ * the guardian process, which kills the controller by that deadline.
  */
 #include "daemon/address/ip_keeper.h"
 
@@ -25,7 +25,7 @@
 #define PASS_NS          NS_PER_S
 #define QUICK_PASS_NS    (200 * NS_PER_MS)
 #define SHORT_LIFETIME_S 3               /* an address lifetime this short needs QUICK_PASS_NS */
-#define REPEAT_NS        (10 * NS_PER_S) /* the longest pause between announcements and renewals */
+#define REPEAT_NS        (10 * NS_PER_S) /* announce and renew an address at least this often */
 #define CLOCK_NOISE_NS   (20 * NS_PER_MS)
 #define UNKNOWN          UINT64_MAX
 
@@ -49,7 +49,7 @@ struct ip_keeper {
     uint64_t gone_by_ns;
     bool woken;
 
-    /* the thread's own */
+    /* only the keeper thread uses these */
     struct ip_keeper_order order;
     struct ip_keeper_report report;
     struct page_clock clock;
@@ -58,7 +58,7 @@ struct ip_keeper {
     struct probes probes;
     struct uplinks uplinks;
     int announce_fd;
-    uint64_t pause_ns; /* until the next pass */
+    uint64_t pause_ns; /* until the next run_pass() */
 };
 
 /* ---------------------------------------------------------------- what is ours */
@@ -135,7 +135,7 @@ static void remove_unwanted(struct ip_keeper *k)
 
 /* ---------------------------------------------------------------- the lifetime */
 
-/* The time until the deadline in the guardian's page; 0 if the controller may not run now. */
+/* The time until the deadline in the guardian's page; 0 if the controller must not run now. */
 static uint64_t lease_left_ns(struct ip_keeper *k)
 {
     struct page_view view = page_read(k->page, &k->clock);
@@ -152,7 +152,8 @@ static bool outlasts_lease(struct ip_keeper *k, const struct owned_ip *o)
 
 /*
  * Renews an address's kernel lifetime only when that gains a quarter of the lifetime, because each renewal
- * wakes all programs that watch addresses. Also renews after REPEAT_NS, or if the lifetime is too long.
+ * wakes all programs that watch addresses. Also renews after REPEAT_NS, or if the address would outlast the
+ * lease.
  */
 static bool renewal_is_due(struct ip_keeper *k, const struct owned_ip *o)
 {
@@ -359,7 +360,7 @@ static bool has_rights(struct ip_keeper *k)
     return k->announce_fd >= 0;
 }
 
-/* Fills in the report of address @i. True: a start need not wait for it. */
+/* Fills in the report of address @i. True: the controller's start need not wait for it. */
 static bool settle_address(struct ip_keeper *k, size_t i, const struct interfaces *host)
 {
     struct ip_keeper_report *report = &k->report;
@@ -385,8 +386,8 @@ static bool settle_address(struct ip_keeper *k, size_t i, const struct interface
 }
 
 /*
- * Finds an address of the successor that would stay on this host. @host is NULL if this host's addresses
- * cannot be read.
+ * Finds a floating IP of the next leader that this host has and would not remove. @host is NULL if this
+ * host's addresses cannot be read.
  */
 static void find_kept(struct ip_keeper *k, const struct interfaces *host)
 {
@@ -453,7 +454,7 @@ static void run_pass(struct ip_keeper *k)
         k->pause_ns = min_u64(k->pause_ns, QUICK_PASS_NS);
 }
 
-/* Passes the report to the loop's thread, and wakes it if the report has changed. Hold the lock. */
+/* Passes the report to the loop's thread, and wakes it if the report has changed. Call with the lock. */
 static void publish(struct ip_keeper *k)
 {
     k->gone_by_ns = 0;

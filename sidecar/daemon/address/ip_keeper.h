@@ -1,19 +1,18 @@
 #pragma once
 /*
- * The thread that adds, renews, announces and removes the floating IPs (R19). It takes the deadline from the
- * guardian's page, so an address never gets more time than the controller has. On every member it also
- * watches their networks (R27).
+ * The keeper is the thread that adds, renews, announces and removes the floating IPs (R19). It reads the
+ * controller's deadline from shared memory (struct page), so an address never gets more time than the
+ * controller has. On every member it also watches the addresses' networks (R27).
  *
- * The keeper withholds (does not add) a new address until a probe shows that no other machine has it. The
- * guardian's page is the memory that the sidecar shares with the guardian process.
+ * The keeper withholds (does not add) a new address until a probe shows that no other machine has it.
  */
 #include "controller/guardian/page.h"
 #include "optional/address/uplink.h"
 
 enum ip_keeper_task {
-    IP_KEEPER_KEEP,   /* only renew what an earlier sidecar has left: this one may go on leading */
-    IP_KEEPER_START,  /* add the addresses at once, for a start; a new one only if it is free */
-    IP_KEEPER_LEAD,   /* like START, but each address that this host lacks counts as new */
+    IP_KEEPER_KEEP,   /* add nothing; renew what an earlier sidecar left, as we may go on leading */
+    IP_KEEPER_START,  /* add them before the controller starts; probe only the new ones first */
+    IP_KEEPER_LEAD,   /* this member leads: like START, but probe each address that is not ours yet */
     IP_KEEPER_REMOVE, /* remove all floating IPs from this host */
 };
 
@@ -27,7 +26,7 @@ struct ip_keeper_order {
      * (daemon/address/used_ips.h). reserved: another lease has it (config/refusal.h).
      */
     uint32_t unused, reserved;
-    bool refused; /* a reload has refused the new addresses, so their problems prevent no start */
+    bool refused; /* a reload rejected the new addresses, so their faults block no controller start */
     /*
      * The addresses that a successor would add, separated by spaces. The keeper looks for them on this host.
      */
@@ -42,7 +41,7 @@ struct ip_keeper_report {
     struct problem kept; /* an address in `sought` would or may stay on this host */
     struct ip_keeper_address {
         struct address address;
-        char interface[IF_NAMESIZE]; /* empty: none fits */
+        char interface[IF_NAMESIZE]; /* empty: no interface fits the address */
         bool present;
         /*
          * For a new address. undecided: the probe for a conflict has no result yet. withheld: we do not add
@@ -66,10 +65,11 @@ int ip_keeper_new(const char *lease, const char *run_dir, const struct page *pag
 void ip_keeper_set_order(struct ip_keeper *keeper, const struct ip_keeper_order *order);
 void ip_keeper_get_report(struct ip_keeper *keeper, struct ip_keeper_report *ret);
 
-/* Wakes the keeper, so that it shortens the addresses' lifetimes. Call when the deadline became earlier. */
+/* Wakes the keeper, so that it shortens the addresses' lifetimes. Call when the deadline moves earlier. */
 void ip_keeper_wake(struct ip_keeper *keeper);
 
 /*
- * When the kernel will have removed all addresses, unless the guardian gets a later deadline. CLOCK_BOOTTIME.
+ * When the kernel will have removed all addresses, unless the controller's deadline is extended.
+ * CLOCK_BOOTTIME.
  */
 uint64_t ip_keeper_gone_by_ns(struct ip_keeper *keeper);

@@ -3,7 +3,7 @@
  * The state of the tracked units (R26). A thread watches them (controller/systemd/track.h), because systemd
  * may hang.
  *
- * Thread: the loop's. No function blocks.
+ * All functions run in the event loop's thread, and none blocks.
  *
  * A tracked unit is a systemd unit in the option track_unit. It must run on the leader, but the sidecar never
  * starts or stops it.
@@ -14,12 +14,12 @@
 struct sidecar;
 
 struct tracking {
-    int fds[2]; /* ours, and the thread's */
+    int fds[2]; /* a socket pair: our end, and the thread's */
     struct track_report report;
     uint64_t since_ns;      /* since when a unit is not up; 0: all are up */
     bool unchecked;         /* no report has come yet */
-    bool down;              /* a leader must hand over */
-    struct problem problem; /* why this member is not eligible */
+    bool down;              /* a unit is down, or not up within track_grace: a leader must hand over */
+    struct problem problem; /* why this member cannot be elected */
 };
 
 int tracking_start(struct sidecar *sidecar); /* 0 or -errno */

@@ -17,7 +17,7 @@ struct used_ips {
 
 /*
  * Reads the list from state_dir. The file is missing after `enable` or an upgrade. All configured addresses
- * then count as used, unless a reload has @refused them.
+ * then count as used, unless the checks of a reload have rejected the option floating_ip (@refused).
  */
 void used_ips_load(struct used_ips *used, const struct config *config, bool refused);
 

@@ -123,7 +123,7 @@ static void watch_tree(struct watched_tree *t)
         loop_watch(t->sidecar->loop, t->child.out_fd, on_output, t);
 }
 
-/* Takes over a tree of the previous sidecar. The tree's output is lost since that sidecar ended. */
+/* Watches a process tree that the previous sidecar started. The tree's output ended with that sidecar. */
 static void adopt_tree(struct sidecar *sc, unsigned part)
 {
     struct watched_tree *t = &sc->controller.trees[part];
@@ -150,8 +150,8 @@ static void unwatch_main(struct sidecar *sc)
 }
 
 /*
- * Watches the controller's main process. Its pidfd only wakes us up. The supervisor's records in run_dir then
- * show whether the controller has died, or has a new main process.
+ * Watches the controller's main process. Its pidfd only wakes us up. The files that our supervising parent
+ * process writes in run_dir then show whether the controller has died, or has a new main process.
  */
 static void watch_main(void *userdata)
 {
@@ -164,7 +164,7 @@ static void watch_main(void *userdata)
     if (fd >= 0 && pidref_alive(main_ref) && loop_watch(sc->loop, fd, watch_main, sc) >= 0) {
         sc->controller.main_fd = steal_fd(&fd);
     } else if (process_main_died(sc->config->run_dir)) {
-        /* Report the death again later: the core ignores it until its role is LEADER. */
+        /* Repeat the report later: the lease state machine ignores it until this member leads. */
         loop_set_timer(sc->loop, TIMER_MAIN_PROCESS, DEATH_REPEAT_NS, watch_main, sc);
         log_last_lines_of_main(sc);
         queue_part_ended(sc);
@@ -194,7 +194,7 @@ void controller_watch_reset(struct sidecar *sc)
 
 /*
  * The controller's command may have ended before its promote hook did. No process tree is left to watch then,
- * so tell the core at once.
+ * so tell the lease state machine at once.
  */
 static void watch_main_or_queue_end(void *userdata)
 {

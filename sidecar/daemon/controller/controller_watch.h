@@ -3,7 +3,7 @@
  * Watches the process trees (controller/proc/tree.h) that the last promote hook started. Notices their end at
  * once, and logs their output.
  *
- * Thread: the loop's. No function blocks.
+ * All functions run in the event loop's thread, and none blocks.
  *
  * Each tree runs below a supervisor process, which an outer supervisor watches.
  */
@@ -14,8 +14,8 @@ struct sidecar;
 
 struct watched_tree {
     struct sidecar *sidecar;
-    struct child child; /* the outer supervisor; pidfd -1: none; pid 0: a child of the previous sidecar */
-    uint64_t outer;     /* pidref of the outer supervisor */
+    struct child child; /* the outer supervisor; pidfd -1: none; pid 0: an earlier sidecar started it */
+    uint64_t outer;     /* pid and start time of the outer supervisor */
     struct hook_output output;
     bool main_end_logged;
 };
@@ -35,9 +35,9 @@ void controller_watch_reset(struct sidecar *sidecar);
 /* After a promote: takes over the surviving processes from @run. */
 void controller_watch_take_trees(struct sidecar *sidecar, struct hook_run *run);
 
-/* The processes of the promote hook have ended. Records how, unless we stopped them. */
+/* The processes of the promote hook have ended. Records the exit status, unless we stopped them. */
 void controller_watch_record_exit(const struct sidecar *sidecar);
 
 /* Describes the controller's processes, for controller_probe() and controller_kill(). */
 struct controller_ref controller_watch_ref(const struct sidecar *sidecar);
-bool controller_watch_any_left(const struct sidecar *sidecar); /* may any process be left? */
+bool controller_watch_any_left(const struct sidecar *sidecar); /* might a process still run? */

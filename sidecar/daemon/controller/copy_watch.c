@@ -20,8 +20,8 @@
 #define TICKS_PER_PASS 3
 #define HANG_TICKS     30
 /*
- * Report a copy of the daemon only once it has run this long. A younger one may still write the pid file; the
- * check hook then finds it, and it is stopped.
+ * A copy is a process of the controller's daemon that no sidecar has started. Report it only once it has run
+ * this long. A younger one may still write the pid file; the check hook then finds it, and it is stopped.
  */
 #define REPORT_AGE_MS 3000
 
@@ -31,8 +31,8 @@ struct copy_watch {
     int error;
     atomic_bool busy;
 
-    unsigned ticks; /* since the last pass began */
-    bool adopts;    /* a daemon from before this sidecar may still run (R14) */
+    unsigned ticks; /* seconds since the last search began */
+    bool adopts;    /* the daemon that we were asked to take over may still be running (R14) */
     bool has_result;
     pid_t alarmed_pid;
     struct copies reported;

@@ -2,10 +2,10 @@
 /*
  * Searches this host for copies of the controller's daemon that run outside the lease (controller/copies.h),
  * and reports them (R13.5). It applies only to a controller that the user's scripts start and stop. It also
- * makes the pid file's directory, so that a copy can write its pid there and be found. The core is not told,
- * so the search blocks no stop and no election.
+ * makes the pid file's directory, so that a copy can write its pid there and be found. The lease state
+ * machine is not told, so the search blocks no stop and no election.
  *
- * Thread: the loop's. Each search has a thread of its own.
+ * All functions run in the event loop's thread. Each search has a thread of its own.
  */
 #include <stdbool.h>
 
@@ -22,10 +22,10 @@ int copy_watch_init(struct sidecar *sidecar, bool adopts);
 void copy_watch_tick(struct sidecar *sidecar);
 
 /*
- * Starts a search now, unless one runs. Call when the holder has published a new executable or new arguments
- * of its daemon (R32.10).
+ * Starts a search now, unless one runs. Call when the lease's holder has published a new executable or new
+ * arguments of its daemon (R32.10).
  */
 void copy_watch_search_now(struct sidecar *sidecar);
 
-/* Remembers the process named in the @text of an alarm `rogue`, so that it gets no second alarm. */
+/* Remembers the process named in the @text of the alarm named "rogue", so that it gets no second alarm. */
 void copy_watch_note_alarm(struct sidecar *sidecar, const char *text);

@@ -1,10 +1,10 @@
 /*
- * A dead sidecar can leave two things behind: an unfinished promote (R9), and a fence that its guardian
- * finished later.
+ * A dead sidecar can leave two things behind: an unfinished promote hook (R9), and an unreported fence. A
+ * fence is a kill of the controller by the guardian process, which outlives the sidecar.
  *
- * When the sidecar dies, the supervisors kill the unfinished promote. Anything that still runs may be
- * incomplete, so a resume must not treat it as a started controller. Therefore a file in run_dir records a
- * running promote, and the next start makes sure that none of its processes is left.
+ * When the sidecar dies, our parent processes of the promote hook kill it. Anything that still runs may be
+ * half started, so the next sidecar must not take it over as a working controller. Therefore a file in
+ * run_dir records a running promote hook, and the next sidecar makes sure that none of its processes is left.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -62,7 +62,7 @@ bool crash_cleanup_kill_promote(const struct sidecar *sc)
                                        .cgroup = sc->cgroups.controller,
                                        .promote_begun = true};
 
-    controller_kill_wait(&ref, KILL_WAIT_NS); /* the first check confirms the stop */
+    controller_kill_wait(&ref, KILL_WAIT_NS); /* the check hook confirms the stop later */
     crash_cleanup_end_promote(sc);
     return true;
 }

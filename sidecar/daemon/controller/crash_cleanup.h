@@ -1,5 +1,7 @@
 #pragma once
-/* Cleans up after a sidecar that died: its unfinished promote hook, and the fence that followed. */
+/*
+ * Cleans up after a sidecar that died: its unfinished promote hook, and the kill (fence) of its controller.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 

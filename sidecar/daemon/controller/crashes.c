@@ -43,7 +43,7 @@ static void report_crash(struct sidecar *sc, uint64_t at_ms)
 
 /*
  * Does this role change mean that our controller has failed? The old role matters: a follower whose check
- * hook fails also demotes as "unhealthy", but it has no controller.
+ * hook fails also runs the demote hook with the reason "unhealthy", but it has no controller.
  */
 static bool is_crash(const struct lease_command *c)
 {
@@ -52,7 +52,7 @@ static bool is_crash(const struct lease_command *c)
            (c->note.reason == LEASE_REASON_UNHEALTHY || c->note.reason == LEASE_REASON_PROMOTE_FAILED);
 }
 
-/* The report waits for the confirmed stop, because the exit status may be written only then. */
+/* The report waits for the confirmed stop, because the exit status may not exist earlier. */
 void crashes_detect_and_report(struct sidecar *sc, const struct lease_command *c, uint64_t at_ms)
 {
     if (is_crash(c)) {

@@ -37,8 +37,8 @@ static bool needs_no_process(const char *hook, const char *libexec_dir)
 }
 
 /*
- * Does the controller run although no process of its promote hook is left? False for an adopted controller:
- * it had no promote, so run_dir has no record of a process tree.
+ * Does the controller run although no process of its promote hook is left? False for a controller that
+ * already ran when we took it over: no promote hook ran, so run_dir has no record of a process tree.
  */
 static bool is_untracked(const struct sidecar *sc)
 {
@@ -108,8 +108,8 @@ static bool expects_controller(const struct lease_saved_state *saved)
 
 /*
  * R13.4: if the check hook found a running controller now, would that be a rogue one? Not if the previous
- * sidecar has left it running. For systemd units, we tell that from the gate, the file that allows them to
- * start. The list of units in run_dir would not do, because it remains after a stop.
+ * sidecar has left it running. For systemd units, we tell that from the file that allows them to start (the
+ * gate). The list of units in run_dir would not do, because it remains after a stop.
  */
 static bool may_find_rogue(const struct config *c)
 {
@@ -137,8 +137,8 @@ void escapes_init(struct sidecar *sc, const struct lease_saved_state *saved)
     facts.role = lease_role_name(LEASE_BOOT);
     facts.reason = lease_reason_name(LEASE_REASON_START);
     /*
-     * If the previous guardian still fences, run the check hook only for its output, which says why the stop
-     * is not confirmed.
+     * If the previous sidecar's guardian process still tries to kill the controller, run the check hook only
+     * for its output. That says why the stop is not confirmed.
      */
     if (saved->fencing && config_driver(c)->wraps_scripts)
         hook_run_blocking(&spec, &facts, on_line, sc);
@@ -160,7 +160,7 @@ void escapes_end_hook(struct sidecar *sc, enum hook_outcome outcome)
         !(checks_leader || hooks_kind(&sc->hooks) == LEASE_HOOK_PROMOTE))
         return;
     queue_alarm(sc);
-    /* A leader reports its controller as dead. The core then stops both copies, and starts ours again. */
+    /* Report our controller as dead. The lease state machine then stops both copies, and restarts ours. */
     if (checks_leader)
         event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
                                                             .ended = {.parts_left = true, .dead = true}});

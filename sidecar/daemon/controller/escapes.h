@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Reports controllers that our supervisors do not track (R13, R32). The core finds a rogue controller only
- * while ours is confirmed stopped. This part also finds one at the sidecar's start, at a promote, and beside
- * the leader's own controller.
+ * Reports controllers that our supervisors do not track (R13, R32). The lease state machine finds a rogue
+ * controller only while ours is confirmed stopped. This module also finds one at the sidecar's start, during
+ * the promote hook, and beside the leader's own controller.
  *
  * A supervisor is our process above the promote hook, which tracks all that the hook starts. A rogue
  * controller is one that runs although the leader's sidecar has not started it (R13).
@@ -19,16 +19,16 @@ struct sidecar;
 struct escapes {
     char rogue[DETAIL_TEXT_SIZE];  /* what the last hook printed about a rogue controller, or empty */
     char notice[DETAIL_TEXT_SIZE]; /* that hook's last line with the prefix SCRIPTS_NOTICE */
-    bool alarm_due;                /* for notes_raise_rogue_if_due() */
+    bool alarm_due;                /* notes_raise_rogue_if_due() must raise the alarm "rogue" */
     char alarm_text[DETAIL_TEXT_SIZE];
     bool only_reported;    /* the alarm is for a copy of the daemon that we do not stop */
     bool needs_no_process; /* the promote hook has only shipped parts that start no process */
-    bool untracked;        /* the last good check found no process of the promote hook */
-    bool pid_file_lost;    /* the last good check found that the pid file does not name the daemon */
-    char holder_identity[IDENTITY_TEXT_SIZE]; /* as saved in IDENTITY_HOLDER_FILE */
+    bool untracked;        /* the last check said "running", but found no process of the promote hook */
+    bool pid_file_lost;    /* the last check said "running", but the pid file does not name the daemon */
+    char holder_identity[IDENTITY_TEXT_SIZE]; /* what escapes_observe_members() saved last */
 };
 
-/* Looks for a rogue controller. Call before the core's first demote. Blocks for check_budget at most. */
+/* Looks for a rogue controller. Call before the first demote hook. Blocks for check_budget at most. */
 void escapes_init(struct sidecar *sidecar, const struct lease_saved_state *saved);
 
 void escapes_begin_hook(struct sidecar *sidecar);
@@ -39,8 +39,8 @@ void escapes_end_hook(struct sidecar *sidecar, enum hook_outcome outcome);
 void escapes_report_copy(struct sidecar *sidecar, const char *text);
 
 /*
- * Saves in run_dir how to recognise the controller's daemon (controller/identity.h), as the last holder has
- * published it. True: that identity is new.
+ * Saves in run_dir how to recognise the controller's daemon (controller/identity.h), as the last holder of
+ * the lease has published it. True: that identity is new.
  */
 bool escapes_observe_members(struct sidecar *sidecar);
 

@@ -105,7 +105,10 @@ static void on_guardian_end(void *userdata)
         loop_set_timer(sc->loop, TIMER_GUARDIAN, GUARDIAN_RETRY_NS / 2, guardian_start, sc);
 }
 
-/* R7.7: takes the lock once it is free. False: the previous guardian still fences. */
+/*
+ * R7.7: takes the lease's lock file once it is free. False: the previous sidecar's guardian process still has
+ * it, because it still tries to kill (fence) the controller.
+ */
 static bool take_lock(struct sidecar *sc)
 {
     if (sc->guardian.predecessor != 0 && flock(sc->lock_fd, LOCK_EX | LOCK_NB) == 0) {
@@ -132,7 +135,7 @@ void guardian_start(void *userdata)
     if (r == 0)
         r = loop_watch(sc->loop, sc->guardian.process.pidfd, on_guardian_end, sc);
     if (r < 0) {
-        /* Kill the guardian if it did start: the loop does not watch it, and the core does not know of it. */
+        /* If the guardian did start, kill it: neither the event loop nor the state machine knows of it. */
         guardian_process_kill(&sc->guardian.process);
         errors_set_last(sc, "guardian: %s", strerror(-r));
         if (!errors_throttle(sc, errors_last(&sc->errors)))
@@ -192,8 +195,8 @@ void guardian_queue_if_stopped(struct sidecar *sc)
 }
 
 /*
- * A member without its required watchdog is unfit, but that only keeps it from being elected. So a leader
- * that loses its watchdog must be told to step down.
+ * Without its required watchdog, a member cannot be elected, but it would not stop leading. So a leader that
+ * loses its watchdog must be told to step down.
  */
 static void step_down_if_no_watchdog(struct sidecar *sc)
 {
@@ -216,8 +219,8 @@ static uint64_t idle_tick_limit(const struct lease_timing *t)
 
 /*
  * A suspended guardian (debugger, SIGSTOP, frozen cgroup) looks alive, but does not stop the controller. So
- * we kill a guardian whose fence makes no progress. The next one finds the order in the shared memory (R5).
- * We count ticks, not time, because this process may have been suspended too.
+ * we kill a guardian whose fence makes no progress. The next guardian finds the order to fence in the shared
+ * memory (R5). We count ticks, not time, because this process may have been suspended too.
  */
 void guardian_supervise(struct sidecar *sc)
 {
@@ -240,7 +243,7 @@ void guardian_supervise(struct sidecar *sc)
     kill(sc->guardian.process.pid, SIGKILL);
 }
 
-/* ---------------------------------------------------------------- the core's commands */
+/* ---------------------------------------------------------------- the state machine's commands */
 
 void guardian_arm(struct sidecar *sc, const struct lease_command *c)
 {

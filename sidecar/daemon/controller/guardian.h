@@ -19,7 +19,7 @@ struct guardian_link {
     struct page *page;
     int page_fd;
     struct guardian_process process;
-    uint64_t predecessor; /* pidref of the previous guardian, while that has the lock (R7.7); else 0 */
+    uint64_t predecessor; /* the previous guardian's pid and start time, while it has the lock (R7.7); or 0 */
     uint64_t started_ns, deadline_ns;
     uint64_t attempts, idle_ticks;  /* the guardian's fence attempts, and the ticks since the last one */
     unsigned logged_watchdog_state; /* enum device_state */
@@ -32,16 +32,16 @@ void guardian_extend(struct sidecar *sidecar, const struct lease_command *comman
 void guardian_disarm(struct sidecar *sidecar);
 void guardian_fence(struct sidecar *sidecar, uint64_t epoch);
 
-/* Starts the guardian. A timer tries again while that fails, or the previous guardian has the lock. */
+/* Starts the guardian. A timer tries again while that fails, or the previous guardian has the lock file. */
 void guardian_start(void *sidecar);
 
 /*
- * Takes the guardian's wake-up call, and logs any change of the watchdog. Call when guardian_report_fd() is
+ * Reads the guardian's eventfd, and logs any change of the watchdog. Call when guardian_report_fd() is
  * readable. False: there was no report.
  */
 bool guardian_read_report(struct sidecar *sidecar);
 void guardian_queue_fencing(struct sidecar *sidecar);
-/* Tells the core of the stop, once the guardian has confirmed it and the floating IPs are gone. */
+/* Reports the stop to the state machine once the guardian has confirmed it and the floating IPs are gone. */
 void guardian_queue_if_stopped(struct sidecar *sidecar);
 
 /*

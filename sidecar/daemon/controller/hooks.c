@@ -1,8 +1,8 @@
 /*
- * Runs the core's hooks. A hook may be a directory of several programs, its parts. Extra hooks are the user's
- * additions to promote and demote. A quick check answers a check without running the hook. The tracked
- * processes are those that the promote hook has started. A rogue controller is one that runs although the
- * leader's sidecar has not started it (R13).
+ * Runs hooks for the core, which is the lease state machine. A hook may be a directory of several programs,
+ * its parts. Extra hooks are the user's additions to promote and demote. A quick check answers a check
+ * without running the hook. The tracked processes are those that the promote hook has started. A rogue
+ * controller is one that runs although the leader's sidecar has not started it (R13).
  */
 #include "daemon/controller/hooks.h"
 
@@ -44,8 +44,8 @@ static bool leads_in_stall(const struct sidecar *sc)
 }
 
 /*
- * Has the check hook already failed, while writes are stalled? It may fail throughout the stall, so the
- * callers log repeats only at debug level.
+ * Has the check hook already failed, while the database's writes are stalled? It may fail throughout the
+ * stall, so the callers log repeats only at debug level.
  */
 static bool check_has_failed_in_stall(const struct sidecar *sc)
 {
@@ -86,7 +86,7 @@ static void count_hook_end(struct sidecar *sc, bool failed)
     counters_hook_ended(&sc->counters, hook_kinds[sc->hooks.kind].counter, failed, clocks_boot_ns());
 }
 
-/* Forgets the previous start. From now on a fence finds only the processes of this promote. */
+/* Forgets the previous start. From now on a kill of the controller finds only this promote's processes. */
 static void prepare_promote(struct sidecar *sc)
 {
     sc->hooks.extra_hooks_missed = false;
@@ -154,7 +154,7 @@ static const char *extra_hooks(const struct sidecar *sc)
 }
 
 /*
- * Would the core take this result for a confirmed stop? Not in the role of leader: there, "stopped" only
+ * Would the core treat this result as a confirmed stop? Not while this member leads: "stopped" then only
  * means that the controller has died.
  */
 static bool confirms_stop(const struct sidecar *sc, enum hook_outcome outcome)
@@ -163,8 +163,8 @@ static bool confirms_stop(const struct sidecar *sc, enum hook_outcome outcome)
 }
 
 /*
- * Did a hook with one script and no extra hooks fail before it ran anything? The launcher exits with
- * CHILD_EXIT_EXEC if its exec fails, and so does a shell that cannot find a program.
+ * Did a hook with one script and no extra hooks fail before it ran anything? Our program that launches hooks
+ * exits with CHILD_EXIT_EXEC if its exec fails, and so does a shell that cannot find a program.
  */
 static bool ran_nothing(const struct hook_run *run, enum hook_outcome outcome)
 {
@@ -215,7 +215,8 @@ static void finish_hook(struct sidecar *sc, enum hook_outcome outcome)
 
 /*
  * Kills the tracked processes that remain after the check hook said "stopped". The check finishes only when
- * none is left. If that exceeds the check's budget, the core ends the check, and the stop is not confirmed.
+ * none is left. If that exceeds the check's time limit, the core ends the check, and the stop is not
+ * confirmed.
  */
 static void kill_leftovers(void *userdata)
 {
@@ -241,7 +242,7 @@ static void on_hook_ready(void *userdata)
 
     if (sc->hooks.id == 0 || sc->hooks.killing_leftovers || is_deferred(sc))
         return;
-    unwatch_hook(sc); /* before dispatch closes the fds: their numbers may be reused at once */
+    unwatch_hook(sc); /* before hook_dispatch() closes the fds: their numbers may be reused at once */
     enum hook_outcome outcome = hook_dispatch(&sc->hooks.run);
 
     if (outcome == HOOK_PENDING) {
@@ -391,8 +392,8 @@ void hooks_start(struct sidecar *sc, const struct lease_command *c)
     sc->hooks.until_fast_ns = sc->lease.now.fast_ns + c->hook.budget_ns;
     counters_hook_started(&sc->counters, hook_kinds[c->hook.hook].counter, clocks_boot_ns());
     /*
-     * Track only the stop of our own controller. A demote whose reason differs from that of our role stops a
-     * rogue controller (R13).
+     * Track only the stop of our own controller. If the demote's reason is not the reason for our last role
+     * change, it stops a rogue controller (R13).
      */
     if (c->hook.hook == LEASE_HOOK_DEMOTE && c->hook.reason == sc->lease.reason)
         stops_begin_demote(sc);

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Runs the promote, demote and check hooks for the core, one at a time.
+ * Runs the promote, demote and check hooks for the core (the lease state machine), one at a time.
  *
  * Extra hooks are the user's additions: they run before the promote hook, and after the demote hook. A quick
  * check answers a check inside the sidecar, without the hook.
@@ -21,7 +21,7 @@ struct hooks {
     uint32_t id; /* the core's number of the running hook; 0: none runs */
     enum lease_hook kind;
     struct hook_run run;
-    uint64_t until_fast_ns; /* the end of its budget */
+    uint64_t until_fast_ns; /* when its time limit ends, on the clock of lease.now.fast_ns */
     int end_fd, out_fd;
     bool killing_leftovers; /* the check said "stopped", and the remaining processes are being killed */
     int bad_check_code;     /* the last check's exit code if that was neither 0 nor 3; else 0 */
@@ -30,13 +30,13 @@ struct hooks {
     bool extra_hooks_done;   /* the extra hooks succeeded in the last demote, and no start has followed */
     bool extra_hooks_missed; /* a reload has added extra hooks since the controller's start */
 
-    bool start_waits;         /* the promote hook in deferred_command waits for the floating IPs */
-    uint32_t waiting_stop_id; /* the check whose "stopped" waits until the floating IPs are gone; 0: none */
+    bool start_waits;         /* the promote hook is delayed: see hooks_continue() */
+    uint32_t waiting_stop_id; /* id of a check whose "stopped" waits for the floating IPs to go; 0: none */
 
     struct quick_check quick_check;
     bool check_works;                      /* the check hook's last answer was "running" or "stopped" */
     bool quick_check_running;              /* the hook runs only if the quick check cannot tell */
-    struct lease_command deferred_command; /* the hook that waits for a quick check or the floating IPs */
+    struct lease_command deferred_command; /* the hook that waits for a quick check, or in start_waits */
     unsigned follower_checks;
 };
 
@@ -58,7 +58,10 @@ struct hook_facts hooks_make_facts(const struct sidecar *sidecar);
 struct hook_spec hooks_make_spec(const struct sidecar *sidecar, enum hook_kind kind, const char *path,
                                  const char *cgroup, uint64_t budget_ns);
 
-/* Extends the running hook's time limit if the core has extended it, as it does in a write stall (R15). */
+/*
+ * Extends the running hook's time limit if the core has extended it, as it does while database writes stall
+ * (R15).
+ */
 void hooks_sync_budget(struct sidecar *sc);
 
 /* ---------------------------------------------------------------- for the other parts */
@@ -83,7 +86,7 @@ static inline bool hooks_extra_hooks_missed(const struct hooks *hooks)
     return hooks->extra_hooks_missed;
 }
 
-/* The promote or demote hook that still runs at the end of its budget; NULL: none. */
+/* The promote or demote hook that still runs at the end of its time limit; NULL: none. */
 static inline const struct hook_run *hooks_overdue_run(const struct hooks *hooks, uint64_t now_fast_ns)
 {
     bool runs = hooks->id != 0 && hooks->kind != LEASE_HOOK_CHECK && !hooks->start_waits;

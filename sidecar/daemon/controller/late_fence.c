@@ -62,8 +62,9 @@ static void report_if_overdue(struct sidecar *sc, bool overdue)
 }
 
 /*
- * R7.8: handles a stop that the previous sidecar left unconfirmed. That sidecar's guardian measures how late
- * the stop is. We may still renew the lease, so we pass each new deadline to that guardian in a file.
+ * R7.8: handles a stop that the previous sidecar left unconfirmed. That sidecar's guardian process still
+ * tries to kill the controller, and measures how long the controller outlives the lease. We may still renew
+ * the lease, so we pass each new deadline to that guardian in a file.
  */
 static void follow_inherited_fence(struct sidecar *sc)
 {
@@ -94,8 +95,8 @@ static void log_if_exit_waits(struct sidecar *sc)
 
 /*
  * Writes the lease's end into the memory shared with the guardian, and raises the alarm if the controller
- * stops after that time. This function uses only a deadline that the database has confirmed. One from the
- * state file would cause false alarms: it is earlier than the lease's real end, and the controller has
+ * stops after that time. This function uses only a deadline that the database has confirmed. A deadline saved
+ * in state_dir would cause false alarms: it is earlier than the lease's real end, and the controller has
  * usually stopped already.
  */
 void late_fence_update(struct sidecar *sc)
@@ -151,7 +152,7 @@ void late_fence_note_takeover(struct sidecar *sc)
 }
 
 /*
- * R5.15: raises the alarm for the previous holder if it is silent, and its last heartbeat shows an
+ * R5.15: raises the alarm for the previous holder if its heartbeats have stopped, and the last one shows an
  * unconfirmed stop. A holder that is alive raises the alarm itself.
  */
 void late_fence_observe_members(struct sidecar *sc)

@@ -12,11 +12,11 @@
 struct sidecar;
 
 struct late_fence {
-    uint64_t epoch;            /* of the controller that may run; 0: none */
+    uint64_t epoch;            /* of the controller that may still be running; 0: none */
     uint64_t overdue_since_ns; /* when we first saw that its lease had ended; 0: not yet */
     bool overdue_reported;
     bool exit_logged;
-    uint64_t kept_deadline_ns; /* fast clock; the last deadline written for the previous guardian */
+    uint64_t kept_deadline_ns; /* the last lease.deadline_ns that we passed to the previous guardian */
 };
 
 /* The previous holder, if we have claimed its expired lease. */
@@ -25,9 +25,9 @@ struct lost_holder {
     uint64_t epoch;
 };
 
-/* Raises the alarm if our controller's stop is late. Call after each step of the core. */
+/* Raises the alarm if our controller's stop is late. Call after each step of the lease state machine. */
 void late_fence_update(struct sidecar *sidecar);
-/* Raises the alarm that the previous guardian has saved in state_dir. Call at the start. */
+/* Raises the alarm that the previous guardian has saved in state_dir. Call when the sidecar starts. */
 void late_fence_report_record(struct sidecar *sidecar);
 
 /* Remembers the previous holder, whose stop may be unconfirmed. Call when we claim an expired lease. */

@@ -28,7 +28,7 @@
 /* Owned by the thread. */
 struct wait_task {
     int fd;
-    const char *units; /* no reload changes them */
+    const char *units; /* the option controller_unit; no reload changes it */
 };
 
 static void *wait_thread(void *userdata)
@@ -164,8 +164,9 @@ static void read_version_if_changed(struct packages *p, const char *units)
 }
 
 /*
- * Reads the version, and checks whether the controller runs a replaced program. That is reported only after
- * the package manager has ended, because many packages restart their service at the very end.
+ * Reads the version, and checks whether the controller runs a replaced program. A replaced program is
+ * reported only after the package manager has ended, because many packages restart their service at the very
+ * end.
  */
 static void poll_package(void *userdata, struct poller_result *ret)
 {

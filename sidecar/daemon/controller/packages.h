@@ -4,7 +4,7 @@
  * controller, the sidecar waits before it starts it again. This part also reads the installed version, and
  * notices a controller that still runs the old program after an upgrade.
  *
- * Thread: the loop's. No function blocks.
+ * All functions run in the event loop's thread, and none blocks.
  */
 #include "database/sql/rows.h"
 #include "util/poller.h"
@@ -14,8 +14,8 @@ struct sidecar;
 struct packages {
     uint64_t waits_since_ns; /* when the wait for the upgrade began; 0: no wait */
     int wait_fd;             /* a socket to the waiting thread. Either side ends the wait by closing it */
-    bool restarts;           /* true from the beginning of the wait until the next promote hook */
-    bool controller_runs;    /* at the last update */
+    bool restarts;           /* from the wait's start until this member promotes, follows or is fenced */
+    bool controller_runs;    /* at the last packages_update() */
 
     struct poller *poller;
     char version[ROWS_WORD_MAX + 1];
@@ -30,15 +30,15 @@ struct packages {
 void packages_start(struct sidecar *sidecar);
 void packages_end(struct packages *packages);
 
-/* Begin and end the wait for the upgrade. fitness_report_if_changed() tells the core of the change. */
+/* Begin and end the wait for the upgrade. fitness_report_if_changed() tells the lease state machine. */
 void packages_begin_wait(struct sidecar *sidecar);
 void packages_end_wait(struct sidecar *sidecar);
 
-/* Ends the wait once the controller starts. Call after each step of the core. */
+/* Ends the wait once the controller starts. Call after each step of the state machine. */
 void packages_update(struct sidecar *sidecar);
 bool packages_wait_is_overdue(const struct sidecar *sidecar);
 
-/* Each returns "" if the version is unknown, or if no replaced program was found. */
+/* The first returns "" if the version is unknown, the second if no replaced program still runs. */
 const char *packages_version(const struct sidecar *sidecar);
 const char *packages_old_program(const struct sidecar *sidecar);
 

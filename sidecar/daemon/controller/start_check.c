@@ -77,8 +77,8 @@ static bool run_dir_broken(const struct config *c, struct problem *ret)
 }
 
 /*
- * Does the record file of hooks/process exist? That hook overwrites it in place, so a start then works even
- * if run_dir is full.
+ * Does the file exist in which our hook hooks/process records the controller's pid? That hook overwrites it
+ * in place, so a start then works even if run_dir is full.
  */
 static bool has_process_record(const struct config *c)
 {
@@ -101,8 +101,9 @@ static bool log_unwritable(const char *path, struct problem *ret)
 }
 
 /*
- * Checks the log file and the program of controller_command. It skips what it cannot judge: hooks/process
- * ignores the command if process.conf exists, and needs a shell for a name with special characters.
+ * Checks the log file and the program of controller_command. It skips what it cannot judge: our hook
+ * hooks/process ignores the command if process.conf exists, and needs a shell for a name with special
+ * characters.
  */
 static bool command_would_fail(const struct config *c, struct problem *ret)
 {
@@ -126,7 +127,7 @@ static bool command_would_fail(const struct config *c, struct problem *ret)
                                 program, fault, program);
 }
 
-/* A custom hook may mount, install or unmask what it starts. So only shipped hooks get further checks. */
+/* A user's hook may mount, install or unmask what it starts. So only our own hooks get further checks. */
 bool start_check_fails(struct start_check *s, const struct config *c, struct problem *ret)
 {
     if (state_dir_broken(s, c, ret) || hook_promote_would_fail(c->promote, s->extra_hooks, ret))

@@ -3,7 +3,8 @@
  * Finds what would surely make a start of the controller fail on this host (R11). In doubt it finds nothing:
  * a failed start costs a few seconds, but a wrong refusal on every host leaves the lease without a leader.
  *
- * Thread: a poller's, because it can block. It reads only options that a reload does not change.
+ * The check can block, so it runs in a background thread. It reads only options that a reload does not
+ * change.
  */
 #include <stdatomic.h>
 

@@ -52,7 +52,7 @@ void starts_observe_members(struct sidecar *sc)
 
         if (m->held_last && !sc->lease.holding && holder_is_up(sc, m))
             note_up(s, m->member.epoch_seen);
-        /* A controller may have run well between two of our reads. */
+        /* A controller may have run well between two of our reads of the member table. */
         if (start->result == START_GOOD && start->epoch > s->up_epoch)
             note_up(s, start->epoch);
         /*
@@ -211,7 +211,7 @@ static void record_failure(struct sidecar *sc, uint64_t epoch, enum lease_reason
 
 /*
  * Does this role change mean that a start has failed? Not if the holder knew that it could not start, and
- * made no attempt (R9). That member is reported as unfit instead.
+ * made no attempt (R9). That member is reported as unable to lead instead.
  */
 static bool is_failure(const struct sidecar *sc, const struct lease_command *c)
 {
@@ -229,9 +229,9 @@ static bool is_failure(const struct sidecar *sc, const struct lease_command *c)
 }
 
 /*
- * R22.3: after a failed start, the controller starts again, and a drill (a test of the failover) moves the
- * lease away at once. True if that second run was shorter than the failed one. It then proves nothing, even
- * if it passed a check.
+ * R22.3: a start has failed, the controller has started again, and a drill (a test of the failover) now moves
+ * the lease away. True if that second run was shorter than the failed one. It then proves nothing, even if it
+ * passed a check.
  */
 static bool drill_cuts_retry_short(const struct sidecar *sc, const struct lease_command *c)
 {
@@ -243,8 +243,8 @@ static bool drill_cuts_retry_short(const struct sidecar *sc, const struct lease_
 }
 
 /*
- * If the guardian must kill the controller, the stop counts as an outage. Records that the outage began when
- * the controller last worked, so that the next heartbeat can report that time.
+ * If our guardian process must kill the controller, the stop counts as an outage. Records that the outage
+ * began when the controller last worked, so that the next heartbeat can report that time.
  */
 static void track_failed_stop(struct sidecar *sc)
 {

@@ -1,8 +1,8 @@
 #pragma once
 /*
  * Records each start of the controller on this host, and the cause of a failed start or stop (R22). Once the
- * controller runs, the core decides whether its start was good. A start that is stopped on request before its
- * first check has no result.
+ * controller runs, the lease state machine decides whether its start was good. A start that is stopped on
+ * request before its first check has no result.
  */
 #include "controller/hook/hook.h"
 #include "database/sql/member_detail.h"
@@ -11,12 +11,12 @@
 struct sidecar;
 
 struct starts {
-    struct member_start last; /* START_NEVER: none since this sidecar began */
-    uint64_t down_since_ns;   /* when the outage began: up_ns at the last failure; 0: none */
+    struct member_start last; /* the last start's result; START_NEVER: none since this sidecar began */
+    uint64_t down_since_ns;   /* when a controller last worked before the last failure; 0: no outage */
     uint64_t open_epoch;      /* of the start that has no result yet; 0: none */
     bool resumed;             /* an earlier sidecar began the start of open_epoch */
     bool promote_ran;         /* false: the last start failed before a controller could read its files */
-    bool awaits_exit_status;  /* the failed start's exit status is known once the stop is confirmed */
+    bool awaits_exit_status;  /* read the failed start's exit status again once the stop is confirmed */
 
     struct member_start failure;         /* the last failed start; a good start does not clear it */
     uint64_t opened_ns, failed_after_ns; /* when the last start began; how long the last failed start took */
@@ -28,7 +28,7 @@ struct starts {
 };
 
 void starts_apply_note(struct sidecar *sidecar, const struct lease_command *note);
-/* Records a good start, and that our controller still works. Call after the steps of the core. */
+/* Records a good start, and that our controller still works. Call after the state machine has run. */
 void starts_update(struct sidecar *sidecar);
 /* Records when a controller last worked on another host. Call after each read of the member table. */
 void starts_observe_members(struct sidecar *sidecar);

@@ -69,7 +69,7 @@ bool stops_keeps_waiting(struct sidecar *sc, enum hook_outcome outcome)
     return true;
 }
 
-/* Records why a planned stop needed force. Keeps only the first cause, because it explains the later ones. */
+/* Records why a planned stop ended in a kill. Keeps only the first cause, which explains the later ones. */
 static void record_force(struct sidecar *sc, const char *why)
 {
     struct current_stop *s = &sc->stops.current;

@@ -15,14 +15,14 @@ struct stops {
     struct current_stop {
         bool graceful;
         bool untracked; /* no tracked process ran when the stop began */
-        bool waits;     /* a check after the demote hook has found the controller */
+        bool waits;     /* the demote hook has returned, but the controller still ran at a later check */
         bool wait_logged;
         uint64_t epoch, began_ns;
         uint64_t leftovers_since_ns; /* when the check first said "stopped" during the wait; 0: never */
         char force[DETAIL_TEXT_SIZE];
     } current;
     bool any_confirmed;                /* a stop was confirmed since this sidecar started */
-    char last_force[DETAIL_TEXT_SIZE]; /* why the last stop needed force; empty: none, or not graceful */
+    char last_force[DETAIL_TEXT_SIZE]; /* why the last stop needed a kill; empty: no kill, or unplanned */
 };
 
 void stops_begin_demote(struct sidecar *sidecar);

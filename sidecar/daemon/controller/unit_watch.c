@@ -21,8 +21,8 @@
 #define STACK_SIZE       ((size_t)512 * 1024)
 #define REPORT_REPEAT_MS 1000
 /*
- * systemd may unload a stopped unit that no client refers to. So the thread keeps its references this long
- * after it stops watching, until the thread in packages.c has taken its own.
+ * systemd may unload a stopped unit that no client refers to. So the thread keeps its D-Bus connection this
+ * long after it stops watching, until the thread in packages.c refers to the units.
  */
 #define KEEP_LOADED_MS 5000
 
@@ -154,8 +154,8 @@ static void stop_thread(struct sidecar *sc)
 }
 
 /*
- * Starts the thread that watches the units. If this fails, the next step tries again. Meanwhile the routine
- * check sees a dead daemon.
+ * Starts the thread that watches the units. If this fails, the next unit_watch_update() tries again.
+ * Meanwhile the periodic check still notices a dead controller.
  */
 static void start_thread(struct sidecar *sc, uint64_t epoch)
 {

@@ -1,9 +1,9 @@
 #pragma once
 /*
- * Tells the core when the leader's units have died, or were stopped on request. Each epoch gets its own
- * thread (controller/systemd/watch.h), because systemd may hang.
+ * Tells the lease state machine when the leader's units have died, or were stopped on request. Each epoch
+ * gets its own thread (controller/systemd/watch.h), because systemd may hang.
  *
- * Thread: the loop's. No function blocks.
+ * All functions run in the event loop's thread, and none blocks.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,12 +17,12 @@ struct unit_watch {
     bool stopping; /* systemd is stopping one of the units on request */
 };
 
-/* Call after each step: starts or ends the thread as the role demands. */
+/* Starts the thread when this member leads, and ends it otherwise. Call after each state machine step. */
 void unit_watch_update(struct sidecar *sidecar);
 
 /*
- * If a requested stop has cancelled the units' start, tells the core so, and the start does not count as
- * failed. Call before the core hears that the promote hook has failed.
+ * If a requested stop has cancelled the units' start, tells the state machine so, and the start does not
+ * count as failed. Call before the promote hook's failure is reported to it.
  */
 void unit_watch_explain_failed_start(struct sidecar *sidecar);
 

@@ -18,7 +18,10 @@ struct pauses {
 int pauses_connect(struct sidecar *sidecar);
 void pauses_disconnect(struct sidecar *sidecar);
 
-/* Thaws the controller if a stop or handover has begun, or the guardian is gone. Call after each step. */
+/*
+ * Thaws the controller if a stop or handover has begun, or if the guardian process, which thaws it when the
+ * sidecar hangs, is gone. Call after each step of the lease state machine.
+ */
 void pauses_update(struct sidecar *sidecar);
 
 static inline void pauses_init(struct pauses *pauses)

@@ -28,7 +28,7 @@
 #define SILENCE_NS       (6 * SYNC_REPORT_EVERY_NS)
 #define RESTART_PAUSE_NS NS_PER_S
 #define STEADY_NS        (10 * NS_PER_S) /* a worker that runs this long ends a crash loop */
-#define PUBLISH_NS       (4 * NS_PER_S)  /* the worker itself publishes unstored changes after 3 s */
+#define PUBLISH_NS       (4 * NS_PER_S)  /* the worker itself reports unstored changes after 3 s */
 #define DEATHS_MAX       3
 #define REPORTS_MAX      8 /* reports read in one callback, so that the loop stays responsive */
 
@@ -76,7 +76,7 @@ static void report_sync_note(struct sidecar *sc, enum sync_note note, bool alarm
     report_note_with_age(sc, note, alarm, text, 0);
 }
 
-/* Publishes that files are unstored when the worker cannot do so. The worker corrects this report later. */
+/* Tells the database that files are unstored, when the worker cannot. The worker corrects that later. */
 static void publish_for_worker(struct sidecar *sc, const struct problem *problem)
 {
     struct sync_child *c = &sc->sync;
@@ -84,7 +84,7 @@ static void publish_for_worker(struct sidecar *sc, const struct problem *problem
 
     /*
      * Report only if this host owns the stored files. While no worker has read the newest snapshot, the owner
-     * is unknown: then report if the lease syncs files.
+     * is unknown: then report if the lease's row says that files are synced.
      */
     if (!status.owner && (status.snapshot != 0 || !sc->lease.row.syncs))
         return;
@@ -162,7 +162,7 @@ static void accept_report(struct sidecar *sc, const struct sync_report *r)
     c->report.usage = r->usage;
     c->report.published = r->published && c->deaths < DEATHS_MAX;
     /*
-     * Keep the last status in two cases. A new worker knows nothing yet, and this member must stay eligible
+     * Keep the last status in two cases. A new worker knows nothing yet, and this member must stay electable
      * meanwhile. And a worker in a crash loop may report "stored", and then die in its first scan.
      */
     if (c->deaths < DEATHS_MAX &&
@@ -305,9 +305,11 @@ void sync_child_init(struct sidecar *sc)
     start_if_due(sc);
 }
 
-/* ------------------------------------------------------------------ the core's orders */
+/* ------------------------------------------------------------------ orders for the worker */
 
-/* Raises an alarm if the core has stopped waiting before the worker stored or prepared the files. */
+/*
+ * Raises an alarm if the lease state machine stopped waiting before the worker stored or prepared the files.
+ */
 static void report_missed_task(struct sidecar *sc)
 {
     static const struct problem late = {"The worker for files did not finish in time",
@@ -328,7 +330,7 @@ static void report_missed_task(struct sidecar *sc)
 
 /*
  * R18.13: remembers whether the final push of a stop stored the files. The history's event "released" shows
- * that. Call before @next replaces the order.
+ * that. Call before @next replaces c->order.
  */
 static void track_last_push(struct sync_child *c, const struct lease_sync_order *next)
 {

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Starts and watches the worker that syncs files (sync_messages.h). Passes the core's orders to it, and its
- * answers, notes and status back. The loop never waits for it.
+ * Starts and watches the worker that syncs files (sync_messages.h). Passes the lease state machine's orders
+ * to it, and its answers, events and status back. The event loop never waits for it.
  *
  * Files are unstored while the database lacks their latest changes.
  */
@@ -13,13 +13,13 @@ struct sidecar;
 struct sync_child {
     struct child_process process;
     uint64_t started_ns, heard_ns;
-    uint64_t published_ns;         /* when the sidecar last reported unstored files in the worker's place */
-    struct lease_sync_order order; /* the core's last order */
+    uint64_t published_ns;         /* when we last told the database of unstored files, for the worker */
+    struct lease_sync_order order; /* the last order for the worker */
     bool order_due;                /* the order is not sent to the worker yet */
     struct sync_report report;     /* the worker's last report */
     /*
      * Whether the last planned stop stored the files: "stored" or "failed". NULL: no such stop since the
-     * start.
+     * controller last started here.
      */
     const char *last_push;
     bool missed_flush; /* a planned stop could not store all files, and they are still unstored */
@@ -28,7 +28,7 @@ struct sync_child {
 };
 
 void sync_child_init(struct sidecar *sidecar);
-/* Sends the core's order to the worker if it has changed. Call after each step of the core. */
+/* Sends the order to the worker if it has changed. Call after each step of the state machine. */
 void sync_child_update(struct sidecar *sidecar);
 /* Restarts a worker that has ended, and reports a silent one. Call once a second. */
 void sync_child_supervise(struct sidecar *sidecar);

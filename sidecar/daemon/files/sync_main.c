@@ -3,9 +3,9 @@
  * its sidecar. It may block on the disk or the database for any time. The kernel kills it when the sidecar
  * dies.
  *
- * The files are stored in the database as snapshots. The head names the newest one. The usage is what they
- * cost the database, in space and writes. The owner of the synced files is the host where the controller
- * started last.
+ * The files are stored in the database as snapshots. The head is the row that names the newest one. The usage
+ * is what the snapshots cost the database, in space and writes. The owner of the synced files is the host
+ * where the controller started last.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -62,7 +62,9 @@ struct sync_worker {
     size_t first_endpoint;
     struct sync_report sent;
     uint64_t sent_ns, setup_ns, published_ns;
-    /* When the usage was last read, and the head's token then. Each write of the files changes the token. */
+    /*
+     * When the usage was last read, and store.token at that time. Each write of the files changes the token.
+     */
     uint64_t usage_ns, usage_token;
     struct {
         struct sync_gap found;
@@ -194,7 +196,7 @@ static void report_old_files(struct sync_worker *w)
 
     if (age_ms == 0)
         return;
-    if (w->steps.store.db && !w->steps.store.usage.known) /* the schema may have been upgraded since */
+    if (w->steps.store.db && !w->steps.store.usage.known) /* a schema upgrade may have added it */
         store_read_usage(&w->steps.store, &ignored);
     make_report(w, &report);
     report.has_note = report.alarm = true;
@@ -276,8 +278,8 @@ static bool has_task(const struct sync_protocol *p)
 }
 
 /*
- * Publishes this host's status, but only while idle and after a good read. A report must neither delay a task
- * nor pile up in a stall.
+ * Writes this host's status to the database, but only while idle and after a successful read. That write must
+ * neither delay a task of the sidecar, nor pile up while the database's writes stall.
  */
 static void publish(struct sync_worker *w)
 {
@@ -337,8 +339,8 @@ static void exit_if_setup_changed(struct sync_worker *w)
 }
 
 /*
- * Sets up this process and takes the worker's lock. That waits for the worker of an earlier sidecar, which
- * may be stuck in a write.
+ * Sets up this process and takes the worker's lock. Taking the lock waits for the worker of an earlier
+ * sidecar, which may be stuck in a write.
  */
 static void enter_process(struct sync_worker *w)
 {
@@ -445,7 +447,10 @@ static void release_package_if_done(const struct sync_worker *w)
         package_stop_set(w->config.run_dir, PACKAGE_RELEASED);
 }
 
-/* Waits for input until @until_ns. Passes orders, commands and file changes to the protocol. */
+/*
+ * Waits for input until @until_ns. Passes the sidecar's orders, commands from the FIFO and file changes to
+ * w->protocol.
+ */
 static void take_input(struct sync_worker *w, uint64_t until_ns)
 {
     const struct sync_scan *scan = &w->protocol.scan;
@@ -471,9 +476,9 @@ static void take_input(struct sync_worker *w, uint64_t until_ns)
 }
 
 /*
- * After `enable --sync`, a leader still has its old sandbox, which may forbid writing the synced files. If a
- * write fails then, ask the sidecar to restart, and retry instead of giving up a restore. The restart does no
- * harm, because the controller is stopped while files are written.
+ * After `enable --sync`, the leader's sidecar still has its old systemd sandbox, which may forbid writing the
+ * synced files. If a write fails then, ask the sidecar to restart, and retry instead of giving up a restore.
+ * The restart does no harm, because the controller is stopped while files are written.
  */
 static void retry_in_new_sandbox(struct sync_worker *w, const struct sync_step *step, struct sync_outcome *o)
 {

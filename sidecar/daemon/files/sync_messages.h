@@ -3,7 +3,8 @@
  * What the sidecar (sync_child.c) and its worker for files (sync_main.c) send each other. The worker is the
  * sidecar's own program under another name, so both are always of the same build.
  *
- * The sidecar sends a struct lease_sync_order whenever that changes. The worker sends reports.
+ * The sidecar sends a struct lease_sync_order (the worker's task, and the controller's state) whenever it
+ * changes. The worker sends a struct sync_report.
  *
  * Changes are unstored until the worker has written them to the database. The owner of the synced files is
  * the host where the controller started last.
@@ -32,14 +33,17 @@ struct sync_report {
     bool answered_ok;
     bool corrected; /* files were edited after a failed start, so a new start is worth trying (R24) */
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
-    struct sync_member unstored; /* unstored files, as the holder or the owner has published them */
+    struct sync_member unstored; /* the lease holder's report of unstored changes, or else the owner's */
     struct sync_usage usage;
     bool published; /* the database has this host's report of unstored changes */
 
     bool has_note, alarm;
     enum sync_note note;
     struct problem text;
-    /* For SYNC_NOTE_OLD: how old the files are. 0 if the history table has no column for that. */
+    /*
+     * For SYNC_NOTE_OLD (a start without the last leader's latest changes): how old the files are. 0 if the
+     * history table has no column for that.
+     */
     uint64_t files_age_ms;
 };
 
