@@ -45,7 +45,10 @@ static uint64_t deadline_after_ns(const struct blocking *db, uint64_t limit_ns)
     return min_u64(clocks_boot_ns() + limit_ns, db->end_ns);
 }
 
-/* Runs one operation until @end_ns. After BLOCKING_TIMEOUT the worker is abandoned: it may be stuck. */
+/*
+ * Runs one operation until @end_ns. After BLOCKING_TIMEOUT its thread may be stuck, so we drop the
+ * connection, and all later operations time out at once.
+ */
 static int run_operation(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal,
                          const char *sql, struct worker_result *ret_result, struct blocking_error *ret_error)
 {
@@ -407,7 +410,7 @@ int blocking_read_members(struct blocking *db, bool causal, const char *lease,
  * Calls a procedure, and retries after a conflict. A write that got a deadlock error may still be applied if
  * its node lost the cluster meanwhile (database/link/answer.c). So the outcome is UNKNOWN if a retry finds
  * the node without a quorum. It is also UNKNOWN after a lock timeout: a procedure retries by itself, so its
- * causal read may have timed out after a deadlock error that we never saw.
+ * wait for earlier commits may have timed out after a deadlock error that we never saw.
  */
 static int call(struct blocking *db, const char *sql, bool until_done, uint64_t *ret_number,
                 struct blocking_error *ret_error)

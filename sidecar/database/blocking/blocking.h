@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Blocking database access for the verbs (the subcommands of galera-lease) and for file sync; the daemon's
- * loop never uses it. Same connection rules as worker.h, same time limits, in the caller's thread.
+ * Blocking database access for the subcommands of galera-lease and for file sync; the daemon's loop never
+ * uses it. A worker thread runs each statement, and the caller waits for it until a time limit.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,7 +16,7 @@
 
 struct blocking_error {
     unsigned error;
-    enum lease_result outcome; /* REFUSED or UNKNOWN */
+    enum lease_result outcome; /* REFUSED: nothing was changed; UNKNOWN: a write may be applied */
     bool non_primary;
     char endpoint[ENDPOINT_TEXT_MAX + 1];
     char text[WORKER_TEXT_MAX + 1]; /* sanitised */
@@ -31,7 +31,7 @@ struct blocking_config {
      * (admission.h). NULL: it is sent at once.
      */
     const char *lease, *member;
-    struct endpoint local_socket; /* the first unix socket among the endpoints (local_account.h) */
+    struct endpoint local_socket; /* first unix endpoint, if any; may replace TCP to the same server */
     const char *run_dir;          /* where pauses after failed logins are stored; NULL: no pauses */
     const char *password;         /* NULL: none (unix_socket authentication) */
     struct endpoint_tls tls;
@@ -42,7 +42,7 @@ struct blocking_config {
     bool dirty_reads;              /* read also where there is no quorum; what is read may be old */
     bool prefer_writable;          /* prefer an endpoint that is writable and has caught up */
     bool bulk;                     /* for file sync: large statements, which no heartbeat waits for */
-    bool for_sidecar;              /* pause after a refused login, which commands do not (backoff.h) */
+    bool for_sidecar;              /* pause after a refused login; commands do not */
     struct blocking_error *errors; /* NULL, or one entry per endpoint: why it failed */
 };
 
@@ -53,7 +53,7 @@ enum blocking_result {
     BLOCKING_OK = 0,
     BLOCKING_UNREACHABLE, /* no endpoint answered; @ret_error has the last error */
     BLOCKING_FAILED,      /* the statement failed */
-    BLOCKING_TIMEOUT,     /* the limit passed; a write may be applied or not */
+    BLOCKING_TIMEOUT,     /* the time limit has passed; a write may or may not be applied */
     BLOCKING_MALFORMED,   /* the answer has an unexpected format */
 };
 
@@ -89,7 +89,10 @@ const char *blocking_endpoint(const struct blocking *db);
 int blocking_query(struct blocking *db, bool causal, const char *sql, struct table **ret_table,
                    struct blocking_error *ret_error);
 
-/* A plain read that is not repeated after a conflict, and waits at most @limit_ns. */
+/*
+ * A read that does not wait for earlier commits, and is not repeated after a conflict. Waits at most
+ * @limit_ns.
+ */
 int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql, struct table **ret_table,
                         struct blocking_error *ret_error);
 
@@ -98,9 +101,9 @@ void blocking_wait_for_locks(struct blocking *db);
 
 /*
  * A failed read must not count as an empty answer. As with ferror(), the connection remembers the first
- * failure of blocking_query_or_null(), and of a read of the lease, the members or the crash loop. A missing
- * or denied table, column or procedure (answer_absent()) is no failure. Call this before you use or report
- * what you have read.
+ * failure of blocking_query_or_null(), and of a read of the lease, the members or the recent crashes. A
+ * missing or denied table, column or procedure (answer_absent()) is no failure. Call this before you use or
+ * report what you have read.
  *
  * Returns the result of the failed read. If none has failed, returns BLOCKING_OK and leaves @ret_error alone.
  */
@@ -114,8 +117,8 @@ int blocking_take_failed_read(struct blocking *db, struct blocking_error *ret_er
 void blocking_require_objects(struct blocking *db, bool required);
 
 /*
- * A non-causal read. The caller frees the table. Returns NULL if the schema lacks something that the query
- * names, or if the read has failed. blocking_failed_read() tells the two apart.
+ * A read that does not wait for earlier commits. The caller frees the table. Returns NULL if the schema lacks
+ * something that the query names, or if the read has failed. blocking_failed_read() tells the two apart.
  */
 struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -158,7 +161,7 @@ struct blocking_request_args {
     uint64_t hold_s;    /* for a hold */
     uint64_t epoch;     /* for a release: the epoch of the stopped controller */
     const char *reason; /* for all actions except unhold */
-    bool starts;        /* for a hold: also start the stopped lease (start_with_hold) */
+    bool starts;        /* for a hold: also undo `galera-lease stop` */
 };
 int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
                             uint64_t *ret_request, struct blocking_error *ret_error);
@@ -173,9 +176,9 @@ int blocking_forget_member(struct blocking *db, const char *lease, const char *m
 /* Sets a new time limit, counted from now. It replaces the limit of blocking_open(). */
 void blocking_set_timeout(struct blocking *db, uint64_t limit_ns);
 /*
- * Reads the state of a request. @ret_claimed_by and @ret_outcome (ROWS_*_MAX + 1 bytes) are "" until the
- * request is claimed or finished. Returns BLOCKING_TIMEOUT after @limit_ns. Returns BLOCKING_MALFORMED also
- * if this node has not applied the request yet.
+ * Reads the state of a request. @ret_claimed_by is "" until a member takes the request, and @ret_outcome
+ * until it is finished. They need ROWS_WORD_MAX + 1 and ROWS_TEXT_MAX + 1 bytes. Returns BLOCKING_TIMEOUT
+ * after @limit_ns. Returns BLOCKING_MALFORMED also if this node has not applied the request yet.
  */
 int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
                           char *ret_outcome, struct blocking_error *ret_error);
@@ -185,13 +188,13 @@ struct blocking_successor {
     char member[LEASE_NAME_MAX + 1]; /* "": there is no leader yet */
     uint64_t from_epoch, epoch;
     bool in_history;      /* the history has the old controller's stop and the new one's start */
-    bool gap_known;       /* ... and they give a valid gap */
+    bool gap_known;       /* ... and gap_ms is valid */
     uint64_t gap_ms;      /* from stop to start; each host uses its own wall clock */
-    uint64_t downtime_ms; /* for the result of blocking_read_downtime() */
+    uint64_t downtime_ms; /* the caller may store the result of blocking_read_downtime() here */
 };
 /*
  * Reads who leads after @request. The query waits at most @limit_ns. A member counts as the leader as soon as
- * its promote hook has ended.
+ * its start script (the promote hook) has ended.
  */
 int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
                             struct blocking_successor *ret, struct blocking_error *ret_error);

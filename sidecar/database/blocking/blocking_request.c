@@ -107,7 +107,7 @@ int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_
     return BLOCKING_OK;
 }
 
-/* Each use must add only `=` conditions. Otherwise the subquery cannot use the whole index event_kind. */
+/* Append only `=` conditions, or the subquery cannot use the whole index on (lease, what, epoch). */
 #define EVENTS_SQL "FROM galera_lease.event e WHERE e.lease = l.name AND "
 
 /*

@@ -8,10 +8,10 @@
 #include "database/blocking/blocking.h"
 #include "database/link/cluster_uuid.h"
 
-/* The uuid that init accepted last; "": none, or see blocking_failed_read(). */
+/* The uuid that init accepted last; "": none, or the read failed (blocking_failed_read()). */
 void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_UUID_SIZE]);
 
-/* True if the server is in the accepted cluster, or in no cluster. Then init has nothing to do. */
+/* True if the server is in the accepted cluster, or in no cluster. Then init need not store a uuid. */
 bool cluster_is_accepted(struct blocking *db);
 
 /*

@@ -28,8 +28,9 @@
     "(SELECT ROUND(UNIX_TIMESTAMP(NOW(6)) * 1000 - " PULSE_READ_SQL " / 1000) AS age) p)"
 
 /*
- * Reads a struct backlog. Galera's queues are not enough: with many applier threads, the write sets wait in
- * those threads, and the queue stays empty. So we also count our statements that have hung for 2 s.
+ * Reads the node's last commit, and how much work waits there. Galera's queues are not enough: with many
+ * applier threads, the write sets wait in those threads, and the queue stays empty. So we also count our
+ * statements that have hung for 2 s.
  */
 #define BACKLOG_SQL                                                                                          \
     "SELECT MAX(IF(variable_name = 'wsrep_last_committed', variable_value, NULL)), "                         \
@@ -72,7 +73,7 @@ static bool node_blocked(struct blocking *db)
     return freshness_backlog_persists(first, read_backlog(db));
 }
 
-/* Corrects the ages by our own observations: other nodes' clocks may have written the timestamps. */
+/* Corrects the ages by when we saw the rows change: the timestamps may come from other nodes' clocks. */
 static struct freshness_ages correct_ages(struct blocking *db, const char *lease, struct freshness_ages ages)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
@@ -97,7 +98,7 @@ struct freshness freshness_read(struct blocking *db, const char *lease, const st
     struct freshness_ages stamps = read_stamp_ages(db, lease), ages = correct_ages(db, lease, stamps);
     /*
      * A node that is far behind still applies old writes, so we see its rows change and take them for fresh.
-     * Only the timestamps show their real age. So use the greater age in case the node is blocked.
+     * Only the timestamps show their real age. So if the node is blocked, use the greater of the two ages.
      */
     const struct freshness_ages oldest = {max_u64(stamps.renewal_ms, ages.renewal_ms),
                                           max_u64(stamps.heartbeat_ms, ages.heartbeat_ms), ages.pulse_ms};

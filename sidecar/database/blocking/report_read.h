@@ -18,7 +18,8 @@ struct freshness freshness_read(struct blocking *db, const char *lease, const st
 
 /*
  * Waits until each member has sent a heartbeat or missed two, at most for @limit_ns. False: it did not wait.
- * That is normal on a host with a sidecar, whose observations of the heartbeats are used (sightings.h).
+ * That is normal on a host with a sidecar, because the sidecar has already recorded when each heartbeat
+ * changed.
  */
 bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns);
 

@@ -12,7 +12,7 @@
 
 /* How often we retry an event or a request's outcome that a working server refuses; about once a second. */
 #define RETRIES_MAX 60
-/* The shortest timeout. Times are taken at the tick, once a second, so a silence can seem 1 s too long. */
+/* The shortest timeout. We read the clock only once a second, so a silence can seem 1 s too long. */
 #define SILENCE_MIN_NS (1500 * LEASE_NS_PER_MS)
 #define RESERVED_SLOTS 8 /* slots that low-priority entries may not use */
 
@@ -65,8 +65,8 @@ static bool is_queued_only_once(enum client_kind kind)
 }
 
 /*
- * Replaces an unsent heartbeat or member detail by the newer one. The newer one must not be dropped: it may
- * be the last heartbeat, which says that the sidecar has ended.
+ * Replaces an unsent heartbeat, or write to member_detail, by the newer one. The newer one must not be
+ * dropped: it may be the last heartbeat, which says that the sidecar has ended.
  */
 static int replace_sql(struct background_queue_entry *entry, const char *sql)
 {
@@ -194,8 +194,8 @@ static bool must_be_stored(enum client_kind kind)
 }
 
 /*
- * Events and outcomes are retried until they are stored, because operators need them most after an outage.
- * Both are safe to send twice, so they are also retried after a lost answer.
+ * Events and the outcomes of requests are retried until they are stored, because operators need them most
+ * after an outage. Both are safe to send twice, so they are also retried after a lost answer.
  */
 static bool should_retry(struct background_queue_entry *entry, const struct worker_result *result)
 {

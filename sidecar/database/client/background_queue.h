@@ -18,11 +18,11 @@ struct background_queue_entry {
     unsigned tries;
     bool causal; /* a read that waits for what was committed before it on any node */
     /*
-     * Set for events, pruning, reads of the history, and requests' outcomes that are retried or from an
-     * earlier run.
+     * Set for writing, pruning and reading events. Also set for a request's outcome if we retry it, or if an
+     * earlier run of the sidecar claimed the request.
      */
     bool low_priority;
-    bool deferred; /* queued while the queue was deferred; it waits until that ends */
+    bool deferred; /* queued during background_queue_defer(true); waits until that ends */
     char *sql;
 };
 
@@ -34,9 +34,9 @@ struct background_queue {
     /* The first entry is next or running. Low-priority entries are last. */
     struct background_queue_entry entries[CLIENT_QUEUE_MAX];
     size_t count;
-    bool first_sent;                                /* the worker has the first entry */
+    bool first_sent;                                /* the first entry is running */
     bool deferred;                                  /* new entries wait (client_defer_background()) */
-    bool paused;                                    /* send nothing until the next tick */
+    bool paused;                                    /* send nothing until background_queue_tick() */
     bool low_priority_paused;                       /* the same, for low-priority entries only */
     uint64_t dropped;                               /* statements that found the queue full, or timed out */
     struct lease_member members[LEASE_MEMBERS_MAX]; /* as last read */
@@ -77,4 +77,4 @@ size_t background_queue_unstored_count(const struct background_queue *queue);
 /* Handles timeouts and retries. */
 void background_queue_tick(struct background_queue *queue);
 
-void background_queue_defer(struct background_queue *queue, bool defer); /* see client_defer_background() */
+void background_queue_defer(struct background_queue *queue, bool defer); /* true: new entries wait */

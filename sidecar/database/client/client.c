@@ -93,11 +93,11 @@ static void set_malformed(struct client_answer *answer)
 static void op_send(struct client *client);
 
 /*
- * Moves back to the first endpoint and repeats the read there, but only if @answer shows a renewal. Before a
- * takeover, a follower must see an unchanged row for a ttl. A change of server restarts that wait if the row
- * is marked for pulses (R15) or the server has just started (R4), which would delay a failover (R17). A
- * renewal restarts the wait anyway, so the move then costs nothing. A causal read is never moved, because it
- * may be meant for the database node that the controller uses (R9).
+ * Moves back to the first endpoint, the preferred one, and repeats the read there, but only if @answer shows
+ * a renewal. Before a takeover, a follower must see an unchanged row for a ttl. A change of server restarts
+ * that wait if the row is marked for pulses (R15) or the server has just started (R4), which would delay a
+ * failover (R17). A renewal restarts the wait anyway, so the move then costs nothing. A causal read is never
+ * moved, because it may be meant for the database node that the controller uses (R9).
  */
 static bool repeat_on_first_endpoint(struct client *client, const struct client_answer *answer)
 {
@@ -152,7 +152,7 @@ static void op_send(struct client *client)
     int r = route_submit(&client->route, op->role, op->id, ready ? kind : WORKER_CONNECT, op->causal,
                          ready ? op->sql : NULL);
     if (r == -EBUSY)
-        return; /* still connecting; sent when that is over */
+        return; /* still connecting; we send the statement afterwards */
     op->sent = ready && r == 0;
     op->submit_failed = r < 0;
     if (op->sent)
@@ -210,7 +210,10 @@ static void on_lease_result(struct client *client, enum client_connection_role r
         rehearsal_suspect(&client->rehearsal, endpoint);
     if (role == CLIENT_CONTROLLER)
         controller_node_record_read(&client->controller_node, &client->route, result);
-    /* The lease connection has won any race with the spare if it is still open, even after a conflict. */
+    /*
+     * The lease connection has answered first. If it is still open, even after a conflict, the spare does not
+     * replace it.
+     */
     if (role == CLIENT_LEASE && result->connected)
         client->route.racing_with_spare = false;
     if (ours && client->op.sent)
@@ -246,8 +249,8 @@ static void on_spare_result(struct client *client, struct worker_result *result)
 }
 
 /*
- * May the lease connection change its server between two statements? Not while one has an unknown outcome.
- * Nor while we wait for a row that is marked for pulses to expire: that wait would restart (R15).
+ * May the lease connection change its server between two statements? Not while the last one has an unknown
+ * outcome. Nor while we wait for a row that is marked for pulses to expire: that wait would restart (R15).
  */
 static bool can_switch_safely(const struct client *client)
 {
@@ -318,8 +321,8 @@ int client_dispatch(struct client *client)
 }
 
 /*
- * Nothing here may wait for a tick without a running statement. The tick shares its wake-up with other
- * timers, so it can come just after a read or a heartbeat was sent, every time.
+ * No work here may depend on a call that finds the connections idle: such a call might never come. Our timer
+ * shares its wake-up with others, so every call can come just after a read or a heartbeat was sent.
  */
 int client_tick(struct client *client, uint64_t now_ns)
 {
@@ -423,8 +426,8 @@ void client_set_endpoints(struct client *client, const struct client_config *con
     pulse_sender_renumber(&client->pulse_sender, indexes);
     rehearsal_renumber(&client->rehearsal, indexes);
     /*
-     * End a statement whose connection was closed, even an unsent one. A claim must not go to another server
-     * than the read on which it is based (R4).
+     * End a statement whose connection was closed, even an unsent one. A write that takes the lease must go
+     * to the same server as the read on which it is based (R4).
      */
     if (op->active && !route->connections[op->role].worker) {
         struct worker_result result = worker_cut_off_result(op->is_write && op->sent);
@@ -529,15 +532,15 @@ void client_get_rehearsal_result(const struct client *client, struct client_rehe
 
 void client_read_for_dashboard(struct client *client)
 {
-    /* has_details also tells whether the view `handovers` exists: both were added in 0.4.0. */
+    /* The view `handovers` exists if the table member_detail does: both were added in 0.4.0. */
     dashboard_reads_start(&client->dashboard_reads, client->background.has_details);
 }
 
 /*
  * Should the lease connection stay open after a timeout? Yes, if it may be only slow: a new login would add
- * to the load, and would take longer than the core waits. Another server would also restart the wait for the
- * expiry of a row that is marked for pulses (R15). But after a write or a causal read we leave, because those
- * may wait for something that blocks only this node.
+ * to the load, and would take longer than our caller waits. Another server would also restart the wait for
+ * the expiry of a row that is marked for pulses (R15). But after a write or a causal read we close it,
+ * because those may wait for something that blocks only this node.
  */
 static bool is_worth_keeping(const struct client *client)
 {

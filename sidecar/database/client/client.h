@@ -3,8 +3,8 @@
  * The database client of the sidecar's loop. Calls never block; results arrive by callback.
  *
  * There is one connection for the lease row, a connected spare on the next endpoint, one connection for the
- * background queue (members, requests, events), and one to the controller's endpoint (controller_node.h).
- * Further connections serve pulses (pulse_sender.h), test takeovers (rehearsal.h) and the dashboard.
+ * background queue (members, requests, events), and one to the node that the controller uses. Further
+ * connections serve client_probe(), client_rehearse() and the dashboard.
  *
  * Endpoints are in order of preference. After an endpoint error, a write with an unknown outcome, or a
  * cancel, the next lease statement goes to another endpoint at once. Two endpoints are tried, including the
@@ -12,12 +12,12 @@
  * the first endpoint if that node is Primary, Synced and writable. It waits longer each time that the node
  * fails again.
  *
- * The client decides nothing about the lease and never logs. The core runs one lease statement at a time
+ * The client decides nothing about the lease and never logs. The caller runs one lease statement at a time
  * (otherwise client_read_lease and client_write_lease return -EBUSY), and calls client_cancel() on a timeout.
  *
  * Background statements are queued, and client_tick() times them out. Events have the lowest priority and get
- * -ENOBUFS before they can fill the queue. After a temporary error, an event or outcome is retried about once
- * a second. A permanent error is reported at once.
+ * -ENOBUFS before they can fill the queue. After a temporary error, an event or a request's outcome is
+ * retried about once a second. A permanent error is reported at once.
  *
  * Each accepted call gets exactly one callback, unless its id is cancelled. Callbacks come from
  * client_dispatch(), client_tick() or client_set_endpoints(), never from the call itself. A callback may call
@@ -57,14 +57,15 @@ struct client_config {
     char user[ENDPOINT_USER_MAX + 1];
     char password_file[ENDPOINT_PATH_MAX]; /* read at each connect; empty: none */
     struct endpoint_tls tls;
-    char run_dir[ENDPOINT_PATH_MAX]; /* for backoff.h; empty: no back-off */
+    char run_dir[ENDPOINT_PATH_MAX]; /* stores the pauses after failed logins; empty: no pauses */
     /* For how long an endpoint may be silent in a connect or a background statement. */
     uint64_t silence_ns;
     /*
-     * A read of the lease over TCP is also sent to the spare if it has no answer after this time; 0: never.
+     * A read of the lease over TCP is also sent to the spare if it has no answer after this time. While the
+     * nodes are overloaded, the client waits longer. 0: never, except in an overload.
      */
     uint64_t hedge_ns;
-    uint64_t probe_idle_ns; /* an unused probe connection is closed after this time */
+    uint64_t probe_idle_ns; /* an unused connection of client_probe() is closed after this time */
 };
 
 enum client_kind {
@@ -94,9 +95,9 @@ struct client_answer {
     enum client_kind kind;
     uint32_t id; /* the caller's id of a read, write or probe; else 0 */
     /*
-     * read: OK, NO_ROW, REFUSED. write: OK, MISMATCH, REFUSED, UNKNOWN.
-     * heartbeat: OK, or MISMATCH if another incarnation has our name.
-     * claim: OK if we got the request, or MISMATCH if it was already claimed.
+     * OK, or REFUSED: the statement failed and changed nothing. A read of the lease may give NO_ROW. A write
+     * may give UNKNOWN: it may be applied, even later. It gives MISMATCH if it matched no row: the lease row
+     * has changed, another sidecar has our name (heartbeat), or the request was already claimed.
      */
     enum lease_result outcome;
     bool non_primary;
@@ -115,8 +116,8 @@ struct client_answer {
     const struct lease_member *members; /* during the callback only */
     size_t member_count;
     bool causal;        /* for members: the read waited for all earlier commits of the cluster */
-    bool lacks_details; /* ... the table member_detail was just found; only the next read has its data */
-    bool foreign_incarnation; /* ... another incarnation wrote the row of our name */
+    bool lacks_details; /* for members: this read found the table member_detail; the next has its data */
+    bool foreign_incarnation; /* for members: another sidecar process wrote the row of our name */
     const char
         *duplicate_address; /* address of another sidecar with our name, or NULL; during the callback only */
     const char *drift;      /* for members: how our files differ from the leader's; NULL: we have no row */
@@ -154,7 +155,7 @@ struct client_status {
         uint64_t failures; /* since the start */
         unsigned error;    /* the last error; 0: the last statement succeeded */
         char error_text[CLIENT_TEXT_MAX + 1];
-        char unusable[CLIENT_TEXT_MAX + 1]; /* recent reason why it is unusable for leading, or empty */
+        char unusable[CLIENT_TEXT_MAX + 1]; /* recent reason why we cannot lead through it, or empty */
     } endpoints[CLIENT_ENDPOINTS_MAX];
     uint64_t statements; /* sent since the start, including background statements */
     uint64_t switches;   /* times the lease connection moved */
@@ -168,7 +169,7 @@ struct client_rehearsal_plan {
     bool often; /* rehearse often, because this member leads or is among the next in line for the lease */
     size_t members;
     uint32_t others_failing; /* the other live members with a failed rehearsal */
-    bool marks;              /* set by the client: a claim also writes the columns for pulses (R15) */
+    bool marks;              /* set by the client: also test the columns mark and pulse_ttl_ms (R15) */
 };
 
 struct client_rehearsal_result {
@@ -216,15 +217,15 @@ int client_write_lease(struct client *client, uint32_t id, enum lease_write kind
 
 /*
  * Cancels a lease statement. It gets no callback, and the next statement uses another connection, unless this
- * one may be only slow (route_slow.h). Unknown ids are ignored. Returns the silent endpoint, or NULL.
+ * one is perhaps only slow. Unknown ids are ignored. Returns the silent endpoint, or NULL.
  */
 const char *client_cancel(struct client *client, uint32_t id);
 
 /*
- * Sends a *probe* to @endpoints (one bit each); see pulse_sender.h (R15). With the holder's @nonce, it raises
- * each node's *pulse*, a counter that extends the lease while writes hang. With NULL, it only asks each node
- * for its view of the cluster. It replaces the last probe. Each endpoint gives at most one callback. Returns
- * 0 or -errno.
+ * Sends a *probe* (R15) to @endpoints (one bit each). With the @nonce that the leader wrote into the lease
+ * row, it raises each node's *pulse*, a counter that extends the lease while writes hang. With NULL, it only
+ * asks each node for its view of the cluster. It replaces the last probe. Each endpoint gives at most one
+ * callback. Returns 0 or -errno.
  */
 int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
 
@@ -257,13 +258,13 @@ int client_send_event(struct client *client, const struct statement_event *event
 int client_prune_events(struct client *client, uint32_t days); /* deletes some older events; leaders only */
 int client_read_crash_loop(struct client *client, struct crash_loop_window window);
 int client_read_alarms(struct client *client);         /* for open_alarms_decode() */
-int client_read_failback_facts(struct client *client); /* see database/sql/failback.h */
+int client_read_failback_facts(struct client *client); /* may we ask the leader for the lease? (R20) */
 int client_request_failback(struct client *client, bool has_procedure);
 
 /* Starts the reads CLIENT_HANDOVERS and CLIENT_HISTORY. Either may be skipped, and then has no callback. */
 void client_read_for_dashboard(struct client *client);
 
-/* Is the schema known to have the column for a member's conditions? */
+/* Is the schema known to have the column `conditions`, where a member publishes its problems? */
 bool client_can_publish_conditions(const struct client *client);
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
@@ -290,7 +291,7 @@ bool client_connected(const struct client *client);
  */
 const char *client_unreachable_reason(const struct client *client);
 
-/* R21: the cluster needs a passed selftest, and has none. */
+/* True on a Percona XtraDB Cluster where `galera-lease selftest` has not passed (R21). */
 bool client_lacks_selftest(const struct client *client);
 
 /* The controller's endpoint answers, but has read_only on. */
@@ -304,7 +305,7 @@ const char *client_unusable_reason(const struct client *client);
 /* Advice for that problem; NULL if the text of client_unusable_reason() includes it. */
 const char *client_unusable_remedy(const struct client *client);
 
-/* Entries of the history, and outcomes of requests, that the database does not have yet. */
+/* The number of events, and of outcomes of requests, that still wait to be written to the database. */
 size_t client_unstored_count(const struct client *client);
 
 void client_get_status(const struct client *client, struct client_status *ret_status);

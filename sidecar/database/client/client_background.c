@@ -18,7 +18,10 @@ static int enqueue(struct client *client, enum client_kind kind, uint64_t reques
     return r;
 }
 
-/* The time on the members' shared clock (shared_time.h). 0: unknown, or the schema has no column for it. */
+/*
+ * The time on the clock that all members agree on, even if their wall clocks differ. 0: unknown, or the
+ * schema has no column for it.
+ */
 static uint64_t shared_now_ms(const struct client *client)
 {
     const struct background_queue *queue = &client->background;

@@ -11,7 +11,7 @@
 #define TEST_COLUMNS 2 /* tells the test's result from a read of the lease, which has more columns */
 
 #define TEST_INTERVAL_NS (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
-#define COMMIT_VALID_NS  (4 * LEASE_NS_PER_S)  /* how long a commit replaces the test, plus one tick */
+#define COMMIT_VALID_NS  (4 * LEASE_NS_PER_S)  /* a commit on the node replaces the test for this long */
 #define IDLE_CLOSE_NS    (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
 
 static bool has_recent_commit(const struct controller_node *node, const struct route *route)
@@ -22,7 +22,8 @@ static bool has_recent_commit(const struct controller_node *node, const struct r
 
 /*
  * A recent write replaces the test read only if the lease uses the same endpoint. Otherwise the test reads
- * must keep their connection open, because a start of the controller reads its new epoch through it.
+ * must keep their connection open, because the sidecar reads the new epoch through it before it starts the
+ * controller.
  */
 static bool commit_replaces_test(const struct controller_node *node, const struct route *route)
 {
@@ -91,7 +92,7 @@ void controller_node_record_background_result(struct controller_node *node, cons
     if (route->connections[CLIENT_BACKGROUND].endpoint != route->config->controller)
         return;
     if (answer_must_close(result->error))
-        node->committed_ns = 0; /* test at the next tick */
+        node->committed_ns = 0; /* so the next controller_node_tick() tests the node */
     if (result->kind != WORKER_WRITE || result->error || result->changed_rows == 0)
         return;
     node->committed_ns = route->now_ns;

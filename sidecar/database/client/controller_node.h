@@ -23,7 +23,7 @@ struct controller_node {
     bool reachable; /* the endpoint answers causal reads */
     bool read_only; /* as of the last test or commit there */
     char reason[WORKER_TEXT_MAX + 1];
-    uint64_t committed_ns; /* tick time of the last write committed there; 0: never */
+    uint64_t committed_ns; /* route->now_ns at our last commit there; 0: none, or an error since */
 };
 
 /*

@@ -8,8 +8,8 @@
 
 #define IDLE_CLOSE_NS (10 * LEASE_NS_PER_S)
 /*
- * After a read of the handovers, we pause this many times as long as it took. The view of schema 0.4.0 is
- * slow, and would otherwise keep one of the server's CPUs busy.
+ * After a read of the handovers, we pause this many times as long as it took. In the schema of 0.4.0, the
+ * view `handovers` is slow, and would otherwise keep one of the server's CPUs busy.
  */
 #define PAUSE_FACTOR 4
 
@@ -42,7 +42,7 @@ static void send_read(struct dashboard_reads *reads, enum client_kind kind)
     reads->sent_ns = clocks_boot_ns();
 }
 
-/* Reads the handovers first. The dashboard's first reply waits only for the history, and then has both. */
+/* Reads the handovers first. The dashboard's first reply waits only for the history, so it then has both. */
 void dashboard_reads_start(struct dashboard_reads *reads, bool has_handovers)
 {
     struct route_connection *c = &reads->route->connections[CLIENT_DASHBOARD];

@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Reads the handovers and the history for the dashboard. These reads get slower as the history grows, so they
- * have their own connection. No heartbeat waits for them, and their errors and delays do not affect the
- * choice of endpoints.
+ * Reads the handovers (changes of leader) and the history for the dashboard. These reads get slower as the
+ * history grows, so they have their own connection. No heartbeat waits for them, and their errors and delays
+ * do not affect the choice of endpoints.
  *
  * The connection exists only while the dashboard is open. It goes to a node that another connection has
  * reached, and it is the first to close on a stalled or full server. Thread: the loop's.
@@ -21,7 +21,10 @@ struct dashboard_reads {
     uint64_t handovers_due_ns; /* the earliest next read of the handovers; same clock */
 };
 
-/* Starts to read the handovers, if due, and then the history. Does nothing while the last reads still run. */
+/*
+ * Starts to read the handovers, if due, and then the history. If the last reads still run, they go on
+ * instead, unless the connection must leave their node.
+ */
 void dashboard_reads_start(struct dashboard_reads *reads, bool has_handovers);
 
 void dashboard_reads_on_result(struct dashboard_reads *reads, struct worker_result *result);

@@ -31,7 +31,7 @@ bool pulse_mark_is_stagnant(const struct pulse_mark *mark, uint64_t now_ns, uint
 }
 
 /*
- * The limit must not be reached in a mere stall. There, last_accepted_ns is updated only when a hanging
+ * A write stall alone must not make this true. In a stall, last_accepted_ns is updated only when a hanging
  * statement is cancelled, after silence_ns. The 2 s allow for our times being taken only once a second.
  */
 bool pulse_mark_locked_out(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns)

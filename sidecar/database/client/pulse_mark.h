@@ -1,7 +1,8 @@
 #pragma once
 /*
- * Tracks whether the lease row is *marked*, and whether all nodes reject our writes. The mark lets the holder
- * extend its lease by pulses (database/sql/pulse.h) while writes are stalled (R15). Pure.
+ * Tracks whether the lease row is *marked*, and whether all nodes reject our writes. While writes are
+ * stalled, the mark lets the holder extend its lease by *pulses*: it raises a counter on each node, which is
+ * not replicated (R15). Pure.
  */
 #include "database/client/client.h"
 
@@ -9,7 +10,7 @@ struct pulse_mark {
     bool ever_marked;            /* the row has had a mark, so writes must set or clear it */
     bool held;                   /* the last successful lease statement read a row that is not free */
     bool marked;                 /* that statement read a marked row ... */
-    uint64_t counter;            /* ... with this counter ... */
+    uint64_t counter;            /* ... with this version counter, which each write raises ... */
     uint64_t counter_changed_ns; /* ... which was first seen at this time */
     uint64_t last_accepted_ns;   /* when a statement last succeeded, or failed only because of a stall */
 };

@@ -92,7 +92,7 @@ void pulse_sender_tick(struct pulse_sender *sender)
         struct route_connection *c = &sender->connections[i];
         uint64_t limit_ns = is_busy(c) ? route_slow_timeout_ns(sender->route) : config->probe_idle_ns;
 
-        /* Add a second: the start of the silence was taken at the tick before, up to 1 s too early. */
+        /* Add a second: the start of the silence comes from a clock that we read once a second. */
         if (route_slow_silence_ns(sender->route, c) > limit_ns + LEASE_NS_PER_S)
             route_close(sender->route, c);
     }

@@ -1,6 +1,6 @@
 /*
- * A *rehearsal* logs in to an endpoint and tries the statements of a claim, without a commit (R36). It shows
- * whether a takeover would work. A member's *rank* is its place in the line for the lease.
+ * A *rehearsal* logs in to an endpoint and tries the statements that claim the lease, without a commit (R36).
+ * It shows whether a takeover would work. A member's *rank* is its place in the line for the lease.
  */
 #include "database/client/rehearsal.h"
 
@@ -19,7 +19,7 @@
 
 /*
  * A broken claim must be reported within 20 s, and a broken login within 60 s. These intervals leave time for
- * a late tick, and for the second rehearsal that confirms a failure.
+ * the delay of our 1 s timer, and for the second rehearsal that confirms a failure.
  */
 #define CLAIM_INTERVAL_NS (17 * NS_PER_S)
 #define LOGIN_INTERVAL_NS (3 * CLAIM_INTERVAL_NS)
@@ -31,8 +31,8 @@
 /* Longer than CLIENT_PING_INTERVAL_NS, so that by the retry we know whether an old connection still works. */
 #define LOGIN_RETRY_NS (11 * NS_PER_S)
 /*
- * Low-ranked members wait this long per member, so their total rate of logins does not grow with their
- * number.
+ * For members far back in the line, the interval grows by about this much for each member of the lease. So
+ * their total rate of logins does not grow with their number.
  */
 #define NS_PER_MEMBER   (6 * NS_PER_S)
 #define REMEDY_BY_CHECK "run {check} on that host"
@@ -61,9 +61,9 @@ static bool has_passed(const struct rehearsal_endpoint *e)
 }
 
 /*
- * True if another endpoint has passed in place of @e, so that @e is rehearsed less often. For the holder,
- * that is the endpoint on which it renews, because a restart would claim there. For other members, it is an
- * earlier endpoint of the same server: the local node is usually listed twice.
+ * True if another endpoint has passed in place of @e, so that @e is rehearsed less often. If we hold the
+ * lease, that is the endpoint on which we renew, because a restart would claim there. For other members, it
+ * is an earlier endpoint of the same server: the local node is usually listed twice.
  */
 static bool is_covered(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
@@ -124,7 +124,8 @@ static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struc
         e->failure.error = 0;
     else if (result->error != e->failure.error || result->connected)
         /*
-         * A repeated login error is not stored: a number in its text changes, and we would publish it again.
+         * Keep the old text of a repeated login error. A number in it changes, and each change would be
+         * published.
          */
         e->failure = *result;
     e->lost_ns = lost ? r->route->now_ns : 0;
@@ -177,8 +178,9 @@ static void send_step(struct rehearsal *r, struct rehearsal_endpoint *e, enum st
 }
 
 /*
- * Sends the next step, or finishes. If the procedure write_lease is missing, we read the lease table's
- * layout. A table with triggers needs no procedure for a claim (R31), so the rehearsal then passes.
+ * Sends the next step, or finishes. If the procedure write_lease is missing, we read a column that a lease
+ * table with triggers lacks. Such a table needs no procedure for a claim (R31), so the rehearsal passes if
+ * the column is missing.
  */
 static void on_result(struct rehearsal *r, struct rehearsal_endpoint *e, const struct worker_result *result)
 {
@@ -260,7 +262,9 @@ static void begin(struct rehearsal *r, size_t index)
 
     e->began_ns = now_ns;
     e->retry_ns = 0;
-    /* After a failure, ask for a login even if `tries` is 0: database/link/backoff.h then limits them. */
+    /*
+     * After a failure, ask for a login even if `tries` is 0: the pause after failed logins then limits them.
+     */
     if (e->login_ns == 0 || (wants_login && (tries > 0 || e->failure.error))) {
         e->login_ns = now_ns;
         route_open_rehearsal(r->route, &e->connection, index, tries);

@@ -1,11 +1,11 @@
 #pragma once
 /*
- * Rehearses a takeover on each endpoint (R36): a lookup of the host name, a new login, and the statements of
- * a claim. The procedure write_lease claims a scratch lease, and rolls that back.
+ * Rehearses a takeover on each endpoint (R36): a lookup of the host name, a new login, and the statements
+ * that claim the lease. The procedure write_lease claims a scratch lease, and rolls that back.
  *
  * A login costs several times as much as a claim. So the leader and the members that are next in line for the
- * lease keep a connection for three rehearsals. These connections have their own back-off, and their errors
- * move no other connection.
+ * lease keep a connection for three rehearsals. Their failed logins delay no other login, and their errors
+ * make no other connection change its endpoint.
  *
  * Thread: the loop's.
  */
@@ -13,7 +13,7 @@
 
 enum rehearsal_verdict { REHEARSAL_UNKNOWN, REHEARSAL_PASSED, REHEARSAL_FAILED };
 
-/* Times are as of the last tick. */
+/* The times come from route->now_ns, which is updated once a second. */
 struct rehearsal_endpoint {
     struct route_connection connection;
     enum statement_rehearsal step; /* the statement under way */
@@ -41,12 +41,12 @@ void rehearsal_tick(struct rehearsal *rehearsal, const struct client_rehearsal_p
 void rehearsal_dispatch(struct rehearsal *rehearsal);
 bool rehearsal_is_running(const struct rehearsal *rehearsal); /* on any endpoint */
 
-/* The next tick rehearses on all endpoints, with new logins. */
+/* The next rehearsal_tick() rehearses on all endpoints, with new logins. */
 void rehearsal_repeat(struct rehearsal *rehearsal);
 
 /*
- * A real lease write was refused at @endpoint: rehearse there at the next tick, unless the rehearsal is
- * already known to fail there.
+ * A real lease write was refused at @endpoint: the next rehearsal_tick() rehearses there, unless the
+ * rehearsal is already known to fail there.
  */
 void rehearsal_suspect(struct rehearsal *rehearsal, size_t endpoint);
 

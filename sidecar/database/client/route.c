@@ -30,7 +30,10 @@ static uint64_t shortest_failback_pause_ns(const struct route *route)
     return route->config->silence_ns * 8;
 }
 
-/* The pause before a return to the first endpoint: a few ttl, doubled if that endpoint keeps failing. */
+/*
+ * The pause before a return to the first endpoint: a few times the ttl, doubled if that endpoint keeps
+ * failing.
+ */
 static uint64_t failback_pause_ns(const struct route *route)
 {
     return shortest_failback_pause_ns(route) << route->failback_doublings;
@@ -111,7 +114,7 @@ static int open_role(struct route *route, enum client_connection_role role, size
 
 int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint)
 {
-    /* A pulse (pulse_sender.h) commits nothing, so the spare's settings will do. */
+    /* This connection commits nothing, so the spare's settings will do. */
     struct worker_config config = make_config(route, CLIENT_SPARE, endpoint);
 
     return open_connection(route, c, endpoint, &config);
@@ -206,7 +209,7 @@ static void ping(struct route *route, enum client_connection_role role)
 
 /*
  * The spare's host may have just died, and that may be why the other nodes do not answer. So try the spare's
- * endpoint and a second endpoint in parallel. With only two endpoints, the second is the failed one.
+ * endpoint and one more in parallel. With only two endpoints, that is the one that has just failed.
  */
 static void connect_in_parallel(struct route *route, size_t failed)
 {
@@ -369,8 +372,8 @@ void route_on_failback_result(struct route *route, const struct worker_result *r
 {
     const struct worker_facts *facts = &result->facts;
     /*
-     * Do not return early to a server that has just started. It may have lost commits, so there we would have
-     * to wait a ttl before taking a free lease (R4.3).
+     * Do not skip the pause for a server that has just started. It may have lost commits, so there we would
+     * have to wait a ttl before taking a free lease (R4.3).
      */
     bool too_early = route->early_failbacks > 0 && facts->up_ns < shortest_failback_pause_ns(route);
 
@@ -397,7 +400,7 @@ void route_track_recovery(struct route *route, bool is_down, bool follows)
         route->early_failbacks = 0;
     } else if (route->first_was_down) {
         route->early_failbacks = EARLY_FAILBACKS;
-        route->servers[0].stalled_ns = 0; /* the node has just passed a causal read or a commit */
+        route->servers[0].stalled_ns = 0; /* the node has just shown that it applies commits */
     }
     route->first_was_down = is_down;
 }

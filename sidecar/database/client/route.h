@@ -27,20 +27,23 @@ struct route_connection {
 struct route_unusable {
     unsigned error;       /* 0: no such problem */
     bool on_write;        /* a write failed; a successful read does not clear this */
-    bool on_lease;        /* the cause may be the lease table, so only a good lease write clears this */
+    bool on_lease;        /* the lease table may be the cause: only a successful lease write clears this */
     uint64_t at_ns;       /* as of the last tick */
-    size_t prefix_length; /* length of the endpoint prefix that was added to text */
+    size_t prefix_length; /* length of the "ENDPOINT: " with which text begins; 0: none */
     char text[ENDPOINT_TEXT_MAX + 2 + WORKER_TEXT_MAX + 1];
 };
 
-/* What route_stall.c knows about an endpoint. Times are as of the last tick; 0: never. */
+/*
+ * When an endpoint's writes last hung, and when it last failed or answered. Times are as of the last tick; 0:
+ * never.
+ */
 struct route_server {
     uint64_t instance; /* equal for endpoints that lead to one server */
     uint64_t stalled_ns;
     uint64_t failed_ns, answered_ns;
 };
 
-/* What route_slow.c knows about the time that statements take. */
+/* How long statements have taken lately. */
 struct route_latency {
     uint64_t read_ns;
     uint64_t write_ns, earlier_write_ns; /* durations of the last two background writes */
@@ -50,15 +53,15 @@ struct route_latency {
 struct route {
     const struct client_config *config;         /* the client's; outlives the route */
     int epoll_fd;                               /* the client's: workers are added to it */
-    char extra_condition[WORKER_CONDITION_MAX]; /* SQL condition, evaluated with each lease write */
+    char extra_condition[WORKER_CONDITION_MAX]; /* SQL condition, evaluated after each lease write */
     struct route_connection connections[CLIENT_CONNECTIONS];
     bool racing_with_spare;      /* lease connection and spare compete: the first to answer wins */
     uint64_t now_ns;             /* as of the last tick; 0: none yet */
-    uint64_t lease_moved_ns;     /* last move of the lease connection, or last try to return */
+    uint64_t lease_moved_ns;     /* when the lease connection last moved, or tested the first endpoint */
     uint64_t failback_ns;        /* when the lease connection last returned to the first endpoint; 0: never */
     uint64_t background_back_ns; /* the same for the background connection */
     unsigned failback_doublings; /* how often the pause before a return was doubled */
-    bool first_was_down;         /* the controller's database node was down at the last tick */
+    bool first_was_down;         /* is_down of the last route_track_recovery() */
     unsigned early_failbacks;    /* how many more tries to return need no pause (R17.8) */
     struct client_status status; /* counters and endpoints' errors */
     struct route_unusable unusable[CLIENT_ENDPOINTS_MAX];
@@ -67,7 +70,7 @@ struct route {
     struct route_latency latency;
 };
 
-/* Starts to connect the spare. @extra_condition: see struct worker_config. */
+/* Starts to connect the spare. @extra_condition is SQL, evaluated after each lease write. */
 void route_init(struct route *route, const struct client_config *config, int epoll_fd,
                 const char *extra_condition);
 void route_deinit(struct route *route);
@@ -83,7 +86,10 @@ size_t route_next_endpoint(const struct route *route, size_t endpoint);
 /* Drops the connection. Its thread ends by itself, even if it is stuck now. */
 void route_close_role(struct route *route, enum client_connection_role role);
 
-/* These open a connection that stays on @endpoint, for pulse_sender.h and rehearsal.h. 0 or -errno. */
+/*
+ * These open a connection that stays on @endpoint: for the leader's signs of life while writes hang, or to
+ * test whether a takeover would work. 0 or -errno.
+ */
 int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint);
 int route_open_rehearsal(struct route *route, struct route_connection *c, size_t endpoint,
                          uint32_t password_tries);
@@ -106,8 +112,9 @@ bool route_connected(const struct route *route, enum client_connection_role role
 bool route_worth_switching(const struct route *route);
 
 /*
- * Replaces a suspect lease connection. Pings the spare and opens another connection. The first to answer
- * becomes the lease connection. If servers are full and there is no spare, the suspect connection stays.
+ * Replaces a lease connection that has failed or timed out. Pings the spare and opens another connection. The
+ * first to answer becomes the lease connection. If servers are full and there is no spare, the old connection
+ * stays.
  */
 void route_replace_suspect(struct route *route);
 
@@ -165,8 +172,8 @@ void route_tick(struct route *route, uint64_t now_ns, bool can_move);
 
 /*
  * Lets a follower return to the first endpoint without a pause once that has recovered. Call it before each
- * tick. @is_down: the database node that the controller uses fails its test (controller_node.h). @follows:
- * another member holds the lease.
+ * tick. It acts only if the controller uses the first endpoint. @is_down: the controller's endpoint does not
+ * answer reads that wait for earlier commits. @follows: another member holds the lease.
  */
 void route_track_recovery(struct route *route, bool is_down, bool follows);
 

@@ -1,8 +1,7 @@
 #pragma once
 /*
- * Lengthens timeouts and pauses while the nodes are overloaded. A login costs a node more than ten
- * statements. So a member that replaces slow connections makes the nodes slower, and then no login ends in
- * time.
+ * Lengthens timeouts and pauses while the nodes are overloaded. A login loads a node more than ten statements
+ * do. So a member that replaces slow connections makes the nodes slower, and then no login ends in time.
  *
  * A plain read waits for no lock and no other node. If it is answered late, the node is alive but overloaded.
  * The same holds if two writes in a row commit late. A dead node, a cut network and a write stall give no
@@ -17,7 +16,8 @@ void route_slow_record_result(struct route *route, const struct worker_result *r
 
 /*
  * How much longer time-outs and the pauses between tests are, because the nodes answer slowly. It is 0 while
- * a round trip takes at most 1/16 of the normal time-out (silence_ns), and at most three such time-outs.
+ * a round trip takes at most 1/16 of the normal time-out (silence_ns), and never exceeds three such
+ * time-outs.
  */
 uint64_t route_slow_extra_ns(const struct route *route);
 
@@ -31,9 +31,9 @@ uint64_t route_slow_timeout_ns(const struct route *route);
 uint64_t route_slow_silence_ns(const struct route *route, const struct route_connection *c);
 
 /*
- * What is added to the pause between two heartbeats. The pause is also long while our writes hang. Either the
- * nodes are overloaded and only commits are slow, or writes are stalled and a heartbeat would not arrive
- * anyway.
+ * What is added to the pause between two heartbeats. The pause is also long while our writes hang, because
+ * then either the nodes are overloaded and only commits are slow, or writes are stalled and a heartbeat would
+ * not arrive anyway.
  */
 uint64_t route_slow_pause_ns(const struct route *route);
 

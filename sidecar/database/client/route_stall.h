@@ -3,16 +3,16 @@
  * Limits and moves our connections while writes are stalled, so that we do not use up a server's connections.
  * A member holds at most eight threads on a stalled server:
  *
- *   3  wait for the cluster, with or without a client (admission.h);
- *   2  connections of the route, in this order: lease, background, controller, spare, failback, dashboard;
- *   1  probe connection;
- *   2  of a verb: `galera-lease check` connects to each endpoint, and a node may be listed twice.
+ *   3  statements that wait for the cluster, even if we have closed their connections;
+ *   2  connections, by the priority of their role: lease, background, controller, spare, failback, dashboard;
+ *   1  connection for the leader's signs of life (client_probe());
+ *   2  of a command: `galera-lease check` connects to each endpoint, and a node may be listed twice.
  *
  * File sync adds two: its worker's connection, and one statement that waits for the cluster.
  *
- * A sidecar learns of a stall by its first timeout or WORKER_ERROR_STALLED on that server. It then closes the
- * connections above the limit. That error itself closes no connection. A connection moves only to an endpoint
- * that has not failed lately.
+ * A sidecar learns of a stall by its first timeout on that server, or by finding that an earlier statement
+ * still hangs there (WORKER_ERROR_STALLED). It then closes only the connections above the limit. A connection
+ * moves only to an endpoint that has not failed lately.
  *
  * Thread: the loop's.
  */

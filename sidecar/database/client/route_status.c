@@ -15,7 +15,7 @@ static bool is_replication_error(unsigned error)
 
 /*
  * Has the server rejected us for a reason that an operator must fix? A lost connection or quorum does not
- * count: it is temporary, and the core sees it anyway.
+ * count: it is temporary, and the lease logic handles it anyway.
  */
 static bool is_rejection(const struct worker_result *result)
 {

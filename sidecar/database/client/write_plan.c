@@ -36,7 +36,7 @@ int write_plan_statement(const struct write_plan *plan, const char *lease, char 
 
 bool write_plan_advance(struct write_plan *plan, enum lease_result outcome, unsigned error)
 {
-    /* The schema of 0.1.0 lacks stopped_at and reviving, which a renewal tests. Retry without them. */
+    /* The schema of 0.1.0 lacks two columns that a renewal tests. Retry without that test. */
     bool lacks_blocks = plan->step == WRITE_STEP_RENEW && answer_column_missing(error);
 
     if ((plan->step == WRITE_STEP_PROBE && outcome == LEASE_RESULT_OK) ||

@@ -1,10 +1,10 @@
 #pragma once
 /*
- * Chooses the statement for one write of the lease (R31). The sidecar does not know whether the lease table
- * has triggers, and takes claims by UPDATE, or needs the procedure write_lease. It sends the next statement
- * only if the answer proves that the last one has changed nothing:
+ * Chooses the statement for one write of the lease (R31). If the lease table has triggers, a member can claim
+ * the lease by UPDATE. If not, it needs the procedure write_lease. The sidecar does not know which case
+ * applies. It sends the next statement only if the answer proves that the last one has changed nothing:
  *
- *   a renewal ──► UPDATE, unless blocked ── no match ──┐
+ *   a renewal ──► UPDATE, unless stopped ── no match ──┐
  *   a claim ────► UPDATE of no row ─────── allowed ───┴─► CALL write_lease ── no such procedure ──┐
  *   a release ────────────────────────────────────────────────────────────────────────────────────┴─► UPDATE
  *

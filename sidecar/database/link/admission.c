@@ -108,7 +108,7 @@ static bool read_lane(struct link *link, struct worker_result *result, struct la
 
 /*
  * Gives up after admission_wait_ns. If the statement in the lane is already older than that, gives up at
- * once, so that the caller can try another node. After such a refusal, the next call waits the full time.
+ * once, so that the caller can try another node. If the last wait has given up, this one waits the full time.
  */
 static bool wait_expired(const struct link *link, const struct lane *lane, uint64_t waited_ns)
 {

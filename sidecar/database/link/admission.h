@@ -13,14 +13,14 @@
  * costs no extra query in normal operation. In a stall, a member has at most these waiting threads on a node:
  *
  *   1  in the lease lane, which has one statement at a time;
- *   2  in the other lane: one that has run the query, and one of the background queue that has not;
+ *   2  in the other lane: one that checked the list first, and one background write that skipped the check;
  *   1  in the lane of file sync, if that is on.
  *
- * The list shows no tag for a statement inside a procedure. A claim that waits for its commit keeps the lease
- * row locked, so at most one such untagged claim per node adds to these numbers.
+ * The list shows no tag for a statement inside a procedure. A procedure that takes the lease keeps its row
+ * locked while the commit waits. So at most one such untagged statement per node adds to these numbers.
  *
- * Query and statement are not atomic: commands that query within the same round trip can all pass. If the
- * server refuses the list, the statement is sent. The lease never depends on this file for its safety.
+ * The check and the statement are not atomic: commands that check within the same round trip can all pass. If
+ * the server refuses the list, the statement is sent. The lease never depends on this file for its safety.
  *
  * GET_LOCK() would be atomic. But any account could take that lock, and a dead connection could keep it.
  *
@@ -34,7 +34,7 @@ struct link;
 
 enum admission_lane {
     ADMISSION_LEASE, /* the lease connection: nothing else may delay it */
-    ADMISSION_OTHER, /* the background queue, the controller's endpoint, and commands */
+    ADMISSION_OTHER, /* heartbeats and events, reads on the controller's node, and commands */
     ADMISSION_SYNC,  /* file sync: no heartbeat waits for it */
 };
 
@@ -43,7 +43,7 @@ void admission_format_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, cons
 
 /*
  * Call before a write or a causal read. Waits until the lane is free. False: the statement must not be sent,
- * and @result is REFUSED. After WORKER_ERROR_STALLED the connection is still usable.
+ * and @result says why. After WORKER_ERROR_STALLED the connection is still usable.
  */
 bool admission_wait(struct link *link, bool writes, struct worker_result *result);
 

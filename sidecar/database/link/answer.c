@@ -12,7 +12,7 @@ enum {
     SERVER_FULL = 1 << 3,       /* see answer_server_full() */
     LOGIN_REFUSED = 1 << 4,     /* see answer_login_refused() */
 
-    /* On the other kind of server this number means something else, or nothing. */
+    /* Only MariaDB, or only MySQL, uses the error number in this sense. */
     MARIADB_ONLY = 1 << 5,
     MYSQL_ONLY = 1 << 6,
 

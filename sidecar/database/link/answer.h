@@ -2,8 +2,9 @@
 /*
  * Classifies the errors of the server and the connector for a lease statement (R3).
  *
- * The only dangerous error is to report REFUSED for a write that may still be applied. So an unlisted error
- * is UNKNOWN for a write. A failed read changed nothing and is always REFUSED. Pure. Thread: any.
+ * The only dangerous mistake is to report REFUSED (certainly not applied) for a write that may still be
+ * applied. So a write with an error that we do not know is UNKNOWN (maybe applied). A failed read changed
+ * nothing and is always REFUSED. Pure. Thread: any.
  */
 #include <errmsg.h>
 #include <mysqld_error.h>
@@ -33,11 +34,11 @@ enum {
     WORKER_ERROR_PARTIAL_SCHEMA = 65006, /* the schema exists but has no version: it is incomplete */
     WORKER_ERROR_NOT_REPLICATED = 65007, /* writes through this endpoint are not replicated (replication.h) */
     WORKER_ERROR_ENGINE = 65008,         /* Galera does not replicate the engine of the lease table */
-    WORKER_ERROR_OTHER_CLUSTER = 65009,  /* the node is not in the cluster that init accepted (cluster.h) */
+    WORKER_ERROR_OTHER_CLUSTER = 65009,  /* the node's cluster uuid is not the one that init has stored */
     WORKER_ERROR_MYSQL = 65010,          /* a MySQL or PXC that is not supported, or not allowed */
     WORKER_ERROR_CLEAR_TCP = 65011,      /* this Connector/C cannot protect the password on TCP without TLS */
     WORKER_ERROR_BROKEN_TRIGGER = 65012, /* this node could not parse a trigger; see link_set_error() */
-    WORKER_ERROR_STALLED = 65020,        /* not sent: an earlier statement still waits there (admission.h) */
+    WORKER_ERROR_STALLED = 65020,        /* not sent: our earlier statement still hangs on this node */
 };
 
 enum answer_stage {
@@ -67,8 +68,8 @@ enum lease_result answer_classify(enum server server, enum answer_stage stage, u
 bool answer_non_primary(unsigned error);
 
 /*
- * Every node would refuse the statement again: it is invalid, or a privilege or table is missing. Unlisted
- * errors may be temporary.
+ * Every node would refuse the statement again: it is invalid, or a privilege or table is missing. False for
+ * an error that we do not know: it may be temporary.
  */
 bool answer_permanent(unsigned error);
 
@@ -118,10 +119,10 @@ static inline bool answer_interrupted(unsigned error)
     return error == ER_QUERY_INTERRUPTED || error == ER_CONNECTION_KILLED || error == ER_SERVER_SHUTDOWN;
 }
 
-/* The database has rejected a claim, because the lease is stopped or retired (R16). */
+/* The database has refused to let us take the lease, because it is stopped or retired (R16). */
 bool answer_blocked(unsigned error, const char *text);
 
-/* A lease table without triggers has refused a claim by UPDATE (R31). */
+/* We tried to take the lease by UPDATE, but a lease table without triggers requires a procedure (R31). */
 bool answer_needs_procedure(unsigned error, const char *text);
 
 /* The server or the account has no free connection. */

@@ -18,7 +18,9 @@
 #define RECORD_PREFIX "backoff."
 /* The first pause is shorter than a server's restart, because a crash can also break a handshake. */
 #define FIRST_PAUSE_NS (250 * LEASE_NS_PER_MS)
-/* The longest time for which a running try blocks others. Its process may die before it records a result. */
+/*
+ * A running try blocks other tries at most this long, because its process may die before it records a result.
+ */
 #define TRY_MAX_NS    (30 * LEASE_NS_PER_S)
 #define FAILURES_MAX  20
 #define REPEATED_TEXT " (from the last try)"

@@ -7,9 +7,9 @@
  * count towards that limit. Its pause doubles up to 8 s, and commands ignore it. A server that is down,
  * silent or full causes no pause.
  *
- * Each endpoint has a record in run_dir. All connections of the sidecar, its successors and commands share
- * it. A process that cannot write the record still obeys it. No process waits for another one: a race between
- * two costs one more try.
+ * Each endpoint's pauses are in a *record*, a file in run_dir. The sidecar's connections, later runs of the
+ * sidecar, and commands all share it. A process that cannot write the record still obeys it. No process waits
+ * for another one: a race between two costs one more try.
  *
  * *Rehearsals*, the test logins that check whether a takeover would work, have records of their own, so they
  * pause no real connection (R36.5). No takeover waits for them, so their pauses are longer: up to a day for a

@@ -1,6 +1,5 @@
 #pragma once
-/* What a connection needs to compare its node with the cluster that init accepted
- * (database/blocking/cluster.h). */
+/* For comparing a node's cluster uuid with the one that `galera-lease init` has stored. */
 #include <string.h>
 
 #include "database/link/worker.h"

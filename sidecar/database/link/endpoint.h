@@ -25,7 +25,10 @@ struct endpoint {
     uint16_t port;
 };
 
-/* TLS for connections to other hosts. Loopback uses it only where it must (link.c). */
+/*
+ * TLS for connections to other hosts. Loopback uses it only with a fingerprint, with experimental_pxc, or if
+ * the connector is too old to protect the password without TLS.
+ */
 #define ENDPOINT_PATH_MAX 256
 struct endpoint_tls {
     char ca[ENDPOINT_PATH_MAX];                           /* the trusted CA; empty: no TLS */
@@ -40,7 +43,7 @@ bool endpoint_fingerprint_ok(const char *text);
 enum endpoint_result {
     ENDPOINT_OK = 0,
     ENDPOINT_MALFORMED,  /* endpoint: not one of the shapes above */
-    ENDPOINT_UNREADABLE, /* password file: does not exist, or may not be read by us; see errno */
+    ENDPOINT_UNREADABLE, /* password file: does not exist, or we cannot read it; see errno */
     ENDPOINT_EXPOSED,  /* password file: not a regular file of root's or ours, or group or others may read or
                         write it */
     ENDPOINT_NOT_TEXT, /* password file: UTF-16, or binary */
@@ -59,7 +62,7 @@ bool endpoint_is_remote(const struct endpoint *endpoint);
 /*
  * Reads the first line of @path into @ret_password (ENDPOINT_PASSWORD_MAX + 1 bytes). Strips a byte-order
  * mark and the line end (LF or CRLF). Checks the mode after opening, so the file cannot be swapped in
- * between. Positive: enum endpoint_result.
+ * between. Returns an enum endpoint_result.
  */
 int endpoint_password_read(const char *path, char *ret_password);
 

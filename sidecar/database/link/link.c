@@ -178,7 +178,7 @@ bool link_run_submitted(struct link *link, enum answer_stage stage, const char *
     if (malformed || (ret_table && !first))
         return fill_error(result, answer_classify(link->facts.server, stage, WORKER_ERROR_MALFORMED),
                           WORKER_ERROR_MALFORMED, "the answer has an unexpected format");
-    /* write_lease answers 1 if it has changed the row. */
+    /* The procedure write_lease answers 1 if it has changed the row. */
     if (first && result->kind == WORKER_LEASE_WRITE && stage == ANSWER_STAGE_WRITE)
         result->changed_rows = table_equals(first, 0, 0, "1");
     if (ret_table)
@@ -384,9 +384,9 @@ static bool handshake(struct link *link, const char *password, bool use_tls, str
 }
 
 /*
- * Chooses the back-off after a connect. A handshake has failed if the server has greeted us, and one side
- * then broke off. A timeout does not count, nor does a lost connection without TLS. A local endpoint gets
- * only the short pause of a failed login, because a server never blocks its own host.
+ * Chooses the kind of pause before the next connect. A handshake has failed if the server has greeted us, and
+ * one side then broke off. A timeout does not count, nor does a lost connection without TLS. A local endpoint
+ * gets only the short pause of a failed login, because a server never blocks its own host.
  */
 static enum backoff_kind failure_kind(const struct link *link, unsigned error, uint64_t took_ns)
 {

@@ -18,12 +18,12 @@ struct link {
     const struct worker_config *config; /* the owner's; outlives the link */
     MYSQL *mysql;                       /* NULL: not connected */
     struct worker_facts facts;          /* from the last login */
-    bool causal;                        /* the session waits before each read (causal_switch in dialect.h) */
-    bool replication_proven;            /* its writes are replicated (replication.h) */
+    bool causal;                        /* the session is set so that reads wait for all earlier commits */
+    bool replication_proven;            /* it has passed the test that writes replicate, or needs none */
     char last_gtid[64];                 /* the GTID of its last write; empty: not read since that write */
     uint64_t admitted_until_ns;         /* until then, writes skip the search for a hanging statement */
-    bool admission_refused;             /* the last such search ended with a refusal (admission.h) */
-    _Atomic uint64_t login_step_ns;     /* when a running login last got an answer; 0: none runs */
+    bool admission_refused;             /* the last such search gave up: a statement still hung */
+    _Atomic uint64_t login_step_ns;     /* when the session's set-up last got an answer; 0: none runs */
 
     pthread_mutex_t lock; /* protects the fields below */
     int cancel_fd;        /* duplicate of the connection's socket; -1: none */
@@ -46,8 +46,8 @@ void link_close(struct link *link);
 bool link_run_submitted(struct link *link, enum answer_stage stage, const char *sql,
                         struct worker_result *result, struct table **ret_table);
 /*
- * The same for the worker's own statements around an operation. Their errors have the outcome REFUSED, never
- * UNKNOWN.
+ * The same for the worker's own statements around an operation. Their errors always have the outcome REFUSED:
+ * the caller's statement counts as not applied.
  */
 bool link_run_auxiliary(struct link *link, const char *sql, struct worker_result *result,
                         struct table **ret_table);

@@ -3,9 +3,9 @@
  * Makes a member use a single database account on the node of its own host.
  *
  * That node may be listed twice: by its socket, and by its address. With init --account-host, the two logins
- * belong to different accounts. An account sees only its own threads, so we could leave twice as many hanging
- * statements on that node as admission.h allows. In that case the TCP endpoint also uses the socket. It stays
- * with TCP if the socket does not work.
+ * belong to different accounts. An account sees only its own threads, and we limit our hanging statements by
+ * looking for them in the process list. Two accounts would double that limit. So if the accounts differ, the
+ * TCP endpoint also uses the socket. It stays with TCP if the socket does not work.
  *
  * Thread: the worker's.
  */

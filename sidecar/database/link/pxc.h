@@ -1,6 +1,6 @@
 #pragma once
 /*
- * What a node of Percona XtraDB Cluster must show before we use it (R21).
+ * Checks a node of Percona XtraDB Cluster (PXC) before we use it (R21).
  *
  * According to its source code, PXC gives a transaction a GTID even if a binary log filter has removed its
  * rows. Its appliers also obey the replicate-* filters. So a GTID does not prove that the other nodes have a
@@ -20,5 +20,8 @@ const char *pxc_binary_log_problem(const struct table *status);
 
 bool pxc_check_at_connect(struct link *link, struct worker_result *result);
 
-/* Checks what can change while a server runs, and updates facts.lacks_selftest. */
+/*
+ * Checks what can change while a server runs: the replicate-* filters and sql_log_bin. Also reads whether
+ * `galera-lease selftest` has passed, into facts.lacks_selftest.
+ */
 bool pxc_check_again(struct link *link, struct worker_result *result);

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The first thing that an operator should do when a server rejects a sidecar. The verbs and
- * the log all use this table.
+ * The first thing that an operator should do when a server rejects a sidecar. The commands and the log all
+ * use these texts.
  */
 
 /* NULL: nothing is known about this error. */

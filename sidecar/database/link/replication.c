@@ -65,8 +65,9 @@ static bool check_options(const struct options *o, struct worker_result *result)
 }
 
 /*
- * Only reads the current GTID, without a test write. For PXC, and for an event table that we may not write or
- * that is not InnoDB. Each lease write is still checked afterwards.
+ * Only reads the current GTID, without a test write. For Percona XtraDB Cluster (PXC), and if the table
+ * `event`, which gets the test write, refuses it or is not InnoDB. Each lease write is still checked
+ * afterwards.
  */
 static bool skip_proof(struct link *link, struct worker_result *result)
 {
@@ -102,8 +103,8 @@ static bool run_proof(struct link *link, struct worker_result *result)
 }
 
 /*
- * On PXC a test write proves nothing, so we check the node's filters instead (pxc.h). We also read the GTID
- * before each lease write, because a write that lost a conflict may have changed it.
+ * On PXC a test write proves nothing, so we check that the node has no replication filter instead. We also
+ * read the GTID before each lease write, because a write that lost a conflict may have changed it.
  */
 static bool check_pxc(struct link *link, bool is_lease, struct worker_result *result)
 {
@@ -169,7 +170,7 @@ bool replication_confirm_write(struct link *link, struct worker_result *result)
     bool explained = answered && !check_options(&options, &query);
 
     if (answered && !explained && result->changed_rows == 0)
-        return true; /* the row has another version: an ordinary mismatch */
+        return true; /* the row was not as the write expected, so nothing changed */
     /* No option explains the unchanged GTID. Galera may have replayed the write, but we cannot be sure. */
     if (answered && !explained)
         link_set_refused(&query, WORKER_ERROR_NOT_REPLICATED,

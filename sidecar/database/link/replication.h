@@ -6,8 +6,8 @@
  *
  * WSREP_LAST_WRITTEN_GTID() changes exactly when a write of the session was replicated (measured, with and
  * without a binary log and wsrep_gtid_mode). We read it after every lease write, which costs one round trip.
- * Reading the options at each connect would not work: that needs privileges, and they can change while the
- * connection is open.
+ * Reading the options at each connect would not work: that needs privileges, and the options can change while
+ * the connection is open.
  *
  * Before its first write, a connection also makes a test write that leaves no rows. So no real row is written
  * on a node that does not replicate. Such a row would exist only there, and would force nodes out of the

@@ -66,7 +66,8 @@ int getaddrinfo(const char *host, const char *service, const struct addrinfo *hi
     FSIO_PATH((name)->run_dir, FORMAT(32, "addresses.%016" PRIx64, hash_text((name)->host)))
 
 /*
- * Only the owner of run_dir uses the record. Root must not trust or write a file of an unprivileged sidecar.
+ * Only the owner of run_dir uses the file with the stored addresses. Root must not trust or write a file of
+ * an unprivileged sidecar.
  */
 static bool owns_run_dir(const struct name *name)
 {

@@ -1,8 +1,8 @@
 #pragma once
 /*
  * Looks up the name of an endpoint, and keeps its last addresses (R36.8). A login uses them if the lookup
- * fails, or takes longer than 0.25 s. They are stored in run_dir, so the worker for files, the verbs and the
- * next sidecar have them, too.
+ * fails, or takes longer than 0.25 s. They are stored in run_dir, so file sync, commands and the next run of
+ * the sidecar have them, too.
  *
  * The connector takes one host, which it both resolves and expects in the certificate. So we must pass it the
  * name. To make it use our addresses, resolver.c overrides getaddrinfo() during the connect. All other calls
@@ -13,9 +13,9 @@
 #include "database/link/worker.h"
 
 /*
- * The first looks up the endpoint's name. Until the second is called, mysql_real_connect() in this thread
- * gets those addresses. False: the name has no address, not even an old one, and @result says why. A socket
- * or an address needs no lookup.
+ * resolver_begin_connect() looks up the endpoint's name. Until resolver_end_connect(), mysql_real_connect()
+ * in this thread gets those addresses. False: the name has no address, not even an old one, and @result says
+ * why. A socket or an address needs no lookup.
  */
 bool resolver_begin_connect(const struct worker_config *config, struct worker_result *result);
 void resolver_end_connect(void);
@@ -25,5 +25,5 @@ const char *resolver_failure(const char *host);
 
 #define RESOLVER_SILENT_TEXT "the name service gives no answer in time"
 
-/* Does a lookup of @host still run? @has_addresses selects a name with old addresses, or one without. */
+/* True if a lookup of @host still runs, and @has_addresses matches whether old addresses of it are known. */
 bool resolver_is_waiting(const char *host, bool has_addresses);

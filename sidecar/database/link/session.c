@@ -123,7 +123,7 @@ static bool read_schema_version(struct link *link, struct worker_result *result)
     return link_ignore_error(result);
 }
 
-/* Reads the schema's revision. An old or unknown one refuses no connection: older schemas still work. */
+/* Reads the schema's revision. We accept an old or unknown one, because older schemas still work. */
 static bool read_revision(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *table = NULL;
@@ -142,9 +142,9 @@ static bool read_revision(struct link *link, struct worker_result *result)
 }
 
 /*
- * Refuses a node whose cluster uuid differs from the one that init has stored. Any cluster is allowed if the
- * row, the table or the privilege to read it is missing. That is the case with a schema of an earlier
- * version, until init runs again.
+ * Refuses a node whose cluster uuid differs from the one that `galera-lease init` has stored. Any cluster is
+ * allowed if the row, the table or the privilege to read it is missing. That is the case with a schema of an
+ * earlier version, until init runs again.
  */
 static bool check_cluster(struct link *link, struct worker_result *result)
 {
@@ -167,8 +167,8 @@ static bool check_cluster(struct link *link, struct worker_result *result)
 
 /*
  * Accepts a server without Galera, if so configured. We cannot detect its restarts, so each connection gets a
- * random instance id, as if the server had restarted. After a reconnect, the core then restarts its wait
- * before a takeover, unless the server's age rules out lost commits (R4).
+ * random instance id, as if the server had restarted. After a reconnect, a follower then restarts its wait
+ * for the lease's expiry, unless the server's age rules out lost commits (R4).
  */
 static bool accept_standalone(struct link *link)
 {
@@ -183,7 +183,8 @@ static bool accept_standalone(struct link *link)
 /*
  * Reduces replication traffic, which would mostly be the text of our statements. The lease row is still
  * replicated in full. So each renewal repairs a node whose row differs, such as after an unreplicated edit.
- * Not available in a schema of an earlier version, or in one that was created without the needed privilege.
+ * The procedure is not available in a schema of an earlier version, or in one that was created without the
+ * needed privilege.
  */
 static bool call_log_less(struct link *link, struct worker_result *result)
 {

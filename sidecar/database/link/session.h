@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The first statements on a new connection. They set up the session for the lease rules and read facts about
- * the server. Other files interpret these facts. Thread: the worker's.
+ * The first statements on a new connection. They set the session's variables, read facts about the server,
+ * and refuse a server that cannot hold the lease, if the caller requires that. Thread: the worker's.
  */
 #include "database/link/link.h"
 
@@ -17,5 +17,5 @@ bool session_start(struct link *link, struct worker_result *result);
  */
 bool session_set_causal(struct link *link, bool causal, struct worker_result *result);
 
-/* Fetches the full text of an error that was cut to MySQL's limit: see fail() in sql/20_dialect.sql. */
+/* On MySQL, our procedures cut their error texts to 128 characters. Fetches the full text into @result. */
 void session_complete_error(struct link *link, struct worker_result *result);

@@ -11,10 +11,10 @@
  * The connector's timeouts are only a fallback. Name resolution cannot be cancelled, so use
  * worker_abandon(): the thread then frees everything when the call returns.
  *
- * Cancelling: the link calls shutdown() on a close-on-exec duplicate of the socket. It makes the duplicate
- * after connecting, and a lock protects it against close(). mariadb_cancel() is unsafe, even with a lock
- * around mysql_close(). A failing call frees the connector's socket object (end_server, connector 3.3)
- * outside our locks, and mariadb_cancel() would use the freed object.
+ * Cancelling: we call shutdown() on a close-on-exec duplicate of the socket. We make the duplicate after
+ * connecting, and a lock protects it against close(). mariadb_cancel() is unsafe, even with a lock around
+ * mysql_close(). A failing call frees the connector's socket object (end_server, connector 3.3) outside our
+ * locks, and mariadb_cancel() would use the freed object.
  *
  * Descriptors: the connector does not set close-on-exec (measured, unix and TCP), so the worker does.
  * Signals: the connector's initialisation ignores SIGPIPE for the whole process. It sends with MSG_NOSIGNAL,
@@ -40,36 +40,37 @@
 
 struct worker_config {
     struct endpoint endpoint;
-    struct endpoint local_socket; /* the first unix socket among the endpoints, if any (local_account.h) */
+    struct endpoint local_socket; /* first unix endpoint, if any; may replace TCP to the same server */
     char user[ENDPOINT_USER_MAX + 1];
     char password[ENDPOINT_PASSWORD_MAX + 1];
-    char password_file[ENDPOINT_PATH_MAX]; /* if set, read at each connect instead, to allow rotation */
+    char password_file[ENDPOINT_PATH_MAX]; /* overrides password; read at each connect, to allow rotation */
     struct endpoint_tls tls;
     uint32_t connect_timeout_s; /* only a fallback; at least 1 */
     uint32_t io_timeout_s;
-    bool require_lease_support; /* demand a Galera node and a known schema; false for some verbs */
+    bool require_lease_support; /* demand a Galera node and a known schema; false for init, for example */
     bool standalone;            /* ... but accept a single server without Galera */
     bool experimental_pxc;      /* accept Percona XtraDB Cluster */
     bool dirty_reads;           /* read also where there is no quorum; the rows may be old */
-    bool for_background_queue;  /* background connection: never writes the lease */
+    bool for_background_queue;  /* for heartbeats, events and the like; never writes the lease */
     bool bulk;                  /* for file sync: long statements, and large cells in answers */
-    char extra_condition[WORKER_CONDITION_MAX]; /* SQL, evaluated with each lease write; empty: none */
+    char extra_condition[WORKER_CONDITION_MAX]; /* SQL, evaluated after each lease write; empty: none */
     /*
-     * An SQL comment that marks our statements. A write or causal read waits while the server still runs a
-     * statement with this tag (admission.h). Empty: every statement is sent at once.
+     * An SQL comment that marks our statements. Before a write, or a read that waits for earlier commits, we
+     * poll the process list until it shows no statement with this tag. Empty: every statement is sent at
+     * once.
      */
     char tag[WORKER_TAG_SIZE];
-    uint64_t admission_wait_ns;  /* a statement is refused after this wait; 0: it waits until cancelled */
-    uint64_t admission_poll_ns;  /* the longest pause between two queries of that wait, if above 0.1 s */
-    uint64_t admission_valid_ns; /* after a good write, writes skip that wait for this long */
+    uint64_t admission_wait_ns;          /* refuse the statement after polling this long; 0: never */
+    uint64_t admission_poll_ns;          /* the longest pause between two polls, if above 0.1 s */
+    uint64_t admission_valid_ns;         /* writes skip the polling this long after a successful one */
     char backoff_dir[ENDPOINT_PATH_MAX]; /* where pauses after failed logins are stored; empty: no pauses */
     bool for_command;                    /* the connection belongs to a command, not to the sidecar */
-    /* only tests a takeover (R36); has its own pauses after failed logins */
+    /* the connection only tests whether a takeover would work (R36); its failed logins pause no others */
     bool for_rehearsal;
     uint32_t password_tries; /* such tests stop after so many refused passwords in a row */
 };
 
-/* Facts about the server, read when we connected. Only up_ns and lacks_selftest change later. */
+/* Facts about the server, read when we connected. Only up_ns and the selftest fields change later. */
 struct worker_facts {
     uint64_t instance; /* identity of this start of the server: hash of its wsrep_gcomm_uuid; 0: not Galera */
     /*
@@ -77,12 +78,12 @@ struct worker_facts {
      * Uptime and the InnoDB master thread's loops (active + idle), minus 2 s, minus 10 % for a slewed clock.
      * Measured when idle, under load and under DDL: the loops exceed the true age by up to 0.8 s, never 1 s,
      * because the first loop counts at once. A frozen process does not catch up on missed loops. We add the
-     * age of the connection, on our RAW clock. Otherwise an idle connection that connected to a newly started
-     * server would always report it as newly started (R4).
+     * age of the connection, on CLOCK_MONOTONIC_RAW. Otherwise an idle connection that connected to a newly
+     * started server would always report it as newly started (R4).
      */
     uint64_t up_ns;
     enum server server;
-    bool lacks_selftest;       /* R21: no member is eligible without a passed selftest */
+    bool lacks_selftest;       /* PXC has not passed `galera-lease selftest`, so nobody leads (R21) */
     uint64_t selftest_read_ns; /* clocks_boot_ns() when lacks_selftest was read; 0: no selftest is needed */
     bool galera;
     bool wsrep_off; /* a provider is set but wsrep_on is OFF: counts as no cluster */
@@ -106,8 +107,8 @@ enum worker_kind {
     WORKER_READ,
     WORKER_WRITE,
     WORKER_LEASE_WRITE, /* a write that counts only if it was replicated (R3) */
-    WORKER_EMPTY_WRITE, /* a write that can change no row; its errors are classed like a read's */
-    WORKER_CALL,        /* classed like a write, but answers with rows */
+    WORKER_EMPTY_WRITE, /* a write that matches no row, so an error never leaves its outcome unknown */
+    WORKER_CALL,        /* answers with rows; as for a write, an error may leave its outcome unknown */
     WORKER_CLOSE,       /* close the connection; the thread stays */
 };
 
@@ -120,7 +121,7 @@ struct worker_result {
     unsigned error;                 /* 0: none */
     char text[WORKER_TEXT_MAX + 1]; /* the error's text, sanitised */
     uint64_t changed_rows;
-    uint64_t took_ns; /* the duration of a successful plain read or write; else 0 */
+    uint64_t took_ns; /* duration of a successful statement; 0 after an error or a causal read */
     bool extra_condition_known;
     bool extra_condition; /* for a lease write: the value of config.extra_condition */
     struct worker_facts facts;
@@ -156,7 +157,10 @@ int worker_submit(struct worker *worker, uint32_t id, enum worker_kind kind, boo
 /* 1: filled @ret_result; 0: nothing there. */
 int worker_take_result(struct worker *worker, struct worker_result *ret_result);
 
-/* Aborts the running call. The result follows soon: UNKNOWN (write) or REFUSED. */
+/*
+ * Aborts the running call. The result follows soon: UNKNOWN for a write that may have been applied, else
+ * REFUSED.
+ */
 void worker_cancel(struct worker *worker);
 
 /* What an error applies to. After WORKER_SCOPE_ENDPOINT, another endpoint may work. */
@@ -168,7 +172,10 @@ enum worker_scope {
 };
 enum worker_scope worker_error_scope(unsigned error);
 
-/* For how long a running login has had no answer. UINT64_MAX: no login runs, or it is in its handshake. */
+/*
+ * For how long the statements that set up a new session have had no answer. UINT64_MAX: they are not running,
+ * which includes the time of the handshake.
+ */
 uint64_t worker_login_silence_ns(const struct worker *worker);
 
 bool worker_busy(const struct worker *worker);
