@@ -1,11 +1,11 @@
 #pragma once
 /*
- * The POSIX ACLs of an entry as one text, in the words of getfacl(1):
+ * The POSIX ACLs of a file or directory as one text, in the words of getfacl(1):
  *
  *   user:app:r--,group::---,default:user::rwx,default:group::r-x,default:other::---
  *
- * The access ACL lacks the owner, the mask and the others: the mode has them. Items are sorted by name, so
- * equal rights give equal texts on all hosts. Pure.
+ * The text omits the access ACL's items for the owner, the mask and the others, because the file's mode has
+ * those rights. Items are sorted, so equal rights give equal texts on all hosts. Pure.
  */
 
 #include "optional/files/types.h"

@@ -7,7 +7,7 @@
 
 #define DECAY_HOURS     24
 #define DECAY_HOURS_MAX 1000 /* all counts are 0 after this time */
-#define NAME_STEP       64   /* the name is padded to a multiple of this, to hide its length */
+#define NAME_STEP       64   /* the stored path is padded to a multiple of this, to hide its length */
 
 static void decay_file(struct busiest_file *file, uint64_t hours)
 {
@@ -26,8 +26,8 @@ static void decay(struct busiest *b, uint64_t hour)
 }
 
 /*
- * The Space-Saving algorithm: a file that is not listed replaces the lightest one, and takes its weight. So a
- * file with many small writes stays listed among files that were written once.
+ * The Space-Saving algorithm: a file that is not listed replaces the one with the lowest weight, and inherits
+ * that weight. So a file with many small writes stays listed among files that were written once.
  */
 static void add_bytes(struct busiest *b, const char *path, uint64_t bytes)
 {

@@ -20,8 +20,8 @@ struct busiest {
 };
 
 /*
- * Adds to each file's count the bytes of its chunks that @stored lacks. Earlier counts decay to about a third
- * in a day.
+ * Adds to each file's count the bytes that must be sent: its chunks (pieces) that are not in @stored. Earlier
+ * counts decay to about a third in a day.
  */
 void busiest_count(struct busiest *busiest, const struct manifest *manifest, const struct chunks *stored,
                    uint64_t wall_s);

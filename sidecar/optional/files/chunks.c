@@ -36,7 +36,7 @@ static uint8_t *copy_data(struct chunks *chunks, const uint8_t *data, size_t siz
     return memcpy(block->data + block->used - size, data, size);
 }
 
-/* The cell of @id in the index. It holds the chunk's position plus 1, or 0. */
+/* The cell of @id in the index. It holds the chunk's position in the array plus 1; 0: @id is absent. */
 static uint32_t *find_cell(const struct chunks *chunks, const struct sync_id *id)
 {
     uint32_t *index = (uint32_t *)(chunks->slots + chunks->capacity);

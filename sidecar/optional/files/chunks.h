@@ -1,7 +1,7 @@
 #pragma once
 /*
- * A hash table of chunks. A *chunk* is a piece of a file or of a manifest, and its id is a keyed hash of its
- * data. The table can hold an id without the data, so it also serves as a set of ids.
+ * A hash table of chunks. A *chunk* is a piece of a file or of a snapshot's file list, and its id is a keyed
+ * hash of its data. The table can hold an id without the data, so it also serves as a set of ids.
  */
 
 #include "optional/files/types.h"
@@ -22,7 +22,9 @@ struct chunks {
 
 void chunks_deinit(struct chunks *chunks); /* leaves it empty and usable */
 
-/* Copies @data, which may be NULL. An existing chunk only gains data that it lacks. False: no memory. */
+/*
+ * Copies @data, which may be NULL. If the table has data for @id already, keeps that data. False: no memory.
+ */
 bool chunks_add(struct chunks *chunks, const struct sync_id *id, const uint8_t *data, size_t size);
 
 /* NULL: not there. Valid until the table changes. */
@@ -30,7 +32,7 @@ const struct chunk *chunks_find(const struct chunks *chunks, const struct sync_i
 
 /*
  * Puts the chunks into the order of the database's primary key. In any other order, a node with a small
- * buffer pool reads and writes each page of that table many times.
+ * buffer pool reads and writes each page of the chunks' SQL table many times.
  */
 void chunks_sort(struct chunks *chunks);
 

@@ -14,6 +14,8 @@
  */
 void gaps_find_on_disk(const struct disk_settings *settings, struct sync_gap *gap);
 
-/* On a host that is not the owner: compares this host's paths and excludes with those of @head. */
+/*
+ * Compares this host's synced paths and exclude patterns with those of @head. The owner does not call this.
+ */
 void gaps_find_in_head(const struct disk_settings *settings, const struct manifest *head,
                        struct sync_gap *ret);

@@ -4,7 +4,10 @@
 
 #define FORMAT_VERSION 1
 
-/* The flags byte of the record. Older releases know fewer flags, and read any unknown value as `ran`. */
+/*
+ * The flags byte of an encoded struct sync_record. Older releases know fewer flags. They take any value that
+ * they do not know to mean that the field `ran` is true.
+ */
 #define RAN_MASK      3u
 #define RAN_AND_KEEPS 2u /* since 0.4.0 */
 #define WITHHELD      4u /* this flag and those below: since 0.5.0 */
@@ -187,8 +190,8 @@ bool sync_record_decode(const uint8_t *data, size_t size, struct sync_record *re
 }
 
 /*
- * A request for a partial restore ends with the digests of its paths. Release 0.3.0 ignores a request of that
- * length, so it does not restore all files by mistake.
+ * A request to restore only some paths ends with the digests of those paths. Release 0.3.0 ignores such a
+ * longer request, so it does not restore all files by mistake.
  */
 size_t sync_restore_encode(const struct sync_restore *r, uint8_t ret[SYNC_RESTORE_MAX])
 {

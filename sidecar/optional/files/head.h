@@ -27,8 +27,8 @@ struct sync_position {
 };
 
 /*
- * The ancestry of a head: the last position in each epoch that led to it. The final entry is the position of
- * the head itself.
+ * The ancestry of a head: for each epoch that led to this head, the last position in that epoch. The final
+ * entry is the position of the head itself.
  */
 struct sync_lineage {
     uint64_t floor; /* earlier epochs are no longer listed, and count as ancestors */
@@ -39,19 +39,17 @@ struct sync_lineage {
 struct sync_head {
     struct sync_id owner, root;
     struct sync_lineage lineage;
-    /*
-     * The last snapshot that is not torn, and after which the controller was healthy for a minute; 0: none.
-     */
+    /* The last snapshot after which the controller was healthy for a minute; 0: none. Never a `torn` one. */
     uint64_t proven;
     /* Restore requests from before this epoch are ignored, so an old request cannot be replayed. */
     uint64_t restore_epoch;
     uint64_t stored_s; /* wall time of the snapshot; for retention and display */
-    bool torn;         /* the files changed while they were read; the opposite is *whole* */
+    bool torn;         /* the files changed while they were read */
 };
 
-/* The paths of a partial restore, as digests: see selection.h. */
+/* The hashes of the paths that a restore takes from the older snapshot. */
 struct sync_selection {
-    uint64_t count; /* 0: the whole snapshot */
+    uint64_t count; /* 0: restore all paths */
     uint64_t digests[SYNC_SELECTION_MAX];
 };
 
@@ -64,9 +62,9 @@ struct sync_restore {
 
 /* How the last controller on this host has ended (R24). The record stores these numbers. */
 enum sync_end {
-    SYNC_END_OTHER = 0,   /* it still runs, the lease or host was lost, or the last push failed */
-    SYNC_END_FAILED = 1,  /* its start or its run has failed */
-    SYNC_END_FLUSHED = 2, /* it had a planned stop, and its final files are stored */
+    SYNC_END_OTHER = 0,   /* not ended yet, the lease or host was lost, or the last push failed */
+    SYNC_END_FAILED = 1,  /* the controller failed to start, or failed later */
+    SYNC_END_FLUSHED = 2, /* the stop was planned, and the final files are stored */
 };
 
 struct sync_record {
@@ -75,13 +73,13 @@ struct sync_record {
     struct sync_lineage stored; /* the lineage of the last head that we know we wrote */
     struct sync_position sent;  /* the highest position that we may have written; saved before each write */
     /*
-     * The epoch in which this host may push. It is set when the start becomes healthy, at a planned stop, or
-     * when an operator asks for a push.
+     * The epoch in which this host is allowed to push. It is set when the controller becomes healthy, at a
+     * planned stop, or when an operator asks for a push.
      */
     uint64_t push_epoch;
-    bool applying; /* the synced paths may be half-applied */
+    bool applying; /* an apply has begun and not ended, so the files may be a mix of old and new */
     bool ran;      /* a controller may have changed the files since their last backup */
-    bool forked;   /* the files were backed up, because the head does not descend from them */
+    bool forked;   /* the head's lineage lacks our last position, and we have backed up our files for that */
     /*
      * The next start here uses this host's files instead of the head's, provided that all starts on other
      * hosts have failed in between (R24.3). Set when a controller ran well on these files, or an operator
@@ -89,11 +87,11 @@ struct sync_record {
      */
     bool keeps;
     /*
-     * Pushes are suspended: the package manager has stopped the controller, as in an upgrade, and no start
-     * has been good since (R25).
+     * Pushes are suspended: the package manager has stopped the controller, as in an upgrade, and the
+     * controller has not been healthy since (R25).
      */
     bool withheld;
-    bool captured; /* with `withheld`: the head has the final files of the stopped controller */
+    bool captured; /* only while `withheld` is set: the head has the final files of the stopped controller */
     enum sync_end end;
 };
 
@@ -113,8 +111,9 @@ struct sync_good_start {
 };
 
 /*
- * The table file_start: the last two good starts (R24). It needs no authentication, because a forged row
- * cannot make a host apply any files.
+ * The table file_start: the last two good starts (R24). A start is good if the controller became healthy, and
+ * did not crash soon afterwards. The table needs no authentication, because a forged row cannot make a host
+ * apply any files.
  */
 struct sync_starts {
     bool recorded, by_all; /* recorded: the schema has the table; by_all: all members write to it */
@@ -124,11 +123,11 @@ struct sync_starts {
 /* One read of the database. */
 struct sync_stored {
     uint64_t epoch;    /* the lease's epoch; the database refuses file writes with any other */
-    bool other_holder; /* that epoch is another member's */
+    bool other_holder; /* another member holds the lease */
     bool closed;       /* syncing was turned off, or the lease was retired */
     enum sync_head_state state;
     struct sync_head head;       /* zero unless it is valid */
-    struct sync_restore restore; /* authentic, but may be outdated: see sync_restore_pending() */
+    struct sync_restore restore; /* authentic, but maybe outdated; sync_restore_pending() checks that */
     struct sync_starts starts;
 };
 
@@ -138,7 +137,7 @@ uint32_t sync_writer_of(struct sync_id host);
 void sync_lineage_extend(struct sync_lineage *lineage, struct sync_position position);
 bool sync_lineage_contains(const struct sync_lineage *lineage, struct sync_position position);
 
-/* The snapshot that the last owner took over from another host; 0: none is listed. */
+/* The number of the snapshot that the last owner took over from another host; 0: @lineage lists none. */
 uint64_t sync_lineage_inherited(const struct sync_lineage *lineage);
 
 bool sync_restore_pending(const struct sync_stored *stored);

@@ -131,8 +131,8 @@ enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, s
 }
 
 /*
- * Locks the seed file, because both the command line tool and the worker write it. The lock lasts until the
- * caller closes *@ret_fd.
+ * Locks the seed file, because both the command line tool and the sidecar's sync process write it. The lock
+ * lasts until the caller closes *@ret_fd.
  */
 static enum sync_result lock_seed(const char *state_dir, int *ret_fd, struct problem *problem)
 {
@@ -171,7 +171,7 @@ enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct prob
         r = local_load_seed(state_dir, &seed, problem);
     if (r != SYNC_OK || (seed.present && seed.id != id))
         return r;
-    /* Empty the file with a durable write: a used seed must not come back after a power cut. */
+    /* Empty the file with a durable write: a finished request must not come back after a power cut. */
     return write_file(state_dir, SEED_FILE, "", 0, problem);
 }
 

@@ -15,9 +15,9 @@
 #define SYNC_DIRECTORY "files" /* in state_dir */
 
 /*
- * A command asks the worker for a push or a seed by writing one of these bytes to this FIFO in run_dir. The
- * result of a push appears in status.json. Any other byte only wakes the worker
- * (controller/libexec/unit_hold.c).
+ * The command line tool writes one of these bytes to this FIFO in run_dir. The worker then stores the files
+ * now (a push), or loads a new seed. The result of a push appears in status.json. Any other byte only wakes
+ * the worker; controller/libexec/unit_hold.c uses that.
  */
 #define SYNC_FIFO      "sync.fifo"
 #define SYNC_FIFO_PUSH 'p'

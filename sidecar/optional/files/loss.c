@@ -11,8 +11,8 @@
 
 /*
  * Is the newest snapshot outdated, because the host that stored it has reported later, unstored changes? A
- * short delay without a reported problem is normal, and gives false. The warnings in the lease's report use
- * the same rule.
+ * short delay without a reported problem is normal, and gives false. The warnings that operators see for the
+ * lease use the same rule.
  */
 static bool is_old(const struct store_loss *loss)
 {

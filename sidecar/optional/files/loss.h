@@ -14,15 +14,17 @@ struct sync_loss {
     bool has_read;
     uint64_t before_boot_ns; /* how long the unstored changes had waited before this boot */
 
-    /* The epoch of a start that applies an outdated snapshot, and that snapshot. Epoch 0: no such start. */
+    /*
+     * If the controller starts here on an outdated snapshot: its epoch, and that snapshot. Else epoch is 0.
+     */
     uint64_t epoch, snapshot;
     struct sync_member owner;
 };
 
 /*
- * Takes the owner's report of unstored changes from @store. The first call tells @protocol of the changes
- * that this host's previous worker has reported. During a start, notes whether the snapshot to apply is
- * outdated. Call after each successful store_read().
+ * Reads the owner's report of unstored changes from @store. The first call tells @protocol of the changes
+ * that this host's previous worker has reported. Before the controller starts here, notes whether the
+ * snapshot that it gets is outdated. Call after each successful store_read().
  */
 void loss_note_read(struct sync_loss *loss, struct sync_protocol *protocol, const struct store *store);
 void loss_amend_status(const struct sync_loss *loss, struct sync_status *status);

@@ -1,4 +1,4 @@
-/* A manifest in memory: its paths, its entries, and the differences between two. */
+/* Builds, searches and compares manifests in memory. A manifest lists the files of one snapshot. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -262,8 +262,8 @@ bool manifest_same_access(const struct manifest_entry *a, const struct manifest_
     if (a->acl && b->acl)
         return a->mode == b->mode && strcmp(a->acl, b->acl) == 0;
     /*
-     * An entry in the old format records no ACL. Release 0.3.0 stored its mode unchanged, while
-     * manifest_use_old_layout() stores acl_safe_mode(). Accept both.
+     * One entry has the format of release 0.3.0, which records no ACL. That release stored the file's mode
+     * unchanged, but manifest_use_old_layout() stores acl_safe_mode() of it. Accept both modes.
      */
     return a->mode == b->mode || acl_safe_mode(a->acl, a->mode) == acl_safe_mode(b->acl, b->mode);
 }

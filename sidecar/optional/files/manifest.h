@@ -2,9 +2,10 @@
 /*
  * A manifest lists one snapshot: the synced paths, the excluded patterns, and each entry below those paths.
  *
- * It is stored as chunks. Its encoded text is split into *pages*. The hash of an entry's path decides where a
- * page ends, so a new entry does not shift all later pages, and a small change gives one new page. The *root*
- * chunk lists the pages. Equal file trees give the same root id.
+ * It is stored as *chunks*: pieces that are named by a hash of their data. Its encoded text is split into
+ * *pages*. The hash of an entry's path decides where a page ends, so a new entry does not shift all later
+ * pages, and a small change gives one new page. The *root* chunk lists the pages. Equal file trees give the
+ * same root id.
  */
 
 #include "optional/files/chunks.h"
@@ -17,7 +18,7 @@ struct manifest_entry {
     enum manifest_kind kind;
     uint32_t mode;
     char *user, *group; /* the name, or the number if it has none */
-    char *acl;          /* see acl.h; empty: none; NULL: not recorded (the format of 0.3.0) */
+    char *acl;          /* as text; empty: no ACL; NULL: unknown, as in a snapshot of release 0.3.0 */
     int64_t mtime_s;    /* files only */
     uint32_t mtime_ns;
     uint64_t size;          /* files only */
@@ -28,7 +29,7 @@ struct manifest_entry {
 
 /* Begins as zero. */
 struct manifest {
-    char **paths, **excludes; /* sorted. A path without an entry did not exist. */
+    char **paths, **excludes; /* sorted; a path without an entry did not exist on the disk */
     size_t path_count, exclude_count;
     struct manifest_entry *entries; /* sorted: a directory comes directly before its contents */
     size_t entry_count;
@@ -36,7 +37,7 @@ struct manifest {
     /* The directories above the synced paths, sorted. Those with root:root and mode 0755 are left out. */
     struct manifest_entry *parents;
     size_t parent_count;
-    uint64_t files, bytes; /* files and links; the sum of their sizes */
+    uint64_t files, bytes; /* the number of files and links; the sum of their sizes */
     struct sync_id root;
     struct chunks pages; /* the pages and the root chunk, with their data */
 };
@@ -54,10 +55,13 @@ enum sync_result manifest_load(const struct sync_id *root, const struct chunk_so
                                const struct manifest *similar, struct manifest *ret,
                                struct problem *ret_problem);
 
-/* Adds the ids and sizes of all that the snapshot needs: root, pages and contents. False: no memory. */
+/*
+ * Adds the id and size of each chunk of the snapshot to @into: the root, the pages and the file contents.
+ * False: no memory.
+ */
 bool manifest_list_chunks(const struct manifest *manifest, struct chunks *into);
 
-/* Does @manifest have ACLs or parents, which release 0.3.0 cannot read? */
+/* Does @manifest have ACLs or `parents`? Release 0.3.0 cannot read such a manifest. */
 bool manifest_needs_new_layout(const struct manifest *manifest);
 
 /*

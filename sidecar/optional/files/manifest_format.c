@@ -1,5 +1,6 @@
 /*
- * The stored layout of a manifest. Later releases must read it. A number after a field is its size in bytes.
+ * The stored layout of a manifest (a snapshot's file list). Later releases must read it. A number after a
+ * field is its size in bytes.
  *
  *   root     "GLM", version:1, count:4, then for each page: id:16, size:4
  *   page     whole records: first all paths, then all excludes, then all parents, then all entries
@@ -10,12 +11,13 @@
  *   common   path, mode:2, user, group
  *   text     length:2, bytes without a NUL
  *
- * A first exclude of "/" matches no path. It says that the manifest records all ACLs: no 'A' then means no
- * ACL.
+ * The first exclude may be the marker "/", which matches no path. The marker says that the manifest records
+ * all ACLs: an entry without 'A' then has no ACL.
  *
- * 'U' and 'A' make the *new layout*, which 0.3.0 cannot read. It has the same version on purpose. After a
- * downgrade, 0.3.0 takes it for damaged: it prunes such a snapshot, and an owner stores its files again. With
- * a higher version number, the prunes of 0.3.0 would fail, and then its pushes.
+ * 'U' and 'A' make the *new layout*, which release 0.3.0 cannot read. VERSION stays the same on purpose.
+ * After a downgrade, 0.3.0 takes such a snapshot for damaged and deletes it, and the host that led last
+ * stores its files again. With a higher VERSION, 0.3.0 would fail to delete old snapshots, and then to store
+ * new ones.
  */
 #include "optional/files/manifest_internal.h"
 #include "optional/files/problem.h"

@@ -1,5 +1,5 @@
 #pragma once
-/* Builds and encodes manifests. For the code in disk/ and its tests. */
+/* Builds and encodes manifests, which list the files of a snapshot. For the code in disk/ and its tests. */
 
 #include <limits.h>
 
@@ -49,7 +49,7 @@ bool manifest_add_exclude(struct manifest *manifest, const char *pattern);
 /* Appends a copy of @entry. The caller must add the entries in sorted order. */
 bool manifest_add(struct manifest *manifest, const struct manifest_entry *entry);
 
-/* Inserts a copy, unless that path is listed. */
+/* Inserts a copy of @entry into manifest->parents, unless its path is there already. */
 bool manifest_add_parent(struct manifest *manifest, const struct manifest_entry *entry);
 const struct manifest_entry *manifest_find_parent(const struct manifest *manifest, const char *path);
 
@@ -83,7 +83,7 @@ bool manifest_same_entry(const struct manifest_entry *a, const struct manifest_e
 enum sync_result manifest_encode(struct manifest *manifest, const struct seal_key *key,
                                  struct problem *ret_problem);
 
-/* An entry with room for its texts. Its chunks point into the buffer that was decoded. */
+/* A decoded entry, with buffers for its strings. entry.chunks points into the buffer that was decoded. */
 struct manifest_record {
     struct manifest_entry entry;
     char path[PATH_MAX], target[PATH_MAX], user[MANIFEST_OWNER_SIZE], group[MANIFEST_OWNER_SIZE];

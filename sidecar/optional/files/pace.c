@@ -12,8 +12,8 @@
 #define COMMIT_BYTES     2048 /* the cost of a commit without its chunks */
 
 /*
- * The interval between snapshots grows with their size. Each snapshot of a growing log file sends the file's
- * last chunk and a manifest page again, and other database nodes log both once more when they are deleted.
+ * The interval between snapshots grows with their size. Each snapshot of a growing log file sends the end of
+ * that file and a part of the file list again. Other database nodes log both once more when we delete them.
  * The interval keeps that volume below 2 GB a day. INTERVAL_MAX_NS ensures that a failover loses less than 3
  * s of changes.
  */
@@ -21,8 +21,8 @@
 #define INTERVAL_MIN_NS      (1100 * LEASE_NS_PER_MS)
 #define INTERVAL_MAX_NS      (2200 * LEASE_NS_PER_MS)
 /*
- * Scans may run this far ahead of their intervals. So two snapshots in a row do not wait, or three small
- * ones.
+ * A scan of the files may begin this long before its interval has ended. So after an idle time, two snapshots
+ * in a row need not wait, or three small ones.
  */
 #define INTERVAL_CREDIT_NS INTERVAL_MAX_NS
 

@@ -5,7 +5,7 @@
 
 struct sync_pace {
     uint64_t paid_until_ns; /* when the bytes so far would all have been sent at the allowed rate */
-    uint64_t busy_until_ns; /* each snapshot books a waiting time; this is when the last one ends */
+    uint64_t busy_until_ns; /* each snapshot adds a waiting time; this is when they have all passed */
 };
 
 /* The earliest time at which a snapshot that sends @bytes may be stored. */
@@ -13,8 +13,8 @@ uint64_t pace_allowed_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t 
 void pace_note_commit(struct sync_pace *pace, uint64_t bytes, uint64_t now_ns);
 
 /*
- * Books the waiting time that follows a stored snapshot of @bytes, and returns the earliest time for the next
+ * Adds the waiting time that follows a stored snapshot of @bytes, and returns the earliest time for the next
  * scan of the files. @scan_ns: when the first scan for that snapshot began. Not called for urgent snapshots,
- * for which a start, a stop or an operator has waited.
+ * for which an operator, or a start or stop of the controller, has waited.
  */
 uint64_t pace_next_scan_ns(struct sync_pace *pace, uint64_t bytes, uint64_t scan_ns);

@@ -11,8 +11,8 @@
 enum sync_pause_result {
     /*
      * No pause was requested or allowed yet. To keep a pause short, files that have not changed lately are
-     * read outside it. If only such a file changed during the read, the result is also NONE: that read does
-     * not show whether pauses help (R23.10).
+     * read outside it. If only such a file changed during the read, the result is also SYNC_PAUSE_NONE: that
+     * read does not show whether pauses help (R23.10).
      */
     SYNC_PAUSE_NONE,
     SYNC_PAUSE_IMPOSSIBLE, /* pauses are turned off, or there is nothing that we can pause */

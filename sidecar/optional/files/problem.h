@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The problems of file sync. The reason and the remedy are printable UTF-8 without a full stop. The reason
- * names the path. Each text fits in SYNC_TEXT_SIZE, because a member publishes it in a column of that size.
+ * The error messages of file sync. The reason and the remedy are printable UTF-8 without a full stop. The
+ * reason names the path. Each text fits in SYNC_TEXT_SIZE, because the sidecar writes it to a database column
+ * of that size.
  */
 
 #include "optional/files/types.h"

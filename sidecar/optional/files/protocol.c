@@ -12,7 +12,7 @@
 
 #define READ_EVERY_NS     SYNC_S
 #define RECHECK_NS        (10 * SYNC_S)
-#define RECHECK_SOON_NS   (2 * SYNC_S) /* after a new head, or a failed preflight */
+#define RECHECK_SOON_NS   (2 * SYNC_S) /* after a new snapshot, or after a failed check */
 #define UNSTORED_ALARM_NS (30 * SYNC_S)
 
 enum sync_plan protocol_plan(const struct sync_record *r, const struct sync_seed *seed,
@@ -79,7 +79,7 @@ struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_p
 
     /*
      * If our record is ahead of the head, continue the record's lineage. Not even a seed begins a new
-     * lineage: the other hosts would miss their own positions in it, and would back up all their files.
+     * lineage: the other hosts would not find their own positions in it, and would back up all their files.
      */
     if (sync_position_before(head_position(p), sync_lineage_end(&r->stored)))
         step.head.lineage = r->stored;
@@ -132,8 +132,8 @@ static struct sync_step stage(const struct sync_protocol *p)
 }
 
 /*
- * Stores this host's files before a partial restore. That restore must keep the unselected files as they are.
- * An interrupted apply is repeated from the head, so the head must have those files first.
+ * Stores this host's files before a restore of only some paths. That restore must keep the unselected files
+ * as they are. An interrupted apply is repeated from the head, so the head must have those files first.
  */
 static struct sync_step store_rest(struct sync_protocol *p)
 {
@@ -157,7 +157,8 @@ static void allow_start(struct sync_protocol *p)
 
 /*
  * Decides what a start does with the files. If a restore is pending, a host that is not the owner applies the
- * head first, because the older snapshot may lack some paths. A damaged head is skipped.
+ * head first, because the snapshot to restore may lack some paths. If the head's snapshot is damaged, the
+ * host goes straight to the restore.
  */
 static struct sync_step plan_start(struct sync_protocol *p)
 {
@@ -218,8 +219,9 @@ static struct sync_step finish_start(struct sync_protocol *p)
  * Chooses the next step of a start. It first waits until a read shows our epoch. No earlier leader can commit
  * after that, so the head of that read is final.
  *
- * Each start moves the head, even if this host already owns it. After lost commits, another host's record
- * could otherwise stay ahead of the head, and that host would later replace the files of this start.
+ * Each start moves the head, even if this host already owns it. If the database has lost commits, another
+ * host's record could otherwise stay ahead of the head, and that host would later replace the files of this
+ * start.
  */
 static struct sync_step next_for_start(struct sync_protocol *p)
 {
@@ -368,7 +370,7 @@ struct sync_step protocol_next(struct sync_protocol *p, uint64_t now_ns)
     alarm_if_blocked(p);
     struct sync_step step = choose_step(p);
 
-    if (step.kind == SYNC_WAIT) /* acting on a scan or ending a task may have made another step due */
+    if (step.kind == SYNC_WAIT) /* the first call may have changed the state, so that a step is due now */
         step = choose_step(p);
     if (step.kind == SYNC_WAIT)
         step.until_ns = next_wakeup_ns(p);

@@ -3,24 +3,25 @@
  * All decisions of file sync (R18), as a pure state machine. It reads no clock and performs no I/O.
  *
  * Its caller repeats: take a step from protocol_next(), perform it, and pass the outcome to protocol_done().
- * A wait has no outcome. Between two steps it passes on new orders, seeds, requests and changes. The worker
- * does that with the disk and the database; the simulator with models of them.
+ * A wait has no outcome. Between two steps it passes on new orders, seeds, requests and changes. The
+ * sidecar's sync process performs the steps on the disk and the database. The tests' simulator uses models of
+ * both.
  *
- * An *order* is the lease core's input. It may carry a *task*: prepare the files for a start, or *flush*
- * them, that is, store all changes now. A *push* stores a snapshot. An *apply* writes one to this host's
- * disk. A *causal* read waits until the database node has all earlier commits. head.h defines the other
- * terms.
+ * An *order* comes from the sidecar's election logic. It gives the controller's state, and may carry a
+ * *task*: prepare the files for a start of the controller, or *flush* them, that is, store all changes now. A
+ * *push* stores a snapshot. An *apply* writes one to this host's disk. A *causal* read waits until the
+ * database node has all earlier commits. In a field's comment, READ stands for the step SYNC_READ, and so on.
  *
  * The caller must:
  *  - Begin with the record on the disk, or with an empty one that has a new random id.
- *  - Write under the guard of the step's epoch, and only if the database is still as its last READ found it,
- *    but for its own writes.
+ *  - Make each COMMIT and PRUNE fail if the lease's epoch is not the step's, or if anyone else has written
+ *    the head since the last READ.
  *  - Let one protocol run at a time on a host.
  *
- * The main terms from head.h: the *head* is the database row that names the newest snapshot, and its *owner*
- * is the host where the controller was started last. A host's *record* is a local file that says what this
- * host has written to the head. A *seed* is an operator's request to store this host's files for all hosts. A
- * snapshot is *torn* if the files changed while they were read. To *stage* is to prepare an apply.
+ * The *head* is the database row that names the newest snapshot, and its *owner* is the host where the
+ * controller was started last. A host's *record* is a local file that says what this host has written to the
+ * head. A *seed* is an operator's request to store this host's files for all hosts. A snapshot is *torn* if
+ * the files changed while they were read. To *stage* is to prepare an apply. A *scan* reads the synced files.
  */
 
 #include "lease/core/message.h"
@@ -34,15 +35,15 @@ enum sync_step_kind {
     SYNC_READ,         /* read the epoch and the head, in one statement */
     SYNC_SAVE,         /* save the protocol's record durably */
     SYNC_DROP_SEED,    /* remove the seed from the disk */
-    SYNC_CHECK_OWN,    /* do this host's synced directories still exist? */
-    SYNC_CHECK_HEAD,   /* could the head be applied? */
+    SYNC_CHECK_OWN,    /* check that this host's synced directories still exist */
+    SYNC_CHECK_HEAD,   /* check that the head's snapshot could be applied here */
     SYNC_STAGE,        /* fetch the snapshot `root`, and back up what it would replace */
     SYNC_APPLY,        /* write what was staged */
     SYNC_SET_ASIDE,    /* back up the local files that are in no snapshot */
     SYNC_SCAN,         /* read the synced paths */
-    SYNC_COMMIT,       /* store `head`; with `snapshot`, first the chunks of the last scan */
-    SYNC_PRUNE,        /* delete old snapshots, and the chunks that no other one needs */
-    SYNC_FIND_EDITS,   /* find the local changes since the controller of `epoch` has ended */
+    SYNC_COMMIT,       /* store `head`; if `snapshot` is set, first store the last scan's data */
+    SYNC_PRUNE,        /* delete old snapshots, and the data that no other snapshot needs */
+    SYNC_FIND_EDITS,   /* find the local changes made after the controller of `epoch` ended */
     SYNC_RECORD_START, /* store `starts`, unless a later epoch is recorded already */
 };
 
@@ -55,16 +56,16 @@ enum sync_paths {
 struct sync_step {
     enum sync_step_kind kind;
     uint64_t until_ns; /* WAIT */
-    /* COMMIT, PRUNE: the write fails in any other epoch. STAGE, SET_ASIDE: the name of the backup. */
+    /* COMMIT, PRUNE: the write fails in any other epoch. STAGE, SET_ASIDE: part of the backup's name. */
     uint64_t epoch;
     bool causal;           /* READ */
     bool backup_all;       /* STAGE, SET_ASIDE: also back up stored files; the database may have lost them */
     struct sync_id root;   /* STAGE */
     enum sync_paths paths; /* STAGE, SCAN */
     bool final;            /* SCAN: miss no change, even through mmap() */
-    bool instant;          /* SCAN: find out whether the scan shows one instant (R23) */
-    bool pause;            /* SCAN: ask for a pause of the controller */
-    bool verify;           /* SCAN: first find the damaged chunks, so that they are stored again */
+    bool instant;          /* SCAN: find out whether all files were read as of one instant (R23) */
+    bool pause;            /* SCAN: ask the sidecar to freeze the controller meanwhile */
+    bool verify;           /* SCAN: first find damaged data in the database, to store it again */
     /* This step is for a seed. SCAN: a vanished directory is no fault. COMMIT: may turn syncing on again. */
     bool seeds;
     bool snapshot;         /* COMMIT */
@@ -72,7 +73,7 @@ struct sync_step {
     struct sync_head head; /* COMMIT: the caller sets stored_s of a snapshot */
     uint64_t keep;         /* COMMIT, PRUNE: a prune keeps this snapshot, too */
 
-    struct sync_selection only; /* STAGE: take only these paths from `root`. SCAN: they may be missing */
+    struct sync_selection only; /* STAGE: take only these paths from `root`. SCAN: allow them to be gone */
     struct sync_starts starts;  /* RECORD_START */
     uint64_t suspects_since;    /* FIND_EDITS: also compare this snapshot with the head; 0: do not */
 };
@@ -85,7 +86,7 @@ struct sync_outcome {
      */
     struct problem problem;
     struct sync_stored stored; /* READ */
-    bool changes;              /* STAGE: the disk differs, so an APPLY must follow */
+    bool changes;              /* STAGE: the disk differs from the snapshot, so an APPLY must follow */
     struct sync_id root;       /* SCAN */
     bool unsteady;             /* SCAN: a file changed during the scan */
     struct sync_pause pause;   /* SCAN */
@@ -100,7 +101,7 @@ struct sync_outcome {
 /* What a start on this host does with the files. */
 enum sync_plan {
     SYNC_PLAN_OFF,      /* nothing: syncing is turned off */
-    SYNC_PLAN_UNSEEDED, /* nothing: no files are stored yet, and this member is not eligible */
+    SYNC_PLAN_UNSEEDED, /* nothing: no files are stored yet, so this member cannot be elected */
     SYNC_PLAN_REFUSE,   /* the start fails */
     SYNC_PLAN_KEEP,     /* keep our files: we are the owner */
     SYNC_PLAN_APPLY,
@@ -121,13 +122,13 @@ void protocol_amend_saved_state(const struct sync_record *record, struct lease_s
 struct sync_start {
     enum { SYNC_START_PLAN, SYNC_START_STAGED, SYNC_START_READY, SYNC_START_SCANNED } phase;
     enum sync_plan plan;
-    bool searched; /* the search for edits is done */
+    bool searched; /* the step SYNC_FIND_EDITS is done */
     bool restoring, restore_failed, head_damaged;
     struct problem torn;            /* the alarm to raise if the staged snapshot is torn; else empty */
-    bool storing_rest, rest_stored; /* a partial restore first stores this host's files */
+    bool storing_rest, rest_stored; /* a restore of only some paths first stores this host's files */
 };
 
-/* Counts the scans with which one push has tried to read a single instant (R23). */
+/* Counts the scans with which one push has tried to read all files as of one instant (R23). */
 struct sync_tries {
     unsigned all, unsteady; /* unsteady: scans in a row during which a file changed */
     unsigned missed_pauses, held_pauses;
@@ -142,7 +143,7 @@ struct sync_scan {
     uint64_t new_bytes;
     bool has_all_paths;
     bool fresh;  /* the last scan has not been acted on */
-    bool whole;  /* the last scan shows one instant */
+    bool whole;  /* the last scan read all files as of one instant */
     bool stable; /* the last two scans found the same files */
     struct sync_tries tries;
     uint64_t pause_allowed_ns;
@@ -162,7 +163,7 @@ struct sync_edits {
     uint64_t due_ns, rested_ns; /* rested_ns: the earliest search that a change may trigger */
     bool changed;               /* a change was reported since the last search */
     struct sync_id root;        /* the head's root at the last search */
-    /* At the last search our start had failed, so an edit was taken for an operator's fix. */
+    /* The last search followed a failure of our controller, so it took any edit for an operator's fix. */
     bool failing;
     uint64_t digest, named_digest;
     struct sync_names names;
@@ -172,22 +173,22 @@ struct sync_edits {
     bool corrected;                /* files were corrected or seeded here: retry the start now */
     uint64_t correct_ns, tried_ns; /* when `corrected` becomes true (0: never); when a start last used it */
     uint64_t touched;              /* a bit for each file that changed during our failed starts */
-    unsigned extra_tries;          /* retries caused by those changes (R24.6) */
+    unsigned extra_tries;          /* the starts that were retried because of `touched` (R24.6) */
 };
 
-/* What we know of our last start, for the table file_start. */
+/* What we know of our last start. If it went well, the table file_start gets its epoch and snapshot. */
 struct sync_verdict {
     uint64_t epoch, number; /* number: the start's snapshot; 0: unknown */
     uint64_t good_ns;       /* when the controller was first healthy; 0: not yet */
     uint64_t retry_ns;
     bool awaits_snapshot;
-    bool has_correction; /* the start uses a correction that is in no snapshot yet */
+    bool has_correction; /* the start uses an operator's fix that is in no snapshot yet */
     bool crashed, crashed_early;
 };
 
 /*
  * Has the package manager stopped the controller since its last start, as in an upgrade (R25)? The unit's
- * ExecStopPost= command can *hold* that stop until we have pushed the files.
+ * ExecStopPost= command can *hold* (delay) that stop until we have pushed the files.
  */
 enum sync_package {
     SYNC_PACKAGE_NONE,
@@ -197,14 +198,14 @@ enum sync_package {
 };
 
 struct sync_protocol {
-    /* The caller may read this block, and clears `notes`. */
+    /* The caller may read the fields down to capture_ns, and clears `notes`. */
     struct sync_record record;
     struct sync_stored stored;
     uint32_t answered_id; /* the last finished order; answered_ok is its result */
     bool answered_ok;
     uint32_t notes;              /* one bit for each enum sync_note */
     struct problem note_problem; /* the text of the last alarm */
-    uint64_t capture_ns;         /* since when the package manager waits for our push; 0: it need not */
+    uint64_t capture_ns;         /* when the package manager began to wait for our push; 0: no wait */
 
     uint64_t now_ns, proof_ns, pause_until_ns, read_due_ns;
     struct lease_sync_order order;
@@ -232,7 +233,7 @@ struct sync_protocol {
     uint64_t restored;     /* the snapshot that our last restore has stored */
     struct sync_pace pace; /* the limit on the rate */
     bool rate_limited;     /* `problem` only delays pushes: a planned stop would store the files */
-    bool rate_noted;       /* that delay has raised its alarm; reset when the load ends */
+    bool rate_noted;       /* that delay has raised its alarm; reset when the writes slow down */
 
     struct problem problem;          /* why the last push failed or waits */
     struct problem save_problem;     /* state_dir cannot be written */
@@ -259,7 +260,10 @@ void protocol_note_change(struct sync_protocol *protocol, uint64_t now_ns);
  */
 void protocol_set_package(struct sync_protocol *protocol, enum sync_package package, uint64_t now_ns);
 
-/* This host may have changes from @since_ns on that are not stored. The next scan confirms or clears that. */
+/*
+ * Tells the protocol that this host may have unstored changes, the oldest from @since_ns. The next scan
+ * confirms or clears that.
+ */
 void protocol_note_unstored(struct sync_protocol *protocol, uint64_t since_ns);
 
 /*

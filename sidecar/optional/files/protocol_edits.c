@@ -2,9 +2,9 @@
  * Decides when a host keeps its own files although another host owns the head (R24). This lets an operator
  * fix a bad setting that makes each start fail.
  *
- * An *edit* is a change that is made while no controller runs on this host. While starts fail, it is a
- * *correction* if this host's own start or run has failed. Otherwise the next start replaces it, so it is
- * only reported.
+ * An *edit* is a change that is made while no controller runs on this host. An edit is a *correction* if
+ * starts keep failing, and the controller has failed on this host, too. Any other edit is only reported,
+ * because the next start overwrites it.
  *
  * The *head* is the database row that names the newest snapshot. Each start of the controller *moves* the
  * head: it writes its epoch there, and makes its host the *owner*. A *search* looks for edits on the disk.
@@ -18,7 +18,7 @@
 #define SEARCH_RARELY_NS (600 * SYNC_S) /* when inotify reports each change */
 /*
  * The least time between two starts that corrections trigger. Without it, a program that keeps writing to the
- * files would cancel each wait after a failed start.
+ * files would cancel the back-off after each failed start.
  */
 #define BETWEEN_TRIES_NS   (3 * SYNC_S)
 #define OTHERS_GO_FIRST_NS (2 * SYNC_S)
@@ -71,8 +71,8 @@ static bool keeps_if_unedited(const struct sync_protocol *p)
 }
 
 /*
- * Does this host search for edits? The owner searches only while starts fail. At other times it pushes its
- * changes.
+ * Does this host search for edits? The owner searches only while starts fail. At other times it stores its
+ * changes in the database.
  */
 static bool searches(const struct sync_protocol *p, enum sync_plan plan)
 {
@@ -114,17 +114,23 @@ struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_p
     e->corrected = e->corrected || (e->correct_ns != 0 && p->now_ns >= e->correct_ns);
     /* `files seed` also asks for a start here at once: that request expires if another member leads first. */
     e->corrected = e->corrected || (plan == SYNC_PLAN_SEED && p->order.stopped);
-    /* Search again after a new snapshot: if it has the same edit, there is nothing left to report. */
+    /*
+     * Search again after a new snapshot: if that snapshot contains our edit, there is nothing left to report.
+     */
     bool new_head = e->names.count + e->suspects.since > 0 && !sync_id_equal(&e->root, &p->stored.head.root);
 
     if (new_head || (may_correct(p) && !e->failing))
         e->due_ns = min_u64(e->due_ns, e->rested_ns);
-    /* Search before the backup is made: if the change is a correction, it needs no backup and no alarm. */
+    /*
+     * Search before our changed files are backed up: if the change is a correction, it needs no backup and no
+     * alarm.
+     */
     if (e->changed && needs_set_aside(p, plan) && may_correct(p))
         e->due_ns = 0;
     /*
-     * Do not search while the lease core has given us a task, such as to prepare a start. Once we report that
-     * task as done, the controller may run before we hear of it. Its writes would then look like edits.
+     * Do not search while the sidecar's election logic has given us a task, such as to prepare a start. Once
+     * we report that task as done, the controller may run before we hear of it. Its writes would then look
+     * like edits.
      */
     return searches(p, plan) && p->order.task == LEASE_SYNC_NONE && !p->order.stalled &&
                    p->now_ns >= e->due_ns
@@ -188,7 +194,7 @@ void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o,
             e->correct_ns = max_u64(p->now_ns, e->tried_ns + BETWEEN_TRIES_NS);
     }
     e->suspects = o->suspects;
-    /* A scan normally clears change_ns. Only the owner scans, so any other host clears it now. */
+    /* The step SYNC_SCAN normally clears change_ns. Only the owner runs it, so other hosts clear it here. */
     if (current_plan(p) == SYNC_PLAN_APPLY)
         p->scan.change_ns = 0;
     e->changed = false;

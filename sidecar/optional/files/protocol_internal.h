@@ -1,6 +1,6 @@
 #pragma once
 /*
- * What the files of the protocol share.
+ * What the protocol*.c files share. They decide the steps of file sync.
  *
  * The *head* is the database row that names the newest snapshot, and the host that owns it. The *record* is a
  * local file that says what this host has written to the head.
@@ -11,7 +11,7 @@
 #define SYNC_MS LEASE_NS_PER_MS
 #define SYNC_S  LEASE_NS_PER_S
 
-#define BETWEEN_SCANS_NS (100 * SYNC_MS) /* between the two scans of a snapshot */
+#define BETWEEN_SCANS_NS (100 * SYNC_MS) /* between two reads of the files for one snapshot */
 
 /* No step for now. */
 #define NOTHING ((struct sync_step){.kind = SYNC_WAIT})
@@ -75,7 +75,7 @@ void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order
 void protocol_judge_stored(struct sync_protocol *p);
 struct sync_step protocol_record_start_if_due(struct sync_protocol *p);
 
-/* Are all local changes the work of a controller that has failed without ever running well (R24)? */
+/* Do all local file changes come from a controller that failed without ever running well (R24)? */
 static inline bool has_only_failed_writes(const struct sync_protocol *p)
 {
     return p->verdict.crashed && !p->record.keeps;

@@ -1,10 +1,11 @@
 /*
  * Applies orders and the outcomes of steps to the state of file sync, and derives its status (R18).
  *
- * An *order* is the lease core's input. The *head* is the database row that names the newest snapshot, and
- * the *record* is a local file that says what this host has written to the head. A *scan* reads the synced
- * files, and a *push* stores them. A *flush* is a push for which a stop or an operator waits. A snapshot is
- * *torn* if the files changed while they were read.
+ * An *order* comes from the sidecar's election logic: it gives the controller's state, and may carry a task.
+ * The *head* is the database row that names the newest snapshot, and the *record* is a local file that says
+ * what this host has written to the head. A *scan* reads the synced files, and a *push* stores them. A
+ * *flush* is a push for which an operator or a stop of the controller waits. A snapshot is *torn* if the
+ * files changed while they were read.
  */
 #include "optional/files/protocol_internal.h"
 #include "util/advice.h"
@@ -64,7 +65,7 @@ void protocol_set_order(struct sync_protocol *p, const struct lease_sync_order *
         p->flush_ns =
             new_task && order->task != LEASE_SYNC_PREPARE ? now_ns : max_u64(p->request_ns, p->capture_ns);
     }
-    if (p->order.stalled && !order->stalled) /* the write stall is over: scan for changes made during it */
+    if (p->order.stalled && !order->stalled) /* the cluster accepts writes again: scan for changes */
         p->scan.due_ns = min_u64(p->scan.due_ns, p->scan.rested_ns);
     if (!order->healthy)
         p->candidate = 0;
@@ -100,7 +101,7 @@ void protocol_note_unstored(struct sync_protocol *p, uint64_t since_ns)
 
 /*
  * Notes that a file has changed, and schedules a scan. Changes are reported only between steps, so this one
- * may be as old as the beginning of the last step. It gets that time.
+ * may be as old as the beginning of the last step. We assume that age.
  */
 void protocol_note_change(struct sync_protocol *p, uint64_t now_ns)
 {
@@ -214,7 +215,10 @@ static void note_regression(struct sync_protocol *p)
     p->regression_noted = regression;
 }
 
-/* Copies the head's lineage to the record, once we know that this host wrote that head. */
+/*
+ * Copies the head's lineage (its list of ancestors) to the record, once we know that this host wrote that
+ * head.
+ */
 static void record_own_head(struct sync_protocol *p)
 {
     p->record_dirty = p->record_dirty || p->record.forked ||
@@ -248,7 +252,7 @@ static void apply_read(struct sync_protocol *p, const struct sync_step *step, co
     if (sync_record_owns(&p->record, s))
         record_own_head(p);
     else
-        p->candidate = 0; /* our snapshot may be lost, so do not mark it as proven later */
+        p->candidate = 0; /* the database may have lost our snapshot: never make it head.proven */
     note_regression(p);
 }
 
@@ -371,7 +375,7 @@ static void apply_success(struct sync_protocol *p, const struct sync_step *step,
         break;
     case SYNC_STAGE:
         p->record.keeps = p->record.withheld = p->record.captured = false;
-        /* A partial restore takes the other files from the head. So keep the alarm for a torn head. */
+        /* If only some paths are restored, the rest comes from the head. So keep a torn head's alarm. */
         if (step->only.count == 0)
             p->start.torn = o->problem;
         p->start.phase = o->changes ? SYNC_START_STAGED : SYNC_START_READY;
@@ -414,7 +418,7 @@ static void apply_start_failure(struct sync_protocol *p, const struct sync_step 
                sync_restore_pending(&p->stored)) {
         t->head_damaged = true;
     } else if (step->kind == SYNC_CHECK_OWN && current_plan(p) == SYNC_PLAN_APPLY) {
-        /* Give up our own files: applying the head brings a vanished directory back. */
+        /* A synced directory is gone. Give up our own files: the head's snapshot brings it back. */
         p->record.keeps = false;
         t->searched = true;
     } else {
@@ -504,7 +508,7 @@ const struct problem *protocol_refusal(const struct sync_protocol *p)
     return p->record.applying ? &half_applied : ADVISED_PROBLEM(damaged);
 }
 
-/* Why this member is not eligible; NULL: it is eligible. */
+/* Why this member must not be elected; NULL: it can be elected. */
 static const struct problem *find_obstacle(const struct sync_protocol *p, enum sync_plan plan)
 {
     static const struct problem unchecked = {"The stored files have not been checked yet", ""};
@@ -527,7 +531,10 @@ static const struct problem *find_obstacle(const struct sync_protocol *p, enum s
     /* With a pending restore, ignore the checks below: the restore may repair what they have found. */
     if (!checked || sync_restore_pending(&p->stored))
         return NULL;
-    /* The backup has failed. A start would fail, too, because it needs the same backup. */
+    /*
+     * The backup of this host's unstored changes has failed. A start would fail, too, because it needs the
+     * same backup.
+     */
     if (needs_set_aside(p, plan) && p->set_aside_problem.reason[0])
         return &p->set_aside_problem;
     if (!p->preflight.done)
@@ -567,7 +574,7 @@ void protocol_status(const struct sync_protocol *p, struct sync_status *ret)
     enum sync_plan plan = current_plan(p);
     const struct problem *obstacle = find_obstacle(p, plan);
 
-    memset(ret, 0, sizeof *ret); /* also the padding: the worker compares the bytes */
+    memset(ret, 0, sizeof *ret); /* also the padding: the caller compares statuses byte by byte */
     ret->fit = !obstacle;
     ret->state = find_state(p, plan, ret->fit);
     ret->owner = p->stored_known && plan == SYNC_PLAN_KEEP;

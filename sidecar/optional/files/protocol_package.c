@@ -2,7 +2,8 @@
  * File sync while the package manager has stopped the controller, as in an upgrade (R25).
  *
  * That stop waits for one last *push*, which stores the files in the database. That push is the *capture*.
- * All later changes are *withheld*: they are stored only after a good start, or on an operator's request.
+ * All later changes are *withheld*: they are stored only once the controller is healthy again, or on an
+ * operator's request.
  */
 #include "optional/files/protocol_internal.h"
 #include "util/advice.h"
@@ -60,7 +61,7 @@ bool protocol_withholds_without_loss(const struct sync_protocol *p)
 }
 
 /*
- * Ends a push without a scan, because a scan would fail if the package manager has removed a synced
+ * Ends a push without reading the files, because that would fail if the package manager has removed a synced
  * directory.
  */
 void protocol_skip_push(struct sync_protocol *p)

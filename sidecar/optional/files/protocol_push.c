@@ -29,8 +29,8 @@ static const struct problem too_slow = {
     "Check this host's load. Exclude logs and caches with sync_exclude, never a database's journal or WAL"};
 
 /*
- * The earliest time at which we may ask for a pause. If the lease core waits for this push (an open task), we
- * may always ask: the controller has stopped then, so the sidecar refuses the pause at once.
+ * The earliest time at which we may ask for a pause. If the sidecar waits for this push (task_open()), we may
+ * always ask: the controller has stopped then, so the sidecar refuses the pause at once.
  */
 static uint64_t pause_allowed_ns(const struct sync_protocol *p)
 {
@@ -44,8 +44,9 @@ static bool needs_pause(const struct sync_scan *c)
 
 /*
  * Should the next scan try to read all files at one instant? Not the first one, and not after a missed pause.
- * Only an ordinary scan puts new files into the cache, and a pause can leave out only cached files. Without
- * that scan, many files that appear during a push would make every later pause too short (R23.7).
+ * Only an ordinary scan caches what it has read of new files, and all uncached files must be read during the
+ * pause. Without that scan, many files that appear during a push would make us miss every later pause
+ * (R23.7).
  */
 static bool tries_instant(const struct sync_scan *c)
 {
@@ -127,8 +128,8 @@ static struct sync_step try_again(struct sync_protocol *p)
 }
 
 /*
- * May a later scan that equals the torn head prove it whole? Only if that head was read from our disk. If we
- * applied or restored the snapshot, our files equal it and are just as torn.
+ * Can a later scan that equals the torn head prove it whole? Only if that head was read from our disk. If we
+ * wrote that snapshot to our disk, at a failover or a restore, our files equal it and are just as torn.
  */
 static bool head_may_become_whole(const struct sync_protocol *p)
 {
@@ -202,8 +203,9 @@ static struct sync_step prove_snapshot(struct sync_protocol *p)
 }
 
 /*
- * Chooses the next step for the head's owner. It pushes only once the start was healthy, at a planned stop,
- * or on request (R18.14). A controller that has never been healthy may have damaged the files.
+ * Chooses the next step for the head's owner. The owner pushes only once the controller has been healthy, at
+ * a planned stop, or on request (R18.14). A controller that has never been healthy may have damaged the
+ * files.
  */
 struct sync_step protocol_next_for_owner(struct sync_protocol *p, bool our_epoch)
 {

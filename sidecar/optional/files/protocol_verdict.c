@@ -1,6 +1,7 @@
 /*
- * Records the last good start, and the snapshot with which it began (R24). Most controllers read their
- * settings only once. So a healthy controller does not prove that a start on a later snapshot would work.
+ * Records the controller's last good start, and the snapshot with which it began (R24). A start is *good* if
+ * the controller becomes healthy, and does not crash soon afterwards. Most controllers read their settings
+ * only once. So a healthy controller does not prove that a start on a later snapshot would work.
  *
  * The *head* is the newest snapshot in the database. A snapshot is *whole* if no file changed while it was
  * read.
@@ -42,8 +43,8 @@ void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *comm
 }
 
 /*
- * The lease core decides whether the start was good (R22.3), and says so in @order. Save that result, because
- * the next order may lack it.
+ * The sidecar's election logic decides whether the start was good (R22.3), and tells us in @order. Saves that
+ * result, because the next order may lack it.
  */
 void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns)
 {
@@ -93,8 +94,8 @@ struct sync_step protocol_record_start_if_due(struct sync_protocol *p)
         (last->epoch == old->last.epoch && last->number == old->last.number))
         return NOTHING;
     /*
-     * This step goes before all steps that store files. Delay its next try, so that those still run if it
-     * keeps failing.
+     * The caller prefers this step to all steps that store files. Delay its next try, so that files are still
+     * stored if this step keeps failing.
      */
     v->retry_ns = p->now_ns + RETRY_NS;
     return step;

@@ -13,7 +13,7 @@
 
 /*
  * Extended attributes that need no warning. Each host's own security modules set the first three. The others
- * are second names of the ACLs on XFS.
+ * are aliases under which XFS also lists the ACLs.
  */
 static const char *const host_attributes[] = {XATTR_LABEL, "security.ima", "security.evm",
                                               "trusted.SGI_ACL_FILE", "trusted.SGI_ACL_DEFAULT"};

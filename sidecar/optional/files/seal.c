@@ -9,7 +9,10 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-/* Stored data: nonce, ciphertext, tag. The labels and the associated data below are part of that format. */
+/*
+ * Stored data: nonce, ciphertext, tag. Changing the labels in seal_derive_key(), or the associated data in
+ * begin(), makes it unreadable.
+ */
 #define NONCE_SIZE 12
 #define TAG_SIZE   16
 #define HASH_SIZE  32

@@ -82,9 +82,9 @@ static bool copy_scope(struct manifest *into, const struct manifest *from)
 }
 
 /*
- * Copies the list of the directories above the synced paths. A snapshot omits them for a path that did not
- * exist, so the merged list may be incomplete. @into->has_access therefore stays false. The restore then uses
- * the list only to create missing directories, and changes no existing one.
+ * Copies the list of the directories above the synced paths. A snapshot omits them for a synced path that did
+ * not exist, so the merged list may be incomplete. @into->has_access therefore stays false. The restore then
+ * uses the list only to create missing directories, and changes no existing one.
  */
 static bool copy_parents(struct manifest *into, const struct manifest *from)
 {

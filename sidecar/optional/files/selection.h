@@ -7,7 +7,10 @@
 #include "optional/files/head.h"
 #include "optional/files/manifest.h"
 
-/* Selects @path and all below it. The caller must not add more than SYNC_SELECTION_MAX paths. */
+/*
+ * Selects @path and all below it; if @with_journals is set, also its SQLite journal files. The caller must
+ * not add more than SYNC_SELECTION_MAX paths.
+ */
 void selection_add(struct sync_selection *selection, const char *path, bool with_journals);
 bool selection_has(const struct sync_selection *selection, const char *path);
 

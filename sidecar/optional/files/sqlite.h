@@ -1,5 +1,5 @@
 #pragma once
-/* A SQLite file is sound only together with its journals: the rollback journal, or the WAL. Pure. */
+/* A SQLite file is consistent only together with its journals: the rollback journal, or the WAL. Pure. */
 
 #include "optional/files/types.h"
 

@@ -1,6 +1,7 @@
 #pragma once
 /*
- * What the worker tells its sidecar about the synced files. Times are on CLOCK_BOOTTIME. Plain data.
+ * What the *worker*, the sidecar's child process for file sync, tells the sidecar about the synced files.
+ * Times are on CLOCK_BOOTTIME. Plain data.
  *
  * The *head* is the newest snapshot in the database. Its *owner* is the host where the controller was started
  * last. A *push* stores a snapshot, and an *apply* writes one to this host's disk.
@@ -13,10 +14,10 @@ enum sync_state {
     SYNC_STATE_UNKNOWN,  /* the worker has not read the database yet */
     SYNC_STATE_UNSEEDED, /* nothing is stored yet */
     SYNC_STATE_OFF,      /* syncing was turned off */
-    SYNC_STATE_READY,    /* another host owns the files, and a start here could apply them */
-    SYNC_STATE_BLOCKED,  /* a start here would fail */
+    SYNC_STATE_READY,    /* another host owns the files, and a controller could start here on them */
+    SYNC_STATE_BLOCKED,  /* a start of the controller here would fail */
     SYNC_STATE_APPLYING, /* a start is applying the files */
-    SYNC_STATE_STORED,   /* this host is the owner, and the last scan found all files stored */
+    SYNC_STATE_STORED,   /* this host is the owner, and the last check found all files stored */
     SYNC_STATE_UNSTORED, /* this host has files that the database lacks */
 };
 
@@ -24,7 +25,7 @@ enum sync_state {
 enum sync_preference {
     SYNC_PREFER_NONE = 0,
     SYNC_PREFER_UNSTORED = 1,
-    SYNC_PREFER_AHEAD = 2, /* it has stored a newer head, which the database has lost */
+    SYNC_PREFER_AHEAD = 2, /* the member has stored a newer head, which the database has lost */
     SYNC_PREFER_SEED = 3,
 };
 
@@ -35,8 +36,8 @@ enum sync_note {
     SYNC_NOTE_RESTORED,
     SYNC_NOTE_CORRECTED,
     /*
-     * Local files went into a backup. The worker raises this note itself, while most come from protocol*.c.
-     * This note and all below it are alarms.
+     * Local files went into a backup. The worker's main loop raises this note; most others come from
+     * protocol*.c. This note and all below it are alarms.
      */
     SYNC_NOTE_KEPT,
     SYNC_NOTE_UNSTORED,
@@ -49,17 +50,17 @@ enum sync_note {
 
 struct sync_status {
     enum sync_state state;
-    bool fit; /* this member may be elected */
+    bool fit; /* the files do not keep this member from being elected */
     bool owner, half_applied;
     bool push_fails;        /* pushes fail, and the push of a planned stop would, too */
     bool withheld;          /* pushes are suspended after a stop by the package manager (R18.14) */
-    bool needs_new_sandbox; /* a start waits for a restart of the sidecar */
+    bool needs_new_sandbox; /* a start waits for the sidecar to restart in its new systemd sandbox */
     enum sync_preference preference;
     struct problem problem; /* empty: none */
 
     struct sync_names edited;      /* files edited here that the next start would replace */
     uint64_t edited_digest;        /* a hash of the edited files' contents */
-    struct sync_suspects suspects; /* set while starts fail */
+    struct sync_suspects suspects; /* set while starts of the controller fail */
 
     /* On a follower: a warning that a directory above a synced path has other rights than on the leader. */
     char access_warning[SYNC_TEXT_SIZE];
@@ -73,7 +74,7 @@ struct sync_status {
     bool torn;
 
     uint64_t unstored_since_ns;       /* the oldest change that is not stored; 0: none is known */
-    uint64_t unstored_before_ns;      /* the additional age of that change, from before this boot */
+    uint64_t unstored_before_ns;      /* if that change predates this boot: its age at the boot */
     uint64_t done_bytes, total_bytes; /* progress of a long push or apply; else 0 */
     uint64_t request_ns;              /* when the last finished `files push` was received */
     bool request_ok;

@@ -17,7 +17,7 @@
 #include "util/clocks.h"
 #include "util/format.h"
 
-/* The paths of a step. */
+/* The synced paths that one step reads or writes. */
 struct path_list {
     const char *items[SYNC_PATHS_MAX];
     struct disk_list list;
@@ -88,7 +88,10 @@ static enum sync_result require_configured(const struct steps *s, const struct m
 
 /* ------------------------------------------------------------------ reading */
 
-/* Fills store.ids with the chunks that need not be sent: stored, and not known to be damaged. */
+/*
+ * Fills store.ids with the chunks (pieces of data) that need not be sent: those that are stored, and not
+ * known to be damaged.
+ */
 static enum sync_result list_sound_chunks(struct steps *s, struct problem *problem)
 {
     struct chunks sound = {0};
@@ -141,7 +144,7 @@ static enum sync_result scan_once(struct steps *s, const struct sync_step *step,
 /*
  * Replaces the scan's manifest by the head's if both list the same files. If the sidecar finds the controller
  * already running, this host becomes the owner only if the two roots are equal. But the same files give
- * another root if the head has the old format, or other parent directories.
+ * another root if the head has the format of release 0.3.0, or other parent directories.
  */
 static enum sync_result take_head_if_equal(struct steps *s, const struct sync_step *step,
                                            const struct sync_record *record, struct problem *problem)
@@ -197,8 +200,8 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, cons
         o->new_bytes += chunks_find(&s->store.ids, &c->id) ? 0 : c->size + STORE_ROW_BYTES;
     if (step->seeds)
         /*
-         * Make the next remember_scan() write even if the files are unchanged. It also saves their mount, and
-         * an operator may have run `files seed` because that mount has changed.
+         * Make the next remember_scan() write even if the files are unchanged. That call also records on
+         * which mount the files lie, and an operator may have run `files seed` because the mount has changed.
          */
         s->remembered = (struct sync_id){0};
     else if (o->new_bytes == 0 && sync_id_equal(&m->root, &s->store.stored.head.root))
@@ -279,7 +282,10 @@ static enum sync_result check_head(struct steps *s, struct problem *problem)
     return r == SYNC_OK ? disk_dry_run_if_due(s->disk, &s->head, clocks_boot_ns(), problem) : r;
 }
 
-/* Gives @ret the text of the alarm, if the staged snapshot is torn: the head, or a restored snapshot. */
+/*
+ * Puts the text of an alarm into @ret, if the snapshot that we are about to write to the disk is torn. That
+ * is the head if @is_head is set, else the snapshot to restore.
+ */
 static enum sync_result describe_if_torn(struct steps *s, bool is_head, struct problem *ret)
 {
     static struct sync_snapshot list[SYNC_SNAPSHOTS_MAX];

@@ -1,17 +1,17 @@
 #pragma once
-/* Performs the steps of the protocol on the real disk and database. It decides nothing. All calls block. */
+/* Performs the steps of file sync on the disk and the database; protocol.c chooses them. All calls block. */
 
 #include "optional/files/disk/disk.h"
 #include "optional/files/protocol.h"
 #include "optional/files/store.h"
 
-/* The caller sets the first block. The rest begins as zero. */
+/* The caller sets the fields down to seed_id. The rest begins as zero. */
 struct steps {
     struct store store;
     struct disk *disk;
     struct disk_list paths; /* the configured paths */
     const char *state_dir;
-    uint64_t seed_id; /* the id of the protocol's current seed */
+    uint64_t seed_id; /* identifies the pending `files seed` request */
 
     struct disk_kept kept;   /* what the last step has backed up */
     struct sync_pause pause; /* set by the callback disk_settings.pause */
@@ -33,7 +33,7 @@ void steps_perform(struct steps *steps, struct sync_step *step, const struct syn
 const char *steps_unseeded_path(const struct steps *steps);
 
 /*
- * Frees the last scan; call when this host has nothing to push. inotify stays on to report edits, unless
- * syncing is off.
+ * Frees the last scan of the files; call when this host has nothing to store. inotify keeps reporting changes
+ * of the files, unless syncing is off.
  */
 void steps_rest(struct steps *steps);

@@ -1,7 +1,7 @@
 /*
  * Reads the synced files from the database. The *head* is the row that names the newest snapshot, and its
- * *owner* is the host where the controller was started last. Each write gives that row a new random *token*,
- * and fails unless the writer knows the previous token.
+ * *owner* is the host where the controller was started last. Each write of the head or of snapshots gives
+ * that row a new random *token*, and fails unless the writer knows the previous token.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -112,7 +112,7 @@ static void open_restore(const struct store *s, const struct table_cell *cell, s
         *ret = (struct sync_restore){0};
 }
 
-/* A hash of the sync report; 0: that report is empty. */
+/* A hash of a member's report on its files (its row in file_member); 0: the report is empty. */
 static uint64_t report_digest(const struct statement_sync_report *r)
 {
     if (r->preference == 0 && !r->unstored && !r->problem[0])
@@ -377,7 +377,7 @@ enum sync_result store_verify(struct store *s, const struct manifest *manifest, 
     return r;
 }
 
-/* ------------------------------------------------------------------ writes without the guard */
+/* ------------------------------------------------------------------ writes that check no epoch */
 
 enum sync_result store_ask_restore(struct store *s, const struct sync_snapshot *snapshot,
                                    const struct sync_selection *only, struct problem *problem)
@@ -438,9 +438,12 @@ enum sync_result store_send_sync_report(struct store *s, const struct statement_
 
 /* ------------------------------------------------------------------ the last good start */
 
-/* The table file_start: the last good start, and its snapshot (R24). Schemas before 0.4.0 lack it. */
+/*
+ * The table file_start has the controller's last good (successful) start, and its snapshot (R24). Schemas
+ * before 0.4.0 lack the table; starts.recorded is then false.
+ */
 
-#define UPGRADE_EVERY_READS 15 /* read again this often: the schema or a member may have been upgraded */
+#define UPGRADE_EVERY_READS 15 /* reread after this many calls, to notice a schema or member upgrade */
 
 /*
  * Must the table file_start be read again? Not while the lease is held, and our copy lists the latest start

@@ -4,9 +4,9 @@
  * authenticate. All calls block, each statement for at most limit_ns.
  *
  * The *head* is the row that names the newest snapshot, and its *owner* is the host where the controller was
- * started last. That row has a random *token*. A write succeeds only if the token is still the one that we
- * last read or wrote, and it sets a new token. After SYNC_RETRY, call store_read() again. The field `broken`
- * says whether the connection must be replaced.
+ * started last. That row has a random *token*. A write of the head or of snapshots succeeds only if the token
+ * is still the one that we last read or wrote, and it sets a new token. After SYNC_RETRY, call store_read()
+ * again. The field `broken` says whether the connection must be replaced.
  */
 
 #include "database/blocking/blocking.h"
@@ -30,7 +30,7 @@ struct store_members {
     } loss;
 };
 
-/* The caller sets the first block. The rest begins as zero. */
+/* The caller sets the fields down to userdata. The rest begins as zero. */
 struct store {
     struct blocking *db; /* opened with the option `bulk`, for long statements */
     const char *lease, *member;
@@ -61,8 +61,8 @@ void store_deinit(struct store *store);
 enum sync_result store_read(struct store *store, bool causal, struct problem *ret_problem);
 
 /*
- * Reads the controller's last two good starts into store->stored.starts. Unless @causal is set, it reuses the
- * previous result if the table cannot have changed. Call after store_read(), which clears that field.
+ * Reads the controller's last two successful starts into store->stored.starts. Reuses the previous result if
+ * the table cannot have changed; @causal forces a read. Call after store_read(), which clears that field.
  */
 enum sync_result store_read_starts(struct store *store, bool causal, struct problem *ret_problem);
 
@@ -76,14 +76,14 @@ enum sync_result store_list_snapshots(struct store *store, struct sync_snapshot 
 
 struct chunk_source store_source(struct store *store);
 
-/* Makes store->ids current. */
+/* Reads the ids of all stored chunks (pieces of snapshots) into store->ids, unless that list is current. */
 enum sync_result store_list_chunks(struct store *store, struct problem *ret_problem);
 
 /* Reads all chunks of @manifest. Adds those that are missing or damaged to @ret_damaged. */
 enum sync_result store_verify(struct store *store, const struct manifest *manifest,
                               struct chunks *ret_damaged, struct problem *ret_problem);
 
-/* Asks the next start to apply @snapshot. */
+/* Stores a request to restore @snapshot before the controller's next start. */
 enum sync_result store_ask_restore(struct store *store, const struct sync_snapshot *snapshot,
                                    const struct sync_selection *only, struct problem *ret_problem);
 
@@ -101,15 +101,18 @@ enum sync_result store_send_sync_report(struct store *store, const struct statem
 
 /* ------------------------------------------------------------------ mixed versions */
 
-/* Finds another member, even one that is down, that cannot read the new manifest format; empty: none. */
+/*
+ * Finds another member, even one that is down, with a version before 0.4.0, which cannot read a manifest (a
+ * snapshot's file list) with ACLs or parent directories. An empty @ret: none.
+ */
 enum sync_result store_find_old_reader(struct store *store, char ret[LEASE_NAME_MAX + 1],
                                        struct problem *ret_problem);
 
-/* Converts @manifest to the old format if store_find_old_reader() finds a member. */
+/* Converts @manifest to the format of release 0.3.0 if store_find_old_reader() finds a member. */
 enum sync_result store_choose_layout(struct store *store, struct manifest *manifest,
                                      struct problem *ret_problem);
 
-/* ------------------------------------------------------------------ under the guard (store_write.c) */
+/* ------------------------------------------------------------------ writes that check the epoch */
 
 struct store_commit {
     uint64_t epoch;
@@ -126,5 +129,5 @@ enum sync_result store_commit(struct store *store, const struct store_commit *co
 
 bool store_wants_prune(const struct store *store);
 
-/* Deletes old snapshots and their unshared chunks: see retention.h. */
+/* Deletes old snapshots, and the chunks that only they need. @keep: one more snapshot to keep. */
 enum sync_result store_prune(struct store *store, uint64_t epoch, uint64_t keep, struct problem *ret_problem);

@@ -1,5 +1,5 @@
 #pragma once
-/* What the files behind store.h share. */
+/* Internal helpers of store.c and store_write.c, which keep the synced files in the database. */
 
 #include "optional/files/store.h"
 

@@ -1,9 +1,9 @@
 /*
- * The guarded writes of file sync: snapshots, the head, and pruning. *Guarded*: the database accepts them
- * only in the current epoch.
+ * Writes snapshots and the head, and prunes. The database accepts these writes only in the current epoch.
  *
  * The *head* is the row that names the newest snapshot. The *epoch* is a number that rises with each new
- * leader, so a former leader cannot write. A *prune* deletes old snapshots.
+ * leader, so a former leader cannot write. A *prune* deletes old snapshots. A *chunk* is a piece of a file or
+ * of a snapshot's file list.
  */
 #include <inttypes.h>
 #include <poll.h>
@@ -24,7 +24,7 @@
 /* The bytes of chunks in one transaction. With its other rows, the transaction stays below 256 KB. */
 #define BATCH_BYTES           ((size_t)240 << 10)
 #define BATCH_CHUNKS          256
-#define KEPT_BYTES            (192 * MB) /* optional snapshots are kept up to this */
+#define KEPT_BYTES            (192 * MB) /* a prune keeps optional snapshots up to this total size */
 #define PRUNE_AT_BYTES        (224 * MB)
 #define PRUNE_AT_SNAPSHOTS    64
 #define FLOW_CONTROL_PAUSE_MS 100
@@ -101,7 +101,7 @@ static bool add_head(struct strbuf *sql, const struct store *s, const struct sto
     return true;
 }
 
-/* Sends the batch, and empties it. Also moves the head, unless @commit is NULL. */
+/* Sends the batch, and empties it. Also writes the head of @commit, unless @commit is NULL. */
 static enum sync_result batch_send(struct batch *b, const struct store_commit *commit,
                                    struct problem *problem)
 {
@@ -198,8 +198,8 @@ static enum sync_result keep_for_drills(struct store *s, const struct sync_snaps
     for (size_t row = 0; t && count > 0 && row < t->rows; row++) {
         const char *outcome = table_text(t, row, 0);
         /*
-         * A drill that is still under way has not named its snapshot yet. Keep the last whole one before the
-         * head: the head itself may have been stored after the drill killed the controller.
+         * A drill that is still under way has not named its snapshot yet. Keep the last consistent one before
+         * the head: the head itself may have been stored after the drill killed the controller.
          */
         uint64_t number = outcome[0] ? drill_answer_decode(outcome).snapshot
                                      : retention_last_whole(list, count, list[0].number - 1);
@@ -355,8 +355,8 @@ static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct pro
 }
 
 /*
- * Sends the directory count and the busiest file, for display. The bytes of `files seed` are not added to any
- * file's count, because they do not come from changes.
+ * Sends the number of directories, and the file that causes the most writes, for display. The bytes that
+ * `files seed` stores count for no file, because they do not come from changes.
  */
 static enum sync_result describe_snapshot(struct store *s, const struct store_commit *commit,
                                           struct problem *problem)

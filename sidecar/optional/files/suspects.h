@@ -1,5 +1,5 @@
 #pragma once
-/* Which files may have made the starts fail (R24)? Pure. */
+/* Finds the synced files whose changes may have made the controller's starts fail (R24). Pure. */
 
 #include "optional/files/manifest.h"
 
@@ -7,7 +7,7 @@
 bool suspects_is_editor_file(const char *path);
 
 /*
- * Lists the files that differ between @good, the snapshot of the last good start, and @head, the newest
+ * Lists the files that differ between @good, the snapshot of the last successful start, and @head, the newest
  * snapshot. A new mtime alone is no difference. The caller sets ret->since.
  */
 void suspects_find(const struct manifest *good, const struct manifest *head, struct sync_suspects *ret);

@@ -19,7 +19,7 @@
 
 #define SYNC_COPY_REMEDY "Copy to the leader what is still needed, but never over a database that is in use"
 
-/* The keyed hash of a chunk, or the random id of a host. All zero: none. */
+/* The keyed hash of a chunk (a piece of a snapshot), or the random id of a host. All zero: none. */
 struct sync_id {
     uint8_t bytes[SYNC_ID_SIZE];
 };
@@ -31,8 +31,8 @@ static inline bool sync_id_equal(const struct sync_id *a, const struct sync_id *
 
 enum sync_result {
     SYNC_OK = 0,
-    SYNC_RETRY,   /* the database did not answer, or has changed: read it again, and repeat */
-    SYNC_DAMAGED, /* a stored chunk is missing, or fails its authentication */
+    SYNC_RETRY,   /* the database did not answer, or its rows changed: read them, and try again */
+    SYNC_DAMAGED, /* a stored chunk (piece of a snapshot) is missing, or fails its authentication */
     SYNC_FAILED,  /* an operator must act */
 };
 
@@ -42,23 +42,29 @@ struct sync_names {
     char text[SYNC_TEXT_SIZE]; /* the first few, printable: "/a, /b and 3 more" */
 };
 
-/* What has changed between the snapshot of the last good start and the newest snapshot. Begins as zero. */
+/*
+ * The files that may make the controller's starts fail: those that differ between the snapshot of its last
+ * successful start and the newest snapshot. Begins as zero.
+ */
 struct sync_suspects {
-    uint64_t since;          /* the snapshot of the last good start */
+    uint64_t since;          /* the snapshot of the last successful start */
     struct sync_names names; /* the changed files; those that look like settings come first */
     /*
-     * The changed settings files, space-separated, for an advised restore command. The placeholder "PATH" if
-     * they are too many or too long, or would need shell quoting.
+     * The changed settings files, space-separated, for the restore command that we suggest to the operator.
+     * The placeholder "PATH" if they are too many or too long, or would need shell quoting.
      */
     char settings[SYNC_TEXT_SIZE];
 };
 
-/* What was changed on this host while no controller ran here. Begins as zero. */
+/*
+ * The *edits*: what was changed in the synced files on this host while no controller ran here. Begins as
+ * zero.
+ */
 struct sync_found_edits {
     uint64_t digest;         /* a hash of all edits; 0: none */
-    struct sync_names names; /* the edits that a start on the newest snapshot would undo */
+    struct sync_names names; /* the edits that writing the newest snapshot to the disk would undo */
     uint64_t named_digest;   /* a hash of only the edits in `names` */
-    uint64_t touched; /* in the first search after a start: a bit for each file that changed during it */
+    uint64_t touched; /* a bit for each file changed since the last start began; set only once per start */
 };
 
 /* The kinds of *gap*: data that the next leader would not get, because of the sync settings. */
