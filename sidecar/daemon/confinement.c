@@ -23,8 +23,8 @@ static bool is_read_only(const char *directory)
 }
 
 /*
- * Refuses a user's own hooks for the controller: their fence may fail in the sandbox, and that would show
- * only in an emergency.
+ * Refuses a user's own hooks or commands for the controller: in the sandbox they may fail to kill it, and
+ * that would show only in an emergency.
  */
 bool confinement_allows_config(const struct config *c)
 {

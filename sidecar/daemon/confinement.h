@@ -14,7 +14,7 @@ struct sidecar;
 
 /*
  * Call once a second. Ends the sidecar if its unit has a new sandbox, because systemd applies that only at a
- * start. An idle follower ends at once. The holder of the lease ends only if it could not write the synced
- * files before a start of the controller.
+ * start. A follower ends at once, unless a reload or the storing of synced files is unfinished. The holder of
+ * the lease ends only if it could not write the synced files before a start of the controller.
  */
 void confinement_restart_if_due(struct sidecar *sidecar);

@@ -1,4 +1,7 @@
-/* Start and end of the sidecar: the lock, the state file, the guardian's shared memory, the loop. */
+/*
+ * Start and end of the sidecar: the lock, the state file, the loop, and the memory shared with the guardian,
+ * the process that kills the controller before the lease ends.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -46,7 +49,7 @@
 #define BOOT_ID_LENGTH   (CLOCKS_BOOT_ID_SIZE - 1)
 #define INCARNATION_SIZE (BOOT_ID_LENGTH + LEASE_NONCE_SIZE)
 
-#define FLUSH_CONNECTED_NS   LEASE_NS_PER_S          /* for the last writes, while connected */
+#define FLUSH_CONNECTED_NS   LEASE_NS_PER_S          /* wait for the last writes, while connected */
 #define FLUSH_UNCONNECTED_NS (200 * LEASE_NS_PER_MS) /* the same, while not connected */
 #define FLUSH_RETRY_NS       (100 * LEASE_NS_PER_MS) /* from one try to the next */
 #define FLUSH_POLL_MS        10
@@ -102,7 +105,7 @@ static void pin_helper(char *path, size_t size, int target_fd)
         close(fd);
 }
 
-/* Reports missing helpers at start. A member needs the guardian to lead, and the launcher to run hooks. */
+/* Logs a missing helper. Without the guardian we cannot lead; without the launcher no hook can run. */
 static bool find_and_pin_helpers(struct sidecar *sc)
 {
     const struct config *c = sc->config;
@@ -259,8 +262,8 @@ static void await_answers(struct sidecar *sc)
 static void clean_up_sidecar(struct sidecar *sc)
 {
     /*
-     * If we started no controller and the check hook cannot confirm a stop, kill the guardian. Otherwise it
-     * would try to fence for ever.
+     * If we started no controller and the check hook cannot confirm that none runs, kill the guardian.
+     * Otherwise it would try for ever to stop one.
      */
     if (!sc->lease.controller.stopped && !sc->lease.stop.required)
         guardian_kill(&sc->guardian);

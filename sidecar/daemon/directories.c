@@ -22,7 +22,7 @@
 
 #define OWNER_LOCK_TRIES 50 /* 1 s: a child of a killed sidecar may have the lock until its exec */
 
-#define GUARDIAN_RECORD "guardian" /* in run_dir: the pidrefs "SIDECAR GUARDIAN" */
+#define GUARDIAN_RECORD "guardian" /* in run_dir: the pid and start time of sidecar and guardian */
 
 static const struct timespec pause_20ms = {.tv_nsec = 20000000};
 
@@ -39,7 +39,10 @@ void directories_record_guardian(const struct config *c, uint64_t guardian)
                         pidref_from_pid(getpid()), guardian);
 }
 
-/* Returns the pidref of a guardian that has outlived its sidecar; 0: none is known. */
+/*
+ * Finds a guardian (the process that kills the controller before the lease ends) whose sidecar has died.
+ * Returns its pid and start time in one word; 0: none is known.
+ */
 static uint64_t find_old_guardian(const struct config *c)
 {
     uint64_t sidecar, guardian;
@@ -52,7 +55,8 @@ static uint64_t find_old_guardian(const struct config *c)
 }
 
 /*
- * Waits for the lock in state_dir. The previous guardian keeps the lock until it has confirmed the stop (R7).
+ * Waits for the lock in state_dir. The previous guardian keeps the lock until it has confirmed that the
+ * controller has stopped (R7).
  */
 static int wait_for_lock(const struct config *c, int *ret_fd, uint64_t *ret_old_guardian)
 {

@@ -12,8 +12,8 @@
  * while a guardian or sidecar with the same state_dir is alive.
  *
  * R7.7: for a guardian whose sidecar has died, it waits only as long as one fence may take. It then returns 0
- * with an fd that is not locked yet, and that guardian's pidref in @ret_old_guardian. In all other cases
- * @ret_old_guardian is 0.
+ * with an fd that is not locked yet, and that guardian's pid and start time in @ret_old_guardian. In all
+ * other cases @ret_old_guardian is 0.
  */
 int directories_acquire(const struct config *config, int *ret_lock_fd, uint64_t *ret_old_guardian);
 

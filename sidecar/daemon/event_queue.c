@@ -4,7 +4,7 @@
 
 void event_queue_push(struct event_queue *q, const struct lease_event *event)
 {
-    if (q->count == EVENT_QUEUE_MAX) /* cannot happen: the core handles one statement at a time */
+    if (q->count == EVENT_QUEUE_MAX) /* cannot happen: only one lease statement runs at a time */
         lease_assert_failed("q->count < EVENT_QUEUE_MAX", __FILE__, __LINE__); /* never drop an event */
     q->list[q->count++] = *event;
 }

@@ -1,10 +1,11 @@
 #pragma once
 /*
- * The events that wait for the core. The daemon's parts only push. sidecar.c pops them and steps the core
- * when the loop's current callback has returned. So a part never sees the core's state change during a call.
- * The one exception is endpoints_reload(), which can end a statement at once.
+ * The events that wait for the lease state machine. sidecar.c pops them and runs the state machine when the
+ * loop's current callback has returned. All other modules only push, so they never see the lease's state
+ * change during a call. The one exception is endpoints_reload(): it can abort a database statement, and the
+ * state machine then handles that result at once.
  *
- * Thread: the loop's.
+ * Use it only in the event loop's thread.
  */
 #include <stdbool.h>
 
@@ -17,7 +18,7 @@ struct event_queue {
     unsigned count;
 };
 
-/* Appends a copy of @event. sidecar.c fills in its `now` and `entropy` when it passes it to the core. */
+/* Appends a copy of @event. Leave `now` and `entropy` unset: sidecar.c fills them in. */
 void event_queue_push(struct event_queue *queue, const struct lease_event *event);
 bool event_queue_pop(struct event_queue *queue, struct lease_event *ret); /* the oldest; false: none */
 

@@ -1,4 +1,4 @@
-/* Performs the commands that lease_step() has returned. All decisions are made in the core. */
+/* Performs the commands that lease_step() has returned. That function makes all decisions. */
 #include "daemon/address/floating_ips.h"
 #include "daemon/controller/guardian.h"
 #include "daemon/controller/hooks.h"
@@ -35,8 +35,8 @@ static void save_record(struct sidecar *sc, const struct lease_command *c)
     struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = c->save.id, .ok = false}};
 
     /*
-     * Take both clock readings together. If this process is suspended between them, the saved remaining time
-     * must not grow.
+     * Take the time stamp first, and compute the remaining time after it. If this process is suspended in
+     * between, the saved lease then gets shorter, never longer.
      */
     clocks_instant_now(&r.at);
     clocks_sample(&sc->clocks);

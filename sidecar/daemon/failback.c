@@ -52,7 +52,7 @@ void failback_supervise(struct sidecar *sc)
         *f = (struct failback){.since_slow_ns = sc->lease.now.slow_ns};
         strcpy(f->holder, sc->lease.row.holder);
     }
-    /* Ask the database what could prevent a failback. Also ask when the wait begins, for the status. */
+    /* Ask the database what could prevent a failback. Ask early, too, so that the status can show it. */
     if (begins || is_due(sc))
         client_read_failback_facts(sc->client);
 }

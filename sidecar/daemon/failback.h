@@ -1,5 +1,8 @@
 #pragma once
-/* With failback_after, a follower that ranks above the leader asks for a switchover to itself (R20). */
+/*
+ * Failback: with the option failback_after, a follower that ranks above the leader asks for a switchover to
+ * itself (R20).
+ */
 #include "database/client/client.h"
 #include "database/sql/failback.h"
 #include "report/view.h"

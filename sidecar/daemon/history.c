@@ -11,8 +11,8 @@
 #include "util/log.h"
 #include "util/macro.h"
 
-#define PRUNE_TICKS 600 /* a leader clears some of the old history this often, in small parts */
-#define DEFERRAL_NS (60 * LEASE_NS_PER_MS) /* longer than a quick handover */
+#define PRUNE_TICKS 600 /* seconds between the leader's deletions of old history, done in small parts */
+#define DEFERRAL_NS (60 * LEASE_NS_PER_MS) /* writes wait this long; a quick handover takes less */
 
 void history_add(struct sidecar *sc, struct statement_event *event)
 {
@@ -36,8 +36,9 @@ static void end_deferral(void *userdata)
 }
 
 /*
- * True when the old leader has stopped its controller, or when its successor begins to claim. With synced
- * files the old leader delays no writes: its report about the files can change who leads next (R18.20).
+ * Should history events and heartbeats wait, so that they do not slow down a handover? Yes when the old
+ * leader has stopped its controller, or when its successor begins to claim the lease. With synced files the
+ * old leader delays no writes: its report about the files can change who leads next (R18.20).
  */
 static bool is_step_of_handover(const struct lease *l, const struct lease_command *c)
 {
@@ -85,8 +86,8 @@ void history_observe_leader(struct sidecar *sc)
 }
 
 /*
- * The last leader was lost if its lease expired. It was also lost if it is silent and its lease was free: an
- * operator has then released the lease, or the leader's host did so after a reboot (R7.6).
+ * The last leader was lost if its lease expired. It was also lost if its heartbeats have stopped and its
+ * lease was free: an operator has then released the lease, or the leader's host did so after a reboot (R7.6).
  */
 void history_add_lost_leader(struct sidecar *sc, enum lease_reason acquired_for)
 {

@@ -14,7 +14,7 @@ struct sidecar;
 struct members {
     uint64_t heartbeat;
     uint32_t priority; /* in the last heartbeat */
-    bool ready;        /* the last heartbeat said that this member could take over in time */
+    bool ready;        /* the last heartbeat said that we could take over within the failover limit */
     /* The last heartbeat said that this member waits for an upgrade of the controller's package (R25). */
     bool awaits_package;
     /* The last heartbeat said that this member must wait before it may take a free lease (R4.3). */
@@ -27,18 +27,18 @@ struct members {
 /* Sends our heartbeat, and reads the member table. Call once in each heartbeat interval. */
 void members_exchange(struct sidecar *sidecar);
 void members_send_heartbeat(struct sidecar *sidecar);
-/* Asks for a heartbeat now if our priority or readiness has changed. Call after the core's steps. */
+/* Asks for a heartbeat now if our priority or readiness has changed. Call after lease_step(). */
 void members_announce_priority(struct sidecar *sidecar);
 void members_read(struct sidecar *sidecar);
 /*
  * Handles a read of the member table. Returns false if the list shows another sidecar with our name, but may
- * be stale. Do not pass it to the core then: this function has started a causal read.
+ * be stale. Do not pass it to lease_step() then: this function has started a causal read.
  */
 bool members_accept_list(struct sidecar *sidecar, const struct client_answer *answer);
 
 /*
- * Call it after the core has handled @answer. Records when we last saw each heartbeat and the lease row
- * change. The command-line tool and the dashboard read these times.
+ * Call it after lease_step() has handled @answer. Records when we last saw a change of each heartbeat, and of
+ * the lease row. The command-line tool and the dashboard read these times.
  */
 void members_record_sightings(struct sidecar *sidecar, const struct client_answer *answer);
 

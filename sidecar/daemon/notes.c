@@ -32,10 +32,7 @@
 #include "util/log.h"
 #include "util/utf8.h"
 
-/*
- * The log text for each note. log_note() formats the notes without an entry itself, because they need more
- * fields.
- */
+/* The log text for each note. A note without an entry needs more fields, so log_note() formats it. */
 static const struct note_text {
     enum log_level level;
     const char *msg, *hint;

@@ -49,7 +49,7 @@ enum obstacle {
 
 struct why_fixed {
     enum obstacle obstacle;
-    const char *text; /* NULL: the option is never reloaded, or nothing is in its way */
+    const char *text; /* the reason, for the log; NULL: no obstacle, or the option is never reloadable */
 };
 
 struct reload {
@@ -275,8 +275,8 @@ static bool has_any(const char *list, const char *wanted)
 }
 
 /*
- * Notifies the parts that use one of the changed options in @applied. Parts that are not listed here read the
- * configuration each time they need it.
+ * Notifies the modules that use one of the changed options in @applied. Modules that are not listed here read
+ * the configuration each time they need it.
  */
 static void tell_parts(struct sidecar *sc, const char *applied)
 {
@@ -290,7 +290,7 @@ static void tell_parts(struct sidecar *sc, const char *applied)
         {"webhooks notify_budget", notifications_reload},
         {"http_listen http_tls_cert http_tls_key", http_child_reload},
         {SYNC_OPTIONS " ignore_lines " ENDPOINT_OPTIONS, sync_child_reload},
-        {ENDPOINT_OPTIONS, endpoints_reload}, /* last, because it may step the core */
+        {ENDPOINT_OPTIONS, endpoints_reload}, /* last: it may run the lease state machine */
     };
 
     log_set_level_by_name(sc->config->log_level);
@@ -364,8 +364,8 @@ static void start_reading(struct reload *r)
 }
 
 /*
- * Makes the reload fail if a changed list lacks a comma. A starting sidecar tolerates that mistake. But it
- * joins two entries into one, so a reload would drop both from a list that works.
+ * Makes the reload fail if a changed list lacks a comma. A starting sidecar tolerates that mistake. But the
+ * missing comma joins two entries into one, so a reload would drop both from a list that works.
  */
 static void reject_broken_list(struct reload *r)
 {

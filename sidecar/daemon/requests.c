@@ -1,8 +1,8 @@
 /*
- * Handles the request table. While the controller starts or runs, the sidecar reads requests as soon as a
- * renewal's answer announces them. It claims a request first, so that no request runs twice. It writes the
- * outcome when the core is done. A claim whose answer is lost may still be applied at any time. A second
- * claim resolves this, because only one claim can succeed.
+ * Handles the request table. While the controller starts or runs, the sidecar reads requests as soon as the
+ * answer to a renewal of the lease says that one is open. It first claims a request (marks its row as taken),
+ * so that no request runs twice. It writes the outcome when the request is done. A claim whose answer is lost
+ * may still be applied at any time. A second claim resolves this, because only one claim can succeed.
  *
  * A previous run of this sidecar may have claimed requests and left them without an outcome. No other member
  * answers those, so the next run does at its start.
@@ -68,8 +68,8 @@ static bool has_start_hold(const struct client_answer *a)
 
 /*
  * Returns the first request that can run now. A leader accepts all. A handover is also accepted during a
- * promote, because a hanging promote hook would keep the lease for its whole budget. A hold or a restart
- * waits until the controller runs, with two exceptions. A hold that was requested with the start runs before
+ * promote, because a hanging promote hook would keep the lease until its time limit. A hold or a restart
+ * waits until the controller runs, with two exceptions. The hold of `galera-lease start --hold` runs before
  * the promote hook (R12.2). A restart ends the wait for a package upgrade (R25).
  */
 static const struct rows_request *next_request(const struct sidecar *sc, const struct client_answer *a)
@@ -99,9 +99,9 @@ static void finish_request(struct sidecar *sc, const char *outcome)
     if (!requests_delay_start(sc))
         return;
     /*
-     * The start waits for this read, which is queued behind the outcome. So the outcome is stored before the
-     * controller starts. Otherwise the controller's schema migration could stall that write, and the
-     * operator's command would get no answer.
+     * The promote hook waits for this read, which is queued behind the outcome. So the outcome is stored
+     * before the controller starts. Otherwise the controller's schema migration could stall that write, and
+     * the operator's command would get no answer.
      */
     client_read_requests(sc->client, true);
     if (sc->requests.current.origin == ORIGIN_START)
@@ -277,8 +277,8 @@ static bool is_booting(const struct rows_member *m)
 }
 
 /*
- * R11.9: delays a switchover while @target may not take a free lease yet, because another member would take
- * it first. Refuses the request if that lasts too long. True: do not hand over now.
+ * R11.9: delays a switchover while @target must still wait before it takes a free lease. Another member would
+ * take it first. Refuses the request if that lasts too long. True: do not hand over now.
  */
 static bool await_target(struct sidecar *sc, const char *target)
 {
@@ -324,7 +324,7 @@ static bool is_candidate(const struct sidecar *sc, const struct lease_peer *p)
 
 /*
  * R36.7: may this request run although the successor has failed its rehearsal of a takeover? It may if the
- * operator says so, or if it stops the lease, which needs no successor.
+ * operator says so, or if it comes from `galera-lease stop`, which needs no successor.
  */
 static bool ignores_rehearsals(const struct rows_request *q)
 {
@@ -341,8 +341,8 @@ static bool has_successor(const struct sidecar *sc)
 }
 
 /*
- * Refuses the request because of @member's failed rehearsal. The outcome has little room, so it gives the
- * cause without the list of nodes.
+ * Refuses the request because of @member's failed rehearsal. The outcome's text is limited in length, so it
+ * gives the cause from @failure without the list of database nodes.
  */
 static void refuse_for_rehearsal(struct sidecar *sc, const char *member, const char *failure)
 {
@@ -427,7 +427,7 @@ static bool refuse_in_maintenance(struct sidecar *sc)
 }
 
 /*
- * Was --force given? A stop of the lease counts as forced, so that a failure to store the synced files cannot
+ * Was --force given? `galera-lease stop` counts as forced, so that a failure to store the synced files cannot
  * prevent it (R18).
  */
 static bool is_forced(const struct rows_request *q)
@@ -557,7 +557,8 @@ static void execute_if_current(struct sidecar *sc)
     if (!accepts_requests(sc))
         finish_request(sc, "refused: this member does not lead any more");
     else if (sc->requests.current.epoch != 0 && sc->requests.current.epoch != sc->lease.own.epoch)
-        finish_request(sc, sc->requests.current.action == ACTION_RESTART /* see ACTION_OUTCOME_SQL */
+        /* A restart needs its own text: with the second one, our tools would report a too old sidecar. */
+        finish_request(sc, sc->requests.current.action == ACTION_RESTART
                                ? "refused: the controller was started again after this was asked"
                                : "refused: it was meant for another epoch");
     else if (sc->requests.current.action == ACTION_RESTART && sc->requests.current.origin == ORIGIN_DRILL)
@@ -670,8 +671,8 @@ void requests_query_unfinished(struct sidecar *sc)
 
 /*
  * Gives the outcome "unknown" to the requests that a previous sidecar left open. Skips the current request.
- * Requests that we have finished are safe, because their outcomes are earlier in the client's queue. A
- * failure needs no handling: the next read shows which requests remain.
+ * Requests that we have finished keep their outcomes, because those are earlier in the database client's
+ * queue. A failed write needs no handling: the next read shows which requests remain.
  */
 void requests_abandon_unfinished(struct sidecar *sc, const struct client_answer *a)
 {

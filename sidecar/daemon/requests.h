@@ -22,8 +22,8 @@ struct requests {
     enum {
         REQUEST_CLAIMING,
         REQUEST_CLAIM_UNKNOWN, /* a claim may have been applied, or may still be */
-        REQUEST_AWAITS_TARGET, /* the target of the switchover may not take the lease yet (R11.9) */
-        REQUEST_FORCE_STOP,    /* daemon/controller/force_stop.h handles the request */
+        REQUEST_AWAITS_TARGET, /* the switchover's target must wait before it takes a free lease (R11.9) */
+        REQUEST_FORCE_STOP,    /* a drill kills and restarts the controller, to test the forced stop */
         REQUEST_SEEKS_ADDRESS, /* checking whether this host would keep a successor's floating IP */
         REQUEST_EXECUTED
     } state;
@@ -31,7 +31,7 @@ struct requests {
     uint64_t announced_ns; /* when a renewal last reported whether there is a request */
     /* The answer to the last confirmed write of the lease said that no request is open. */
     bool none_open;
-    /* The promote hook waits until then, in case a hold was requested for its start (R12.2); 0: no wait. */
+    /* The promote hook waits until then, in case `start --hold` has asked for a hold (R12.2); 0: no wait. */
     uint64_t start_waits_until_ns;
     bool none_unfinished;                /* every request that a previous sidecar claimed has an outcome */
     uint64_t hold_id;                    /* the request behind the current hold */
@@ -46,7 +46,7 @@ void requests_execute_if_claimed(struct sidecar *sidecar, const struct client_an
 void requests_query_unfinished(struct sidecar *sidecar);
 void requests_abandon_unfinished(struct sidecar *sidecar, const struct client_answer *answer);
 void requests_apply_note(struct sidecar *sidecar, const struct lease_command *note);
-/* Retries a handover that waits for its target, or for a report about the floating IPs. */
+/* Retries a handover that waits for its target, or for the check of this host's addresses. */
 void requests_continue_move(struct sidecar *sidecar);
 void requests_advance_force_stop(struct sidecar *sidecar);
 /* R12.2: must the promote hook still wait, because a hold may have been requested for this start? */

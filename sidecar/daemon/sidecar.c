@@ -45,11 +45,11 @@ static void step_core(struct sidecar *sc, struct lease_event *event)
     clocks_mix_into_random(sc->clocks.boot_ns, event->entropy);
     machine_sign_nonce(&sc->machine, event->entropy);
     if (event->type == LEASE_EVENT_START)
-        subtract_elapsed(sc, &event->start); /* after the clock sample that the deadline counts from */
+        subtract_elapsed(sc, &event->start); /* after the clock sample that the saved lease counts from */
     tracing_begin_step(&sc->tracing, event);
     lease_step(&sc->lease, event, &commands);
     counters_set_fencing(&sc->counters, sc->lease.guardian.fencing, clocks_boot_ns());
-    /* The HTTP path /leader must stop saying "leader" before a hook or the guardian stops the controller. */
+    /* The HTTP path /leader must stop saying "leader" before any command below stops the controller. */
     status_post(sc);
     tracing_record_step(&sc->tracing, &sc->lease, event, &commands);
     /* Before the commands: one may finish a request, whose outcome must say if syncing the files failed. */
@@ -61,8 +61,8 @@ static void step_core(struct sidecar *sc, struct lease_event *event)
 }
 
 /*
- * Sets the timer for the core's next wake-up. The core gives a time on each of its two clocks, and the
- * earlier one counts. A long timer is set 10 % short, because NTP may slow down CLOCK_BOOTTIME.
+ * Sets the timer for the next step of the lease state machine. That gives a time on each of its two clocks,
+ * and the earlier one counts. A long timer is set 10 % short, because NTP may slow down CLOCK_BOOTTIME.
  */
 static void schedule_wake(struct sidecar *sc)
 {
@@ -78,7 +78,7 @@ static void schedule_wake(struct sidecar *sc)
     loop_set_timer(sc->loop, TIMER_WAKE, delay, on_wake, sc);
 }
 
-/* Steps the core until no event is left. Events after the core's exit are dropped. */
+/* Runs the state machine until no event is left. Events after its exit are dropped. */
 static void run_steps(void *userdata)
 {
     struct sidecar *sc = userdata;
@@ -201,9 +201,9 @@ static void stop_if_schema_foreign(struct sidecar *sc, const struct client_answe
 }
 
 /*
- * Passes a node's answer to a probe to the core. Probes find the nodes, and keep the lease in a write stall
- * (R15). An error gets only a debug line, because it says nothing about the connection for the lease.
- * `galera-lease check` explains such errors.
+ * Passes the result of a probe to the state machine. Probes identify the database nodes, and extend the lease
+ * while Galera stalls writes (R15). An error gets only a debug line, because it says nothing about the
+ * connection that reads and writes the lease. `galera-lease check` explains such errors.
  */
 static void on_probe(struct sidecar *sc, const struct client_answer *a)
 {
@@ -227,7 +227,7 @@ static void update_report(struct sidecar *sc, const struct client_answer *a)
     status_update_report(sc);
 }
 
-/* The member list is valid only during the client's callback, so the core steps here. */
+/* The member list is valid only during the client's callback, so the state machine runs at once. */
 static void on_members(struct sidecar *sc, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
@@ -334,7 +334,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_SYNC_REPORT:
     case CLIENT_ABANDON_REQUESTS: break;
     }
-    run_steps(sc); /* one dispatch may bring several answers */
+    run_steps(sc); /* now, because client_dispatch() may deliver another answer before it returns */
     stall_status_track_writes(sc, a);
     members_record_sightings(sc, a);
 }
@@ -389,9 +389,9 @@ static int start_client(struct sidecar *sc)
 }
 
 /*
- * Tells the core what the guardian has written to our shared memory page: first that a fence has begun, then
- * that the stop is confirmed. The core steps in between, because it may order a new fence. An earlier
- * confirmation is then no longer valid.
+ * Tells the state machine what the guardian process has written to our shared memory: first that it has begun
+ * to kill the controller, then that the stop is confirmed. The state machine runs in between, because it may
+ * ask for another kill. An earlier confirmation is then no longer valid.
  */
 static void read_page(struct sidecar *sc)
 {
@@ -414,7 +414,7 @@ static void on_guardian_report(void *userdata)
     read_page(sc);
 }
 
-/* A start, a check or a fence may have waited for this report about the floating IPs (R19). */
+/* A start, check or kill of the controller may have waited for this report about the floating IPs (R19). */
 static void on_floating_ips(void *userdata)
 {
     struct sidecar *sc = userdata;

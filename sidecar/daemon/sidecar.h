@@ -2,9 +2,9 @@
 /*
  * The state of a running sidecar. sidecar.c is the only caller of lease_step().
  *
- * Calls go one way: sidecar.c calls the parts, and a part calls only parts below it. A part passes an event
- * to the core through the event queue. After each callback of the loop, sidecar.c steps the core for each
- * queued event, has execute.c perform the commands, and sets the timer for the core's next wake-up.
+ * Calls go one way: sidecar.c calls the parts, and calls among the parts form no cycle. A part passes an
+ * event to the core through the event queue. After each callback of the loop, sidecar.c steps the core for
+ * each queued event, has execute.c perform the commands, and sets the timer for the core's next wake-up.
  *
  * The core is the lease state machine (lease/core). A part is one module of the daemon.
  */
@@ -80,7 +80,7 @@ struct sidecar {
     struct clocks clocks;
     struct clocks_instant state_read_at; /* just before the state file was read */
     struct lease_nonce incarnation;
-    struct machine_fingerprint machine; /* identifies this machine in our nonces */
+    struct machine_fingerprint machine; /* marks our claims of the lease as this machine's */
 
     bool heartbeat_due, status_due; /* any part may set these; they are acted on after the queued events */
     bool exiting;
@@ -94,7 +94,7 @@ struct sidecar {
     char guardian_path[CONFIG_PATH_MAX + 32], launcher_path[CONFIG_PATH_MAX + 32];
     struct cgroups cgroups; /* constant after the start */
 
-    /* From the layers below. Each part may use them. */
+    /* Shared by all parts. */
     struct client *client;
     struct saver *saver;
     struct conditions conditions; /* changed only through status/condition.h */

@@ -116,8 +116,8 @@ void tracing_end(struct tracing *t)
 /* ---------------------------------------------------------------- failed assertions */
 
 /*
- * Tells the guardian to kill the controller, if one may run. The guardian would do so anyway once the sidecar
- * has aborted; the order only makes it start sooner.
+ * Tells the guardian process to kill the controller, if one may run. The guardian would do so anyway once the
+ * sidecar has aborted; this call only makes the kill begin sooner.
  */
 static void order_fence_if_armed(struct sidecar *sc)
 {
@@ -164,7 +164,7 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
 {
     struct sidecar *sc = traced_sidecar;
 
-    replay_on_assertion(expression, file, line); /* during `replay`: does not return */
+    replay_on_assertion(expression, file, line); /* in `galera-lease replay`: does not return */
     traced_sidecar = NULL;                       /* prevents recursion */
     if (sc)
         order_fence_if_armed(sc);

@@ -1,7 +1,8 @@
 #pragma once
 /*
- * Traces the events and commands of the core. The last steps are always kept in memory; with --trace all
- * steps also go to a file. If the core reaches an invalid state, the steps in memory show why.
+ * Traces the events and commands of the lease state machine. The last steps are always kept in memory; with
+ * --trace all steps also go to a file. If the state machine reaches an invalid state, the steps in memory
+ * show why.
  */
 #include "lease/trace/ring.h"
 #include "lease/trace/writer.h"
@@ -17,8 +18,9 @@ struct tracing {
 };
 
 /*
- * Starts tracing. Call before the core's first step. @path NULL: trace in memory only. Returns 0, or logs and
- * returns -errno. From now on, a failed assertion of the core orders the fence and saves the trace.
+ * Starts tracing. Call before the first step. @path NULL: trace in memory only. Returns 0, or logs and
+ * returns -errno. From now on, a failed assertion in the state machine has the controller killed, and saves
+ * the trace.
  */
 int tracing_start(struct sidecar *sidecar, const char *path);
 
@@ -31,7 +33,7 @@ void tracing_log_problems(struct tracing *tracing, const char *lease);
 
 void tracing_end(struct tracing *tracing);
 
-/* Remembers @event for the log, in case an assertion of the core fails in its step. */
+/* Remembers @event for the log, in case an assertion fails in its step. */
 static inline void tracing_begin_step(struct tracing *tracing, const struct lease_event *event)
 {
     tracing->current_event = event;

@@ -47,8 +47,8 @@ static void describe_command(const char *line, struct member_setting *ret)
 }
 
 /*
- * Describes the controller by its units or its command. Without either, a shipped hook takes the controller
- * from its own configuration file, and the setting stays unknown.
+ * Describes the controller by its units or its command. If neither is set, and the hook reads the controller
+ * from a configuration file of its own, @ret stays unknown.
  */
 static void describe_controller(const struct config *c, struct member_setting *ret)
 {
@@ -176,8 +176,8 @@ static void update_warnings(struct sidecar *sc)
 }
 
 /*
- * While the database is overloaded, this repeats the conditions that are already stored. Each member's node
- * is then silent now and then, and publishing each such change would add to the load.
+ * While the database is overloaded, this keeps the conditions that are already stored. Each member's database
+ * node then often fails to answer, and publishing each such change would add to the load.
  */
 static void describe_conditions(const struct sidecar *sc, const struct rows_member *stored,
                                 struct member_detail *d)

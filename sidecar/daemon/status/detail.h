@@ -14,8 +14,8 @@ struct detail {
 };
 
 /*
- * Writes our row if it has changed, or if the last read of the members showed other values. At rest it sends
- * nothing.
+ * Writes our row of the table member_detail if it has changed, or if the last read of the members showed
+ * other values. Otherwise it sends nothing.
  */
 void detail_publish(struct sidecar *sidecar);
 

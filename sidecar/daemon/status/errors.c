@@ -15,7 +15,7 @@
 
 #define ERROR_REPEAT_NS (30 * LEASE_NS_PER_S)
 
-/* The status shows this error and its time until the next error. */
+/* The status shows this error, with its time, until the next error replaces it. */
 void errors_set_last(struct sidecar *sc, const char *format, ...)
 {
     va_list args;

@@ -30,7 +30,7 @@
 
 /*
  * Updates the conditions that say what this member waits for: a package upgrade, the synced files, or its
- * first checks. Any step of the core may change them.
+ * first checks. Any step of the lease state machine may change them.
  */
 static void update_waits(struct sidecar *sc)
 {

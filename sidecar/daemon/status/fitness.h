@@ -1,8 +1,9 @@
 #pragma once
 /*
- * Tells the core whether this member may be elected, and could start the controller (R9, R11). It also finds
- * the conditions that belong to no other part: those of the controller's database node, the watchdog, the
- * precheck hook and the start check.
+ * Tells the lease state machine whether this member may be elected, and could start the controller (R9, R11).
+ * It also finds the conditions that belong to no other module: those of the controller's database node, the
+ * watchdog, the precheck hook and the start check, which looks for anything that would make the controller's
+ * start fail.
  *
  * A condition is one thing that is wrong with a member (R35). A poller is a thread that repeats a blocking
  * test, and passes each result to the event loop.
@@ -15,14 +16,14 @@ struct sidecar;
 
 struct fitness {
     bool started;
-    struct lease_fitness reported; /* as last reported to the core */
+    struct lease_fitness reported; /* as last reported to the state machine */
     struct poller *precheck;       /* NULL: none is configured */
 
     struct poller *start_poller;
     struct start_check start_check; /* owned by start_poller's thread */
     uint64_t start_wait_end_ns;     /* wait until then for the first start check; 0: the wait is over */
 
-    /* start_poller also lists the extra hooks. It passes them on under config_lock. */
+    /* start_poller's thread writes listed_extra_hooks under config_lock; the loop copies it. */
     struct member_setting extra_hooks, listed_extra_hooks;
 };
 
@@ -31,9 +32,15 @@ void fitness_start(struct sidecar *sidecar);
 void fitness_end(struct fitness *fitness);
 
 void fitness_report_if_changed(struct sidecar *sidecar);
-/* Updates the conditions about the controller's database node. Call after each answer and tick. */
+/*
+ * Updates the conditions about the controller's database node. Call after each answer of the database, and
+ * once a second.
+ */
 void fitness_update_endpoint(struct sidecar *sidecar);
-/* Sets or clears the condition for an unusable watchdog. Call after a report of the guardian. */
+/*
+ * Sets or clears the condition for an unusable watchdog. Call after each message from the guardian, the
+ * process that feeds the watchdog.
+ */
 void fitness_update_watchdog(struct sidecar *sidecar);
 /* Makes the next start check test state_dir. Call when the state file could not be written. */
 void fitness_note_save_failed(struct sidecar *sidecar);

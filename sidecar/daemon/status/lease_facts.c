@@ -6,7 +6,7 @@
 #include "util/format.h"
 
 #define CRASHES_QUERY_TICKS     3
-#define ALARMS_INTERVAL_NS      (20 * LEASE_NS_PER_S) /* a member asks at once after an alarm of its own */
+#define ALARMS_INTERVAL_NS      (20 * LEASE_NS_PER_S) /* between queries; our own alarm causes one at once */
 #define OPEN_ALARMS_INTERVAL_NS (5 * LEASE_NS_PER_S)
 #define ALARMS_VALID_NS         (3 * ALARMS_INTERVAL_NS)
 
@@ -111,7 +111,8 @@ void lease_facts_make_report(struct sidecar *sc, struct view *v)
 
     memcpy(members, read, facts.member_count * sizeof *read);
     facts.context = view_update_members(v, &now, members, &facts.member_count);
-    if (facts.context.freshness.stale_ms == 0 && /* this sidecar has only just started */
+    /* The rows are current, but this sidecar has not watched the leader's heartbeat for long enough yet. */
+    if (facts.context.freshness.stale_ms == 0 &&
         member_status_leader_unknown(&facts.context, members, facts.member_count))
         facts.members_unknown = true;
     k->summary.unrenewed_ms = sightings_lease_age_ms(client_sightings(sc->client), 0);

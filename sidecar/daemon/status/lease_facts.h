@@ -11,10 +11,10 @@ struct view;
 struct known_facts {
     struct lease_summary summary;
     uint64_t members_read_ns, alarms_read_ns; /* CLOCK_BOOTTIME; 0: never */
-    uint64_t alarms_asked_ns;                 /* 0: ask at the next tick */
+    uint64_t alarms_asked_ns;                 /* when the alarms were last queried; 0: a query is due */
     /*
-     * Values of epoch_seen: when the last query for crashes was sent, when the last answered query was sent,
-     * and up to which epoch all crashes are known.
+     * The highest epoch that we had seen when we sent the last query for crashes, and the same for the last
+     * query that was answered. All crashes up to known_epoch are known.
      */
     uint64_t queried_epoch, answered_epoch, known_epoch;
     unsigned ticks;

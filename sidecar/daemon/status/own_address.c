@@ -34,7 +34,7 @@ void own_address_look(struct sidecar *sc)
     config_find_address(network, &floating, c->run_dir, address);
     own->due_ns = network[0] && !address[0] ? 0 : clocks_boot_ns() + LOOK_EVERY_NS;
     pthread_mutex_lock(&sc->config_lock);
-    if (network[0] && strcmp(network, c->address_network) == 0) /* a reload may have come between */
+    if (network[0] && strcmp(network, c->address_network) == 0) /* a reload may have changed it */
         strcpy(own->found, address);
     pthread_mutex_unlock(&sc->config_lock);
 }

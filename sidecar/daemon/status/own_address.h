@@ -1,11 +1,11 @@
 #pragma once
-/* Follows this host's address, if the option `address` is a network (R10.3). */
+/* If the option `address` names a network, regularly looks up this host's address in it (R10.3). */
 #include "config/config.h"
 
 struct sidecar;
 
 struct own_address {
-    char *active;                   /* the option in the active configuration */
+    char *active;                   /* points to `address` in the active configuration */
     char found[CONFIG_TEXT_MAX];    /* the result of the last lookup; protected by config_lock */
     uint64_t due_ns;                /* when the next lookup is due; only own_address_look() uses it */
     char promoted[CONFIG_TEXT_MAX]; /* the address that the last promote hook got */

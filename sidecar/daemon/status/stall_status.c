@@ -86,7 +86,7 @@ struct freshness stall_status_freshness(const struct sidecar *sc)
         return (struct freshness){.stale_ms = lease_stall_ns(l) / LEASE_NS_PER_MS,
                                   .evidence = EVIDENCE_PULSE};
 
-    /* Reads answer, but neither our writes nor the holder's arrive. */
+    /* Reads work, but we see neither our own writes nor the holder's commit. */
     uint64_t unseen_ns = l->now.slow_ns - stall_status_holder_seen_ns(sc);
     bool reads_work = l->watch.row_known && l->now.fast_ns - l->watch.read_fast_ns < t->ttl_ns;
 

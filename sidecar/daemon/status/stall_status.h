@@ -13,21 +13,21 @@ struct sidecar;
 #define STALL_LOG_REPEAT_NS (600 * LEASE_NS_PER_S)
 
 struct stall_status {
-    uint64_t written_fast_ns;          /* when a write last ended without waiting for the cluster */
+    uint64_t written_fast_ns;          /* when one of our writes last ended with no sign of a stall */
     uint64_t holder_heartbeat_slow_ns; /* the holder's last heartbeat as leader; 0: none */
     uint64_t began_fast_ns;            /* when the last stall began in which we held the lease */
     uint64_t logged_fast_ns;           /* when the current stall was last logged; 0: not yet */
     bool holder_pulsing;               /* the holder leads by pulses (R15), as last reported in the status */
 };
 
-/* Records when our writes last got through. Call after the core has handled @answer. */
+/* Records when our writes last got through. Call after the lease state machine has handled @answer. */
 void stall_status_track_writes(struct sidecar *sidecar, const struct client_answer *answer);
 void stall_status_track_holder(struct sidecar *sidecar);
 void stall_status_update(struct sidecar *sidecar);
 
 struct freshness stall_status_freshness(const struct sidecar *sidecar);
 
-/* The holder's last sign of life, on the slow clock: a renewal, a pulse or a heartbeat. */
+/* When we last saw a renewal, a pulse or a heartbeat of the holder. Compare it with lease.now.slow_ns. */
 uint64_t stall_status_holder_seen_ns(const struct sidecar *sidecar);
 
 /* Could a write stall have caused this database error? */

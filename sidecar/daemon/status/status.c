@@ -67,7 +67,10 @@ static void collect_stall(const struct sidecar *sc, struct view *v)
     v->pulse_unreadable = !l->holding && l->watch.row_known && l->row.marked && l->row.pulse == 0;
     v->stall_timeout_ns = l->config.settings.stall_timeout_ns;
     v->stall_cover = lease_stall_cover(l);
-    /* In a write stall, pulses (R15) replace renewals. Count the last ones as an answer of the database. */
+    /*
+     * In a write stall, the holder extends its lease by unreplicated writes (pulses, R15). Count the last of
+     * these as an answer of the database.
+     */
     if (l->stall.deadline_ns > v->db_answered_fast_ns + valid_ns)
         v->db_answered_fast_ns = l->stall.deadline_ns - valid_ns;
 }
@@ -172,8 +175,9 @@ static void collect_and_post(struct sidecar *sc, bool with_details)
 /* ---------------------------------------------------------------- for status --is-leader */
 
 /*
- * R34: writes the time when our leadership ends into the file for `status --is-leader`. The file is created
- * before the test for a fence. So either we see the fence, or the guardian finds our file and replaces it.
+ * R34: writes the time when our leadership ends into the file for `status --is-leader`. We create the file
+ * before we test whether the guardian process has begun to kill the controller. So either we see the kill, or
+ * the guardian finds our file and replaces it.
  */
 static void update_leader_file(struct sidecar *sc)
 {
@@ -234,7 +238,9 @@ bool status_record_answer(struct sidecar *sc, const struct client_answer *a)
 
 /* ---------------------------------------------------------------- for this host */
 
-/* Logs the error, because an old file makes a healthy sidecar look stuck to `status` and `check`. */
+/*
+ * Logs the error, because an outdated status.json makes a healthy sidecar look stuck to `status` and `check`.
+ */
 static void log_write_error(struct sidecar *sc, const char *path, int error)
 {
     bool full = error == -ENOSPC || error == -EDQUOT;

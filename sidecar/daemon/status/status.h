@@ -1,18 +1,18 @@
 #pragma once
 /*
- * Collects the status snapshot (report/view.h), and passes it to the HTTP process, status.json and the
+ * Collects the status snapshot, called the view, and passes it to the HTTP process, status.json and the
  * service manager. Nothing here waits for the HTTP process.
  *
- * The view's details take locks and format texts, so they are not collected for each step.
+ * Collecting view.details takes locks and formats texts, so status_post(), which runs often, skips it.
  *
- * The view is that snapshot. Its findings are the results of judging the lease's health.
+ * The view's findings are the results of judging the lease's health.
  */
 #include "report/view.h"
 
 struct sidecar;
 
 struct status {
-    int leader_fd;                /* see lease/state/leader_file.h; open while leader_until_ns is not 0 */
+    int leader_fd;                /* the file for `status --is-leader`; open if leader_until_ns is not 0 */
     uint64_t leader_until_ns;     /* the end of our leadership, as written to leader_fd */
     struct view view;             /* as collected last */
     uint64_t db_answered_fast_ns; /* when a lease statement was last answered; 0: never */

@@ -1,6 +1,6 @@
 /*
- * Builds the reason and the remedy for each status of the core. A hold is a longer lease that an operator
- * asks for (R12). A condition is one thing that is wrong with a member (R35).
+ * Builds the reason and the remedy for each status of the lease state machine. A hold is a longer lease that
+ * an operator asks for (R12). A condition is one thing that is wrong with a member (R35).
  */
 #include "daemon/status/why_not.h"
 
@@ -56,7 +56,7 @@ static void explain_leader(const struct sidecar *sc, struct why_not *w)
     }
 }
 
-/* The row is unchanged, but the holder has given another sign of life. */
+/* The lease row is unchanged, but the holder has given another sign of life. */
 static bool holder_seen_recently(const struct sidecar *sc)
 {
     const struct lease *l = &sc->lease;
@@ -133,7 +133,7 @@ static void explain_condition(const struct sidecar *sc, const struct condition *
         w->code = ROWS_REASON_OTHER_LEASE;
 }
 
-/* A status without an entry in this table has only the core's sentence. */
+/* A status without an entry in this table gets only the sentence from lease_status_text(). */
 static const struct {
     enum rows_reason code;
     void (*explain)(const struct sidecar *sidecar, struct why_not *why);
@@ -162,8 +162,8 @@ static const struct {
 /* ---------------------------------------------------------------- in any status */
 
 /*
- * Says why the stop is not confirmed, from the hooks that the sidecar has run. The results of the guardian's
- * hooks are only in the guardian's log.
+ * Says why the controller's stop is not confirmed, from the hooks that the sidecar has run. The guardian, the
+ * process that kills the controller, runs hooks too, but their results are only in its log.
  */
 static void explain_failed_stop(const struct sidecar *sc, struct why_not *w)
 {

@@ -1,6 +1,7 @@
 #pragma once
 /*
- * Explains why this member does not lead, from the core's status and the first condition that causes it.
+ * Explains why this member does not lead, from the status of the lease state machine and the first condition
+ * that causes that status.
  *
  * A condition is one thing that is wrong with a member (R35).
  */

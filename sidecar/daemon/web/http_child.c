@@ -19,8 +19,8 @@
 #include "util/parse.h"
 
 /*
- * An HTTP process that sends more reports in one tick is killed, so that it cannot keep the loop busy. The
- * limit is above what the socket can queue while the loop hangs.
+ * An HTTP process that sends us more messages than this in one second is killed, so that it cannot keep the
+ * loop busy. The limit is above what the socket can queue while the loop hangs.
  */
 #define REPORTS_PER_TICK_MAX  1000
 #define OUTCOMES_PER_TICK_MAX 4
@@ -140,7 +140,10 @@ static void schedule_restart(struct sidecar *sc)
     if (now - h->started_ns >= STABLE_UPTIME_NS)
         h->pause_s = 0;
     h->restart_ns = now + h->pause_s * LEASE_NS_PER_S;
-    /* Add a second, but stay below HTTP_START_RETRY_S: the restart also waits up to a second for a tick. */
+    /*
+     * Make the next pause a second longer, but keep it below HTTP_START_RETRY_S: we test only once a second
+     * whether a restart is due.
+     */
     h->pause_s += h->pause_s + 1 < HTTP_START_RETRY_S;
     h->serves = false;
 }

@@ -1,8 +1,8 @@
 #pragma once
 /*
  * Starts the HTTP process, and starts it again when it has ended. That process parses what any client sends,
- * so nothing here trusts it or waits for it. Its reports can only cause a log line, a heartbeat or a read of
- * the history, each at a limited rate.
+ * so nothing here trusts it or waits for it. Its messages to us can only cause a log line, a heartbeat or a
+ * read of the history, each at a limited rate.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,15 +16,15 @@ struct sidecar;
 struct http_child {
     struct double_buffer *double_buffer; /* NULL: HTTP is off */
     struct double_buffer *mapped;        /* the same buffer; it stays mapped while HTTP is off */
-    int buffer_fd, page_fd;              /* read-only */
+    int buffer_fd, page_fd;              /* read-only: that buffer; memory shared with the guardian process */
     struct keypair_reader *keypair;
 
     struct child_process process;
     bool serves;
     uint64_t started_ns, restart_ns;
     unsigned pause_s;                     /* before the next start */
-    unsigned report_count, outcome_count; /* since the last tick */
-    int outcome;                          /* the last HTTP_REPORT_OUTCOME */
+    unsigned report_count, outcome_count; /* messages from the process in this second */
+    int outcome;                          /* of the process's last try to serve: 0 or -errno */
     bool gaps_logged;
     uint64_t history_read_ns; /* when the history was last read for the dashboard */
 };

@@ -17,7 +17,7 @@
 #include "optional/web/http/server.h"
 #include "util/executable.h"
 
-#define NICE          5 /* under load the lease comes first */
+#define NICE          5 /* under load, the sidecar gets the CPU first */
 #define POLL_MS       1000
 #define FIRST_POLL_MS 50 /* until the server has started */
 

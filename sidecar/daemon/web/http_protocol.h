@@ -10,12 +10,12 @@
 /* The descriptors of the HTTP process. The first three are /dev/null. */
 enum {
     HTTP_BUFFER_FD = 3, /* shared memory with the sidecar's status, read-only */
-    HTTP_PAGE_FD,       /* memory shared with the guardian, which shows a fence; read-only */
+    HTTP_PAGE_FD,       /* shared memory that shows whether the controller is being killed, read-only */
     HTTP_REPORT_FD,     /* a socket for sending struct http_report to the sidecar */
 };
 
 enum http_report_kind {
-    HTTP_REPORT_OUTCOME,      /* 0: it serves, or has loaded a renewed certificate. Else a negative errno */
+    HTTP_REPORT_OUTCOME,      /* value 0: the server runs, or has loaded a renewed certificate; else -errno */
     HTTP_REPORT_CONFINE_GAPS, /* the value says what the sandbox lacks: enum confine_gap */
     HTTP_REPORT_VIEWER,       /* the dashboard is open, and needs the history */
 };

@@ -21,7 +21,7 @@ struct monitors {
     struct drift *drift;         /* drift_poller's thread owns this and drift_version */
     uint64_t drift_version;
     char digest[POLLER_TEXT_MAX + 1]; /* of the files, as published; "": none are compared */
-    char drift_list[256];             /* files that differ from the leader's (our member row); "": none */
+    char drift_list[256];             /* the files that differ from the leader's; "": none */
 
     _Atomic uint64_t leading_epoch; /* for the pollers: the epoch while this member leads, else 0 */
     _Atomic uint64_t health_version, drift_options_version; /* count the reloads of each poller's options */
@@ -33,7 +33,7 @@ void monitors_reload_health(struct sidecar *sidecar);
 void monitors_reload_drift(struct sidecar *sidecar);
 void monitors_end(struct monitors *monitors);
 
-/* After each step of the core: tells the pollers whether this member leads. */
+/* Call after each step of the lease state machine. Tells the pollers whether this member leads. */
 void monitors_update_epoch(struct sidecar *sidecar);
 
 /*

@@ -95,8 +95,8 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
 /* ---------------------------------------------------------------- webhooks */
 
 /*
- * Is the delivery queue ending? False while r->delivery_queue is NULL: the queue's thread may run before
- * add_receiver() has set that pointer.
+ * Has the sidecar stopped waiting for this receiver's deliveries? False while r->delivery_queue is NULL: the
+ * queue's thread may run before add_receiver() has set that pointer.
  */
 static bool queue_is_abandoned(void *userdata)
 {
