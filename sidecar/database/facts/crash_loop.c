@@ -13,7 +13,10 @@
 #define CRASHES_READ_MAX 100
 #define EVENTS_READ_MAX  2000 /* the newest events; a time limit would not work, because clocks may differ */
 #define CURE_MIN_MS      30000
-/* The most ttls between two starts: the longest back-off (16), one to release and one to acquire. */
+/*
+ * The most ttls between two starts: 16 for the longest wait after a failed start, one to release the lease
+ * and one to acquire it.
+ */
 #define RETRY_TTLS 18
 
 enum { COLUMN_AGE_MS, COLUMN_FAILED_START, COLUMN_EPOCH, COLUMN_MEMBER, COLUMN_REASON };

@@ -1,11 +1,11 @@
 #pragma once
 /*
- * Finds a crash loop in the history, for the verbs and the metrics. A loop moves from host to host, so
- * no single member can count it.
+ * Finds a crash loop of the controller in the history, for the subcommands and the metrics. A loop moves from
+ * host to host, so no single member can count it.
  *
- * A series is a run of crashes, each within restart_window of the next, and the last one within
- * restart_window of now. A series of CRASH_LOOP_MIN crashes is a loop, until a controller has run for
- * clearly longer than those that crashed. Pure. Thread: any.
+ * A series is a run of crashes, each within the option restart_window of the next, and the last one within
+ * restart_window of now. A series of CRASH_LOOP_MIN crashes is a loop, until a controller has run for clearly
+ * longer than those that crashed. Pure. Thread: any.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -25,7 +25,7 @@ struct crash_loop_window {
 };
 
 struct crash_loop {
-    unsigned crashes; /* crashes in the current series, as far as it was read; 0: none */
+    unsigned crashes; /* crashes in the current series; the query limits this number; 0: none */
     uint64_t first_age_ms;
     uint64_t recovery_ms; /* a controller that runs this long after the last crash ends the loop */
 

@@ -24,8 +24,8 @@ struct freshness freshness_classify(const struct lease_row *row, uint64_t ttl_ms
     if (held && ages.pulse_ms <= silence_ms && ages.pulse_ms < ages.renewal_ms)
         return (struct freshness){.stale_ms = ages.renewal_ms, .evidence = EVIDENCE_PULSE};
     /*
-     * Use half the limit, so that we report the stall before any member seems dead. When the oldest heartbeat
-     * reaches the full limit, the newest one may be a heartbeat interval younger.
+     * Use half of silence_ms, so that we report the stall before any member seems dead. When the oldest
+     * heartbeat is silence_ms old, the newest one may be a heartbeat interval younger.
      */
     if (blocked && newest_ms > silence_ms / 2 && newest_ms != FRESHNESS_NEVER)
         return (struct freshness){.stale_ms = newest_ms};

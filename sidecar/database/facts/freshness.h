@@ -1,9 +1,8 @@
 #pragma once
 /*
- * How current a node's rows are. In a write stall, and on a node that is behind, live members have old
- * heartbeats. The ages come from database/facts/sightings.h. The result is used for display and to refuse
- * commands, never for the lease's expiry. The view stalled_leases does the same in SQL, with
- * database/sql/shared_time.h.
+ * Decides whether a node's rows are current. While writes are stalled, and on a node that is behind, even
+ * live members have old heartbeats. The result is used for display and to refuse commands, never for the
+ * lease's expiry. The view stalled_leases does the same in SQL.
  *
  * Pure. Thread: any.
  */
@@ -28,7 +27,7 @@ struct freshness {
     enum holder_evidence evidence;
 };
 
-/* Ages on one node, or FRESHNESS_NEVER. */
+/* How old the last renewal, the newest heartbeat and the last pulse are on one node, or FRESHNESS_NEVER. */
 struct freshness_ages {
     uint64_t renewal_ms, heartbeat_ms, pulse_ms;
 };

@@ -13,7 +13,7 @@ struct open_alarms {
     uint64_t total;
 };
 
-/* Texts are sanitised. An empty text is absent, or was not read. */
+/* Texts are sanitised. A text is empty if the database has no value, or if it was not read. */
 struct lease_summary {
     uint64_t unrenewed_ms; /* time since the last renewal, or since the lease was created */
     struct rows_hold hold;

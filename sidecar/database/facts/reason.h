@@ -1,5 +1,5 @@
 #pragma once
-/* Explains the core's reasons in words, for the dashboard and `history`. Pure. Thread: any. */
+/* Explains each enum lease_reason in words, for the dashboard and `history`. Pure. Thread: any. */
 #include "database/sql/action.h"
 #include "lease/core/lease.h"
 
@@ -8,8 +8,8 @@ const char *reason_explain(enum lease_reason reason);
 
 /*
  * The same for a row of the history, whose @reason begins with a reason's name: "free", "unhealthy: exit 1".
- * "" for other texts, and for a request (@who is not empty), whose reason an operator wrote.
- * @origin: its column request_origin.
+ * "" for other texts, and for a request (@who is not empty), whose reason an operator wrote. @origin: the
+ * row's column request_origin, which says who filed the request behind the event.
  */
 const char *reason_explain_row(const char *reason, const char *who, const char *origin);
 

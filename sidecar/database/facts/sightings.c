@@ -10,8 +10,8 @@
 #include "util/strbuf.h"
 
 #define TRANSIT_MS       250 /* allowed time from a row's timestamp until another node shows the row */
-#define EXTRA_WRITES_MAX 3   /* allowed writes beyond one per period: a change of role is written at once */
-#define LEASE_ENTRY      "-" /* no member has this name */
+#define EXTRA_WRITES_MAX 3   /* allowed writes beyond the periodic ones: a new role is written at once */
+#define LEASE_ENTRY      "-" /* the lease's name in the file; no member has this name */
 #define FILE_SIZE        ((LEASE_MEMBERS_MAX + 2) * (LEASE_NAME_MAX + 5 * 21 + 2))
 
 void sightings_set_timing(struct sightings *s, uint64_t heartbeat_ns, uint64_t renew_ns)
@@ -23,8 +23,8 @@ void sightings_set_timing(struct sightings *s, uint64_t heartbeat_ns, uint64_t r
 
 /*
  * Records one read of a counter. A new value was normally written after our previous read. But if the counter
- * has risen faster than its writer writes, the node is catching up on old writes. The time of the write is
- * then unknown, so before_ms becomes 0.
+ * has risen by clearly more than one per @period_ms, the node is catching up on old writes. The time of the
+ * write is then unknown, so before_ms becomes 0.
  */
 static void record(struct sighting *s, uint64_t series, uint64_t count, uint64_t period_ms, uint64_t now_ms)
 {

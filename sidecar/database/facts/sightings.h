@@ -1,16 +1,16 @@
 #pragma once
 /*
- * When this host saw each heartbeat and the lease row change, on its own monotonic clock.
+ * Records when this host saw each heartbeat and the lease row change, on its own monotonic clock.
  *
  * A row is stamped by the node that wrote it, and is read on another node. The age of that stamp is wrong if
  * their wall clocks differ. But we know that the row changed between two of our reads. That gives its least
  * and greatest possible age, and we clamp the stamp's age to that range.
  *
- * A sidecar stores its sightings in run_dir, so a verb on its host has them at once. Other verbs watch the
- * rows themselves (freshness_watch()). The ages are used for display and to refuse commands, never for the
+ * A sidecar stores its sightings in run_dir, so a subcommand on its host has them at once. Elsewhere, a
+ * subcommand watches the rows itself. The ages are used for display and to refuse commands, never for the
  * lease's expiry.
  *
- * Times are ms of CLOCK_BOOTTIME. Only loading and saving do I/O. Thread: the owner's.
+ * Times are ms of CLOCK_BOOTTIME. Only loading and saving do I/O. Thread: one at a time.
  */
 #include "database/sql/rows.h"
 
@@ -25,7 +25,7 @@ struct sighting {
 };
 
 struct sightings {
-    uint64_t heartbeat_ms, renew_ms, patience_ms; /* 0: not set up; nothing is corrected */
+    uint64_t heartbeat_ms, renew_ms, patience_ms; /* 0: not set yet; no read is recorded */
     struct sighting lease;
     size_t count;
     struct sighting members[LEASE_MEMBERS_MAX];
@@ -39,8 +39,8 @@ void sightings_record_members(struct sightings *sightings, const struct rows_mem
                               uint64_t now_ms);
 
 /*
- * Clamps the age of the member's heartbeat (seen_ms) to what we saw, and sets `pace`, as of the last read. A
- * member without a sighting stays as it is.
+ * Clamps the age of the member's heartbeat (seen_ms) to what we saw, as of the last read. Sets `pace`, which
+ * says whether we saw the heartbeat change or stop. A member without a sighting stays as it is.
  */
 void sightings_correct_member(const struct sightings *sightings, struct rows_member *member);
 
@@ -48,8 +48,8 @@ void sightings_correct_member(const struct sightings *sightings, struct rows_mem
 uint64_t sightings_lease_age_ms(const struct sightings *sightings, uint64_t stamp_age_ms);
 
 /*
- * These write and read the file in @run_dir. Errors are ignored: without the file, a verb only has to watch
- * the rows itself.
+ * These write and read the file in @run_dir. Errors are ignored: without the file, a subcommand only has to
+ * watch the rows itself.
  */
 void sightings_save(const struct sightings *sightings, const char *run_dir);
 void sightings_load(struct sightings *sightings, const char *run_dir);

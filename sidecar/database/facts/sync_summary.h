@@ -1,8 +1,8 @@
 #pragma once
 /*
- * The state of the synced files (R18), for the verbs and the dashboard. Nothing here is authenticated, so it
- * serves only displays. The age of a snapshot is no problem by itself: a failover loses only the changes that
- * are not stored yet. Pure. Thread: any.
+ * The state of the synced files (R18), for the subcommands and the dashboard. Nothing here is authenticated,
+ * so it is only for display. A *snapshot* is a version of the files in the database. Its age is no problem by
+ * itself: a failover loses only the changes that are not stored yet. Pure. Thread: any.
  */
 #include "database/sql/rows.h"
 
@@ -12,8 +12,8 @@
 #define SYNC_SUMMARY_LATE_MS 10000
 
 /*
- * The *owner*, which is the host of the last start, reports changes only once they are unstored for this
- * long.
+ * The *owner* is the member that last started the controller. It reports changes only once they are unstored
+ * for this long.
  */
 #define SYNC_SUMMARY_USUAL_MS 3000
 
@@ -21,7 +21,7 @@
 #define SYNC_SUMMARY_JOIN_REMEDY "copy /etc/galera-lease from the leader, and run {enable}"
 
 enum sync_mode {
-    SYNC_MODE_UNKNOWN,  /* not read, or neither the lease nor this host syncs */
+    SYNC_MODE_UNKNOWN,  /* not read, or file sync is on neither for the lease nor on this host */
     SYNC_MODE_UNSEEDED, /* nothing was ever stored */
     SYNC_MODE_ON,
     SYNC_MODE_OFF,
@@ -45,7 +45,7 @@ struct sync_usage {
 
 struct sync_summary {
     enum sync_mode mode;
-    uint64_t snapshot, proven; /* 0: none */
+    uint64_t snapshot, proven; /* the newest, and the last that was followed by a healthy minute; 0: none */
     uint64_t age_ms, files, bytes;
     bool torn, restore_asked;
     char owner[LEASE_NAME_MAX + 1];

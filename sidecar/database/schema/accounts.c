@@ -101,7 +101,7 @@ static int set_up_account(struct sink *sink, const struct schema_account *accoun
                           bool change_logins)
 {
     char step[SCHEMA_STEP_SIZE];
-    /* Never change the login of a foreign account, such as that of root or another OS user. */
+    /* Never change the login of an account that serves another purpose, such as root's. */
     bool change = change_logins && !is_foreign(sink, account, role);
     int r = schema_password_print_variables(sink, account);
 
@@ -109,7 +109,9 @@ static int set_up_account(struct sink *sink, const struct schema_account *accoun
     if (r == 0 &&
         (sink->file || login_compare_account(sink->db, account->user, account->host, NULL) == LOGIN_NONE))
         r = schema_password_set(sink, "CREATE USER IF NOT EXISTS", account);
-    /* A new account already has its password. A reuse-check plugin would refuse it again. */
+    /*
+     * A new account already has its password. A plugin against password reuse would refuse to set it again.
+     */
     if (r == 0 && change && !login_needs_no_change(sink, account))
         r = schema_password_set(sink, "ALTER USER", account);
     if (r == 0 && !has_role(sink, account, role))

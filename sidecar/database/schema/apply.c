@@ -7,10 +7,13 @@
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
-/* An older init takes no lock. It counts as finished once the schema is unchanged for this many polls. */
+/*
+ * An older version's init takes no lock. It counts as finished once the schema is unchanged for this many
+ * polls.
+ */
 #define STABLE_POLLS 10
 
-/* Version 0: the schema is missing or incomplete. */
+/* Sets @ret_version to 0 if the schema is missing or incomplete. */
 static int read_version(struct sink *sink, uint64_t *ret_version)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -62,8 +65,8 @@ static void wait_for_legacy_init(struct sink *sink)
 }
 
 /*
- * Records the cluster's uuid. Even a complete schema needs that if an older version made it, or if it was
- * restored into another cluster.
+ * Records this cluster's uuid as the one that the leases belong to. Even a complete schema needs that if an
+ * older version made it, or if it was restored into another cluster.
  */
 static int accept_cluster(struct sink *sink)
 {
@@ -110,8 +113,8 @@ static bool lease_row_exists(const struct sink *sink, const struct schema_plan *
 }
 
 /*
- * Creates the pulse table, by which a leader keeps its lease while writes hang (R15). This comes before the
- * lease row, so that the first leader can use it.
+ * Creates the pulse table: a leader raises its AUTO_INCREMENT to keep the lease while writes hang (R15). This
+ * comes before the lease row, so that the first leader can use the table.
  */
 static int create_pulse(struct schema_work *w)
 {
@@ -157,7 +160,7 @@ static int install(struct schema_work *w)
         r = schema_work_grant_triggers(w);
     if (r == 0 && !w->skip_schema && !schema_layout_ready(w))
         r = schema_layout_set(w);
-    /* This comes last, because the server may refuse it, and that error can replace our connection. */
+    /* This comes last, because the server may refuse it, and we may have to reconnect after that error. */
     return r == 0 ? install_log_less(w) : r;
 }
 
@@ -204,7 +207,7 @@ static int check_cluster(struct schema_work *w)
     return SCHEMA_WRONG_CLUSTER;
 }
 
-/* Refuses a cluster without a uuid, even with --accept-cluster: its nodes may have different data. */
+/* Refuses a cluster whose uuid is all zeros, even with --accept-cluster: its nodes' data may differ. */
 static int check_uuid(const struct schema_work *w)
 {
     struct blocking *db = w->sink->db;

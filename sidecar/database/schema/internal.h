@@ -8,7 +8,10 @@
 
 #define SCHEMA_LOCK_LOST (SCHEMA_BAD_PLAN + 1) /* another init has taken the lock: start again */
 
-/* The target of a plan: a database or a file. Functions return 0, positive to stop, or -errno. */
+/*
+ * Where a plan's statements go: to a database or a file. Functions return 0, a positive enum schema_result,
+ * or -errno.
+ */
 struct sink {
     enum server server;
     struct blocking *db;
@@ -17,7 +20,7 @@ struct sink {
     FILE *file;               /* the caller checks ferror() */
     char *step;
     bool hide_passwords;
-    bool sent_password; /* in clear text */
+    bool sent_password; /* a password was sent in clear text */
     void (*warn)(const char *text);
 };
 
@@ -26,20 +29,20 @@ static inline const struct dialect *sink_dialect(const struct sink *sink)
     return dialect_of(sink->server);
 }
 
-/* Converts an enum blocking_result. */
+/* Converts an enum blocking_result to 0, SCHEMA_FAILED or -errno. */
 static inline int sink_result(int r)
 {
     return r <= 0 ? r : SCHEMA_FAILED;
 }
 
-/* The last statement was denied. An administrator who only manages accounts gets this. */
+/* Was the last statement denied? That happens to an administrator who may only manage accounts. */
 static inline bool sink_denied(const struct sink *sink)
 {
     return sink->error->error == ER_DBACCESS_DENIED_ERROR ||
            sink->error->error == ER_TABLEACCESS_DENIED_ERROR;
 }
 
-/* The last statement lost a conflict, or another init has just inserted the same row. It may be repeated. */
+/* Did the last statement lose a conflict, or insert the same row as another init? Then it can be repeated. */
 static inline bool sink_lost_race(const struct sink *sink)
 {
     return blocking_is_conflict(sink->error) || sink->error->error == ER_DUP_ENTRY;
@@ -63,12 +66,21 @@ void sink_pause(void); /* between two polls or attempts */
  * lock table if it is missing.
  */
 int schema_proof_test_replication(struct sink *sink, const struct schema_plan *plan);
-/* Tests that the procedure guard() refuses a wrong epoch. Returns 0, SCHEMA_GUARD_BROKEN or an error. */
+/*
+ * Tests that guard(), the procedure by which a controller's transaction checks its epoch, refuses a wrong
+ * one. Returns 0, SCHEMA_GUARD_BROKEN or an error.
+ */
 int schema_proof_test_guard(struct sink *sink);
 
-/* roles.c. Prints a statement that stops the script on a PXC that may not replicate CREATE ROLE. */
+/*
+ * roles.c. Prints a statement that stops the script if the server is a Percona XtraDB Cluster that might not
+ * replicate CREATE ROLE.
+ */
 void schema_roles_print_check(FILE *file);
-/* Reports that we may not grant @role: SCHEMA_ROLE_ORPHANED if no account may, else SCHEMA_ROLE_DENIED. */
+/*
+ * Reports that we lack the right to grant @role: SCHEMA_ROLE_ORPHANED if all accounts do, else
+ * SCHEMA_ROLE_DENIED.
+ */
 int schema_roles_refuse(struct sink *sink, const char *role);
 /* Calls schema_roles_refuse() if @sql grants a role and MariaDB would refuse it. Needs no privilege. */
 int schema_roles_check_grant(struct sink *sink, const char *sql);
@@ -78,14 +90,14 @@ void schema_roles_print_grant_check(FILE *file);
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_pulse_create(struct sink *sink, const struct schema_plan *plan);
 
-/* password.c. These two print the SQL variables that the printed schema_password_set() then uses. */
+/* password.c. In a printed script, these two set the SQL variables that schema_password_set() refers to. */
 void schema_password_print_placeholder(const struct sink *sink);
 int schema_password_print_variables(struct sink *sink, const struct schema_account *account);
 /* Sets the account's password or socket login. @verb is CREATE USER or ALTER USER. */
 int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account);
 /*
- * These cover the sidecars' accounts for all host patterns, also those of an earlier init. The server may
- * pick any of them at a login, so they need the same password.
+ * These check or change the password of the sidecars' user for all its host patterns, also those of an
+ * earlier init. The server may pick any of those accounts at a login, so they need the same password.
  */
 bool schema_password_others_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_password_others_change(struct sink *sink, const struct schema_plan *plan);

@@ -1,11 +1,12 @@
 /*
  * Changes the *layout* of the lease table: with triggers, where an UPDATE claims the lease, or plain, where
  * only the procedure write_lease may (R31). init may be killed at any time: after each statement, a claim
- * still locks out the transactions of the old epoch. No DDL here can fail on a valid row. That matters
+ * still makes the former leader's transactions fail. No DDL here can fail on a valid row. That matters
  * because Galera's nodes vote on a failed DDL, and evict those that disagree.
  *
- * DDL on another table can abort a reader while it parses the triggers, and leave them broken in that node's
- * cache (link_set_error()). So that DDL comes first, and an ALTER of lease then empties the cache.
+ * DDL on another table can abort a query while the server parses the lease table's triggers. That node then
+ * caches a false parse error for them. So such DDL comes first, and an ALTER of `lease` then empties the
+ * cache.
  */
 #include "database/schema/layout.h"
 
@@ -54,7 +55,10 @@
 
 #define STEP "the layout of the lease table"
 
-/* The triggers can write these tables. See sql/78_triggers.sql for their foreign keys. */
+/*
+ * The lease table's triggers can write these tables. A *link* is a foreign key from one of them to `lease`.
+ * It makes Galera order DDL on that table and the writes to the lease.
+ */
 static const char *const linked_tables[] = {"request", "epoch", "writer"};
 
 static bool has_link(const struct table *objects, const char *table)
@@ -92,7 +96,7 @@ static int alter(struct schema_work *w, const char *table, const char *change)
     return sink_runf(w->sink, STEP, "ALTER TABLE galera_lease.%s %s", table, change);
 }
 
-/* Returns @refusal if the query finds names. The sink's step then lists them. */
+/* Returns @refusal if the query finds names, and lists them in sink->step. */
 static int refuse_if_any(struct sink *sink, const char *sql, enum schema_result refusal)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -134,7 +138,7 @@ static int drop_links(struct schema_work *w)
 
 /*
  * Makes the table refuse claims by UPDATE. A lease that was taken since our last query is left out, so that
- * its holder can still renew.
+ * its holder can still renew. The result is then SCHEMA_LEASES_BUSY.
  */
 static int block_old_claims(struct schema_work *w)
 {
@@ -168,7 +172,7 @@ static int drop_triggers(struct schema_work *w)
 
 /*
  * Changes to the plain layout, and drops the foreign keys first. While those keys exist, DDL on the lease
- * table must wait for the locks of the controller's transactions that have called guard().
+ * table must wait for the controller's open transactions that have checked their epoch with guard().
  */
 static int change_to_plain(struct schema_work *w)
 {
@@ -212,9 +216,9 @@ static bool has_init_block(const struct schema_work *w)
 }
 
 /*
- * INIT_BLOCK locks out an init before 0.5.0, and CLAIM_BLOCK the claims of such a sidecar. True if both
- * exist, or neither. They can disagree because INIT_BLOCK is on the table schema_lock, which a dump and a
- * schema of the first release lack.
+ * INIT_BLOCK locks out an init before 0.5.0, and CLAIM_BLOCK refuses the claims of a sidecar before 0.5.0.
+ * True if both exist, or neither. They can disagree because INIT_BLOCK is on the table schema_lock, which a
+ * dump and a schema of the first release lack.
  */
 static bool init_block_fits(const struct schema_work *w)
 {

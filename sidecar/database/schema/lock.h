@@ -10,9 +10,12 @@
 
 /* Longer than the 6.5 s for which a node failure blocks the holder's writes, with Galera's defaults. */
 #define SCHEMA_LOCK_TIMEOUT_NS (10 * LEASE_NS_PER_S)
-#define SCHEMA_LOCK_NONCE_SIZE (2 * LEASE_NONCE_SIZE + 1) /* in hexadecimal digits */
+#define SCHEMA_LOCK_NONCE_SIZE (2 * LEASE_NONCE_SIZE + 1) /* hexadecimal digits and a NUL */
 
-/* Our nonces begin with this. A CHECK in sql/00_lock.sql can then refuse the lock to an init before 0.5.0. */
+/*
+ * Each init writes a random id, its nonce, into the lock row. Ours begin with this prefix. So a CHECK in
+ * sql/00_lock.sql can refuse the lock to an init before 0.5.0.
+ */
 #define SCHEMA_LOCK_NONCE_PREFIX "00050000"
 
 struct schema_lock {

@@ -16,8 +16,8 @@ enum login {
 bool login_hash(enum server server, const char *password, char ret[static LOGIN_HASH_SIZE]);
 
 /*
- * Does the account accept @password? @stored is the result of the query dialect_accounts.login. @password
- * NULL: a login as the OS user.
+ * Does the account accept @password? @stored is its credentials, as the query dialect_accounts.login returns
+ * them. @password NULL: does it accept the OS user on the unix socket?
  */
 enum login login_compare(enum server server, const char *stored, const char *password);
 
@@ -28,8 +28,8 @@ enum login login_compare_account(struct blocking *db, const char *user, const ch
 #define LOGIN_HOST_SIZE 256
 
 /*
- * Reads the host pattern of the sidecars' account for TCP; "%" if there is no such account. False: we may not
- * read the grant tables, or the read has failed.
+ * Reads the host pattern of the sidecars' account for TCP; "%" if there is no such account. False: we lack
+ * the privilege to read the grant tables, or the read has failed.
  */
 bool login_read_tcp_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE]);
 

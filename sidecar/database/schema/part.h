@@ -1,5 +1,5 @@
 #pragma once
-/* The statements of sql/, and what each one creates. sql/embed.py generates the tables. Thread: any. */
+/* The statements (*parts*) of sql/, and what each creates. sql/embed.py generates the arrays. Thread: any. */
 #include <stddef.h>
 
 #include "database/sql/dialect.h"
@@ -45,7 +45,7 @@ struct schema_part {
     enum schema_file file;
     const char *step;       /* like "10_tables.sql, statement 3" */
     const char *name;       /* like "TABLE lease", "VIEW leader", "ROLE galera_lease_reader" */
-    const char *const *sql; /* one statement, or on MySQL the steps that replace code; ends with NULL */
+    const char *const *sql; /* one statement; on MySQL, SCHEMA_PART_CODE may need several; ends with NULL */
     /*
      * For a procedure that must always exist: the SHA-256 of its body, else NULL. init does not drop and
      * recreate the procedure if the stored body has this hash.
@@ -58,7 +58,7 @@ struct schema_part {
 
 struct schema_text {
     const struct schema_part *parts; /* in order; ends with a NULL sql */
-    const char *const *files;        /* by enum schema_file: scripts, with comments */
+    const char *const *files;        /* the text of each file, with comments; indexed by enum schema_file */
 };
 
 extern const struct schema_text schema_texts[SERVER_KINDS];

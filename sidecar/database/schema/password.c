@@ -147,9 +147,9 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
     return r;
 }
 
-/* ---- the sidecars' other accounts ---- */
+/* ---- the sidecars' accounts for other host patterns ---- */
 
-/* Host, plugin and login of each account. NULL if we may not read the grant tables. */
+/* Host, plugin and credentials of each account. NULL if we lack the privilege to read the grant tables. */
 static struct table *read_accounts(const struct sink *sink, const struct schema_account *sidecar)
 {
     return blocking_query_or_null(sink->db, sink_dialect(sink)->accounts->sidecar_logins, sidecar->user);

@@ -79,7 +79,7 @@ static void print_summary(const struct sink *sink, const struct schema_plan *pla
 
 /*
  * The script never drops a routine that must always exist (permanent_body), so an old body may remain. In
- * that case these statements clear its recorded digest, which makes the next init replace it.
+ * that case these statements clear the routine's hash in schema_code, which makes the next init replace it.
  */
 static void print_permanent_checks(FILE *file, const struct schema_part_set *code)
 {
@@ -95,7 +95,10 @@ static void print_permanent_checks(FILE *file, const struct schema_part_set *cod
     }
 }
 
-/* Records the revision and digests of the code, for the next init and for `galera-lease check`. */
+/*
+ * Records the revision and hashes of views, routines and triggers, for the next init and `galera-lease
+ * check`.
+ */
 static int print_revision_record(FILE *file, enum server server, enum schema_file from, enum schema_file to)
 {
     struct schema_part_set code = schema_survey_pending_code(server, NULL, from, to);
@@ -110,8 +113,8 @@ static int print_revision_record(FILE *file, enum server server, enum schema_fil
 }
 
 /*
- * Prints one file of sql/. A statement before it records the new revision of its views and routines, so that
- * an older init does not replace them if the script is interrupted.
+ * Prints one file of sql/. First it prints a statement that records the new revision for the file's views and
+ * routines, so that an older init does not replace them if the script is interrupted.
  */
 static int print_file(FILE *file, enum server server, enum schema_file index)
 {

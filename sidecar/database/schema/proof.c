@@ -74,8 +74,8 @@ static int explain_not_replicated(struct sink *sink)
 }
 
 /*
- * Refuses a PXC node with a replication filter. We query the server directly, because the routines that a
- * sidecar uses for this may not exist yet.
+ * Refuses a Percona XtraDB Cluster node with a replication filter. We query the server directly, because the
+ * routines that a sidecar uses for this may not exist yet.
  */
 static int check_pxc_filters(struct sink *sink)
 {
@@ -113,7 +113,9 @@ int schema_proof_test_replication(struct sink *sink, const struct schema_plan *p
     return strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0 ? 0 : explain_not_replicated(sink);
 }
 
-/* Calls guard() for a lease that cannot exist, so the foreign key must refuse. No real row is locked. */
+/*
+ * Calls guard() for a lease that cannot exist, so its INSERT must fail on a foreign key. Locks no real row.
+ */
 static int call_guard(struct sink *sink)
 {
     struct blocking_error ignored;

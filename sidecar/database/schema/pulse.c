@@ -44,6 +44,6 @@ int schema_pulse_create(struct sink *sink, const struct schema_plan *plan)
         r = sink_runf(sink, "the pulse table",
                       "EXECUTE IMMEDIATE CONCAT('%s galera_lease.', " PULSE_TABLE_SQL ", ' %s')",
                       steps[i].before, plan->lease, steps[i].after);
-    /* Without these privileges the lease works, but has no pulses. `galera-lease check` warns of that. */
+    /* If we are denied, the lease still works, but has no pulses. `galera-lease check` warns of that. */
     return r == SCHEMA_FAILED && sink_denied(sink) ? 0 : r;
 }

@@ -40,9 +40,9 @@ enum replica_sign replicas_read_sign(struct blocking *db)
 }
 
 /*
- * Must @part be run by hand on a filtered replica? A filter by table drops our CREATE DATABASE, but not our
- * routines. A filter of mysql.% drops the owner account, but not its views, and a dump of the replica then
- * fails. These are init's own statements, so they do no harm on any other replica.
+ * Must @part be run by hand on a filtered replica? A filter by table skips our CREATE DATABASE, but not our
+ * routines. A filter of mysql.% skips the account galera_lease_owner, but not the views that it defines, and
+ * a dump of the replica then fails. These are init's own statements, so they do no harm on any other replica.
  */
 static bool is_needed_on_replica(const struct schema_part *part)
 {

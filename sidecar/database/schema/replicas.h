@@ -13,7 +13,7 @@ enum replica_sign {
     REPLICA_CONNECTED,  /* a replica is connected to this server */
 };
 
-/* The result counts only if blocking_failed_read() has no error afterwards. */
+/* The result is valid only if blocking_failed_read() reports no failed query afterwards. */
 enum replica_sign replicas_read_sign(struct blocking *db);
 
 /* Prints the statements to run on a replica. Each line begins with @prefix. */

@@ -4,8 +4,8 @@
  * MariaDB replicates the GRANT of a role before it checks the sender's right. If it then refuses the
  * statement, the other nodes still apply it.
  *
- * An old PXC with validate_password can run CREATE ROLE without replicating it (PXC-4887). The next GRANT
- * would fail on all other nodes, and they would probably evict this one.
+ * An old Percona XtraDB Cluster (PXC) with validate_password can run CREATE ROLE without replicating it
+ * (PXC-4887). The next GRANT would fail on all other nodes, and they would probably evict this one.
  */
 #include <string.h>
 
@@ -68,7 +68,7 @@ static bool would_create_role(struct blocking *db)
     _cleanup_(table_freep) struct table *accounts =
         blocking_query_or_null(db, "%s", blocking_dialect(db)->schema->accounts);
 
-    if (!accounts) { /* init leaves an installed schema alone if it may not read the accounts */
+    if (!accounts) { /* without access to the accounts, init leaves an installed schema alone */
         _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, SCHEMA_VERSION_SQL);
         uint64_t version;
 

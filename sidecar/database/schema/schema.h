@@ -1,8 +1,8 @@
 #pragma once
 /*
- * The built-in database schema, and how `init` installs it. Idempotent: existing parts stay, missing parts
- * are added, and code that differs is replaced. A second run changes nothing. The plan can also be printed
- * for an administrator to run.
+ * The built-in database schema, and how `init` installs it. Idempotent: existing objects stay, missing ones
+ * are added, and views, routines and triggers that differ are replaced. A second run changes nothing. The
+ * plan can also be printed for an administrator to run.
  *
  * In Galera, DDL blocks all writes while it runs. On empty tables that takes milliseconds.
  */
@@ -47,25 +47,25 @@ enum schema_result {
     SCHEMA_LOGIN_DIFFERS,   /* the account in @ret_step has other credentials */
     SCHEMA_NO_SOCKET_LOGIN, /* the account in @ret_step needs a plugin that is not loaded */
     SCHEMA_NO_PRIVILEGE,    /* parts are missing, and the account lacks what @ret_step names */
-    SCHEMA_ROLE_DENIED,     /* the account may not give the role that @ret_step names */
-    SCHEMA_ROLE_ORPHANED,   /* no account at all may give that role */
-    SCHEMA_ROLES_UNSAFE,    /* this PXC node may not replicate CREATE ROLE */
-    SCHEMA_WRONG_CLUSTER,   /* the leases belong to cluster @ret_step, or this one has no uuid */
+    SCHEMA_ROLE_DENIED,     /* our account lacks the right to grant the role that @ret_step names */
+    SCHEMA_ROLE_ORPHANED,   /* no account at all has the right to grant that role */
+    SCHEMA_ROLES_UNSAFE,    /* this Percona XtraDB Cluster node might not replicate CREATE ROLE */
+    SCHEMA_WRONG_CLUSTER,   /* the leases belong to cluster @ret_step, or this cluster has no uuid */
     SCHEMA_NOT_REPLICATED,  /* the error names the option at fault. No lease or account was changed */
-    SCHEMA_GUARD_BROKEN,    /* all is installed, but guard() does not work; see the error */
+    SCHEMA_GUARD_BROKEN,    /* all is installed, but the epoch check guard() is broken; see the error */
     /*
-     * The next three results mean that all is installed, but the lease table keeps its layout. @ret_step
-     * names the members or leases in the way.
+     * The next three results mean that all is installed, but init could not add or drop the lease table's
+     * triggers. @ret_step names the members or leases in the way.
      */
     SCHEMA_OLD_MEMBERS,
     SCHEMA_CLAIMING_MEMBERS,
     SCHEMA_LEASES_BUSY,
-    SCHEMA_BAD_PLAN, /* a name, user, host or password that may not be used */
+    SCHEMA_BAD_PLAN, /* a name, user, host or password is invalid */
 };
 
 /*
- * Would init create a role that this node may not replicate? The answer is valid only if
- * blocking_failed_read() has no error afterwards.
+ * Would init create a role that this node might not replicate? The answer is valid only if
+ * blocking_failed_read() reports no failed query afterwards.
  */
 bool schema_roles_are_unsafe(struct blocking *db);
 

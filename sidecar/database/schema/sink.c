@@ -30,8 +30,8 @@ int sink_require_reads(struct sink *sink)
 
 /*
  * Sets the default database, because a replica's replicate-ignore-db and replicate-do-db filter DDL by it. We
- * do so before each statement, because any error can replace the connection. A missing database is no error:
- * the next statement may be our CREATE DATABASE.
+ * do so before each statement, because we may have reconnected after an error. A missing database is no
+ * error: the next statement may be our CREATE DATABASE.
  */
 static int use_our_database(struct sink *sink)
 {
@@ -63,7 +63,10 @@ int sink_run(struct sink *sink, const char *step, const char *sql)
             r = use_our_database(sink);
         if (r == BLOCKING_OK)
             r = blocking_exec(sink->db, sql, NULL, sink->error);
-        /* Repeat DDL that failed for a broken trigger: the failure has removed it from the server's cache. */
+        /*
+         * Also repeat DDL that met a cached, false parse error of a trigger: the failure has cleared that
+         * cache entry.
+         */
         bool repeat = r == BLOCKING_FAILED &&
                       (sink_lost_race(sink) || sink->error->error == WORKER_ERROR_BROKEN_TRIGGER);
 
@@ -105,8 +108,8 @@ int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows)
 }
 
 /*
- * Creates the lease by the procedure add_lease. If this account may not call that, inserts only the lease
- * row; the first claim then adds the row in the table `epoch`. INSERT IGNORE would hide real errors.
+ * Creates the lease by the procedure add_lease. If that is missing or denied, inserts only the lease row; the
+ * first claim then adds the row in the table `epoch`. INSERT IGNORE would hide real errors.
  */
 int sink_insert_lease(struct sink *sink, const struct schema_plan *plan)
 {

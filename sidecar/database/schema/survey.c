@@ -34,8 +34,9 @@
     "'galera_lease'" EXCEPT_PULSE_TABLES
 
 /*
- * A *protected* table is a user's table with our triggers. These queries find those on which our owner
- * account lacks the TRIGGER privilege, as after it was dropped. All writes to such a table fail.
+ * A *protected* table is a user's table with our triggers. These queries find those on which the triggers'
+ * definer, galera_lease_owner, lacks the TRIGGER privilege, as after that account was dropped. All writes to
+ * such a table fail.
  */
 #define WRITERS_SQL "SELECT 1 FROM galera_lease.writer LIMIT 1" /* empty if no table is protected */
 #define UNGRANTED_TABLES_SQL                                                                                 \
@@ -93,9 +94,9 @@ static int survey_exempt_epoch(struct blocking *db, struct schema_survey *ret, s
 }
 
 /*
- * Lists the objects, and tries again if the lease table seems to have neither its CHECK nor its triggers. A
- * running ALTER can hide the CHECK, and init would then wrongly add the triggers. The retry is a causal read,
- * which waits for the end of that ALTER.
+ * Lists the objects. The lease table has either triggers, or a CHECK that refuses claims by UPDATE. If it
+ * seems to have neither, we try again: a running ALTER can hide the CHECK, and init would then wrongly add
+ * the triggers. The retry uses wsrep_sync_wait, so it waits for the end of that ALTER.
  */
 static int survey_objects(struct blocking *db, const char *sql, struct table **ret,
                           struct blocking_error *error)
@@ -126,7 +127,7 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
 {
     *ret = (struct schema_survey){0};
     const struct dialect *dialect = blocking_dialect(db);
-    /* Digests detect manual edits. The server computes them, because it rewrites the text of a view. */
+    /* Hashes detect manual edits. The server computes them, because it rewrites the text of a view. */
     const char *sql = FORMAT(WORKER_SQL_MAX, "%s UNION ALL %s UNION ALL %s", dialect->schema->digests,
                              dialect->schema->accounts, OTHER_OBJECTS_SQL);
     int r = survey_routine_table(db, error);
@@ -187,7 +188,7 @@ bool schema_survey_needs_column(const struct schema_survey *s, const struct sche
 {
     snprintf(ret_name, SCHEMA_NAME_SIZE, "%s.%.*s", table->name + strlen("TABLE "),
              (int)strcspn(definition, " "), definition);
-    if (starts_with(ret_name, "lease.claimed_")) /* only a change of the layout adds these columns */
+    if (starts_with(ret_name, "lease.claimed_")) /* init adds these only when it drops the triggers */
         return false;
     return !schema_names_have(s->columns, ret_name);
 }
@@ -202,7 +203,10 @@ static bool has_all_columns(const struct schema_survey *s, const struct schema_p
     return true;
 }
 
-/* True if the object differs from our text, according to schema_code, and is not from a later revision. */
+/*
+ * True if the object is not from a later revision, and its row in schema_code (@code) has other hashes: of
+ * our statement, or of the definition that the server has now (@shown; NULL: do not compare that).
+ */
 static bool is_outdated(const struct table *code, const struct schema_part *part, const char *shown)
 {
     size_t row = find_row(code, part->name);
@@ -392,7 +396,7 @@ static void read_report(struct blocking *db, struct schema_inventory *ret)
     }
 }
 
-/* Uses no causal read, because `galera-lease check` must also work while writes are stalled. */
+/* Reads without wsrep_sync_wait, because `galera-lease check` must also work while writes are stalled. */
 void schema_inventory_read(struct blocking *db, struct schema_inventory *ret)
 {
     read_report(db, ret);

@@ -13,21 +13,21 @@
 #define SCHEMA_GRANTEES  5 /* the owner, and the four roles */
 
 struct schema_survey {
-    bool known;            /* false: the account may not read the schema */
+    bool known;            /* false: our account lacks the privileges to read the schema */
     struct table *objects; /* name, digest of the stored definition */
     struct table *columns; /* "table.column" */
-    struct table *code;    /* the table schema_code: object, revision, source, shown */
+    struct table *code;    /* the table schema_code: the revision and hashes recorded for each object */
     enum schema_layout layout;
     struct table *grants[SCHEMA_GRANTEES];
     bool has_writers;               /* false: no table is protected */
-    bool lacks_exempt_epoch;        /* the row that add_exempt_epoch() inserts is missing */
+    bool lacks_exempt_epoch;        /* `epoch` lacks the row for accounts that write without the lease */
     struct table *ungranted_tables; /* protected tables (schema, name) where the owner lacks TRIGGER */
 };
 
 enum schema_part_state {
     SCHEMA_PRESENT = 0,
     SCHEMA_MISSING, /* for a table: also if only a column is missing */
-    SCHEMA_DIFFERS, /* its text differs, and is not from a later revision */
+    SCHEMA_DIFFERS, /* the stored text differs from ours, and is not from a later revision */
 };
 
 /*
@@ -66,19 +66,22 @@ struct schema_part_set {
 void schema_part_set_add(struct schema_part_set *set, const struct schema_part *part);
 
 /*
- * The views, routines and triggers in these files that are missing or differ. If @survey is NULL, returns all
- * of them, but the triggers only if their file is the only one asked for.
+ * The views, routines and triggers of the files @from to @to that are missing or differ. If @survey is NULL,
+ * returns all of them. SCHEMA_FILE_TRIGGERS then counts only if it is the only file asked for.
  */
 struct schema_part_set schema_survey_pending_code(enum server server, const struct schema_survey *survey,
                                                   enum schema_file from, enum schema_file to);
 
-/* Builds the statement that records the revision before @code is replaced. The length, 0 (none) or -errno. */
+/*
+ * Builds the statement that records our revision for the objects in @code, before init replaces them. Returns
+ * the length, 0 (@code is empty) or -errno.
+ */
 int schema_survey_reserve_sql(char *sql, size_t size, const struct schema_part_set *code);
 
 /*
- * Builds the statement that records revision and digests after @code was replaced. The length or -errno.
- * @shown false: the account may not read mysql.proc. The server's digests then stay empty, so the next init
- * that may read them replaces the code again.
+ * Builds the statement that records revision and hashes of the objects in @code, after init has replaced
+ * them. Returns the length or -errno. @shown false: our account cannot read mysql.proc. The hashes of the
+ * stored definitions then stay empty, so the next init that can read them replaces the objects again.
  */
 int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_set *code, bool shown);
 
@@ -88,7 +91,7 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_se
  */
 struct schema_inventory {
     bool known;          /* false: this schema revision cannot list its objects */
-    bool older_revision; /* earlier revision: absent objects count as outdated, not missing */
+    bool older_revision; /* the schema is older than ours: absent objects count as outdated */
     bool lacks_list;     /* the procedure that lists the objects is missing or denied */
     uint64_t revision;
     enum schema_layout layout;

@@ -37,12 +37,12 @@ static void list_missing_privileges(enum server server, const struct table *gran
         {dialect_of(server)->schema->definer_privilege, NULL, !super_defines || !has_super},
         {"SUPER", NULL, needs_super},
         {"TRIGGER", ours, true},
-        {"UPDATE", "mysql", !exists && !mysql}, /* for the default role of the account */
+        {"UPDATE", "mysql", !exists && !mysql}, /* for SET DEFAULT ROLE on a new account */
         {"EXECUTE", ours, true},
         {"INDEX", ours, mysql},
         {"REFERENCES", ours, mysql},
         {"ROLE_ADMIN", NULL, mysql && !has_super},
-        {"SELECT", "*", mysql}, /* needed to read the routines of our owner account */
+        {"SELECT", "*", mysql}, /* to read the routines whose definer is galera_lease_owner */
         {"SHOW VIEW", ours, mysql},
         {"UPDATE", ours, true},
         {"GRANT OPTION", "*", pxc},
@@ -238,7 +238,7 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
         return 0;
     if (part->kind == SCHEMA_PART_INDEX && w->survey.known &&
         !schema_survey_has_object(&w->survey, part->table))
-        return 0; /* CREATE TABLE has just made it */
+        return 0; /* the table is new, and CREATE TABLE has made this index */
     if (part->kind == SCHEMA_PART_TABLE && exists)
         return add_columns(w, part);
     int r =
@@ -255,9 +255,9 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
 }
 
 /*
- * Records the new revision, without a digest, before code is replaced. This matters if init is interrupted.
- * An older init would otherwise treat the new code as edited and restore its own. An init of this revision
- * sees the missing digest and replaces the code again.
+ * Records the new revision, without a hash, before views, routines or triggers are replaced. This matters if
+ * init is interrupted. An older init would otherwise treat the new ones as edited, and restore its own. An
+ * init of this revision sees that the hash is missing, and replaces them again.
  */
 static int reserve_revision(struct schema_work *w, enum schema_file file)
 {

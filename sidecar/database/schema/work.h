@@ -17,19 +17,19 @@ struct schema_work {
     bool parts_missing;     /* a required part is not there */
     bool parts_differ;      /* a required part differs from our text */
     bool older_revision;    /* the schema has an earlier revision */
-    bool needs_log_less;    /* a part of the optional sql/95_log.sql is missing or differs */
+    bool needs_log_less;    /* the optional procedure log_less, or a grant for it, is missing or differs */
     char role_to_grant[64]; /* a role to grant to another role; empty: none */
-    bool skip_schema;       /* this account may not read the schema, or not change it */
+    bool skip_schema;       /* our account lacks the privileges to read the schema, or to change it */
     bool skip_reported;
     enum schema_layout wanted_layout;
 
     struct schema_part_set unrecorded_code; /* installed, but not yet listed in the table schema_code */
 };
 
-/* Reads the schema, and fills in all fields of @work but `version`. */
+/* Reads the schema, and sets the fields from `survey` to `skip_schema`, and `wanted_layout`. */
 int schema_work_survey(struct schema_work *work);
 
-/* Checks the account's privileges. SCHEMA_NO_PRIVILEGE: it may not make a required change. */
+/* Checks our account's privileges. SCHEMA_NO_PRIVILEGE: it lacks one for a required change. */
 int schema_work_check_privileges(struct schema_work *work);
 
 /* Like the above, for what a complete schema may still need: the lease's row and the accounts. */

@@ -20,7 +20,7 @@
 
 #define ARRIVAL_NS   (2 * LEASE_NS_PER_S)
 #define SHORTLY_NS   (100 * LEASE_NS_PER_MS)
-#define BLOCKED_NS   (700 * LEASE_NS_PER_MS) /* short, because a faulty node applies nothing meanwhile */
+#define BLOCKED_NS   (700 * LEASE_NS_PER_MS) /* short, because a blocked node applies no writes */
 #define AGE_WATCH_NS (5 * LEASE_NS_PER_S)
 
 __attribute__((format(printf, 3, 4))) static enum round found(struct run *run, enum round round,
@@ -104,7 +104,7 @@ static enum round play_arrival(struct run *run, struct test_node *a, struct test
         return proved_if(!moved && !step_await(run, b, sql, value, SHORTLY_NS));
     enum round round = check_arrival(run, a, sql, value);
 
-    if (round == ROUND_PROVED && !moved) /* only suspect: a replayed commit also keeps the GTID */
+    if (round == ROUND_PROVED && !moved) /* only suspect: Galera's replay of a commit keeps the GTID, too */
         return found(run, ROUND_SUSPECT, "node %u gives its writes no GTID", a->number);
     return round;
 }
@@ -165,7 +165,10 @@ static enum round play_race(struct run *run, struct test_node *a, struct test_no
 
 /* ---- causal read (R2, R8, R9) ---- */
 
-/* Each round begins with a plain read on B, because only its old value proves that B lags. */
+/*
+ * A causal read (wsrep_sync_wait) on B must see A's commit. A plain read on B comes first, because only its
+ * old value proves that B lags.
+ */
 static enum round play_causal_read(struct run *run, struct test_node *a, struct test_node *b, bool control)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -192,8 +195,8 @@ static bool commit_takeover(struct run *run, const struct test_node *a)
 }
 
 /*
- * Makes B's transaction *guarded*: inserts a row with a foreign key to @epoch, which must conflict with a
- * takeover. The control inserts a row without a foreign key.
+ * Makes B's transaction *guarded*: inserts a row with a foreign key to @epoch. That must conflict with a
+ * takeover, which raises the epoch. The control inserts a row without a foreign key.
  */
 static bool insert_guard(struct run *run, const struct test_node *b, uint64_t epoch, bool control)
 {
@@ -266,8 +269,8 @@ static enum round play_triggers(struct run *run, struct test_node *a, struct tes
 }
 
 /*
- * We estimate a server's uptime from InnoDB's loop counters. Tests that they rise at most once a second, or a
- * restarted server would seem old (R4). The control uses Bytes_sent, which rises faster.
+ * A sidecar estimates a server's uptime from InnoDB's loop counters. This case tests that they rise at most
+ * once a second, or a restarted server would seem old (R4). The control uses Bytes_sent, which rises faster.
  */
 static enum round play_age(struct run *run, struct test_node *a, struct test_node *b, bool control)
 {

@@ -23,7 +23,7 @@ struct test_node {
     struct blocking *watcher; /* a second connection, outside the rounds' transactions */
     struct node_status first_status;
     bool has_row;
-    bool faulty; /* its writes do not arrive, or it misses those of others */
+    bool faulty; /* its writes do not reach the other nodes, or it misses theirs */
 };
 
 struct run {
@@ -38,7 +38,7 @@ struct run {
     unsigned error;                  /* the error of the last statement */
     uint64_t changed;                /* the rows that the last statement has changed */
     char failure[ROWS_TEXT_MAX + 1]; /* what went wrong in a BROKEN or SUSPECT round */
-    bool failure_is_certain;         /* the failure was seen before the run stopped */
+    bool failure_is_certain;         /* the failure counts even if the run has stopped since */
     char stop[ROWS_TEXT_MAX + 1];    /* why the run cannot go on. No statement is sent from then on */
 };
 
@@ -73,11 +73,13 @@ struct node_status step_read_status(struct run *run, const struct test_node *nod
 bool step_await(struct run *run, const struct test_node *node, const char *sql, uint64_t wanted,
                 uint64_t limit_ns);
 
-/* Waits until all nodes have applied all that is committed now. It does not rely on causal reads. */
+/* Waits until all nodes have applied all that is committed now. It does not rely on wsrep_sync_wait. */
 bool step_await_all_nodes(struct run *run, const struct test_node *writer);
 
-/* Begins a transaction that updates many filler rows, so that the other nodes apply its next changes late. */
+/*
+ * Begins a transaction and updates many filler rows. So the other nodes apply its later changes with a delay.
+ */
 bool step_begin_with_lag(struct run *run, const struct test_node *node);
 
-/* Commits a transaction that has changed the run's epoch. */
+/* Commits a transaction that has changed the run's row in the table selftest_epoch. */
 bool step_commit_epoch(struct run *run, struct blocking *db);

@@ -12,7 +12,7 @@
 #include "util/macro.h"
 
 #define ROUNDS          5
-#define VOID_ROUNDS_MAX 20 /* for one case on one node */
+#define VOID_ROUNDS_MAX 20 /* inconclusive rounds, for one case on one node */
 #define SUSPECT_ROUNDS  3  /* a case fails after so many rounds in a row with ROUND_SUSPECT */
 #define BALLAST_MAX     16
 #define FLOW_CONTROL_NS LEASE_NS_PER_S /* the longest wait for flow control; short pauses are normal */
@@ -22,7 +22,7 @@
 /* The rows of a run that began this long ago are deleted. A run's id is its start time in microseconds. */
 #define ABANDONED_RUN_US (UINT64_C(86400) * 1000000)
 
-/* Sets the verdict. A failure replaces any other verdict; otherwise the first one stays. */
+/* Sets the verdict, which begins as "passed". A failure replaces any other verdict, and is never replaced. */
 static void conclude(struct selftest_result *result, enum selftest_verdict verdict, const char *detail)
 {
     if (result->verdict == SELFTEST_FAILED || result->verdict == verdict)
@@ -117,7 +117,7 @@ static void connect_nodes(struct run *run, const struct blocking_config *all, st
     struct blocking_config k = *all;
 
     k.endpoint_count = 1;
-    k.lease = NULL; /* or the sidecar's heartbeats would wait for our statements (admission.h) */
+    k.lease = NULL; /* else the sidecar would take our statements for its own, and delay its heartbeats */
     for (size_t i = 0; i < all->endpoint_count; i++) {
         k.endpoints[0] = all->endpoints[i];
         k.limit_ns = min_u64(STEP_LIMIT_NS, clocks_until_ns(run->end_ns));
@@ -197,7 +197,9 @@ static void run_case(struct run *run, size_t number, struct selftest_result *res
     struct selftest_case_result *shown = &result->cases[number];
 
     run->progress(FORMAT(256, "case %zu of %d, %s: %s", number + 1, SELFTEST_CASES, c->name, c->claim));
-    /* Case 0, "arrival", goes on after a failure: we need a sound node to store the verdict through. */
+    /*
+     * Case 0, "arrival", goes on after a failure: we must find a sound node, to store the verdict through it.
+     */
     for (size_t i = 0; i < run->node_count && (number == 0 || shown->verdict == SELFTEST_NOT_RUN); i++) {
         enum round round = play_rounds(run, c, i, false, &shown->rounds);
         const char *void_text = "too few rounds proved anything: the nodes did not lag, or did not refuse";

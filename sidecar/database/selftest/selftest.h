@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Tests on a running cluster what the rules assume about Galera (R21). It writes only its own scratch rows.
- * It runs no DDL, locks no table and sets no global variable.
+ * Tests on a running cluster what galera-lease assumes about Galera (R21). It writes only its own scratch
+ * rows. It runs no DDL, locks no table and sets no global variable.
  *
  * A case uses two nodes: A writes first, and B is tested. Each node is B once. Most cases need a B that
  * *lags*: A commits its change in one transaction behind many other row changes, and B acts while it still

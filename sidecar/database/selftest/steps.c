@@ -32,8 +32,8 @@ static bool may_send(struct run *run, struct blocking *db)
 }
 
 /*
- * Stops the run after an unexpected error. Otherwise the worker would reconnect, and commit the rest of a
- * broken transaction.
+ * Stops the run after an unexpected error. Otherwise the next statement would reconnect, and the rest of a
+ * broken transaction would be committed.
  */
 static bool accept_result(struct run *run, int r, const struct blocking_error *error)
 {

@@ -1,5 +1,5 @@
 #pragma once
-/* The requests that an operator can make. The command line, the SQL calls and the daemon use this table. */
+/* The requests that an operator can make, in one table for the command line, the SQL calls and the daemon. */
 #include <stdbool.h>
 
 enum action {
@@ -14,8 +14,8 @@ enum action {
 
 struct action_spec {
     const char *verb;                     /* on the command line, and in the log */
-    const char *procedure;                /* for the leader's requests also the value of request.action */
-    bool run_by_leader;                   /* the leader acts on it; else the procedure does */
+    const char *procedure;                /* in SQL; if run_by_leader, also in request.action */
+    bool run_by_leader;                   /* the leader runs it; false: the procedure does it all */
     bool stops_controller;                /* the controller stops, and a new epoch follows */
     bool hands_over;                      /* another member leads afterwards */
     bool target, duration, epoch, reason; /* the procedure's arguments after the lease, in this order */
@@ -54,14 +54,15 @@ static const struct action_spec action_specs[] = {
 #define ACTION_COUNT (sizeof action_specs / sizeof action_specs[0])
 
 /*
- * How an operator's reason begins if a handover is to happen although the synced files have changes that are
- * not in the database (R18).
+ * If an operator's reason begins with this, the leader hands over even if the synced files have changes that
+ * are not in the database (R18).
  */
 #define ACTION_FORCE_PREFIX "force: "
 
 /*
- * The prefix for a handover although each possible successor has failed its test of a claim (R36.7). If a
- * reason has both prefixes, "force: " comes first.
+ * If an operator's reason begins with this, the leader hands over even if each possible successor has failed
+ * its regular test that it could claim the lease (R36.7). If a reason has both prefixes, "force: " comes
+ * first.
  */
 #define ACTION_IGNORE_REHEARSAL_PREFIX "ignore-rehearsal: "
 
@@ -105,5 +106,5 @@ static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop"
 #define ACTION_UNSTORED_TEXT    "files are not stored"
 #define ACTION_UNREHEARSED_TEXT "has failed to rehearse its claim on all its nodes"
 
-/* The outcome of a request ends with this and a cause, if its stop needed force (R5.13). */
+/* If the controller had to be stopped by force, a request's outcome ends with this and a cause (R5.13). */
 #define ACTION_FORCED_TEXT ". It was stopped by force: "

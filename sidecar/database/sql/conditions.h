@@ -14,7 +14,7 @@
 
 #include "util/problem.h"
 
-#define CONDITIONS_MAX       64   /* each code once, and a failed rehearsal for each endpoint */
+#define CONDITIONS_MAX       64   /* each code once, plus a failed rehearsal for each database node */
 #define CONDITIONS_JSON_SIZE 3072 /* the column member_detail.conditions, with the NUL */
 
 /* Ordered by importance. Where only one condition can be shown, the first one is. */
@@ -41,34 +41,35 @@ enum condition_code {
      */
     CONDITION_OTHER_LEASE,
 
-    CONDITION_ROGUE,       /* a copy of the daemon runs outside the lease (R13.5) */
+    CONDITION_ROGUE,       /* a copy of the controller runs outside the lease (R13.5) */
     CONDITION_COPY_SEARCH, /* ... or the search for one has failed */
 
-    CONDITION_CANNOT_CLAIM, /* the rehearsal has failed on all nodes (R36) */
+    CONDITION_CANNOT_CLAIM, /* the rehearsal has failed on all database nodes (R36) */
     CONDITION_REHEARSAL,    /* ... on some */
     CONDITION_LOOKUP,
-    CONDITION_ADDRESS_GONE, /* the host has lost its own address (R10.3) */
+    CONDITION_ADDRESS_GONE, /* the host has no address in the configured network any more (R10.3) */
     CONDITION_ADDRESS_STALE,
 
     /*
-     * The member does not add a new floating IP, which may be in use elsewhere (R19). This comes first in its
-     * group, because other members need it, and pending_step in member_detail holds only the first one.
+     * The member does not add a new floating IP, which may be in use elsewhere (R19). This code must be the
+     * first with EFFECT_STEP: other members look for it in the column member_detail.pending_step, which holds
+     * only the first such condition.
      */
     CONDITION_WITHHELD,
     CONDITION_CORRECTION, /* the configuration has an error */
-    CONDITION_ENABLE,     /* `galera-lease enable` has refused the options, or has not run */
-    CONDITION_REFUSED,    /* ... and a starting sidecar has applied the refused options anyway */
+    CONDITION_ENABLE,     /* a reload has not applied changed options: run `galera-lease enable` */
+    CONDITION_REFUSED,    /* a restarted sidecar uses options that a reload had refused */
     CONDITION_FILES_OFF,  /* the option sync was removed, but the lease still syncs files */
     CONDITION_SEED,       /* no host has stored a first copy of a synced path yet */
     /* The promote hook has left no process to track, and the option controller_untracked is not set (R32). */
     CONDITION_DECLARATION,
     CONDITION_PID_FILE, /* the pid file does not name the daemon that runs */
-    CONDITION_DATABASE, /* like EXCLUDE and LINK: file sync would lose or damage data (R18.28) */
+    CONDITION_DATABASE, /* file sync would lose or damage data (R18.28); so do EXCLUDE and LINK */
     CONDITION_EXCLUDE,
     CONDITION_SIDECAR_RESTART,
     CONDITION_CONTROLLER_RESTART, /* new extra hooks have not run yet */
     CONDITION_LINK,
-    CONDITION_HANDOVER, /* after a handover, the sidecar restarts by itself */
+    CONDITION_HANDOVER, /* the sidecar needs a restart, and waits until it no longer leads */
 
     CONDITION_OTHER, /* an unknown code, published by a later version */
     CONDITION_CODES
@@ -80,12 +81,15 @@ enum condition_effect {
     EFFECT_RANKS_LAST = 1 << 2,      /* the member ranks after the others, but may still be elected */
     EFFECT_UNFIT = 1 << 3,           /* the member is not eligible (R11) */
     EFFECT_SPARES_ADOPTION = 1 << 4, /* ... except to adopt a controller that already runs (R14) */
-    EFFECT_CANNOT_START = 1 << 5,    /* even a restart in place would fail (R9.9) */
+    EFFECT_CANNOT_START = 1 << 5,    /* a leader could not even restart its controller (R9.9) */
     EFFECT_START_PROBLEM = 1 << 6,   /* the member's heartbeat gives the reason code "cannot-start" */
     EFFECT_UNPUBLISHED = 1 << 7,     /* not written to the database: it only means that a check is pending */
 };
 
-/* The log messages of a condition. If conditions share them, @cleared is logged when the last one ends. */
+/*
+ * The log messages of a condition: @set when it begins, and @cleared when it ends. If several conditions
+ * share the messages, @cleared is logged when the last of them ends.
+ */
 struct condition_log {
     const char *event, *set, *set_as_leader /* NULL: use `set` */, *cleared;
 };

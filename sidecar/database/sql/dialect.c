@@ -26,7 +26,7 @@ static const char *why_refused(const struct table *variables, struct dialect_all
         return ", which is not supported: only the series " DIALECT_MYSQL_SERIES " is";
     if (server == SERVER_MYSQL)
         return allowed.standalone ? NULL : " without Galera, which needs standalone = true";
-    if (allowed.standalone) /* standalone would skip the checks of R21 for filters and the selftest */
+    if (allowed.standalone) /* R21 requires a selftest and no filters; standalone would skip both */
         return ", which is not supported with standalone = true";
     return allowed.pxc ? NULL : ", which needs experimental_pxc = true (" DIALECT_PXC_LABEL ")";
 }

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * All that differs between the kinds of server, except the schema (sql/) and the error numbers
- * (database/link/answer.c). A connection finds its kind when it logs in. Pure. Thread: any.
+ * (database/link/answer.c). A connection detects the kind of its server when it logs in. Pure. Thread: any.
  *
  * PXC is Percona XtraDB Cluster. A *causal read* first waits until its node has applied all earlier commits.
  */
@@ -28,14 +28,14 @@ struct dialect_schema {
      * name and type. NULL: this server replaces routines without a DROP.
      */
     const char *routine_grants;
-    const char *has_body; /* format: name, SHA-256. Counts the procedures with our definer and that body */
+    const char *has_body; /* format: name, SHA-256 of a body. 1: our procedure has that body */
 };
 
 /* SQL for init, as printf formats. Their arguments are user, host and role, unless a comment names others. */
 struct dialect_accounts {
     const char *hosts;          /* takes only the user */
-    const char *login;          /* user and quoted host; for login_compare() */
-    const char *sidecar_logins; /* takes the user; lists host, plugin and login of its sidecar accounts */
+    const char *login;          /* takes user and quoted host; reads the stored credentials */
+    const char *sidecar_logins; /* takes the user; host, plugin, credentials of its sidecar accounts */
     const char *count_foreign;  /* 1: the account has privileges, but init did not give it the role */
     const char *count_role, *count_default_role;
     const char *count_ungrantable; /* takes the role twice; 1: the role exists, and we cannot grant it */
@@ -50,7 +50,7 @@ struct dialect {
     const char *name; /* as in sql/, and for init --dialect */
     bool has_wsrep;
     bool has_pulses, has_log_less, has_protected_tables;
-    bool needs_proof; /* R21: requires a passed selftest, and no replication filter */
+    bool needs_proof; /* R21: the cluster must pass the selftest, and have no replication filter */
 
     const char *settings; /* the first statement of a session; it must work in every sql_mode */
     const char *identity; /* queries version, wsrep_on, node name, read_only, provider and login limits */
@@ -58,7 +58,7 @@ struct dialect {
     const char *is_durable;
     const char *causal_prefix; /* makes one statement a causal read */
     const char *causal_switch; /* turns causal reads on (1) or off (0) for the session; NULL: not needed */
-    const char *sending_state; /* in the process list: the thread writes to its client */
+    const char *sending_state; /* the process list's state of a thread that writes to its client */
     const char *prune;         /* deletes old history; takes lease, days, lease, days */
     const char *status_table;
 

@@ -2,9 +2,10 @@
 #include "database/sql/dialect.h"
 
 /*
- * The columns of the data dictionary have several collations, so they are joined as bytes. A view that was
- * loaded without its definer stays marked as invalid, and stops each dump. So its digest leaves out the
- * definition, which makes init replace the view.
+ * The columns of the data dictionary have several collations, so we concatenate them as bytes. A view that
+ * was loaded while its definer was missing stays marked as invalid, and makes each dump fail. The hash of
+ * such a view leaves out its definition. So the hash differs from the recorded one, and init replaces the
+ * view.
  */
 static const struct dialect_schema schema = {
     .digests = "SELECT CONCAT('VIEW ', CAST(table_name AS BINARY)) AS object, MD5(JSON_ARRAY(definer, "

@@ -9,7 +9,7 @@
 
 #include "database/sql/rows.h"
 
-/* Arguments of SWITCHOVER: lease, member, drill id. Of PROGRESS: lease, drill id, last epoch, seconds. */
+/* SWITCHOVER takes lease, member, drill id. PROGRESS takes lease, drill id, last epoch, seconds. */
 #define DRILL_SWITCHOVER_SQL "CALL galera_lease.drill_switchover('%s', '%s', %" PRIu64 ")"
 #define DRILL_PROGRESS_SQL   "CALL galera_lease.drill_progress('%s', %" PRIu64 ", %" PRIu64 ", %u)"
 
@@ -18,7 +18,7 @@ struct drill_facts {
     bool hold;
     bool busy;                            /* a request that is not this drill's is open */
     bool other_drill;                     /* another drill is running */
-    uint64_t moves;                       /* handovers by an operator, a stop or another drill */
+    uint64_t moves;                       /* handovers by an operator, `galera-lease stop` or another drill */
     uint64_t restarts;                    /* restarts that are not this drill's, and failbacks */
     uint64_t requests;                    /* requests that this drill has filed */
     uint64_t request_epoch;               /* the epoch of this drill's last request; 0: none */
@@ -40,7 +40,10 @@ bool drill_facts_decode(const struct table *table, struct drill_facts *ret);
 
 /* ---- the forced stop (R33) ---- */
 
-/* These need SCHEMA_REVISION_FOR_FENCES. Arguments: lease, member, and the drill id or the hooks' digest. */
+/*
+ * These need SCHEMA_REVISION_FOR_FENCES. Arguments: lease, member, and the drill id (FORCE_STOP) or the hash
+ * drill_answer.hooks (the other two).
+ */
 #define DRILL_FORCE_STOP_SQL   "CALL galera_lease.drill_force_stop('%s', '%s', %" PRIu64 ")"
 #define DRILL_RECORD_FENCE_SQL "CALL galera_lease.drill_record_fence('%s', '%s', %" PRIu32 ")"
 #define DRILL_UNPROVEN_FENCES_SQL                                                                            \
@@ -51,7 +54,10 @@ bool drill_facts_decode(const struct table *table, struct drill_facts *ret);
 
 #define DRILL_ANSWER_PREFIX "done: forced-stop="
 
-/* The outcomes of the last day's forced stops, newest first; empty: under way. Works on each schema. */
+/*
+ * The outcomes of the last day's forced stops, newest first; empty: under way. Works with every schema
+ * revision.
+ */
 #define DRILL_ANSWERS_SQL                                                                                    \
     "SELECT outcome FROM galera_lease.request WHERE lease = '%s' "                                           \
     "AND asked_at > UTC_TIMESTAMP() - INTERVAL 1 DAY AND " ACTION_IS_RESTART_SQL " AND target <> '' "        \
@@ -73,7 +79,7 @@ enum drill_verdict {
 /* What a member says of its forced stop, as the outcome of that request. */
 struct drill_answer {
     enum drill_verdict verdict;
-    uint64_t snapshot;            /* the whole snapshot stored just before the stop; 0: no files are synced */
+    uint64_t snapshot;            /* the file snapshot stored just before the stop; 0: no file sync */
     uint32_t hooks;               /* a hash of the member's check hook, fence hook and kill_budget */
     char text[ROWS_TEXT_MAX + 1]; /* times and exit codes, for operators */
 };

@@ -34,8 +34,8 @@
     "ORDER BY epoch DESC LIMIT 1), 0)"
 
 /*
- * We look for both events, because a change of leader may record only one of them. A claim whose answer was
- * lost has no "acquired", and the adoption of a running controller has no "promoting".
+ * We look for both events, because a change of leader may record only one of them. A member writes no
+ * "acquired" if the answer to its claim was lost, and no "promoting" if it adopts a running controller.
  */
 #define LAST_ACQUIRED_SQL LAST_OF_OTHERS_SQL("acquired")
 #define LAST_PROMOTED_SQL LAST_OF_OTHERS_SQL("promoting")

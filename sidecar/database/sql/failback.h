@@ -7,11 +7,11 @@
 
 struct failback_facts {
     uint64_t epoch;
-    bool busy;   /* `galera-lease hold` or `drill` is in effect, or a request is open */
+    bool busy;   /* `galera-lease hold` or `drill` is in effect, or a request has no outcome yet */
     bool chosen; /* an operator's switchover or step-down has made the holder the leader */
     /*
-     * This member's failbacks of the last day that count as failed, because the member has not released the
-     * lease in a planned way since.
+     * How many failbacks this member has asked for in the last day. A planned release of the lease by this
+     * member (shutdown, step-down or switchover) resets the count.
      */
     uint64_t failures;
     bool has_procedure; /* the schema has failback(), from revision 12 on */

@@ -12,7 +12,7 @@
 struct entry {
     const char *path, *name;
     const char *hash; /* the file's hash, or a word that says why there is none */
-    bool partial;     /* the hash leaves out synced paths */
+    bool partial;     /* the hash leaves out the files that file sync copies */
 };
 
 struct digest {

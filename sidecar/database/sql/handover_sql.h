@@ -25,8 +25,9 @@ enum handover_column {
 #define HANDOVERS_SINCE_SQL " AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND"
 
 /*
- * Arguments: the lease; "" or HANDOVERS_SINCE_SQL; the number of rows. The join supplies the columns that the
- * view lacks before revision 18. The join comes after the LIMIT, or the server would read the whole view.
+ * Arguments: the lease; "" or HANDOVERS_SINCE_SQL; the number of rows. The join supplies NULL for the two
+ * columns that the view lacks before schema revision 18. The join comes after the LIMIT, or the server would
+ * read the whole view.
  */
 #define HANDOVERS_SQL                                                                                        \
     "SELECT at, epoch, from_member, to_member, cause, reason, who, login, ROUND(downtime_s * 1000), "        \

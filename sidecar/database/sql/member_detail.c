@@ -149,7 +149,7 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
     };
     size_t count = ARRAY_SIZE(all) - (d->start.result == START_NEVER ? START_COLUMNS : 0);
 
-    count -= d->start.result == START_NEVER && d->down_ms == 0; /* then keep the stored down_since, too */
+    count -= d->start.result == START_NEVER && d->down_ms == 0; /* keep the stored down_since, too */
     strbuf_init(&s, buffer, size);
     strbuf_add(&s, "INSERT INTO galera_lease.member_detail SET lease = '%s', member = '%s'", lease, member);
     for (size_t i = 0; i < count; i++) {

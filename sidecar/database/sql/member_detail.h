@@ -29,18 +29,18 @@ struct member_start {
     char at[32];                  /* UTC, on the member's wall clock */
     char cause[DETAIL_TEXT_SIZE]; /* for a failed start: the hook or unit, and its exit status */
     char log[DETAIL_TEXT_SIZE];   /* where to find the log: a file or a command on the member's host */
-    bool repeated;                /* the previous start, on any host, had no success either */
+    bool repeated;                /* the previous start, on any host, did not succeed either */
     bool acknowledged;            /* an operator has acknowledged the failure */
 };
 
-/* A member's synced files (R24). The texts name the first few files; empty: none. */
+/* A member's synced files (R24). Each list names only the first few files; empty: none. */
 struct member_sync {
-    char edited[DETAIL_TEXT_SIZE]; /* edits that the next start would replace; empty once acknowledged */
+    char edited[DETAIL_TEXT_SIZE]; /* local edits that the next start would undo; empty once acknowledged */
     uint64_t edited_digest;        /* a hash of the edits; written, but not read back */
-    uint64_t suspects_since;       /* the snapshot of the last good start */
+    uint64_t suspects_since;       /* the stored version (snapshot) of the files at the last good start */
     char suspects[DETAIL_TEXT_SIZE], suspect_paths[DETAIL_TEXT_SIZE]; /* files changed since that snapshot */
 
-    char access[DETAIL_TEXT_SIZE]; /* a warning about a parent directory's rights */
+    char access[DETAIL_TEXT_SIZE]; /* warns if a parent directory's rights differ from the stored ones */
 };
 
 /*
@@ -52,7 +52,10 @@ struct member_pending {
     char what[DETAIL_TEXT_SIZE]; /* its text, such as the options or the path concerned; may be empty */
 };
 
-/* Do neighbours on the networks of the floating IPs answer this member (R27)? Each IP has one bit. */
+/*
+ * Do other hosts on the networks of the floating IPs answer this member (R27)? `answered` and `silent` have
+ * one bit for each floating IP.
+ */
 struct member_network {
     uint64_t answered, silent;
     char neighbours[DETAIL_TEXT_SIZE], conflict[DETAIL_TEXT_SIZE];
@@ -60,7 +63,7 @@ struct member_network {
 
 struct member_detail {
     bool known; /* false: the schema or the member's sidecar is too old, or that sidecar has just started */
-    uint64_t digest; /* a hash of the details; tells their sidecar whether the stored row is current */
+    uint64_t digest; /* a hash of the details; the sidecar uses it to see whether its stored row is current */
     uint64_t failover_ms;
     struct member_setting settings[SETTINGS];
     struct member_start start;
@@ -107,13 +110,13 @@ void member_detail_decode(const struct table *table, size_t row, size_t first, u
 
 /*
  * Builds the write of the member's row. With START_NEVER it leaves the start_* columns alone: they may
- * describe a start by an earlier run of the sidecar. @shared_ms: see database/sql/shared_time.h. Returns the
- * length, or -E2BIG / -EINVAL.
+ * describe a start by an earlier run of the sidecar. @shared_ms: the time now, on the clock that all members
+ * share; 0: unknown. Returns the length, or -E2BIG / -EINVAL.
  */
 int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
                             const char *sidecar, const struct member_detail *detail, uint64_t shared_ms);
 
-/* All conditions that the member has published, including pending_step of older versions. */
+/* All problems that the member has published. Older versions publish only one, in `pending`. */
 void member_detail_conditions(const struct member_detail *detail, struct conditions *ret);
 bool member_detail_has(const struct member_detail *detail, enum condition_code code);
 
@@ -122,7 +125,7 @@ void member_setting_set(struct member_setting *setting, const char *items[], siz
 
 /*
  * These write and read SETTING_CONTROLLER for a member that uses promote_command. @identity describes the
- * daemon's process (controller/pid_file.h), and may be empty. member_detail_differences() ignores it.
+ * controller's process, and may be empty. member_detail_differences() ignores the identity.
  * member_setting_identity() returns NULL for another kind of controller.
  */
 void member_setting_set_scripts(struct member_setting *setting, const char *identity);

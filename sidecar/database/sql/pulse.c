@@ -42,7 +42,7 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
     strbuf_add(&s, " AND @@GLOBAL.check_constraint_checks; IF ours THEN START TRANSACTION; ");
     if (nonce) {
         add_insert(&s, "", lease, "VALUES (UNIX_TIMESTAMP(NOW(6)) * 1000000)");
-        add_insert(&s, "", lease, "VALUES (NULL)"); /* also rises if the wall clock went back */
+        add_insert(&s, "", lease, "VALUES (NULL)"); /* adds one, even if the wall clock went back */
     } else {
         /*
          * Only test the INSERT, and wait for no lock. This test goes to every endpoint, so waiting threads

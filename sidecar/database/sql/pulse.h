@@ -2,7 +2,7 @@
 /*
  * A leader whose renewals hang shows that it is alive by raising a counter on each node: the *pulse* (R15).
  * That counter is the AUTO_INCREMENT of an empty InnoDB table, one for each lease. An INSERT that is rolled
- * back raises it. That is not replicated, so it does not wait in a write stall.
+ * back raises the counter. Galera does not replicate such an INSERT, so it works while writes are stalled.
  *
  * Measured: FLUSH TABLES, OPTIMIZE and a rebuild keep the counter. When the server reloads the table, the
  * counter may fall back a little, but not to its value before the last pulse. TRUNCATE resets it. read_only
@@ -32,7 +32,7 @@
 
 /*
  * A node's answer to pulse_statement(). `instance` identifies this start of the server. `view` and `size` are
- * the number and size of the cluster's membership, as that node sees it.
+ * the node's wsrep_cluster_conf_id and wsrep_cluster_size.
  */
 struct pulse_answer {
     bool ok;
@@ -41,8 +41,9 @@ struct pulse_answer {
 };
 
 /*
- * Builds a statement that raises the pulse if the lease row's column `mark` equals @nonce. If @nonce is NULL,
- * the statement only tests that a pulse would be allowed. Returns its length, or -errno.
+ * Builds a statement that raises the pulse if the lease row's column `mark` equals @nonce, the holder's
+ * random id. A holder sets `mark` to allow its pulses. If @nonce is NULL, the statement only tests that a
+ * pulse would be allowed. Returns its length, or -errno.
  */
 int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce);
 

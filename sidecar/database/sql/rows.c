@@ -60,7 +60,7 @@ static bool decode_u32(const struct table *table, size_t row, size_t column, uin
     return true;
 }
 
-/* Rejects an epoch or counter that is too large: the lease could never get a higher value. */
+/* Rejects an epoch or counter that is so large that no later write could raise it. */
 static bool version_ok(const struct lease_row *row)
 {
     uint64_t epoch = max_u64(row->version.epoch, row->epoch_table);
@@ -80,8 +80,8 @@ static bool decode_state(const char *text, enum lease_row_state *ret_state)
 }
 
 /*
- * Decodes stopped, retired and reviving (a digit each), then retired_by. An older schema has NULL. A bad
- * value does not make the row malformed.
+ * Decodes one cell: a digit each for stopped, retired and reviving, and then the name retired_by. With an
+ * older schema, @text is empty. A bad value does not make the row malformed.
  */
 static void decode_block(const char *text, struct lease_row *row)
 {
@@ -117,7 +117,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
         out.pulse = 0;
     decode_block(table_text(table, row, 10), &out);
     out.syncs = table_equals(table, row, 11, "1");
-    /* The nonce identifies the holder. A row with a nonce is held, even if it was edited to "free". */
+    /* The nonce is the holder's random id. A row with a nonce is held, even if it was edited to "free". */
     if (!rows_nonce_is_zero(&out.version.nonce) && out.state == LEASE_ROW_FREE)
         out.state = LEASE_ROW_HELD;
     *ret_row = out;
@@ -147,8 +147,8 @@ static enum rows_reason decode_reason(const char *code, const char *sidecar)
 }
 
 /*
- * R31: a member before 0.5.0 does not know that it cannot claim on a lease table without triggers. So each
- * reader shows it as not eligible.
+ * R31: a member before 0.5.0 cannot claim on a lease table without triggers, but does not know that. So
+ * whoever reads its row marks it as not eligible.
  */
 static void set_blocked(struct rows_member *m)
 {
@@ -235,7 +235,7 @@ static void compare_with_holder(struct rows_member *m, const struct rows_member 
         snprintf(m->difference, sizeof m->difference, "It differs from the leader in: %s.", names);
 }
 
-#define NETWORK_FRESH_MS 10000 /* a member's network state is outdated at this heartbeat age */
+#define NETWORK_FRESH_MS 10000 /* ignore a member's `answered` bits once its heartbeat is this old */
 
 size_t rows_members_decode(const struct table *table, struct rows_member *members, size_t max)
 {

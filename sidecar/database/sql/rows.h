@@ -20,20 +20,20 @@
 #define ROWS_TEXT_MAX    255
 #define ROWS_DIGEST_MAX  1023
 
-/* A leader publishes this until its controller gives the first healthy answer. */
+/* A leader publishes this if its new controller has failed a check, and has not been healthy yet. */
 #define ROWS_STARTING_TEXT "Its controller is starting."
 
-/* How a member's reason begins if its controller cannot start (R11). */
+/* How a member's why_not begins if its controller cannot start (R11). */
 #define ROWS_CANNOT_START_PREFIX "Its controller cannot start: "
 
-/* R31: true if the member m has a version that claims by UPDATE, not by write_lease. */
+/* R31: true if the member m claims the lease by UPDATE, and not by the procedure write_lease. */
 #define ROWS_CLAIMS_BY_UPDATE_SQL "LEFT(m.sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.')"
 #define ROWS_BLOCKED_TEXT         "Its version of galera-lease cannot claim on the plain lease table."
 
 /* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
 bool rows_name_ok(const char *name);
 
-/* A free row has a zero nonce, and so has a member that has ended. */
+/* A nonce is a random id. It is zero in a free lease row, and in the row of a member that has ended. */
 bool rows_nonce_is_zero(const struct lease_nonce *nonce);
 
 /* What this host has seen of a member's heartbeat (database/facts/sightings.h). */
@@ -63,19 +63,22 @@ enum rows_reason {
     ROWS_REASON_STARTING,        /* it leads, and its controller has given only bad answers */
     ROWS_REASON_UNSTOPPED,       /* the stop of its controller has failed, or is overdue */
     ROWS_REASON_HELD,            /* a normal follower */
-    ROWS_REASON_WAITS,           /* a follower that waits for a silent holder */
-    ROWS_REASON_BACKOFF,         /* it backs off, as after a failed start or a step-down (R9, R11) */
+    ROWS_REASON_WAITS,           /* it waits for the lease of a silent holder to expire */
+    ROWS_REASON_BACKOFF,         /* it lets others claim first, as after a failed start (R9, R11) */
     ROWS_REASON_NEVER_LEADS,     /* its configured priority is 0 */
     ROWS_REASON_CANNOT_START,    /* R11: its controller cannot start */
-    ROWS_REASON_SYNC_BLOCKED,    /* R18: it could not apply the synced files */
+    ROWS_REASON_SYNC_BLOCKED,    /* R18: it could not write the synced files to its disk */
     ROWS_REASON_NO_SYNC,         /* R18: it lacks the option sync */
     ROWS_REASON_UPGRADING,       /* R25: it holds the lease while apt upgrades the controller */
     ROWS_REASON_UPGRADE_OVERDUE, /* ... for longer than start_timeout */
     ROWS_REASON_TRACKED_DOWN,    /* R26: it leads, although a systemd unit that it needs is down */
-    /* R4.3: it must see a free row unchanged for a ttl before a claim. rows_member_reason() returns HELD. */
+    /*
+     * R4.3: its database node may have lost commits, so it must see a free row unchanged for a ttl before a
+     * claim. rows_member_reason() returns HELD instead.
+     */
     ROWS_REASON_WATCHES,
     ROWS_REASON_CANNOT_CLAIM, /* R36: its rehearsal has failed on all its nodes */
-    ROWS_REASON_OTHER_LEASE,  /* R26.7: it could lead if another lease came to its host */
+    ROWS_REASON_OTHER_LEASE,  /* R26.7: it needs a unit that runs only on another lease's leader */
     ROWS_REASONS
 };
 
@@ -95,18 +98,18 @@ struct rows_member {
     char sidecar[ROWS_WORD_MAX + 1]; /* the sidecar's version */
     char drift[ROWS_TEXT_MAX + 1];   /* which of its files differ from the last leader's; empty: none known */
     char seen_at[ROWS_WORD_MAX + 1]; /* the last heartbeat, by its node's wall clock; display only */
-    uint64_t seen_ms; /* age of seen_at, corrected by database/facts/sightings.h; display only */
+    uint64_t seen_ms; /* age of seen_at, corrected for wrong clocks (sightings.h); display only */
     enum rows_pace pace;
-    bool has_pulse_column; /* member.pulses_at exists, and we can read the pulse */
-    bool has_ready_column; /* member.ready_at and clock_offset_ms exist */
+    bool has_pulse_column; /* the column member.pulses_at exists, and we can read the pulse */
+    bool has_ready_column; /* the columns member.ready_at and clock_offset_ms exist */
     bool has_takeover;     /* false: it could not take over, or its version does not say */
     uint64_t takeover_ms;  /* how soon the member could take over */
 
     enum rows_reason reason; /* read it with rows_member_reason() */
     struct member_detail detail;
-    bool cut_off;     /* a floating IP's network answers another member, but not this one (R27) */
-    bool blocked;     /* its version cannot claim on a lease table without triggers */
-    bool held_last;   /* it is the current or last holder; known only with details */
+    bool cut_off;     /* hosts on a floating IP's network answer another member, but not this one (R27) */
+    bool blocked;     /* the lease table has no triggers, and this member is too old to claim without them */
+    bool held_last;   /* it is the current or last holder; needs STATEMENT_HAS_DETAILS */
     unsigned differs; /* settings that differ from that holder's: a bit for each enum setting */
     char difference[2 * ROWS_WORD_MAX]; /* `differs` as a sentence; empty: none */
 };
@@ -130,7 +133,7 @@ struct rows_request {
     uint64_t epoch;                  /* the epoch that the request applies to */
     char who[ROWS_WORD_MAX + 1];
     char reason[ROWS_TEXT_MAX + 1];
-    uint32_t hold_ms; /* duration of a hold, counted from the claim */
+    uint32_t hold_ms; /* duration of a hold, counted from when the leader takes the request */
     uint64_t age_ms;  /* by the answering node's wall clock */
 };
 
@@ -161,8 +164,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member);
 bool rows_request_decode(const struct table *table, size_t row, struct rows_request *ret_request);
 
-/* Decodes up to @max members, and compares them with the last holder. One bad row does not hide the others.
- */
+/* Decodes up to @max members, and compares them with the last holder. Skips a malformed row. */
 size_t rows_members_decode(const struct table *table, struct rows_member *ret_members, size_t max);
 
 /* Has this read of the members found the table member_detail? The next read may then join it. */

@@ -17,7 +17,7 @@
 #define SELFTEST_APPLIERS_SQL                                                                                \
     "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_slave_threads', 'wsrep_applier_threads')"
 
-/* ---- values. Row N belongs to node N, and all nodes write the shared row. ---- */
+/* ---- the test rows. Row N belongs to node N, and all nodes write the shared row. ---- */
 
 #define SELFTEST_SHARED_ROW 100U
 #define SELFTEST_SPARE_ROW  101U /* never committed */

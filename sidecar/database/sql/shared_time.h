@@ -25,8 +25,8 @@
     SHARED_TIME_QUERY("MAX(" SHARED_TIME_OF("seen_at") ")", "galera_lease.member WHERE " condition)
 
 /*
- * The newest heartbeat of all leases. One that is over 100 years ahead, as after a manual edit, is ignored.
- * Otherwise the shared time could jump to the end of DATETIME's range.
+ * The time of the newest heartbeat of all leases. One that is over 100 years ahead, as after a manual edit,
+ * is ignored. Otherwise the shared time could jump to the end of DATETIME's range.
  */
 #define SHARED_TIME_NEWEST_SQL SHARED_TIME_NEWEST_WHERE("seen_at < UTC_TIMESTAMP() + INTERVAL 100 YEAR")
 

@@ -93,8 +93,9 @@ int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_
 
 /*
  * Makes a write with a new epoch change nothing unless the lease table is InnoDB, which Galera replicates.
- * The check of the GTID (replication.h) would miss that fault: such a write also changes the table `epoch`,
- * and that part may replicate alone. The write locks the table, so the engine cannot change meanwhile.
+ * After each write we check that it got a GTID, but that would miss a wrong engine: such a write also changes
+ * the table `epoch`, and that part may replicate alone. The write locks the table, so the engine cannot
+ * change meanwhile.
  */
 #define REPLICATION_ENGINE_CONDITION                                                                         \
     " AND (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name " \
@@ -194,7 +195,7 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
 int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,
                        const char *member, bool marks)
 {
-    /* as the procedure add_scratch_lease creates the row */
+    /* For the name "~", write_lease creates a scratch lease with this version, and rolls it back. */
     const struct lease_version scratch = {.epoch = 1};
     struct lease_row wanted = {
         .version = {.epoch = 2, .counter = 1, .nonce = {{1}}}, .ttl_ms = 10000, .state = LEASE_ROW_HELD};
@@ -242,7 +243,7 @@ int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step,
     "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' AND "              \
     "table_name = 'event' AND column_name = 'last_push')"
 
-/* Rows of former members stay in the table. Above @limit, the most recently seen members are selected. */
+/* Rows of former members stay in the table. Of more than @limit rows, the most recently seen are selected. */
 int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, unsigned schema)
 {
     bool has_pulse = schema & STATEMENT_HAS_PULSE, has_ready = schema & STATEMENT_HAS_READY;
@@ -429,8 +430,8 @@ int statement_write_heartbeat(char *buffer, size_t size, const char *lease, cons
             strbuf_add(&s, "%s%s = VALUES(%s)", i > 0 ? ", " : "", c, c);
         } else {
             /*
-             * Keep the old value if another run of a sidecar wrote the row. The statement then changes
-             * nothing, which the caller sees as MISMATCH.
+             * Keep the old value if another run of a sidecar wrote the row. The statement then changes no
+             * row, which tells the caller about that run.
              */
             strbuf_add(&s, "%s%s = IF(incarnation = ", i > 0 ? ", " : "", c);
             statement_add_nonce(&s, incarnation);

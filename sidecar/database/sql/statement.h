@@ -7,8 +7,8 @@
  * All builders return the length, or -E2BIG / -EINVAL. Pure. Thread: any.
  *
  * An *incarnation* is the random id of one run of a sidecar. A *hold* is a longer lease that an operator has
- * asked for. The *pulse* is a counter by which a leader extends its lease while writes hang (pulse.h). The
- * *mark* is the column of the lease row that allows this.
+ * asked for. The *pulse* is a counter by which a leader extends its lease while writes hang (pulse.h). A
+ * leader may pulse only after it has set the lease row's column `mark`.
  */
 #include <stdarg.h>
 #include <stdbool.h>
@@ -31,9 +31,9 @@ struct statement_heartbeat {
     uint16_t http_port;
     bool take_over;        /* true: overwrite the row even if another incarnation wrote it (R10) */
     bool ended;            /* the last heartbeat: marks the sidecar as ended */
-    bool reads_pulse;      /* set by the client, if it can read the pulse */
-    bool has_ready_column; /* set by the client */
-    uint64_t shared_ms;    /* the members' shared clock (shared_time.h), set by the client; 0: unknown */
+    bool reads_pulse;      /* set by client/: this sidecar can read the pulse */
+    bool has_ready_column; /* set by client/: the column member.ready_at exists */
+    uint64_t shared_ms;    /* set by client/: now, on the members' shared clock; 0: unknown */
     uint64_t takeover_ns;  /* how soon this member could take over; LEASE_NEVER: it could not */
     const char *address;   /* NULL is written as "", also for the texts below */
     const char *role;
@@ -47,7 +47,7 @@ struct statement_heartbeat {
 struct statement_event {
     uint64_t number;         /* 1, 2, ... in this run of the sidecar; prevents duplicates on a retry */
     uint64_t at_ms;          /* wall time of the event; after an outage it is written much later */
-    int64_t clock_offset_ms; /* the members' shared clock minus our wall clock; set by the client */
+    int64_t clock_offset_ms; /* set by client/: the members' shared clock minus our wall clock */
     uint64_t epoch;
     const char *member; /* NULL: the event is about this member */
     const char *what;   /* short word: "acquired", "released", "fenced" ... */
@@ -95,14 +95,14 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
 
 /*
  * Selects the lease row, for rows_lease_decode(). Set @has_columns only if the schema surely has the columns
- * for pulses (R15) and for a stop (R16): the query is then cheaper.
+ * for pulses (R15) and for `galera-lease stop` (R16): the query is then cheaper.
  */
 int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns);
 
 enum statement_flag {
-    STATEMENT_REPLICATED = 1, /* change nothing if Galera would not replicate the write (replication.h) */
+    STATEMENT_REPLICATED = 1, /* an UPDATE to a new epoch changes nothing unless the table is InnoDB */
     STATEMENT_UNMARK = 2,     /* clear the mark for pulses (R15); an older schema has no such column */
-    STATEMENT_UNBLOCKED = 4,  /* change nothing if the lease is stopped or reviving (R16) */
+    STATEMENT_UNBLOCKED = 4,  /* change nothing if stopped_at or reviving is set in the row (R16) */
     STATEMENT_CALL = 8,       /* call write_lease, whose result says whether the row has changed */
     STATEMENT_NO_ROW = 16,    /* only test that the account may send the UPDATE */
 };
@@ -118,9 +118,9 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
 
 /* The statements of a *rehearsal*, which tests that a takeover would work (R36). None commits a change. */
 enum statement_rehearsal {
-    REHEARSE_UPDATE, /* may the account renew? */
-    REHEARSE_CALL,   /* the claim of a scratch lease; before revision 20 it matches no row */
-    REHEARSE_LAYOUT, /* reads a column that a lease table with triggers lacks */
+    REHEARSE_UPDATE, /* tests that the account may send the UPDATE of a renewal */
+    REHEARSE_CALL,   /* claims a scratch lease; before schema revision 20, this matches no row */
+    REHEARSE_LAYOUT, /* fails if the lease table has triggers: it then lacks the column read */
 };
 
 int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,
@@ -139,7 +139,10 @@ enum statement_schema {
 };
 
 int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, unsigned schema);
-/* Selects the requests without an outcome that @member has claimed; "": the unclaimed requests. */
+/*
+ * Selects the requests that @member has claimed, and that have no outcome yet. If @member is "", selects the
+ * unclaimed requests.
+ */
 int statement_read_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit);
 /* A condition for a SELECT: is there a request that no member has claimed? */
 int statement_has_requests(char *buffer, size_t size, const char *lease);

@@ -9,7 +9,7 @@
 
 #include "database/sql/member_detail.h"
 
-/* ---- the store ---- */
+/* ---- storing and reading snapshots ---- */
 
 #define SYNC_HEAD_SQL                                                                                        \
     "SELECT l.epoch_table, l.holder, l.sync, h.token, h.sealed, h.restore, h.chunk_bytes, s.files, "         \
@@ -19,8 +19,9 @@
     "s.lease = l.name AND s.number = h.snapshot WHERE l.name = '%s'"
 
 /*
- * Reads each member's report of the file changes that it has not stored. The last column is true if a later
- * snapshot has made the row obsolete. Version 0.3.0 names no snapshot in `number`.
+ * Reads each member's report of the file changes that it has not stored. The last column is true if the
+ * report is obsolete: the newest snapshot was stored after those changes, and is not the one that the report
+ * names in `number`. Version 0.3.0 names none, so for its reports the times alone decide.
  */
 #define SYNC_REPORTS_SQL                                                                                     \
     "SELECT f.member, f.preference, f.epoch, f.number, f.problem, f.remedy, GREATEST(0, "                    \
@@ -31,7 +32,7 @@
     "galera_lease.file_snapshot s ON s.lease = h.lease AND s.number = h.snapshot WHERE f.lease = '%s' "      \
     "ORDER BY f.preference DESC, f.epoch DESC, f.number DESC, f.member LIMIT %d"
 
-/* These two need revision 13 of the schema. */
+/* These two need schema revision 13. */
 #define SYNC_USAGE_SQL                                                                                       \
     "SELECT bytes_per_day, rate_percent, directories FROM galera_lease.files WHERE lease = '%s'"
 #define SYNC_BUSIEST_SQL "SELECT busiest FROM galera_lease.file_head WHERE lease = '%s'"
@@ -74,7 +75,7 @@
 
 #define SYNC_WRITE_PREFIX "CALL galera_lease.files_write('%s', %" PRIu64 ", %" PRIu64 ", %" PRIu64 ", %d, "
 
-/* ---- the verbs ---- */
+/* ---- for the subcommands of galera-lease ---- */
 
 #define SYNC_READABLE_SQL "SELECT 1 FROM galera_lease.files LIMIT 1"
 

@@ -33,7 +33,7 @@
 
 /*
  * With a constant schema name, the server opens no table of other databases for this query. The tables
- * pulse_* (pulse.h) are left out, because their number grows with the leases.
+ * pulse_* are left out, because there is one for each lease.
  */
 #define WHERE_OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%%'"
 
@@ -79,8 +79,9 @@
  * The fourth column guesses whether the lease was restored from a backup, so that its epoch must be raised. A
  * restore creates the tables again, so they are newer than the last renewal. A state transfer, DDL on all
  * three tables, or a wrong clock can look the same. An idle lease then gets a needless new epoch and an
- * alarm. A retired lease never counts as restored: its controller still runs, outside the lease. After a new
- * epoch the procedure guard() would refuse that controller's transactions.
+ * alarm. A lease with retired_at set never counts as restored: its controller still runs, without the lease.
+ * That controller's transactions check their epoch with the procedure guard(), and would fail after a new
+ * one.
  */
 #define RESTORED_LEASE_SQL                                                                                   \
     "SELECT COALESCE(e.epoch, l.epoch), l.counter, l.state <> 'free', "                                      \

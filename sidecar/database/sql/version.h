@@ -3,8 +3,8 @@
 #include <stdbool.h>
 
 /*
- * The version of the table layout. Every released sidecar refuses any other number. So it never changes, and
- * tables only gain columns that have defaults.
+ * The version of the tables. Every released sidecar refuses any other number. So it never changes, and tables
+ * only gain columns that have defaults.
  */
 #define SCHEMA_VERSION 1
 /*
