@@ -10,8 +10,8 @@
 #include "lease/core/internal.h"
 
 /*
- * Starts the promote hook. The guardian gets our deadline first, so that it can kill the controller in time
- * even if the sidecar dies (R5, R9).
+ * Starts the promote hook. The guardian, a second process, first gets our deadline (the end of our lease). So
+ * it can kill the controller in time even if the sidecar dies (R5, R9).
  */
 static void promote(struct lease *l, struct lease_commands *out)
 {
@@ -34,9 +34,9 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
 {
     if (l->start_phase == LEASE_START_CLAIM || l->start_phase == LEASE_START_RENEW) {
         /*
-         * Each start needs an unused epoch (R8, R9). The claim's epoch serves only if the claim was confirmed
-         * in time: a late claim may have been applied after the database lost commits. Otherwise we raise the
-         * epoch. A resume keeps the old epoch, and first checks whether the controller still runs.
+         * Each start needs an unused epoch (R8, R9). We use the claim's epoch only if the database confirmed
+         * the claim in time: a late claim may have been applied after the database lost commits. Otherwise we
+         * raise the epoch. A resume keeps the old epoch, and first checks whether the controller still runs.
          */
         bool new_epoch = l->start_phase == LEASE_START_CLAIM && l->own.epoch == l->claim.epoch;
 
@@ -137,8 +137,8 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
     }
     if (watch_blocked(l)) { /* R16: the lease was blocked after our claim, so start nothing */
         /*
-         * R18.13: force the handover. Otherwise a failure to store the synced files would restart the
-         * controller.
+         * R18.13: release the lease even if storing the synced files fails. Such a failure would otherwise
+         * cancel the release, and restart the controller.
          */
         l->handover.forced = l->config.settings.syncs;
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);

@@ -1,9 +1,9 @@
 /*
  * Adoption (R14): on request, a starting sidecar takes the lease for a controller that runs without one.
  *
- * Until the claim is sent, the controller is not ours, and the role is BOOT. A refusal continues as an
- * ordinary boot, which stops the controller. From the claim on, the guardian is armed, and ACQUIRING takes
- * its usual steps. Only the promote hook is left out.
+ * Until the claim is sent, the sidecar stays in its first role, BOOT. If it refuses the adoption there, it
+ * stops the controller, as at an ordinary start. From the claim on, the guardian enforces our deadline, and
+ * the role ACQUIRING takes its usual steps. Only the promote hook is left out.
  *
  * The claim is the write that takes the lease. A retired lease is one that an operator has switched off while
  * its controller keeps running (R16). The guardian is a second process that kills (fences) the controller
@@ -12,8 +12,8 @@
 #include "lease/core/internal.h"
 
 /*
- * Long enough to wait out any lease that the database has forgotten (R4), and to see that a dead sidecar no
- * longer uses our name (R10).
+ * Long enough for any lease to expire whose commit the database has lost (R4), and to see that a dead sidecar
+ * no longer uses our member name (R10).
  */
 uint64_t lease_adoption_timeout_ns(const struct lease_timing *t)
 {
@@ -23,8 +23,9 @@ uint64_t lease_adoption_timeout_ns(const struct lease_timing *t)
 void adoption_begin(struct lease *l, const struct lease_saved_state *saved)
 {
     /*
-     * Adopt only on request, and never a controller that the previous sidecar started or was starting. That
-     * one has an old epoch, or is half started, so it is resumed or stopped (R7).
+     * Adopt only on request, and never a controller that the previous sidecar started or was starting. It has
+     * an old epoch, or is half started. So we continue the previous sidecar's lease, or stop the controller
+     * (R7).
      */
     if (!saved->adopt || l->stop.required || saved->mid_promote)
         return;
@@ -54,7 +55,7 @@ static bool other_member_alive(const struct lease *l)
     return false;
 }
 
-/* Why the adoption must be refused. LEASE_ADOPTION_NONE: the controller may keep running for now. */
+/* Why the adoption must be refused. Returns LEASE_ADOPTION_NONE if there is no reason yet. */
 static enum lease_adoption_state find_refusal(const struct lease *l)
 {
     if (l->shutting_down || l->guardian.fencing)
@@ -74,7 +75,7 @@ static enum lease_adoption_state find_refusal(const struct lease *l)
     return follow_electable(l) ? LEASE_ADOPTION_UNCLAIMED : LEASE_ADOPTION_UNELECTABLE;
 }
 
-/* False: the controller does not run, or its check keeps failing. */
+/* Runs the check hook. Returns false if the controller does not run, or if the hook keeps failing. */
 static bool drive_check(struct lease *l, struct lease_commands *out)
 {
     if (lease_reap_hook(l, out)) {
@@ -103,7 +104,7 @@ static bool may_claim(const struct lease *l)
 
 /*
  * Makes the claim reuse the row's epoch if we held the lease until we retired it. Our controller still runs
- * with that epoch. After a new epoch, the database's epoch guard would reject its transactions.
+ * with that epoch. With a new one, the database would reject those of its transactions that check the epoch.
  */
 static void keep_epoch(struct lease *l)
 {
@@ -129,8 +130,8 @@ static void send_claim(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * Takes the adoption's next step in the role BOOT. False: no adoption is under way, and the ordinary boot
- * decides.
+ * Takes the adoption's next step in the role BOOT. Returns false if no adoption is under way; the caller then
+ * goes on with the sidecar's ordinary start.
  */
 bool adoption_decide(struct lease *l, struct lease_commands *out)
 {
@@ -151,7 +152,7 @@ bool adoption_decide(struct lease *l, struct lease_commands *out)
         send_claim(l, out);
     } else if (may_claim(l) || l->now.fast_ns >= l->election.next_poll_fast_ns) {
         l->election.next_poll_fast_ns = from_now(l, l->config.timing.poll_ns);
-        send_read(l, out, READ_CAUSAL); /* causal: a lagging node would hide a holder */
+        send_read(l, out, READ_CAUSAL); /* the node must catch up, or it could hide a holder */
     }
     return true;
 }

@@ -1,5 +1,5 @@
 /*
- * Applies an event to the state. Nothing is decided here.
+ * Records an event in the state of the lease state machine. Other files then decide what to do.
  *
  * Terms:
  *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
@@ -15,7 +15,7 @@ static void remember_epoch(struct lease *l, uint64_t epoch)
         l->epoch_seen = max_u64(l->epoch_seen, epoch);
 }
 
-/* R8: raises the epoch of our open claim above @epoch, which another member may have used already. */
+/* R8: raises the epoch of our unconfirmed claim above @epoch, which another member may have used already. */
 static void raise_claim_epoch(struct lease *l, uint64_t epoch)
 {
     if (l->adoption.epoch != 0) /* R14: the controller already runs with this claim's epoch */
@@ -49,7 +49,10 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
         l->disk.deadline_erased = true;
         return;
     }
-    /* R7: try to resume the lease. Arm the guardian now, so the stored deadline holds if the resume fails. */
+    /*
+     * R7: try to resume the lease. Give the stored deadline to the guardian process now, so that it kills the
+     * controller in time if the resume fails.
+     */
     l->resume.pending = true;
     l->resume.mid_promote = m->mid_promote;
     l->own.epoch = m->epoch;
@@ -61,8 +64,8 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
 }
 
 /*
- * R8: the row gives the epoch of our last start to another member. So the database has lost our claim, and
- * that member did not know of it.
+ * R8: does the row show another holder with the epoch of our last start? Then the database has lost our
+ * claim, and that member did not know of it.
  */
 static bool epoch_used_twice(const struct lease *l, const struct lease_row *row)
 {
@@ -119,7 +122,7 @@ static void apply_write(struct lease *l, const struct lease_event *e, struct lea
     if (e->write.denied)
         node_list_drop_with_survey(l);
     if (e->write.denied && op.kind == LEASE_WRITE_BUMP && l->holding)
-        l->writes.unresolved = true; /* R16: only a read shows whether the lease is stopped or retired */
+        l->writes.unresolved = true; /* R16: a read shows if an operator stopped or retired the lease */
     resolve_result(l, out, &op, e->write.result, NULL);
 }
 
@@ -228,8 +231,8 @@ static void apply_settings(struct lease *l, const struct lease_event *e)
 }
 
 /*
- * R9: counts an answer of the health URL, unless it is about an earlier start. Only a leader's controller is
- * checked: during promote or demote it does not have to answer.
+ * R9: counts an answer of the health URL, unless it is about an earlier start. Answers count only while we
+ * lead: a controller need not answer while its promote or demote hook runs.
  */
 static void apply_health(struct lease *l, const struct lease_event *e)
 {
@@ -242,8 +245,8 @@ static void apply_health(struct lease *l, const struct lease_event *e)
 }
 
 /*
- * A part of the controller has ended. Schedules a new check at once, because a check that is already running
- * may have seen that part alive.
+ * A process tree or systemd unit of the controller has ended. Schedules a new check at once, because a check
+ * that is already running may have seen that part alive.
  */
 static void apply_part_ended(struct lease *l, const struct lease_event *e)
 {

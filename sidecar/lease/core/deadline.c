@@ -1,5 +1,5 @@
 /*
- * The deadline of our lease (R1), and the guardian that enforces it (R5).
+ * The deadline, at which our lease ends (R1), and the guardian that enforces it (R5).
  *
  * The guardian is a second process that kills (fences) the controller before the lease ends.
  */
@@ -26,7 +26,8 @@ bool deadline_outlasts_ttl(const struct lease *l)
 
 /*
  * R5: when we stop waiting for a dead guardian to be restarted: kill_budget + margin after its death. Without
- * a guardian, nothing would enforce the deadline if the sidecar failed, so a leader must then demote.
+ * a guardian, nothing would enforce the deadline if the sidecar failed, so a leader must then stop its
+ * controller.
  */
 uint64_t deadline_unenforced_fast_ns(const struct lease *l)
 {
@@ -77,20 +78,20 @@ void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until_
 }
 
 /*
- * Is the deadline on disk a heartbeat interval behind? Only then is a renewal saved. An early deadline on
- * disk is safe: a restarted sidecar only has a little less time to resume (R7).
+ * Is the deadline on disk at least a heartbeat interval earlier than ours? Only then do we save a renewal's
+ * deadline. An early one is safe: a restarted sidecar only has less time to continue the lease (R7).
  */
 static bool disk_lags(const struct lease *l)
 {
     return sub_ns(l->deadline_ns, l->disk.deadline_ns) >= lease_timing_heartbeat_ns(&l->config.timing);
 }
 
-/* Gives a new deadline to the guardian and the disk. */
+/* Gives a new deadline to the guardian, and saves it in the state file. */
 void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save)
 {
     if (l->guardian.armed && !l->guardian.fencing)
         emit_extend(l, out);
-    /* Do not save a deadline after it was erased: a release may be on its way. */
+    /* Do not save a deadline once we have erased it from the file: we may have sent the release already. */
     if (!l->disk.deadline_erased && l->save.id == 0 && (must_save || disk_lags(l)))
         send_save(l, out, SAVE_LAZY);
 }

@@ -14,7 +14,10 @@ static uint32_t holder_priority(const struct lease *l)
     return 0;
 }
 
-/* Have we seen the holder renew the row recently? False in any write stall, even if it keeps leading. */
+/*
+ * Have we seen the holder renew the row recently? False whenever Galera stalls writes, even if the holder
+ * keeps leading.
+ */
 static bool renewals_commit(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;

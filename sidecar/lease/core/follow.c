@@ -18,8 +18,9 @@
 #define ALIGN_EVERY     128 /* align again after this many renewals: the hosts' timers drift apart */
 
 /*
- * R11: the earliest time for our claim after a stopped or retired lease was unblocked; 0: no delay. The first
- * candidate may read that change a whole poll after us, so all later ranks wait for an extra poll.
+ * R11: the earliest time for our claim after an operator has allowed claims on a stopped or retired lease
+ * again; 0: no delay. The first candidate may read that change a whole poll after us, so all later ranks wait
+ * for an extra poll.
  */
 static uint64_t rank_delay_after_block_slow_ns(const struct lease *l, unsigned rank)
 {
@@ -39,7 +40,7 @@ static uint64_t rank_delay_after_expiry_ns(const struct lease *l, unsigned rank)
     return min_u64(rank, SPACED_RANKS) * l->config.timing.poll_ns + min_u64(rank, LAST_RANK) * RANK_STEP_NS;
 }
 
-/* When the row may be taken, plus the wait for our turn. */
+/* When our claim is due: the time from which the row may be taken, plus the wait for better candidates. */
 uint64_t follow_claim_due_slow_ns(const struct lease *l)
 {
     unsigned rank = lease_rank(l);
@@ -54,9 +55,9 @@ uint64_t follow_claim_due_slow_ns(const struct lease *l)
 }
 
 /*
- * May we drop our unresolved claim, and make a new one? Yes, if the row has shown another version than the
- * claim expects for a whole ttl. The database has then lost the expected version, and the old claim would
- * keep us from competing for ever.
+ * May we drop a claim whose outcome is unknown, and make a new one? Yes, if for a whole ttl the row has not
+ * had the version that the claim's compare-and-set expects. The database has then lost the expected version,
+ * and the old claim would keep us from competing for ever.
  */
 static bool claim_obsolete(const struct lease *l)
 {
@@ -69,7 +70,7 @@ uint64_t lease_backoff_left_ns(const struct lease *l)
     return sub_ns(l->election.backoff_until_fast_ns, l->now.fast_ns);
 }
 
-/* May this member be elected? This does not affect a leader: it keeps leading, and may restart in place. */
+/* May this member be elected? A leader keeps leading in any case, and may restart its controller. */
 bool follow_electable(const struct lease *l)
 {
     return l->config.settings.priority != 0 && l->election.fit &&
@@ -77,8 +78,9 @@ bool follow_electable(const struct lease *l)
 }
 
 /*
- * R17: during a back-off we claim neither a free row nor our own, so that the other members try first. We may
- * still take another member's expired lease. An expiry takes a ttl, so failing starts cannot repeat quickly.
+ * R17: during a back-off we claim neither a free row nor one that names us as its holder, so that the other
+ * members try first. We may still take another member's expired lease. An expiry takes a ttl, so failing
+ * starts cannot repeat quickly.
  */
 static bool backoff_prevents_claim(const struct lease *l)
 {
@@ -119,14 +121,14 @@ void follow_open_claim(struct lease *l, struct lease_commands *out)
         l->regression = true;
         lease_emit_note(l, out, LEASE_NOTE_REGRESSION, LEASE_REASON_REGRESSION);
     }
-    if (!l->claim.open || claim_obsolete(l)) { /* R3: an open claim is retried with the same nonce */
+    if (!l->claim.open || claim_obsolete(l)) { /* R3: a retried claim keeps its nonce */
         l->claim.open = true;
         l->claim.resume = false;
         l->writes.retry_limit_ns = 0;
         l->claim.expected = l->row.version;
         memcpy(l->claim.nonce.bytes, l->entropy, sizeof l->claim.nonce.bytes);
         l->claim.epoch = new_epoch;
-    } else if (l->claim.resume) { /* too late to resume: acquire with a new epoch */
+    } else if (l->claim.resume) { /* too late to continue the previous sidecar's lease: use a new epoch */
         l->claim.resume = false;
         l->claim.epoch = new_epoch;
     }
@@ -152,9 +154,9 @@ static bool is_next_leader(const struct lease *l)
 }
 
 /*
- * R11: the poll interval during a handover. The leader begins its stop one poll after it has announced the
- * handover, and most controllers stop at once. Until then we use the shortest interval, because on average we
- * see the release half an interval late.
+ * R11: the poll interval during a handover. The leader stops its controller one poll after it has announced
+ * the handover, and most controllers stop at once. Until just after that, we use the shortest interval,
+ * because on average we see the release half an interval late.
  */
 static uint64_t quick_poll_ns(const struct lease *l)
 {
@@ -168,9 +170,9 @@ static uint64_t quick_poll_ns(const struct lease *l)
 
 /*
  * R17.7: shifts the first candidate's reads to just after the holder's renewals. The wait for an expiry
- * counts from our read of the last renewal, so a late read delays the failover. If poll and renew are equal,
- * each read is late by the same time. So we read a step earlier each time, until a read comes before the
- * renewal. We repeat that read soon, and poll at the normal interval from there.
+ * counts from our read of the last renewal, so a late read delays the failover. If the poll and renewal
+ * intervals are equal, each read is late by the same time. So we read a step earlier each time, until a read
+ * comes before the renewal. We repeat that read soon, and poll at the normal interval from there.
  *
  * Call before @row replaces l->row.
  */
@@ -214,7 +216,7 @@ static void poll_row(struct lease *l, struct lease_commands *out)
      * complete, and Galera would then refuse our claim.
      */
     bool release_due = quick && quick_poll_ns(l) == RELEASE_POLL_NS;
-    /* R8: only a causal read tells a row that went back from a node that lags. */
+    /* R8: if the row has an old epoch, only a causal read tells lost commits from a node that lags. */
     bool behind = l->watch.row_known && l->row.version.epoch < l->epoch_seen &&
                   l->now.slow_ns >= follow_claim_due_slow_ns(l);
 
@@ -222,8 +224,9 @@ static void poll_row(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * True if our claim was applied after we had given up on it. R4: if the database may have lost commits, this
- * stays false until a lost lease would have expired. Another member may have taken over in such a commit.
+ * True if our claim was applied after we had given up on it. R4: if the database may have lost commits,
+ * another member may have taken over in one of them. So this stays false until that member's lease would have
+ * expired.
  */
 static bool late_claim_landed(const struct lease *l)
 {
@@ -269,8 +272,8 @@ static bool abandoned_lease_in_row(const struct lease *l)
 
 /*
  * R16: must we release a stopped lease that a dead sidecar with our name still holds? Only a release confirms
- * the operator's stop, and no member may claim a stopped lease. We may not know the dead sidecar's nonce, so
- * we release only once its lease has expired.
+ * the operator's stop, and no member may claim a stopped lease. We might not know the dead sidecar's nonce,
+ * so we release only once its lease has expired.
  */
 static bool stop_awaits_our_release(const struct lease *l)
 {
@@ -282,7 +285,7 @@ static bool stop_awaits_our_release(const struct lease *l)
 void follow_decide(struct lease *l, struct lease_commands *out)
 {
     sync_end_backoff_if_corrected(l);
-    if (l->guardian.deaths >= GUARDIAN_DEATHS_MAX) { /* do not lead for a while */
+    if (l->guardian.deaths >= GUARDIAN_DEATHS_MAX) { /* our guardian process keeps dying: back off */
         l->guardian.deaths = 0;
         l->election.backoff_until_fast_ns =
             max_u64(l->election.backoff_until_fast_ns, from_now(l, l->config.timing.ttl_ns));
@@ -301,7 +304,7 @@ void follow_decide(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, stop_reason);
         return;
     }
-    if (late_claim_landed(l) && !follow_electable(l)) { /* R11: we may not lead, so release the lease */
+    if (late_claim_landed(l) && !follow_electable(l)) { /* R11: we must not lead, so release the lease */
         l->claim.open = false;
         l->abandoned.nonce = l->claim.nonce;
     }

@@ -1,5 +1,5 @@
 #pragma once
-/* What the core's files share. Nothing outside sidecar/lease/core includes this. */
+/* What the files of the lease state machine share. Nothing outside sidecar/lease/core includes this. */
 #include <string.h>
 
 #include "lease/core/lease.h"
@@ -68,8 +68,8 @@ static inline uint64_t give_up_fast_ns(const struct lease *l)
 }
 
 /*
- * R12.3: is the lease extended (a hold) because an operator used start_with_hold? The controller's start has
- * no time limits meanwhile.
+ * R12.3: has an operator extended the lease with the SQL procedure start_with_hold? Until that extension (a
+ * hold) ends, the controller's start has no time limits.
  */
 static inline bool in_start_hold(const struct lease *l)
 {
@@ -91,13 +91,13 @@ static inline bool write_under_way(const struct lease *l)
     return l->op.id != 0 && l->op.is_write;
 }
 
-/* A claim was sent, and is neither answered nor out of time. */
+/* We have sent the write that takes the lease, and it has neither been answered nor timed out. */
 static inline bool claim_under_way(const struct lease *l)
 {
     return write_under_way(l) && l->claim.open;
 }
 
-/* May the current stop take longer than demote_budget? It is cut short if the lease is at risk (R5.6). */
+/* May the current stop take longer than demote_budget? It is cut short if the lease may end (R5.6). */
 static inline bool stop_is_long(const struct lease *l)
 {
     return l->stop.phase == LEASE_STOP_LONG_DEMOTE || l->stop.phase == LEASE_STOP_WAIT;
@@ -134,8 +134,8 @@ uint64_t peers_overload_delay_ns(const struct lease *l, unsigned rank);
 void peers_record_read_time(struct lease *l, const struct lease_op *op);
 
 /* send.c */
-enum read_kind { READ_PLAIN, READ_CAUSAL, READ_ON_CONTROLLER_NODE /* always causal */ };
-enum save_kind { SAVE_LAZY, SAVE_DURABLE, SAVE_ERASE /* erases the deadline, durably */ };
+enum read_kind { READ_PLAIN, READ_CAUSAL, READ_ON_CONTROLLER_NODE /* implies READ_CAUSAL */ };
+enum save_kind { SAVE_LAZY, SAVE_DURABLE, SAVE_ERASE /* erases the saved deadline, with fsync */ };
 bool send_allowed(const struct lease *l);
 void send_read(struct lease *l, struct lease_commands *out, enum read_kind kind);
 void send_write(struct lease *l, struct lease_commands *out, enum lease_write kind);

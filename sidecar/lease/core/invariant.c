@@ -1,4 +1,4 @@
-/* What must hold after every step, whatever happened. Safety asserts stay on in release builds. */
+/* What must be true after the lease state machine has handled any event. Release builds assert it, too. */
 #include "lease/core/internal.h"
 
 static void check_promoting_or_leader(const struct lease *l)
@@ -10,7 +10,7 @@ static void check_promoting_or_leader(const struct lease *l)
     lease_assert(l->holding && l->guardian.armed && !l->controller.stopped);
     lease_assert(l->own.epoch != 0 && l->guardian.epoch == l->own.epoch);
     lease_assert(l->now.fast_ns < deadline_demote_fast_ns(l)); /* R5.1: the stop begins in time */
-    lease_assert(l->disk.epoch >= l->own.epoch);               /* R8: the epoch is saved before the promote */
+    lease_assert(l->disk.epoch >= l->own.epoch);               /* R8: a start's epoch is on disk */
 }
 
 static void check_holding_and_stop(const struct lease *l)
@@ -31,7 +31,7 @@ static void check_write(const struct lease *l, const struct lease_command *c)
     if (c->write.kind == LEASE_WRITE_RELEASE)
         lease_assert(l->controller.stopped && l->disk.deadline_erased);
     if (c->write.kind == LEASE_WRITE_ACQUIRE)
-        lease_assert(!watch_blocked(l)); /* R16: no claim on a stopped or retired lease */
+        lease_assert(!watch_blocked(l)); /* R16: never take a stopped or retired lease */
     lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
                  c->write.wanted.version.epoch >= c->write.expected.epoch);
 }

@@ -18,8 +18,8 @@ void lead_begin_handover(struct lease *l, enum lease_reason reason)
 }
 
 /*
- * True: stop the controller now. Once the row announces the handover, we wait one poll interval, so that the
- * followers notice it first.
+ * Returns true if a handover must stop the controller now. Once the row announces the handover, we wait one
+ * poll interval, so that the followers notice it first.
  */
 static bool advance_handover(struct lease *l)
 {
@@ -34,7 +34,7 @@ static bool advance_handover(struct lease *l)
     return l->now.fast_ns >= l->handover.due_fast_ns;
 }
 
-/* Demotes or fences for reasons that do not depend on the controller. True if the role changed. */
+/* Stops or kills the controller for reasons that do not depend on its health. True if the role changed. */
 static bool leave_if_required(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.fencing) {
@@ -81,7 +81,7 @@ static void judge_failed_controller(struct lease *l)
     struct lease_verdict *v = &l->verdict;
 
     v->failed = v->started && (v->good_fast_ns == 0 || l->now.fast_ns - v->good_fast_ns < EARLY_CRASH_NS);
-    /* R26.5: a lease with only a floating IP counts this failure, which doubles its pause before a retry. */
+    /* R26.5: if the lease moves only a floating IP, each failed start doubles our wait before a retry. */
     l->controller.promote_failures += v->failed && l->config.settings.address_only;
 }
 
@@ -110,7 +110,7 @@ static void handle_requested_stop(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, reason);
         return;
     }
-    /* R33: a forced restart fences in the role DEMOTING, because FENCED would release the lease. */
+    /* R33: a forced restart kills in the role DEMOTING, because the role FENCED would release the lease. */
     lease_set_role(l, out, LEASE_DEMOTING, reason);
     l->restart.forced = true;
     stop_begin_fence(l, out);
@@ -163,7 +163,7 @@ static bool failure_limit_reached(const struct lease *l)
     return failures > 0 && failures >= l->config.settings.max_check_failures;
 }
 
-/* True: the controller is stopped. */
+/* Counts the check hook's result, if there is one. Returns true if it says that the controller is stopped. */
 static bool apply_check_result(struct lease *l, struct lease_commands *out)
 {
     if (!lease_reap_hook(l, out))
@@ -257,7 +257,7 @@ void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason r
     l->startup.active = l->role == LEASE_PROMOTING && l->config.settings.start_timeout_ns != 0;
     l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->controller.dead = false;
-    /* Without a promote, we have taken over a running controller, which has already passed a check. */
+    /* If no promote hook ran, we have taken over a running controller, which has already passed a check. */
     l->sync.check_good = l->config.settings.syncs && l->role != LEASE_PROMOTING;
     l->sync.health_good = false;
     l->verdict = (struct lease_verdict){.started = l->role == LEASE_PROMOTING};

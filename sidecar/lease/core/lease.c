@@ -1,4 +1,4 @@
-/* The entry point lease_step(), the legal role changes, the timers, and the core's shared helpers. */
+/* The lease state machine: its entry point lease_step(), legal role changes, timers, and shared helpers. */
 #include "lease/core/internal.h"
 
 #define EDGE(to) (1u << (to))
@@ -27,7 +27,7 @@ void lease_init(struct lease *l, const struct lease_config *config)
     l->role = LEASE_BOOT;
     l->reason = LEASE_REASON_START;
     l->election.fit = !config->prechecked;
-    l->election.drifted = config->settings.require_match; /* until our member row says that the files match */
+    l->election.drifted = config->settings.require_match; /* until our files are known to match */
     l->name.state = nonce_is_zero(&config->incarnation) ? LEASE_NAME_OURS : LEASE_NAME_UNKNOWN;
 }
 
@@ -138,7 +138,7 @@ void lease_kill_hook(struct lease *l, struct lease_commands *out)
     l->hook.id = 0;
 }
 
-/* True once for each hook, when its result is in l->hook.result. A hook that is out of time has failed. */
+/* Returns true once per hook, when its result is in l->hook.result. A hook that times out has failed. */
 bool lease_reap_hook(struct lease *l, struct lease_commands *out)
 {
     bool ended = l->hook.ended;
@@ -191,8 +191,9 @@ static bool is_guardian_command(enum lease_command_type type)
 }
 
 /*
- * Moves the guardian's commands to the front, and keeps the order within both groups (R2: fence at once).
- * Other commands may block: logging writes to a disk that can hang, and killing a hook scans /proc.
+ * Moves the commands for the guardian process to the front, so that it can kill the controller at once (R2).
+ * Keeps the order within both groups. Other commands may block: logging writes to a disk that can hang, and
+ * killing a hook scans /proc.
  */
 static void put_guardian_first(struct lease_commands *out)
 {
@@ -241,8 +242,8 @@ static uint64_t earlier_wakeup(const struct lease *l, uint64_t wake, uint64_t at
 }
 
 /*
- * The next timer for the probes that keep the lease in a write stall (R15). Starting a survey of the
- * cluster's nodes needs no timer: polls and renewals wake us often enough.
+ * The next timer for the probes, the statements that keep the lease while Galera stalls writes (R15). The
+ * probe that finds the cluster's nodes needs no timer to start: polls and renewals wake us often enough.
  */
 static uint64_t probe_wakeup_ns(const struct lease *l)
 {
@@ -253,7 +254,7 @@ static uint64_t probe_wakeup_ns(const struct lease *l)
     return l->role == LEASE_ACQUIRING ? earlier_wakeup(l, wake, node_list_wait_until_fast_ns(l)) : wake;
 }
 
-/* The earliest timer on the fast clock. */
+/* The earliest of the timers that are compared with now.fast_ns. */
 static uint64_t fast_wakeup_ns(const struct lease *l)
 {
     uint64_t wake = probe_wakeup_ns(l);
@@ -267,7 +268,7 @@ static uint64_t fast_wakeup_ns(const struct lease *l)
         wake = earlier_wakeup(l, wake, l->controller.next_check_fast_ns);
     if (l->holding && l->op.id == 0)
         wake = earlier_wakeup(l, wake, add_ns(l->writes.renewal_sent_fast_ns, l->config.timing.renew_ns));
-    if (l->deadline_ns != 0) { /* a lease that is being resumed has a deadline, too */
+    if (l->deadline_ns != 0) { /* also set while we try to continue the previous sidecar's lease */
         wake = earlier_wakeup(l, wake, deadline_demote_fast_ns(l));
         wake = earlier_wakeup(l, wake, l->deadline_ns);
     }
@@ -301,7 +302,7 @@ struct lease_now lease_next_wakeup(const struct lease *l)
     if (l->role == LEASE_FOLLOWER && l->op.id == 0 && follow_may_compete(l)) {
         uint64_t at = follow_claim_due_slow_ns(l);
 
-        /* If the claim is already due, the next poll sends it. Do not spin until then. */
+        /* If it is already time to take the lease, the next poll does that. Do not spin until then. */
         if (at > l->now.slow_ns)
             wake.slow_ns = at;
     }

@@ -3,7 +3,8 @@
  * The contract of the lease state machine: one member's view of one lease.
  *
  * It promises that two controllers of one lease never act at the same time, if the shell (the code around the
- * core) meets the duties below. In these cases only the database's epoch guard protects:
+ * core) meets the duties below. In the following cases only the epoch guard protects, an optional SQL check
+ * that rejects the transactions of a controller with an old epoch:
  *  - A hypervisor freezes a whole guest, and so its clocks.
  *  - A hypervisor starts a guest twice during a hold. The second copy assumes that the first is dead.
  *  - The database loses commits, and no member can observe the loss.
@@ -17,9 +18,9 @@
  *    larger increments of CLOCK_BOOTTIME and CLOCK_MONOTONIC_RAW, for a holder's deadlines. slow_ns sums
  *    the smaller increments, for a challenger's waits.
  *  - Put 16 bytes with enough randomness into every event.
- *  - Perform commands in the listed order. The guardian's commands are listed first (R2).
+ *  - Perform commands in the listed order. Those for the guardian are listed first (R2).
  *  - If the outcome of a command matters, answer later with exactly one event.
- *  - Answer LEASE_COMMAND_SAVE with durable=true only after fsync.
+ *  - If a LEASE_COMMAND_SAVE has durable=true, answer it only after fsync.
  *  - Send an event no later than lease_next_wakeup() says (LEASE_EVENT_TICK if there is no other).
  *  - Pass a WRITE on at once. Its send time is the time of the event that produced it, so the clock was
  *    read before the send (R1).
@@ -107,7 +108,7 @@ const char *lease_status_text(enum lease_status status);
 #define LEASE_NO_SYNC_TEXT     "The lease syncs files, and this member lacks the option sync."
 
 /*
- * Is this member a follower that waits for a silent holder? Always returns how long the row has been
+ * Is this member a follower whose holder has stopped renewing? In any case, sets how long the row has been
  * unchanged, and the time left until it may be taken (R4). Both are on the slow clock.
  */
 bool lease_waits_for_holder(const struct lease *lease, uint64_t *ret_unchanged_ns, uint64_t *ret_left_ns);
@@ -122,8 +123,9 @@ bool lease_peer_alive(const struct lease *lease, const struct lease_peer *peer);
 unsigned lease_rank(const struct lease *lease);
 
 /*
- * The priority to publish. It is 0 while this member cannot take a free lease (backing off, no guardian, not
- * fit, shutting down). Otherwise the other members would wait for its turn in vain.
+ * The priority to write into our row of the member table. It is 0 while this member cannot take a free lease
+ * (it lets others go first, has no guardian, is not fit to lead, or shuts down). Otherwise the other members
+ * would wait for its turn in vain.
  */
 uint32_t lease_effective_priority(const struct lease *lease);
 
@@ -135,7 +137,7 @@ uint64_t lease_backoff_left_ns(const struct lease *lease);
 
 /*
  * How soon this member could claim the lease if the leader were lost now, or released it (R17). The wait for
- * its turn is not included. LEASE_NEVER: it could not, and lease_status() says why.
+ * better-ranked members is not included. LEASE_NEVER: it could not, and lease_status() says why.
  */
 uint64_t lease_takeover_ns(const struct lease *lease);
 
@@ -143,21 +145,21 @@ uint64_t lease_takeover_ns(const struct lease *lease);
  * R20: may this follower ask the leader to hand the lease over (a failback)? The follower must be ready and
  * have the higher priority, and the leader's renewals must commit.
  *
- * An unfit leader publishes priority 0. We then compare with @listed_priority instead. Pass 0 if that is
- * unknown, too.
+ * A leader that is not fit to be elected publishes priority 0. We then compare with @listed_priority, the
+ * leader's priority according to our option `prefer`. Pass 0 if that is unknown, too.
  */
 bool lease_failback_possible(const struct lease *lease, uint32_t listed_priority);
 
 /*
  * R20: how long lease_failback_possible() must stay true before the failback is requested. @failures counts
- * the earlier failbacks that did not last. Each doubles the wait, up to 64 times.
+ * the earlier failbacks that did not last. Each doubles the wait, up to 64 times @failback_after_ns.
  */
 uint64_t lease_failback_wait_ns(uint64_t failback_after_ns, uint64_t failures);
 
 /* What the next heartbeat may do to the row of our name in the member table (R10). */
 enum lease_heartbeat_mode {
     LEASE_HEARTBEAT_WAIT,      /* no heartbeat yet */
-    LEASE_HEARTBEAT_IF_OURS,   /* write only if the row has our incarnation */
+    LEASE_HEARTBEAT_IF_OURS,   /* write only if the row has the id of this sidecar's start */
     LEASE_HEARTBEAT_OVERWRITE, /* write in any case */
 };
 enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *lease);
@@ -169,8 +171,8 @@ bool lease_controller_starting(const struct lease *lease);
 bool lease_must_watch_free_row(const struct lease *lease);
 
 /*
- * Is the controller expected to stop without being killed? True for a planned stop, and for the stop after a
- * refused request to take over a running controller, if that request had adopt_graceful set (R14.7).
+ * Should the controller get time to stop by itself? True for a planned stop, and for the stop after a refused
+ * request to take over a running controller, if that request had adopt_graceful set (R14.7).
  */
 bool lease_stop_is_graceful(const struct lease *lease);
 
@@ -180,7 +182,7 @@ bool lease_stop_is_graceful(const struct lease *lease);
  */
 bool lease_awaits_package(const struct lease *lease);
 
-/* What the worker that syncs files must know (R18). Pass it on after each step in which it changes. */
+/* The core's order to the worker that syncs files (R18). Pass it on after each step that changes it. */
 struct lease_sync_order lease_sync_order(const struct lease *lease);
 
 /* What is left of a hold (R12), on the fast clock; 0: none. */
@@ -207,7 +209,7 @@ enum lease_stall_cover lease_stall_cover(const struct lease *lease);
 /* How long a sidecar may wait to claim the lease for a controller that already runs (adoption, R14). */
 uint64_t lease_adoption_timeout_ns(const struct lease_timing *timing);
 
-/* How long an adoption must still watch the free row (R4), on the slow clock. */
+/* How long an adoption must still see the free row unchanged before its claim (R4), on the slow clock. */
 uint64_t lease_adoption_watch_left_ns(const struct lease *lease);
 
 /* Why the adoption has failed, as a clause for operators; NULL: it has not. */

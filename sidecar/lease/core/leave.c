@@ -1,5 +1,5 @@
 /*
- * The roles DEMOTING and FENCED: the lease is released only after a confirmed stop (R6, R7).
+ * The roles DEMOTING and FENCED: we release the lease only once the controller is confirmed stopped (R6, R7).
  *
  * A hold is a longer lease that an operator asks for (R12). The guardian is a second process that kills
  * (fences) the controller before the lease ends.
@@ -40,14 +40,14 @@ void leave_demote(struct lease *l, struct lease_commands *out, enum lease_reason
     }
 }
 
-/* Stops the controller by force: the lease is lost, or the guardian has already begun. */
+/* Stops the controller by force: the lease is lost, or the guardian is already killing it. */
 void leave_fence(struct lease *l, struct lease_commands *out, enum lease_reason reason)
 {
     if (l->role == LEASE_FENCED)
         return;
     if (l->controller.stopped) { /* nothing runs: losing the lease is no emergency */
         lease_kill_hook(l, out);
-        if (l->role != LEASE_DEMOTING) /* DEMOTING ends by itself in this step, and backs off (R9) */
+        if (l->role != LEASE_DEMOTING) /* the role DEMOTING ends in this step anyway, with back_off() (R9) */
             leave_to_follower(l, out);
         return;
     }
@@ -56,8 +56,8 @@ void leave_fence(struct lease *l, struct lease_commands *out, enum lease_reason 
 }
 
 /*
- * True if we shut down before the database has answered about the lease or its resume. We then keep the state
- * file, so that the next start can resume (R7).
+ * True if we shut down before we have read the row, or while our write to continue the previous sidecar's
+ * lease is unconfirmed. We then keep the state file, so that the next sidecar can continue that lease (R7).
  */
 bool leave_keeps_saved_state(const struct lease *l)
 {
@@ -81,10 +81,11 @@ void leave_to_follower(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * Takes the next step of a release. R7: the deadline on disk is erased before the release is sent.
+ * Takes the next step of a release. R7: we first erase the lease's deadline from the state file.
  *
  * During a hold (R12), we erase it only if the database has answered in this step. Once it is erased, no
- * sidecar can resume the lease. If the release then failed, all members would wait for the end of the hold.
+ * restarted sidecar can continue the lease. If the release then failed, all members would wait for the end of
+ * the hold.
  */
 static void drive_release(struct lease *l, struct lease_commands *out)
 {
@@ -111,8 +112,8 @@ static void back_off(struct lease *l)
     uint64_t ttl = l->config.timing.ttl_ns;
     uint64_t wait = 0;
     /*
-     * R26.5: in a lease that has only a floating IP, a start fails within seconds. So the back-off doubles
-     * with each failure. Otherwise the address would keep moving between the hosts.
+     * R26.5: in a lease that has only a floating IP, a start fails within seconds. So our wait before we take
+     * the lease again doubles with each failure. Otherwise the address would keep moving between the hosts.
      */
     bool passes_address_on =
         l->reason == LEASE_REASON_UNHEALTHY && l->config.settings.address_only && peers_other_can_lead(l);
@@ -133,8 +134,8 @@ static void back_off(struct lease *l)
 
 /*
  * Lets a shutdown finish during a long hold, if no release was possible for a whole ttl: the database is
- * unreachable, or the disk is not writable. Our controller is stopped. The next start can resume from the
- * state file (R7).
+ * unreachable, or the disk is not writable. Our controller is stopped. The next sidecar can continue the
+ * lease from the state file (R7).
  */
 static bool give_up_release_if_due(struct lease *l, struct lease_commands *out)
 {
@@ -153,7 +154,8 @@ static bool give_up_release_if_due(struct lease *l, struct lease_commands *out)
 
 /*
  * We shut down, but the check hook does not confirm the stop (for example, it exits with 1 instead of 3). If
- * we started no controller and hold no lease, we exit after the time of one fence. Otherwise we wait (R6).
+ * we started no controller and hold no lease, we exit once the guardian has had kill_budget + margin to kill
+ * it. Otherwise we wait (R6).
  */
 bool leave_may_exit_unconfirmed(const struct lease *l)
 {
@@ -183,7 +185,7 @@ bool leave_start_to_others(const struct lease *l)
     return l->restart.impossible && peers_other_can_lead(l);
 }
 
-/* R18.13: the files could not be stored, so the controller starts again on this host. */
+/* R18.13: the synced files could not be stored, so the controller starts again on this host. */
 static void cancel_handover(struct lease *l)
 {
     l->handover = (struct lease_handover){0};
@@ -193,7 +195,7 @@ static void cancel_handover(struct lease *l)
 }
 
 /*
- * R4: records that the deadline has passed during a stop, and cancels any restart. We renew until the stop is
+ * R4: records that our lease has run out during a stop, and cancels any restart. We renew until the stop is
  * confirmed, so a later renewal may still succeed. But another member may have led in between, in a commit
  * that the database has lost.
  */
@@ -226,8 +228,8 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         cancel_handover(l);
     if (l->restart.wanted && in_time && !l->shutting_down && !l->handover.active && !l->guardian.fencing) {
         /*
-         * Delay the restart until it is due, the files are stored, and no package upgrade runs. Also await a
-         * running check: it may find a controller that we did not start (R13).
+         * Delay the restart until it is due, the synced files are stored, and no package upgrade runs. Also
+         * await a running check: it may find a controller that we did not start (R13).
          */
         if (l->now.fast_ns < l->restart.due_fast_ns || l->hook.id != 0 || !sync_drive_restart(l) ||
             l->restart.upgrading) {
@@ -241,7 +243,7 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         return;
     }
     if (l->shutting_down && claim_under_way(l))
-        return; /* wait for the claim's answer or time-out; release if it succeeded */
+        return; /* await the write that takes the lease; release the lease if it succeeded */
     if (!l->holding || l->deadline_ns == 0 || l->now.fast_ns >= l->deadline_ns) {
         back_off(l);
         leave_to_follower(l, out);

@@ -4,7 +4,7 @@
  * rules are in lease.h.
  *
  * Terms:
- *  - The shell is the code around the core that does all I/O.
+ *  - The core is that state machine. The shell is the code around it that does all I/O.
  *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
  *  - A hold is a longer lease that an operator asks for (R12).
  *  - While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
@@ -32,7 +32,7 @@
 #define LEASE_HOLD_MAX_NS      (LEASE_NS_PER_S * 3600 * 24) /* the longest ttl of a row, as in the schema */
 /* At most this many members rank first because they have the newest synced files (R18). */
 #define LEASE_PREFERRED_MAX 3
-/* After a planned stop, the release waits this long for the synced files to be stored. */
+/* After a planned stop, the release waits at most this long for the synced files to be stored. */
 #define LEASE_FLUSH_NS (LEASE_NS_PER_S * 20)
 #define LEASE_NEVER    UINT64_MAX
 /*
@@ -74,26 +74,26 @@ struct lease_row {
     enum lease_row_state state;
     char holder[LEASE_NAME_MAX + 1]; /* of a free row: the last holder */
     char target[LEASE_NAME_MAX + 1]; /* the intended next holder; empty: any member */
-    uint64_t epoch_table;            /* the epoch in the table `epoch`; 0: it has no row there */
+    uint64_t epoch_table;            /* the lease's epoch in the table `epoch`; 0: it has no row there */
     uint32_t hold_ms;                /* in a write: time left of a hold (R12), for display */
-    uint64_t hold_request;           /* in a write: the id of the hold's request; 0: unchanged */
+    uint64_t hold_request;           /* in a write: the id of the hold's request; 0: keep the row's */
     bool marked;                     /* its holder may extend it by pulses (R15) */
     uint32_t pulse_ttl_ms;           /* how long a pulse lasts, if less than ttl_ms; else 0 */
     uint64_t pulse;                  /* in a read: the answering node's pulse counter; 0: unreadable */
-    bool stopped;                    /* in a read: the lease is stopped, so no member may claim (R16) */
-    bool retired;  /* in a read: no member may claim; the controller may run without the lease */
+    bool stopped;                    /* in a read: an operator has stopped the lease: no claims (R16) */
+    bool retired;  /* in a read: an operator has barred claims, without stopping the controller */
     bool reviving; /* in a read: retired, but the member retired_by may claim */
     char retired_by[LEASE_NAME_MAX + 1];
     bool syncs; /* in a read: only members that sync files may claim (R18); in a write: we sync */
 };
 
 /*
- * How a statement ended (R3). UNKNOWN is neither success nor failure: it does not extend the deadline, and it
- * does not mean that the lease is lost.
+ * How a statement ended (R3). LEASE_RESULT_UNKNOWN is neither success nor failure: it does not extend the
+ * lease, and it does not mean that the lease is lost.
  */
 enum lease_result {
     LEASE_RESULT_OK,       /* read: the row; write: applied */
-    LEASE_RESULT_MISMATCH, /* write: no row had the version in this node's view */
+    LEASE_RESULT_MISMATCH, /* write: on this node, the row did not have the expected version */
     LEASE_RESULT_NO_ROW,   /* read: the lease row does not exist */
     LEASE_RESULT_REFUSED,  /* certainly not applied */
     LEASE_RESULT_UNKNOWN,  /* maybe applied, maybe later */
@@ -101,7 +101,7 @@ enum lease_result {
 
 enum lease_write {
     LEASE_WRITE_ACQUIRE,
-    LEASE_WRITE_RESUME, /* our old nonce is replaced by a new one (R7) */
+    LEASE_WRITE_RESUME, /* a restarted sidecar continues its lease, with a new nonce (R7) */
     LEASE_WRITE_RENEW,
     LEASE_WRITE_BUMP, /* raises the epoch: before a start (R9), or after we saw a higher epoch (R8) */
     LEASE_WRITE_RELEASE,
@@ -113,14 +113,14 @@ enum lease_hook_result {
     LEASE_HOOK_DONE,    /* exit 0; of a check: the controller runs */
     LEASE_HOOK_STOPPED, /* check, exit 3: nothing of the controller is left */
     LEASE_HOOK_FAILED,  /* other exit, killed, could not be started, out of time */
-    LEASE_HOOK_NOT_RUN, /* demote only: it could not be started, so it has signalled nothing */
+    LEASE_HOOK_NOT_RUN, /* demote only: the hook could not start, so the controller got no signal */
 };
 
 enum lease_guardian_event {
     LEASE_GUARDIAN_UP,
     LEASE_GUARDIAN_DOWN,
     LEASE_GUARDIAN_FENCING, /* the guardian has begun to fence, by itself or on our order */
-    LEASE_GUARDIAN_STOPPED, /* the check confirmed the stop; carries the epoch */
+    LEASE_GUARDIAN_STOPPED, /* the check hook has confirmed the stop of the event's epoch */
 };
 
 enum lease_role {
@@ -137,7 +137,7 @@ enum lease_role {
 enum lease_reason {
     LEASE_REASON_NONE,
     LEASE_REASON_START,          /* the sidecar started */
-    LEASE_REASON_RESUME,         /* the sidecar came back within its own lease */
+    LEASE_REASON_RESUME,         /* the sidecar restarted before its lease ended */
     LEASE_REASON_FREE,           /* the lease was free */
     LEASE_REASON_EXPIRED,        /* the holder did not renew for a whole ttl */
     LEASE_REASON_STEP_DOWN,      /* an operator asked */
@@ -171,17 +171,17 @@ enum lease_note {
     LEASE_NOTE_RELEASED,      /* the lease was given back */
     LEASE_NOTE_LOST,          /* the lease was lost; note.reason says why */
     LEASE_NOTE_STOPPED,       /* the controller is confirmed stopped */
-    LEASE_NOTE_ROGUE,         /* alarm: a controller ran on a follower */
+    LEASE_NOTE_ROGUE,         /* alarm: a controller ran although this member does not lead */
     LEASE_NOTE_REGRESSION,    /* lasting alarm: the epoch or counter went back (R8) */
     LEASE_NOTE_NO_ROW,        /* the lease row does not exist */
-    LEASE_NOTE_UNSTOPPED,     /* the stop could not be confirmed in its budget: fencing */
+    LEASE_NOTE_UNSTOPPED,     /* the stop was not confirmed in time: the guardian now fences */
     LEASE_NOTE_HOLD,          /* the database has confirmed the longer lease that an operator asked for */
     LEASE_NOTE_UNHOLD,        /* the hold is over; leases are as long as configured again */
     LEASE_NOTE_DUPLICATE,     /* alarm: another live sidecar uses our name (R10) */
     LEASE_NOTE_STARTING,      /* the controller is not healthy yet; it is given time */
     LEASE_NOTE_STARTED,       /* the starting controller has become healthy */
     LEASE_NOTE_START_TIMEOUT, /* start_timeout is over: the controller is stopped */
-    LEASE_NOTE_NOT_ADOPTED,   /* an adoption has failed: the controller is stopped (R14) */
+    LEASE_NOTE_NOT_ADOPTED,   /* we could not take over a running controller, and stop it (R14) */
     LEASE_NOTE_STALLED,       /* writes are stalled, and pulses extend the lease (R15) */
     LEASE_NOTE_STALL_ENDED,   /* renewals are confirmed again */
     LEASE_NOTE_STALL_TIMEOUT, /* stall_timeout is over: the lease runs out */
@@ -203,8 +203,8 @@ enum lease_event_type {
     LEASE_EVENT_FITNESS,    /* may this member be elected, as far as the shell knows? */
     LEASE_EVENT_SETTINGS,   /* an operator has changed settings at run time */
     LEASE_EVENT_HEALTH,     /* what the controller's health URL says */
-    LEASE_EVENT_PART_ENDED, /* a part of the controller has ended: the check hook runs at once */
-    LEASE_EVENT_PROBE,      /* the answer of one endpoint */
+    LEASE_EVENT_PART_ENDED, /* a process tree or unit of the controller has ended: check at once */
+    LEASE_EVENT_PROBE,      /* one database endpoint has answered LEASE_COMMAND_PROBE */
     LEASE_EVENT_SHUTDOWN,
     LEASE_EVENT_SYNC,      /* a report of the worker that syncs files (R18) */
     LEASE_EVENT_ENDPOINTS, /* an operator has changed the list of endpoints */
@@ -214,13 +214,13 @@ enum lease_event_type {
 struct lease_saved_state {
     uint64_t epoch_seen;            /* highest epoch ever remembered here (R8) */
     uint64_t epoch_started;         /* the epoch of this member's last start; 0: not known (R8) */
-    struct lease_nonce nonce;       /* all zero: nothing to resume */
-    struct lease_nonce next;        /* the nonce that an unanswered resume may have written; zero: none */
+    struct lease_nonce nonce;       /* of the previous sidecar's lease; all zero: it had none */
+    struct lease_nonce next;        /* nonce of an unanswered LEASE_WRITE_RESUME; zero: none */
     uint64_t epoch;                 /* the epoch that was held with `nonce` */
     uint64_t remaining_ns;          /* time until the stored deadline, in this boot; 0: passed or erased */
     struct lease_nonce incarnation; /* id of the previous sidecar on this host, in this boot; zero: unknown */
     bool mid_promote;    /* the previous sidecar ended during a promote: the start may be incomplete (R9) */
-    bool fencing;        /* the previous guardian still fences, and ours starts after it (R7.7) */
+    bool fencing;        /* the previous guardian still fences; ours starts when it has ended (R7.7) */
     bool rebooted;       /* the nonce is from an earlier boot of this host: its controller is dead */
     bool adopt;          /* an operator asks to keep the running controller (R14) */
     bool adopt_graceful; /* if we refuse `adopt` before a claim, the controller gets stop_timeout to stop */
@@ -229,7 +229,7 @@ struct lease_saved_state {
 
 /* What an operator asks of a leader. */
 enum lease_request {
-    LEASE_REQUEST_LEAVE,   /* give the lease away: reason STEP_DOWN, or SWITCHOVER to the target */
+    LEASE_REQUEST_LEAVE,   /* give the lease away, to request.target if that is set */
     LEASE_REQUEST_HOLD,    /* make the lease last for hold_ns from now (R12) */
     LEASE_REQUEST_UNHOLD,  /* end the hold: the configured ttl applies again */
     LEASE_REQUEST_RESTART, /* stop the controller, and start it here with a new epoch (R9) */
@@ -245,7 +245,7 @@ enum lease_sync_task {
 };
 
 struct lease_sync_order {
-    enum lease_sync_task task; /* a task implies that the controller is confirmed stopped */
+    enum lease_sync_task task; /* set only while the controller is confirmed stopped */
     uint32_t id;               /* the task's id; the worker's answer repeats it */
     uint64_t epoch;            /* the epoch of the task, else of the running controller; 0: neither */
     bool healthy;              /* the running controller is healthy */
@@ -272,15 +272,15 @@ struct lease_member {
     bool drifted;
     /* Its settings differ from the last leader's (R22), or it cannot reach a floating IP's network (R27). */
     bool differs;
-    bool cannot_claim; /* its trial claims (rehearsals) have failed on all its endpoints (R36) */
+    bool cannot_claim; /* its trial claims have failed on all its database endpoints (R36) */
     bool reads_pulse;  /* its latest sidecar reads pulses, so it can replace a holder that uses them (R15) */
 };
 
 /* What the shell knows about this host. */
 struct lease_fitness {
     bool fit;
-    bool cannot_start; /* may not be elected, and even a restart on this host would fail (R9) */
-    bool cannot_claim; /* a trial claim (rehearsal) has failed on all endpoints (R36) */
+    bool cannot_start; /* not fit to be elected, and even a restart on this host would fail (R9) */
+    bool cannot_claim; /* a trial claim has failed on all database endpoints (R36) */
     bool address_lost; /* a floating IP is gone, and cannot be restored (R19) */
     bool tracked_down; /* a systemd unit that the lease tracks counts as down (R26) */
     bool upgrading;    /* a package upgrade has stopped the controller, and not yet started it (R25) */
@@ -298,7 +298,7 @@ struct lease_settings {
     uint64_t restart_window_ns; /* a controller that ran this long resets the restart count */
     /* How long a new controller may take to become healthy. 0: failed checks count against it at once. */
     uint64_t start_timeout_ns;
-    uint64_t stop_timeout_ns;  /* budget of a planned stop's demote hook, while the lease is confirmed (R5) */
+    uint64_t stop_timeout_ns;  /* time limit of a planned stop's demote hook, while renewals succeed (R5) */
     uint64_t stall_timeout_ns; /* how long pulses may replace renewals (R15); 0: never */
 };
 
@@ -324,7 +324,7 @@ struct lease_event {
         struct {
             uint32_t id;
             uint32_t endpoint; /* index */
-            /* The node has a quorum, and it has pulsed. For a survey: it would accept a pulse. */
+            /* The node has a quorum, and has pulsed. If no pulse was requested: it would accept one. */
             bool ok;
             uint64_t instance;
             uint64_t view; /* wsrep_cluster_conf_id */
@@ -343,19 +343,20 @@ struct lease_event {
             bool ok;
         } saved;
         struct {
-            const struct lease_member *list; /* read during the step only */
+            const struct lease_member *list; /* must stay valid only until lease_step() returns */
             size_t count;
         } members;
         struct {
             enum lease_request kind;
             uint64_t id; /* the request's id in the database; a hold stores it in the row */
             /*
-             * For LEAVE: why to stop. For HOLD: LEASE_REASON_START if it comes from start_with_hold (R12.3).
+             * For LEASE_REQUEST_LEAVE: why to stop. For a hold: LEASE_REASON_START if the SQL procedure
+             * start_with_hold has asked for it (R12.3).
              */
             enum lease_reason reason;
-            uint64_t hold_ns; /* for HOLD: its length, capped at LEASE_HOLD_MAX_NS */
+            uint64_t hold_ns; /* the length of a hold, capped at LEASE_HOLD_MAX_NS */
             char target[LEASE_NAME_MAX + 1];
-            bool forced; /* LEAVE: even if files are not stored (R18). RESTART: stop by the fence (R33) */
+            bool forced; /* leave even with unstored files (R18), or restart by fencing (R33) */
         } request;
         struct lease_fitness fitness;
         struct lease_settings settings;
@@ -370,7 +371,7 @@ struct lease_event {
         } health;
         struct {
             bool parts_left; /* other parts of the controller still run */
-            bool dead;       /* the controller is known to be dead; the shell keeps reporting that */
+            bool dead;       /* the controller has failed, whatever the check hook would say */
             bool requested;  /* an operator or the host is known to have asked for this stop */
             /*
              * A package upgrade may have asked for the stop. The restart then waits until a fitness event
@@ -379,7 +380,7 @@ struct lease_event {
             bool upgrading;
         } ended;
         struct {
-            uint32_t id; /* the last order that the worker has answered; 0: none */
+            uint32_t id; /* of the last task that the worker has answered; 0: none */
             bool ok;
             bool corrected; /* starts have failed, and the files on this host were edited just now */
             /* The members that rank first, because they have newer files than the database. */
@@ -408,8 +409,8 @@ enum lease_command_type {
      */
     LEASE_COMMAND_PROBE,
     /*
-     * End the sidecar. The controller's stop is confirmed, or we started no controller and the check hook
-     * cannot tell. We hold no lease, unless the next sidecar can resume it from the state file.
+     * End the sidecar. The controller's stop is confirmed, or we started none and the check hook cannot tell
+     * whether one runs. We hold no lease, unless the next sidecar can continue it from the state file.
      */
     LEASE_COMMAND_EXIT,
 };
@@ -451,7 +452,7 @@ struct lease_command {
         } hook_kill;
         struct {
             uint64_t epoch;
-            uint64_t deadline_ns; /* on the fast clock */
+            uint64_t deadline_ns; /* on the clock of lease_now.fast_ns */
             struct lease_nonce nonce;
         } guardian;
         struct {
@@ -459,13 +460,13 @@ struct lease_command {
             bool durable;
             uint64_t epoch_seen;
             struct lease_nonce nonce;
-            struct lease_nonce next; /* the nonce that a resume under way writes; zero: none */
+            struct lease_nonce next; /* nonce of a LEASE_WRITE_RESUME under way; zero: none */
             uint64_t epoch;
-            uint64_t deadline_ns; /* on the fast clock; 0: erased */
+            uint64_t deadline_ns; /* on the clock of lease_now.fast_ns; 0: erase it */
         } save;
         struct {
             enum lease_note note;
-            enum lease_role from; /* for NOTE_ROLE: the previous role */
+            enum lease_role from; /* for LEASE_NOTE_ROLE: the previous role */
             enum lease_role role;
             enum lease_reason reason;
             uint64_t epoch;

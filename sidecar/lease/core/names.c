@@ -1,4 +1,4 @@
-/* The names and texts of the core's enums. Logs, the database and traces store them: do not change them. */
+/* Names and texts of the lease's enums. Logs, the database and traces store them: do not change them. */
 #include "lease/core/lease.h"
 
 #define NAME_OF(names, value) ((size_t)(value) < sizeof(names) / sizeof(names)[0] - 1 ? (names)[value] : "?")

@@ -3,7 +3,7 @@
  * it, and each round of pulses goes to all of them (R15).
  *
  * Terms:
- *  - A survey asks each endpoint which node it leads to, and how many nodes the cluster has.
+ *  - A survey asks each endpoint which node it connects to, and how many nodes the cluster has.
  *  - While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
  *    that is not replicated (R15).
  *  - A mark in the lease row tells the followers to read that counter.
@@ -42,9 +42,9 @@ static void use_node_list(struct lease *l, const struct lease_node_list *node_li
 }
 
 /*
- * Starts to use the survey's node list once a write that was sent after the survey is confirmed. A node that
- * has left the cluster gets no pulses, so a follower that reads there may think that the lease has expired.
- * Our write has changed the row's version, so that follower's claim fails.
+ * Starts to use the survey's node list once the database confirms a write that we sent after the survey. A
+ * node that has left the cluster gets no pulses, so a follower that reads there may think that the lease has
+ * expired. Our write has changed the row's version, so that follower's compare-and-set fails.
  */
 void node_list_apply_confirmed_write(struct lease *l, const struct lease_op *op)
 {
@@ -61,8 +61,8 @@ void node_list_drop(struct lease *l)
 
 /*
  * Drops the node list and the survey's result. Call after the database has denied a write: pulses must not
- * extend a lease that we may not write. Without a survey result, the next write does not mark the row for
- * pulses. That helps if only the mark was denied.
+ * extend a lease that we are not allowed to write. Without a survey result, the next write does not mark the
+ * row for pulses. That helps if only the mark was denied.
  */
 void node_list_drop_with_survey(struct lease *l)
 {
@@ -189,7 +189,7 @@ void node_list_expire_probe(struct lease *l)
     l->probe = (struct lease_probe){0};
 }
 
-/* Will we probably claim soon? The survey then begins early, because its logins must not delay the claim. */
+/* Will we probably take the lease soon? We then survey early, so that the survey's logins cause no delay. */
 static bool claim_is_near(const struct lease *l)
 {
     if (peers_reads_are_slow(l))
@@ -204,7 +204,7 @@ static bool claim_is_near(const struct lease *l)
 }
 
 /*
- * Sends a survey if one is due. A candidate surveys even before its claim: its controller may stall the
+ * Sends a survey if one is due. A member surveys even before it takes the lease: its controller may stall the
  * cluster's writes as soon as it starts, and pulses then need the node list.
  */
 void node_list_drive_survey(struct lease *l, struct lease_commands *out)
@@ -220,15 +220,16 @@ void node_list_drive_survey(struct lease *l, struct lease_commands *out)
     node_list_send_probe(l, out, known != 0 ? known : (1u << l->config.endpoint_count) - 1, false);
 }
 
-/* Until when a start waits for a running survey. */
+/* Until when the controller's start waits for a running survey. */
 uint64_t node_list_wait_until_fast_ns(const struct lease *l)
 {
     return l->probe.id != 0 ? add_ns(l->probe.sent_fast_ns, l->config.timing.ttl_ns / 20) : 0;
 }
 
 /*
- * True: the start must wait for a confirmed node list. The list can be missing if the last holder released
- * the lease without notice: we then claimed it at once, with no time for a survey.
+ * Returns true if the controller's start must wait until a write has confirmed the node list. The list can be
+ * missing if the last holder released the lease without notice: we then took it at once, with no time for a
+ * survey.
  */
 bool node_list_wait_before_start(struct lease *l, struct lease_commands *out)
 {

@@ -44,7 +44,8 @@ static void handle_duplicate_name(struct lease *l, struct lease_commands *out)
 
 /*
  * Decides whether another live sidecar uses our name. If so, the newer sidecar exits (R10): hosts with a
- * cloned configuration must not look like one member. The nonce, not the name, decides who holds the lease.
+ * cloned configuration must not look like one member. Who holds the lease depends on a random id in the lease
+ * row, not on the name.
  *
  * Our row in the member table has the incarnation (the id) of the sidecar that wrote it. We may take the row
  * if it has no writer, or if the writer exited cleanly or was the previous sidecar on this host. We may also
@@ -152,8 +153,8 @@ static void record_members(struct lease *l, const struct lease_event *e)
 }
 
 /*
- * R15: do all other members read pulses? If not, we must not mark the row for pulses, because a member that
- * does not read them cannot take a marked row.
+ * R15: do all other members read pulses? If not, we must not mark the lease row as one that pulses may
+ * extend, because a member that does not read them cannot take such a row.
  */
 static bool all_read_pulse(const struct lease *l, const struct lease_event *e)
 {
@@ -254,7 +255,7 @@ bool peers_other_can_lead(const struct lease *l)
     return false;
 }
 
-/* Does the row name another member as its next holder, and may that member be alive? */
+/* Does the lease row name another member as its next holder, and is that member possibly alive? */
 bool peers_other_is_target(const struct lease *l)
 {
     if (l->row.target[0] == '\0' || is_our_name(l, l->row.target))
@@ -292,8 +293,8 @@ void peers_begin_yield(struct lease *l)
 }
 
 /*
- * After our failed start, we let each other member try once. Records that the holder has had this turn if
- * @row has a new epoch. Call before @row replaces l->row.
+ * After our failed start, we let each other member try once. If @row has a new epoch, records that its holder
+ * has had its try. Call before @row replaces l->row.
  */
 void peers_record_turn(struct lease *l, const struct lease_row *row)
 {
@@ -339,7 +340,8 @@ uint64_t peers_poll_pause_ns(const struct lease *l)
 
 /*
  * Measures how long the read @op took. A slow read means an overloaded database, so later ranks delay their
- * next poll. Call for each read that is not causal, also after a timeout.
+ * next poll. Call it also after a timeout, but not for a causal read, which first waits for its node to catch
+ * up.
  */
 void peers_record_read_time(struct lease *l, const struct lease_op *op)
 {
@@ -351,7 +353,7 @@ void peers_record_read_time(struct lease *l, const struct lease_op *op)
             max_u64(l->election.next_poll_fast_ns, from_now(l, peers_poll_pause_ns(l)));
 }
 
-/* R11: a claim takes longer while reads are slow or heartbeats are late, so each rank waits longer. */
+/* R11: taking the lease is slower while reads are slow or heartbeats are late, so each rank waits longer. */
 uint64_t peers_overload_delay_ns(const struct lease *l, unsigned rank)
 {
     bool writes_late =

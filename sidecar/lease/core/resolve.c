@@ -1,8 +1,9 @@
 /*
  * What the answers to our statements mean for our lease (R1, R2, R3).
  *
- * A confirmed write moves the deadline to its send time + ttl(1-epsilon). UNKNOWN moves nothing. MISMATCH is
- * not yet "lost": a causal read decides.
+ * A confirmed write moves the deadline to its send time + ttl(1-epsilon). A write with an unknown outcome
+ * moves nothing. If the row did not have the expected version, a causal read decides whether the lease is
+ * lost.
  *
  * Terms:
  *  - The deadline is the end of our lease, and epsilon is the allowed clock error of 1 %.
@@ -93,7 +94,7 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
     l->deadline_ns =
         add_ns(op->sent_fast_ns, lease_timing_valid_ns((uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS));
     apply_retry_limit(l, op, limit_ns);
-    /* R15: in a write stall, pulses (stall.c) may have given a later deadline than this write. Keep it. */
+    /* R15: while Galera stalled writes, stall.c may have set a later deadline than this write. Keep it. */
     l->deadline_ns = max_u64(l->deadline_ns, l->stall.deadline_ns);
     l->writes.renewal_sent_fast_ns = op->sent_fast_ns;
     l->epoch_seen = max_u64(l->epoch_seen, l->own.epoch);
@@ -150,7 +151,7 @@ static void resolve_write(struct lease *l, struct lease_commands *out, const str
     if (op->kind != LEASE_WRITE_RELEASE && (l->role == LEASE_FOLLOWER || (!claim && !l->holding)))
         return;
     /*
-     * We tried to release a lease that we had left earlier, and it is already gone. That says nothing about a
+     * We tried to release an earlier lease of ours, and the row no longer shows it. That says nothing about a
      * claim that we have sent since.
      */
     if (op->kind == LEASE_WRITE_RELEASE && !l->holding && result == LEASE_RESULT_MISMATCH)
@@ -166,7 +167,7 @@ static void resolve_write(struct lease *l, struct lease_commands *out, const str
     switch (result) {
     case LEASE_RESULT_OK:
         if (op->kind == LEASE_WRITE_RELEASE) {
-            bool stopped = l->row.stopped; /* R16: a stopped lease stays stopped after our release */
+            bool stopped = l->row.stopped; /* R16: an operator's stop outlasts our release */
 
             l->row = op->wanted;
             l->row.stopped = stopped;
@@ -221,14 +222,17 @@ static void resolve_held_lease(struct lease *l, struct lease_commands *out, cons
     leave_fence(l, out, reason);
 }
 
-/* Handles a causal read during an open claim. The claim has won, may still be applied, or has failed (R3). */
+/*
+ * Handles a causal read while a claim's outcome is unknown. The claim has won, may still be applied, or has
+ * failed (R3).
+ */
 static void resolve_claim(struct lease *l, const struct lease_row *row)
 {
     l->writes.unresolved = false;
     if (row && l->claim.resume && resume_try_nonce(l, &row->version.nonce)) {
         /*
-         * A renewal or resume of the previous sidecar was applied late. We may still resume. Writes that
-         * expect the older version can no longer be applied.
+         * We are trying to continue the previous sidecar's lease, and one of its writes was applied late. We
+         * may still continue the lease. Writes that expect the older version can no longer be applied.
          */
         l->claim.expected = row->version;
         resume_handover(l); /* the late write may have announced a handover */
@@ -237,7 +241,7 @@ static void resolve_claim(struct lease *l, const struct lease_row *row)
     if (row && nonce_equal(&row->version.nonce, &l->claim.nonce)) {
         close_won_claim(l);
         accept_version(l, &row->version); /* a read is no proof of holding: a renewal must be confirmed */
-        if (l->controller.stopped) /* after a resume, a running controller keeps the stored deadline (R5) */
+        if (l->controller.stopped) /* a controller that still runs keeps the deadline that it had (R5) */
             l->deadline_ns = 0;
         l->start_phase = LEASE_START_RENEW;
         return;
@@ -296,7 +300,7 @@ uint64_t resolve_op_timeout_fast_ns(const struct lease *l)
     return add_ns(l->op.sent_fast_ns, lease_timing_endpoint_timeout_ns(&l->config.timing));
 }
 
-/* R3: gives up on a statement that has timed out. Its result is UNKNOWN, because it may still commit. */
+/* R3: gives up on a statement that has timed out. Its outcome is unknown, because it may still commit. */
 void resolve_expire_op(struct lease *l, struct lease_commands *out)
 {
     if (l->op.id == 0 || l->now.fast_ns < resolve_op_timeout_fast_ns(l))

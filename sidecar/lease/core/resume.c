@@ -1,5 +1,6 @@
 /*
- * The role BOOT: a starting sidecar stops its controller, or resumes the lease that it held (R7).
+ * The role BOOT: a starting sidecar stops the controller, or resumes (continues) the lease of the previous
+ * sidecar on this host (R7).
  *
  * Terms:
  *  - The nonce is the holder's random id in the lease row.
@@ -49,7 +50,7 @@ static void begin_resume(struct lease *l, struct lease_commands *out)
     send_write(l, out, LEASE_WRITE_RESUME);
 }
 
-/* Did the previous sidecar have a lease, and has fencing failed to stop its controller in time? */
+/* Did the previous sidecar have a lease, and have we failed to kill its controller in time? */
 static bool stop_is_overdue(const struct lease *l)
 {
     return l->stop.required && l->stop.phase == LEASE_STOP_FENCE &&
@@ -72,8 +73,8 @@ static bool read_shows_left_lease(const struct lease *l)
 
 /*
  * R7.8: goes on renewing the previous sidecar's lease, so that no other member starts while the old
- * controller may still run (R6.2). We enter FENCED, which starts no controller. So, unlike a resume, this
- * needs neither a valid deadline nor a new nonce.
+ * controller may still run (R6.2). We enter the role FENCED, which starts no controller. So, unlike a resume,
+ * this needs neither a valid deadline nor a new nonce.
  */
 static void keep_lease(struct lease *l, struct lease_commands *out)
 {
@@ -89,7 +90,7 @@ static void keep_lease(struct lease *l, struct lease_commands *out)
     leave_fence(l, out, LEASE_REASON_RESUME);
 }
 
-/* R7: a boot either stops the controller or resumes the lease. */
+/* R7: a starting sidecar either stops the controller or resumes the lease. */
 void resume_decide_boot(struct lease *l, struct lease_commands *out)
 {
     if (l->resume.fencing && l->stop.phase == LEASE_STOP_NONE)
@@ -163,7 +164,7 @@ void resume_drive_check(struct lease *l, struct lease_commands *out)
             leave_demote(l, out, LEASE_REASON_RESTART);
         }
     } else {
-        l->controller.stopped = false; /* this check overrides any earlier confirmation (R6, R13) */
+        l->controller.stopped = false; /* this check overrides a stop that was confirmed (R6, R13) */
         l->resume.mid_promote = false;
         l->restart.wanted = true;
         leave_demote(l, out, LEASE_REASON_UNHEALTHY);

@@ -43,7 +43,7 @@ static uint64_t wanted_ttl_ns(const struct lease *l)
 
 /*
  * The ttl for the next write. It lasts at least until the deadline on disk, because a restarted sidecar
- * relies on that deadline (R7).
+ * assumes that the lease lasts until then (R7).
  */
 static uint32_t ttl_to_write_ms(const struct lease *l)
 {
@@ -88,7 +88,7 @@ static void fill_wanted_row(struct lease *l, enum lease_write kind, const struct
         w->pulse_ttl_ms = (uint32_t)(l->config.timing.ttl_ns / LEASE_NS_PER_MS);
 }
 
-/* R1: lowers our deadline before we send a shorter ttl. The write may be applied without an answer. */
+/* R1: brings our deadline forward before we send a shorter ttl, because the write may commit unanswered. */
 static void shorten_deadline(struct lease *l, struct lease_commands *out, uint64_t new_ttl_ns)
 {
     if (new_ttl_ns < l->writes.ttl_ns)
@@ -96,9 +96,9 @@ static void shorten_deadline(struct lease *l, struct lease_commands *out, uint64
 }
 
 /*
- * R1 also applies to the deadline on disk. If the next renewal would end before the stored deadline, save the
- * shorter deadline first. Until that save is done, renewals continue as before, and this returns true. The
- * ttl is in ms, so smaller differences are ignored.
+ * R1: the deadline on disk must not be later than the end of the lease. If the next renewal would end before
+ * it, saves the earlier deadline first. Until that save is done, renewals continue as before, and this
+ * returns true. The ttl is in ms, so smaller differences are ignored.
  */
 static bool shorten_saved_deadline(struct lease *l, struct lease_commands *out)
 {
@@ -170,7 +170,7 @@ bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
     return true;
 }
 
-/* Saves what a restarted sidecar needs to resume. SAVE_ERASE saves only the highest epoch (R7, R8). */
+/* Saves what the next sidecar needs to keep our lease. SAVE_ERASE saves only the highest epoch (R7, R8). */
 void send_save(struct lease *l, struct lease_commands *out, enum save_kind kind)
 {
     bool durable = kind != SAVE_LAZY, erase = kind == SAVE_ERASE;
@@ -185,7 +185,7 @@ void send_save(struct lease *l, struct lease_commands *out, enum save_kind kind)
             c->save.next = l->claim.nonce;
         c->save.epoch = l->own.epoch;
         /*
-         * R4: save no deadline once the lease has run out. Otherwise the next sidecar could resume that
+         * R4: save no deadline once the lease has run out. Otherwise the next sidecar could continue that
          * lease, and restart the controller under it.
          */
         c->save.deadline_ns = l->writes.lapsed ? 0 : l->deadline_ns;

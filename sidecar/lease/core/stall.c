@@ -23,8 +23,9 @@ static bool stall_timed_out(const struct lease *l)
 
 /*
  * Is the lease still worth extending by pulses? Yes while the controller may run, and in two cases after its
- * stop. R18.12: its files are still being stored, and after the stall another member's claim could commit
- * before them. R25: we wait for a package upgrade, whose schema migration may be the cause of the stall.
+ * stop. R18.12: its synced files are still being stored in the database, and after the stall another member
+ * could take the lease before they commit. R25: we wait for a package upgrade, whose schema migration may be
+ * the cause of the stall.
  */
 static bool needs_lease(const struct lease *l)
 {
@@ -32,8 +33,8 @@ static bool needs_lease(const struct lease *l)
 }
 
 /*
- * Pulses end once the demote is due. Another member may send a claim after that, and a pulse cannot make a
- * claim fail.
+ * Pulses end once it is time to stop the controller. After that, another member may send the write that takes
+ * the lease, and a pulse cannot make that write fail.
  */
 static bool may_pulse(const struct lease *l)
 {
@@ -47,8 +48,8 @@ uint64_t stall_next_round_fast_ns(const struct lease *l)
 }
 
 /*
- * Extends the time limits of a start and of storing the files, because the stall may block those, too. They
- * stay paused from now for as long as the stall has lasted so far, but at most a ttl.
+ * Extends the time limits for the controller's start and for storing its synced files, because the stall may
+ * block those, too. They stay paused from now for as long as the stall has lasted so far, but at most a ttl.
  */
 static void pause_budgets(struct lease *l)
 {
@@ -86,8 +87,9 @@ static void apply_good_round(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * Handles one node's answer to a round of pulses. The cluster view must be that of the node list, or a node
- * may have joined. The server instance must match too, because view ids repeat after a restart.
+ * Handles one node's answer to a round of pulses. The cluster view must be the one in which we listed the
+ * nodes: in another, a node may have joined. The server instance must match too, because view ids repeat
+ * after a restart.
  */
 void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
@@ -113,8 +115,8 @@ void stall_apply_confirmed_write(struct lease *l, struct lease_commands *out, co
 }
 
 /*
- * Sends a round of pulses if the renewal is overdue. Otherwise it sends any survey that is due, to find the
- * cluster's nodes. A round cancels a running survey.
+ * Sends a round of pulses if the renewal is overdue. Otherwise, if it is time, asks the endpoints which nodes
+ * the cluster has. A round cancels that survey.
  */
 void stall_drive_probes(struct lease *l, struct lease_commands *out)
 {
@@ -132,8 +134,8 @@ void stall_drive_probes(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * True during a write stall and shortly after it. Failed checks are not counted then. The count is not reset
- * either, or repeated short stalls could hide a controller that hangs.
+ * True during a write stall and shortly after it. The controller's failed checks are not counted then. The
+ * count is not reset either, or repeated short stalls could hide a controller that hangs.
  */
 bool stall_in_grace(const struct lease *l)
 {

@@ -1,6 +1,7 @@
 #pragma once
 /*
- * The state of the core. The shell may read it, and only the core changes it. lease.h is the contract.
+ * The state of the core, the lease state machine. The shell may read it, and only the core changes it.
+ * lease.h is the contract.
  *
  * Terms:
  *  - The shell is the code around the core that does all I/O.
@@ -17,7 +18,7 @@
 
 struct lease_config {
     char member[LEASE_NAME_MAX + 1];
-    struct lease_nonce incarnation; /* id of this sidecar start (R10); zero: no name check */
+    struct lease_nonce incarnation; /* id of this sidecar start; zero: skip the duplicate name check (R10) */
     struct lease_timing timing;
     struct lease_settings settings;
     bool prechecked;         /* this member leads only after the shell has reported it fit */
@@ -40,7 +41,7 @@ struct lease_op {
     uint64_t sent_fast_ns;
     uint64_t sent_slow_ns; /* set only for a read */
     uint64_t epoch_seen;   /* the highest epoch known when this causal read was sent; else 0 */
-    /* This write was sent after the survey ended. Once it is confirmed, pulses may use the result. */
+    /* This write was sent after we last listed the nodes. Once it is confirmed, pulses may use that list. */
     bool confirms_node_list;
     struct lease_row wanted;
 };
@@ -88,7 +89,7 @@ enum lease_stop_phase {
     LEASE_STOP_NONE,
     LEASE_STOP_LONG_DEMOTE, /* the demote hook runs, and may take longer than demote_budget (R5) */
     LEASE_STOP_DEMOTE,      /* the demote hook runs within demote_budget */
-    LEASE_STOP_WAIT, /* the demote hook returned early; the controller gets the rest of its time (R5.11) */
+    LEASE_STOP_WAIT, /* the demote hook has returned; the controller may still use its budget (R5.11) */
     LEASE_STOP_CHECK,
     LEASE_STOP_FENCE,
     LEASE_STOP_CONFIRMED
@@ -102,11 +103,11 @@ enum lease_name_state {
 };
 
 enum lease_start_phase {
-    LEASE_START_CLAIM,  /* the claim (acquire or resume) is being written or resolved */
+    LEASE_START_CLAIM,  /* the claim is being written, or we read whether it was applied */
     LEASE_START_RENEW,  /* a read shows our nonce; a renewal must still confirm the lease */
-    LEASE_START_CHECK,  /* resume: does the controller run? */
+    LEASE_START_CHECK,  /* in a resume: checking whether the controller still runs */
     LEASE_START_BUMP,   /* a new epoch is needed */
-    LEASE_START_SAVE,   /* the epoch is being remembered on disk */
+    LEASE_START_SAVE,   /* the epoch is being saved in the state file */
     LEASE_START_VERIFY, /* wait until the controller's database node shows the epoch */
     LEASE_START_READY,  /* that database node shows the epoch: run the promote hook */
 };
@@ -114,12 +115,12 @@ enum lease_start_phase {
 /* Progress and outcome of an adoption: taking the lease for a controller that already runs (R14). */
 enum lease_adoption_state {
     LEASE_ADOPTION_NONE,
-    LEASE_ADOPTION_CHECKING, /* BOOT: does the controller run? */
-    LEASE_ADOPTION_WAITING,  /* BOOT: it runs, and the row may not be claimed yet */
-    LEASE_ADOPTION_CLAIMING, /* ACQUIRING: the claim is sent */
+    LEASE_ADOPTION_CHECKING, /* the check hook must show that the controller runs */
+    LEASE_ADOPTION_WAITING,  /* the controller runs; we wait until we can claim the lease */
+    LEASE_ADOPTION_CLAIMING, /* the claim is sent, and we do not lead yet */
     LEASE_ADOPTION_DONE,
     LEASE_ADOPTION_RESTARTED, /* the lease is claimed, and the requested restart has begun */
-    /* refusals: see lease_adoption_refusal() */
+    /* The rest are reasons why the adoption has failed. lease_adoption_refusal() has their texts. */
     LEASE_ADOPTION_CONTESTED,
     LEASE_ADOPTION_ROW_UNREAD,
     LEASE_ADOPTION_UNCLAIMED,
@@ -133,10 +134,10 @@ enum lease_adoption_state {
 
 struct lease_adoption {
     enum lease_adoption_state state;
-    uint64_t until_fast_ns; /* BOOT: the claim must be sent by then; 0: no adoption waits */
+    uint64_t until_fast_ns; /* we give up unless the claim is sent by then; 0: no adoption waits for that */
     /*
-     * CLAIMING: the epoch that the controller has kept since an operator retired the lease, which left it
-     * running (R16). 0: none.
+     * The epoch that our claim reuses. The controller has run with it since an operator switched the lease
+     * off (retired it, R16). 0: none.
      */
     uint64_t epoch;
     bool graceful, restart; /* adopt_graceful and adopt_restart of struct lease_saved_state */
@@ -145,9 +146,9 @@ struct lease_adoption {
 /* What the reads of the row have shown, and since when (R4). */
 struct lease_watch {
     bool row_known, row_missing;
-    bool may_lag;           /* the row's epoch is too low, but its node may only be lagging */
+    bool may_lag;           /* the row's epoch is below epoch_seen, but perhaps its node only lags */
     bool may_lack_commits;  /* the row is free, but acknowledged commits may be missing */
-    uint64_t ttl_ns;        /* how long to watch this version: its largest ttl, at least ours */
+    uint64_t ttl_ns;        /* the largest ttl seen with this version of the row; at least ours */
     uint64_t held_ttl_ns;   /* ttl of the last held row seen: its holder may act that long */
     uint64_t read_fast_ns;  /* when the last read was answered */
     uint64_t since_slow_ns; /* when a read first showed this version */
@@ -156,7 +157,7 @@ struct lease_watch {
     uint64_t instance_ok_slow_ns;
     /* No claim before this time, because a node had no quorum, or the row was deleted. */
     uint64_t quorum_ok_slow_ns;
-    uint64_t unblocked_slow_ns; /* when a read showed the free row no longer blocked (R16); 0: none */
+    uint64_t unblocked_slow_ns; /* when a read showed that the free row allows claims again (R16); 0: none */
 };
 
 /* Our writes to the lease row (R1, R3). */
@@ -169,12 +170,12 @@ struct lease_writes {
      */
     uint64_t retry_limit_ns;
     bool retry_now;      /* send the next renewal at once, e.g. after an unconfirmed write */
-    bool start_has_turn; /* a slow write just ended: advance the start before renewing again */
+    bool start_has_turn; /* a slow write just ended: go on with the controller's start before renewing */
     bool lapsed;         /* the lease ran out: later renewals allow no start (R4) */
     bool unresolved;     /* a causal read must show whether our writes were applied */
 };
 
-/* A claim (acquire or resume). No new nonce is drawn while it is open (R3). */
+/* Our claim, for a new lease or a resume. No new nonce is drawn while it is open (R3). */
 struct lease_claim {
     bool open; /* the claim's outcome is not known yet */
     bool resume;
@@ -184,7 +185,7 @@ struct lease_claim {
     char previous[LEASE_NAME_MAX + 1]; /* the last holder, for the hooks */
 };
 
-/* A lease that we have left with a confirmed stop. We release it if the row still shows it. */
+/* A lease that we gave up without a release. We release it after the stop, if the row still shows it. */
 struct lease_abandoned {
     struct lease_nonce nonce;          /* zero: none */
     struct lease_nonce rebooted_nonce; /* left by an earlier boot of this host; zero: none */
@@ -196,14 +197,14 @@ struct lease_hold {
     uint64_t until_fast_ns; /* until then renewals request more than the configured ttl; 0: none */
     uint64_t request;
     bool confirmed;
-    bool for_start; /* from start_with_hold: the start has no time limit meanwhile (R12.3) */
+    bool for_start; /* by the SQL procedure start_with_hold: the start has no time limit meanwhile (R12.3) */
 };
 
 /* The row of our name in the member table (R10). */
 struct lease_name {
     enum lease_name_state state;
     bool overwrite;                       /* our next heartbeat may overwrite another sidecar's row */
-    struct lease_nonce previous;          /* the sidecar before us on this host */
+    struct lease_nonce previous;          /* the id of the previous sidecar on this host */
     struct lease_nonce other_incarnation; /* the id of another sidecar, found in our row */
     uint64_t other_heartbeat;             /* the heartbeat of the other sidecar */
     uint64_t other_since_slow_ns;         /* when we first saw this heartbeat; 0: no other sidecar */
@@ -226,24 +227,24 @@ struct lease_disk {
 
 /* What the previous sidecar on this host has left (R7). */
 struct lease_resume {
-    bool pending;                  /* BOOT: a resume is possible, and not yet decided */
+    bool pending;                  /* a resume is possible, and not yet decided */
     bool mid_promote;              /* the previous sidecar ended during a promote */
-    struct lease_nonce next_nonce; /* the nonce of its unanswered resume; zero: none */
-    bool fencing;                  /* that sidecar's guardian had not confirmed the stop when we started */
+    struct lease_nonce next_nonce; /* the nonce of that sidecar's unanswered resume; zero: none */
+    bool fencing;                  /* its guardian process was still killing the controller when we started */
     struct lease_nonce left_nonce; /* the nonce of its lease, even if we cannot resume; zero: none */
 };
 
 struct lease_controller {
     bool stopped;                /* the stop is confirmed, and nothing was started since */
     bool dead;                   /* the shell has reported it dead; processes may be left */
-    uint64_t next_check_fast_ns; /* next interval check */
+    uint64_t next_check_fast_ns; /* when the check hook is due next */
     uint32_t check_failures, health_failures, promote_failures; /* consecutive */
 };
 
 /* From the end of the promote hook until the controller's first good result (R9). */
 struct lease_startup {
     bool active;
-    bool failure_noted;           /* a failure was tolerated, and that was reported */
+    bool failure_noted;           /* we have tolerated a failed check, and reported that */
     bool ended;                   /* the controller's processes ended: tolerate no more failures */
     bool check_good, health_good; /* the last result of the check hook, and of the health URL */
 };
@@ -259,15 +260,15 @@ struct lease_verdict {
 struct lease_stop {
     enum lease_stop_phase phase;
     bool required; /* this or the previous sidecar started a controller; stop not confirmed */
-    uint64_t fence_ordered_fast_ns; /* when the fence under way was ordered */
-    uint64_t wait_since_fast_ns;    /* WAIT: when the demote hook returned */
-    uint64_t wait_until_fast_ns;    /* the end of a graceful stop's budget; 0: this stop does not wait */
+    uint64_t fence_ordered_fast_ns; /* when we told the guardian process to kill the controller */
+    uint64_t wait_since_fast_ns;    /* when the demote hook returned */
+    uint64_t wait_until_fast_ns;    /* until then the controller may stop by itself; 0: we do not wait */
 };
 
 /* A restart of the controller on this host. */
 struct lease_restart {
     bool requested;  /* an operator or the host asked for a restart in this step */
-    bool forced;     /* the requested restart stops the controller by the fence (R33) */
+    bool forced;     /* the requested restart kills the controller, without the demote hook (R33) */
     bool wanted;     /* start the controller again after this stop */
     bool impossible; /* the shell has reported that a start would fail */
     bool upgrading;  /* the start must wait for a package upgrade, as the shell has reported (R25) */
@@ -293,7 +294,7 @@ struct lease_hook_run {
     enum lease_hook_result result;
 };
 
-/* The wait for the controller's files (R18). A change of the role ends it. */
+/* Our wait for the worker that syncs the controller's files (R18). A change of the role ends it. */
 struct lease_sync {
     enum lease_sync_task task;
     uint32_t id;
@@ -301,14 +302,14 @@ struct lease_sync {
     bool answered, ok;
     bool used;                    /* a controller has run here since we took the lease */
     bool check_good, health_good; /* check hook and health URL: each has passed since we began to lead */
-    bool corrected; /* files were edited after a failed start; cleared by a start or by ending the back-off */
+    bool corrected; /* the files were edited after a failed start, so we may try again at once */
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
 };
 
 struct lease_guardian {
     bool up, armed, fencing;
     uint32_t deaths;
-    uint64_t epoch; /* the epoch that the guardian is armed for, or fences */
+    uint64_t epoch; /* the epoch of the controller that the guardian process guards, or kills */
     uint64_t died_fast_ns;
 };
 
@@ -324,7 +325,7 @@ struct lease_election {
     bool fit;          /* as the shell last reported */
     bool drifted;      /* our own row says that our files differ from the last leader's */
     bool differs;      /* our settings differ from the last leader's: we rank lower, but still compete */
-    bool cannot_claim; /* our trial claim (rehearsal) has failed: we rank last, but still compete (R36) */
+    bool cannot_claim; /* our trial claim has failed: we rank last, but still compete (R36) */
     uint64_t next_poll_fast_ns, quick_poll_until_fast_ns;
     enum lease_poll_phase poll_phase;
     bool heartbeat_was_late;        /* the last heartbeat of our own that we saw came late */
@@ -351,12 +352,12 @@ struct lease {
     struct lease_watch watch;
     uint64_t epoch_seen;    /* the highest epoch that we or any other member have seen (R8) */
     uint64_t epoch_started; /* the epoch of our last start; 0: not known */
-    bool regression;        /* we have reported that the row went back; a new highest epoch clears this */
+    bool regression;        /* we reported that epoch or counter fell; a new highest epoch clears this */
 
     /* our own lease */
     bool holding; /* our nonce is, or may be, in the row */
     struct lease_version own;
-    uint64_t deadline_ns; /* fast clock; 0: no deadline is confirmed */
+    uint64_t deadline_ns; /* the end of our lease, on the fast clock; 0: none is confirmed */
     struct lease_writes writes;
     struct lease_claim claim;
     struct lease_hold hold;

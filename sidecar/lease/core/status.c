@@ -1,4 +1,4 @@
-/* Reports on the core's state, for display and for the failback. Who may lead does not depend on it. */
+/* Reports the lease's state, for display and to decide on a failback. Who may lead does not depend on it. */
 #include "lease/core/internal.h"
 
 /*

@@ -84,7 +84,7 @@ uint64_t stop_fence_end_fast_ns(const struct lease *l)
     return add_ns(l->stop.fence_ordered_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
 }
 
-/* Records a confirmed stop. The confirmation is valid for one check interval. */
+/* Records a confirmed stop. We rely on it for one check interval. */
 void stop_set_confirmed(struct lease *l)
 {
     l->controller.stopped = true;
@@ -136,8 +136,9 @@ static void drive_demote(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * Handles the check's result: confirms the stop, keeps waiting, or fences. In LEASE_STOP_WAIT, a check that
- * times out causes no fence: the controller may be too busy with its stop to answer.
+ * Handles the check's result: confirms the stop, keeps waiting, or fences. While we still wait for the
+ * controller to stop by itself, a check that times out causes no fence: the controller may be too busy with
+ * its stop to answer.
  */
 static void drive_check(struct lease *l, struct lease_commands *out)
 {
@@ -158,7 +159,7 @@ void stop_drive(struct lease *l, struct lease_commands *out)
     if (l->stop.phase == LEASE_STOP_WAIT || l->stop.phase == LEASE_STOP_CHECK)
         drive_check(l, out);
     if (stop_is_long(l) && !l->hook.ended && long_demote_budget_ns(l) == 0)
-        stop_begin_demote(l, out); /* the lease is at risk: demote again, within demote_budget */
+        stop_begin_demote(l, out); /* a long stop is no longer safe: demote again, within demote_budget */
     else if (l->stop.phase == LEASE_STOP_LONG_DEMOTE || l->stop.phase == LEASE_STOP_DEMOTE)
         drive_demote(l, out);
     else if (l->stop.phase == LEASE_STOP_WAIT && l->hook.id == 0 &&
@@ -167,9 +168,9 @@ void stop_drive(struct lease *l, struct lease_commands *out)
 }
 
 /*
- * Keeps the result "stopped" valid for at least half a check interval. A result is valid until the next check
- * is due, and after a slow check that time has already passed. A release needs a valid result (R6), so it
- * would otherwise wait for ever.
+ * Keeps the check hook's result "stopped" valid for at least half a check interval. A result is valid until
+ * the next check is due, and after a slow check that time has already passed. A release needs a valid result
+ * (R6), so it would otherwise wait for ever.
  */
 static void extend_confirmation(struct lease *l)
 {
@@ -178,7 +179,7 @@ static void extend_confirmation(struct lease *l)
         max_u64(l->controller.next_check_fast_ns, from_now(l, l->config.timing.check_interval_ns / 2));
 }
 
-/* True: the result contradicts the confirmed stop. */
+/* Returns true if the check hook finds the stopped controller running, or keeps failing. */
 static bool apply_recheck_result(struct lease *l)
 {
     if (l->hook.result == LEASE_HOOK_STOPPED)

@@ -1,6 +1,6 @@
 /*
  * Decides when a start or a release must wait for the controller's synced files (R18). A worker process
- * copies them to and from the database. It gets its order from lease_sync_order(), and answers with
+ * copies them to and from the database. lease_sync_order() tells it what to do, and it answers with
  * LEASE_EVENT_SYNC.
  */
 #include "lease/core/internal.h"
@@ -86,8 +86,8 @@ bool sync_drive_restart(struct lease *l)
 }
 
 /*
- * R24: ends our back-off if the synced files were edited after our failed start, because the edit may have
- * fixed the cause. Call in the role FOLLOWER.
+ * R24: lets us take the lease again at once if the synced files were edited after our failed start, because
+ * the edit may have fixed the cause. Call in the role FOLLOWER.
  */
 void sync_end_backoff_if_corrected(struct lease *l)
 {
@@ -103,8 +103,8 @@ bool sync_flush_pending(const struct lease *l)
 }
 
 /*
- * R15: adds @pause_ns of a write stall to the time for storing the files after a planned stop. Adds nothing
- * in a shutdown, or once stall_timeout has passed since the stop began.
+ * R15: Galera stalls writes, so adds @pause_ns to the time for storing the files after a planned stop. Adds
+ * nothing in a shutdown, or once stall_timeout has passed since the stop began.
  */
 void sync_pause_flush(struct lease *l, uint64_t pause_ns)
 {
@@ -113,7 +113,10 @@ void sync_pause_flush(struct lease *l, uint64_t pause_ns)
         l->sync.until_fast_ns = add_ns(l->sync.until_fast_ns, pause_ns);
 }
 
-/* R18.13: must an operator's handover be cancelled? Yes, if storing the files failed and it is not forced. */
+/*
+ * R18.13: must an operator's handover be cancelled? Yes, if storing the files failed, unless the handover is
+ * forced.
+ */
 bool sync_forbid_handover(const struct lease *l)
 {
     bool requested = l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER;
@@ -133,8 +136,8 @@ unsigned sync_rank(const struct lease *l, const char *member)
 }
 
 /*
- * Has the controller passed its checks, with no failure since? l->startup cannot tell: it is not used after a
- * resume, or without start_timeout. So l->sync has its own flags.
+ * Has the controller passed its checks, with no failure since? l->startup cannot tell: it is not used for a
+ * controller that ran before this sidecar, or without start_timeout. So l->sync has its own flags.
  */
 static bool controller_healthy(const struct lease *l)
 {

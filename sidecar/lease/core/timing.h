@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The timing arithmetic. All times are derived from the ttl. The validator refuses a set of times that would
- * break a rule.
+ * The timing arithmetic. The default times are derived from the ttl. lease_timing_check() finds a set of
+ * times that would break a rule.
  *
  * galera-lease.conf(5), TIMES, has a diagram.
  *
@@ -23,7 +23,7 @@ struct lease_timing {
     uint64_t ttl_ns;            /* how long one renewal lasts */
     uint64_t renew_ns;          /* R: the time from sending one renewal to sending the next */
     uint64_t demote_budget_ns;  /* D: demote hook and its confirming check */
-    uint64_t kill_budget_ns;    /* K: fence hook and its confirming check */
+    uint64_t kill_budget_ns;    /* K: killing the controller, and the check that confirms it */
     uint64_t margin_ns;         /* M: scheduling delay and rounding */
     uint64_t promote_budget_ns; /* promote hook */
     uint64_t poll_ns;           /* a follower reads the row this often */
@@ -68,8 +68,8 @@ uint64_t lease_timing_ttl_for_ns(uint64_t valid_ns);
 uint64_t lease_timing_watch_ns(uint64_t ttl_ns);
 
 /*
- * How long before the deadline the controller's stop begins (R5). The guardian kills (fences) it kill_budget
- * + margin before. The sidecar runs the demote hook another demote_budget earlier.
+ * How long before the deadline the controller's stop begins (R5). The guardian, a second process, kills
+ * (fences) it kill_budget + margin before. The sidecar runs the demote hook another demote_budget earlier.
  */
 uint64_t lease_timing_fence_lead_ns(const struct lease_timing *t);
 uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t);
@@ -86,8 +86,8 @@ uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t);
 uint64_t lease_timing_failover_ns(const struct lease_timing *t);
 
 /*
- * How often a member writes its own row, to show that it is alive. All members do that, so the interval is
- * never shorter than that of the renewals, which only the holder writes.
+ * How often a member writes its row in the member table, to show that it is alive. All members do that, so
+ * the interval is never shorter than that of the renewals, which only the holder writes.
  */
 uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t);
 

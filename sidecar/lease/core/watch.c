@@ -1,6 +1,6 @@
 /*
- * Works out from our reads of the lease row when we may claim the lease (R4, R15, R16). To watch the row
- * means to see it unchanged for a whole ttl, so that any holder's lease has expired.
+ * Works out from our reads of the lease row when we may claim (take) the lease (R4, R15, R16). To watch the
+ * row means to see it unchanged for a whole ttl, so that any holder's lease has expired.
  *
  * Terms:
  *  - Waits are timed on the slow clock, which never runs too fast.
@@ -19,11 +19,11 @@ static bool we_are_reviving(const struct lease *l, const struct lease_row *row)
 }
 
 /*
- * Would the database reject our claim? It does if the lease is stopped or retired (R16), or needs file sync
- * that we lack. We then call the lease blocked, and send no claim.
+ * Would the database reject our claim? It does if an operator has stopped or retired the lease (R16), or if
+ * the lease needs file sync that we lack. We then call the lease blocked, and send no claim.
  *
- * Only a read shows a stop or retirement. A leader does not read, so it learns of a stop through a step-down
- * request.
+ * Only a read shows a stop or retirement. A leader does not read, so it learns of a stop through a request to
+ * give up the lease.
  */
 static bool row_blocks_us(const struct lease *l, const struct lease_row *row)
 {
@@ -98,7 +98,7 @@ static bool row_recreated(const struct lease *l, const struct lease_row *row)
 /*
  * R4: has the row changed since the last read? An equal version is no proof: between two reads, another
  * member may have taken over, and a manual edit may have restored the old version. So we also compare the
- * epoch table, which only rises.
+ * lease's epoch in the table `epoch`, which only rises.
  */
 static bool row_changed(const struct lease *l, const struct lease_row *row)
 {
@@ -118,7 +118,7 @@ static bool row_advanced(const struct lease *l, const struct lease_row *row)
             (row->version.epoch > l->row.version.epoch && row->state != LEASE_ROW_FREE));
 }
 
-/* True if this member backs off because an operator asked for another leader. */
+/* True if this member follows because an operator asked it to give up the lease. */
 bool watch_stepped_down(const struct lease *l)
 {
     return l->role == LEASE_FOLLOWER &&
@@ -227,8 +227,8 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
     l->watch.row_known = true;
     l->watch.row_missing = false;
     /*
-     * Forget the lease that we left without a release, once the row has another nonce. We must not release
-     * that lease if it reappears.
+     * Forget the lease that we gave up without a release, once the row has another nonce (the holder's random
+     * id). We must not release that lease if it reappears.
      */
     if (!nonce_equal(&row->version.nonce, &l->abandoned.nonce))
         l->abandoned.nonce = NO_NONCE;
@@ -240,8 +240,8 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
 }
 
 /*
- * From when we can trust the row, on the slow clock: any lease that the database has forgotten is over by
- * then.
+ * From when we can trust the row, on the slow clock: by then, any lease whose commit the database has lost is
+ * over.
  *
  * A server restart or a loss of quorum can lose acknowledged commits. A row that looks unchanged may then
  * have changed in between, so the watch starts again. This includes a held row: its holder may rely on a
@@ -297,7 +297,7 @@ static void track_pulse(struct lease *l, const struct lease_event *e, const stru
     watch->sent_slow_ns = op->sent_slow_ns;
 }
 
-/* When the last possible pulse has run out, on the slow clock. 0: the row is not marked for pulses. */
+/* When the extension by the holder's last possible pulse ends, on the slow clock. 0: the row has no mark. */
 static uint64_t pulse_expiry_slow_ns(const struct lease *l)
 {
     uint64_t ttl_ns = l->row.pulse_ttl_ms != 0 ? l->row.pulse_ttl_ms * LEASE_NS_PER_MS : l->watch.ttl_ns;
