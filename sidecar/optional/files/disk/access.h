@@ -17,14 +17,14 @@
 #define XATTR_LABEL       "security.selinux"
 #define FD_PATH(fd)       FORMAT(32, "/proc/self/fd/%d", fd)
 
-/* The ACLs of an inode, with the ids of this host. Begins as zero. */
+/* The ACLs of an inode, with this host's numeric user and group ids. Begins as zero. */
 struct raw_acl {
     struct raw_acl_item *items;
     size_t count;
 };
 
 void raw_acl_deinit(struct raw_acl *acl);
-int raw_acl_read(int fd, bool of_directory, struct raw_acl *ret); /* looks up no name */
+int raw_acl_read(int fd, bool of_directory, struct raw_acl *ret); /* looks up no user or group name */
 int raw_acl_to_text(const struct raw_acl *acl, struct owners *owners, char ret[ACL_TEXT_SIZE]);
 int raw_acl_from_text(const char *text, struct owners *owners, struct raw_acl *ret); /* or -ESRCH */
 
@@ -52,10 +52,10 @@ struct seen_acl {
 int xattr_see_acl(struct disk *disk, const struct folder *folder, const char *name, const struct statx *st,
                   struct owners *owners, struct seen_acl *ret);
 
-/* Does @acl still describe @st? False if the entry was replaced, or its permissions have changed. */
+/* Does @acl still describe @st? False if the entry was replaced, or its mode or owner has changed. */
 bool xattr_acl_fits(const struct seen_acl *acl, const struct statx *st);
 
-/* Fills the kind, the mode, the owners and the ACL of @ret from @fd, which is in @place or above it. */
+/* Fills the kind, mode, owners and ACL of @ret from @fd: an entry of @place, or a directory above it. */
 int disk_read_access(const struct place *place, int fd, const struct statx *st, struct owners *owners,
                      struct manifest_record *ret);
 
@@ -64,7 +64,10 @@ int disk_read_access(const struct place *place, int fd, const struct statx *st, 
 /* Is @path a directory such as /var/lib/private, where systemd hides the directories of dynamic users? */
 bool dynamic_is_private(const char *path);
 
-/* Updates place->dynamic_id while the path is resolved. @st describes place->real, as resolved so far. */
+/*
+ * Notes in place->dynamic_id which dynamic user owns the path. Call it for each directory while the path is
+ * resolved. @st describes that directory.
+ */
 void dynamic_note_step(struct place *place, const struct statx *st);
 
 /*
@@ -84,13 +87,13 @@ int dynamic_make_link(const struct manifest *manifest, const char *path);
 
 /* ------------------------------------------------------------------ disk/parents.c */
 
-/* Adds the directories above the paths of @tree to @manifest, and sets has_access. */
+/* Adds the directories above the paths of @tree to @manifest, and marks it as recording all access rights. */
 enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owners, struct manifest *manifest,
                               struct problem *problem);
 
 struct parents_verdict {
-    size_t changes;         /* directories that an apply makes or changes */
-    struct problem warning; /* the first difference that an apply would leave; empty: none */
+    size_t changes;         /* parent directories that an apply makes or changes */
+    struct problem warning; /* the first one whose access rights an apply cannot correct; empty: none */
 };
 
 /*

@@ -1,7 +1,7 @@
 /*
  * Moves local files out of the way of an *apply*, which writes a snapshot to the disk. The *survey* lists the
- * local files. The *plan* says which of them the apply replaces or removes. *Surplus* files are local files
- * that a partial survey has left out, because the snapshot lacks them.
+ * local files. The *plan* says which of them the apply replaces or removes. A partial survey lists only the
+ * snapshot's paths. The other local files are *surplus*.
  */
 #include "optional/files/disk/aside.h"
 
@@ -16,8 +16,8 @@
 #include "util/utf8.h"
 
 /*
- * The size that the survey records for a file that it has not read. It is above LINES_FILE_SIZE_MAX, so that
- * the file is not read later for the option ignore_lines either.
+ * The size that the survey records for a file that it has not read. The option ignore_lines skips files above
+ * LINES_FILE_SIZE_MAX, so the file is not read for that option either.
  */
 #define UNREAD_SIZE    (LINES_FILE_SIZE_MAX + 1)
 #define DRY_VISITS_MAX ((size_t)10 * SYNC_ENTRIES_MAX)
@@ -56,8 +56,8 @@ bool aside_is_unread(const struct manifest_entry *entry)
 
 /*
  * Adds a local file to the survey. Reads it only if it has the size of @want, the snapshot's file, or may
- * differ from @want just in lines that match ignore_lines. A dry run reads nothing: it takes the files for
- * equal if their mtimes also match.
+ * differ from @want just in lines that match ignore_lines. A dry run reads nothing: it assumes that such a
+ * file equals @want if their mtimes match.
  */
 static int add_file(struct aside *a, const struct manifest_entry *want, const struct statx *st, bool dry,
                     struct manifest_entry file)
@@ -153,7 +153,7 @@ enum sync_result aside_survey(struct aside *a, bool dry, struct problem *problem
 
 struct mover {
     struct aside *aside;
-    struct disk_kept *kept; /* set while planning; NULL: really move the files */
+    struct disk_kept *kept; /* set: only check and count the files; NULL: really move them */
     uint64_t epoch;
     size_t visits, visits_max;
     struct problem *problem;
@@ -238,7 +238,10 @@ static int choose_home(const struct mover *m, const struct folder *from)
     return home->site == ASIDE_UNUSED ? -EACCES : 0;
 }
 
-/* Replaces @folder by a private directory in it, which may exist already for another synced path. */
+/*
+ * Makes the subdirectory @name with mode 0700, and reopens @folder on it. It may exist already for another
+ * synced path.
+ */
 static int enter_private(struct folder *folder, const char *name)
 {
     struct folder child = {.fd = -1};
@@ -302,7 +305,7 @@ static bool count_visit(struct mover *m)
 
 /*
  * A file that the plan replaces is hard-linked, not moved. So it stays in place if the apply is interrupted,
- * and the next try can still take its SELinux label and its ignore_lines from it.
+ * and the next try can still read its SELinux label, and its lines that match ignore_lines.
  */
 static int move(struct mover *m, const struct folder *folder, const char *name, bool planned)
 {

@@ -1,7 +1,8 @@
 #pragma once
 /*
- * Moves this host's own files out of the way of an apply, if no backup can take a copy (R18). They are
- * renamed within their mount, so their size does not matter. galera-lease never deletes the moved files.
+ * Moves local files that an apply would destroy to another directory, if they cannot be copied to a backup
+ * (R18). They are renamed within their mount, so their size does not matter. galera-lease never deletes the
+ * moved files.
  *
  * An *apply* writes a snapshot to the disk. A *survey* first lists the local files.
  */
@@ -16,7 +17,7 @@ struct aside_home {
     char name[ASIDE_NAME_SIZE];
 };
 
-/* The caller sets the first block. The rest begins as zero. */
+/* The caller sets the fields up to @plan. The others begin as zero. */
 struct aside {
     const struct disk *disk;
     struct disk_tree *tree;
@@ -24,7 +25,7 @@ struct aside {
     struct survey *local;
     const struct plan *plan;
 
-    bool partial;  /* @local lists only paths that @manifest has. All other files are *surplus*. */
+    bool partial;  /* @local lists only the paths that @manifest has, and omits all other local files */
     size_t visits; /* entries that aside_plan() has looked at */
     struct aside_home homes[SYNC_PATHS_MAX];
 };
@@ -42,11 +43,11 @@ enum sync_result aside_survey(struct aside *aside, bool dry, struct problem *pro
 bool aside_is_unread(const struct manifest_entry *entry);
 
 /*
- * Checks that the surplus files, and those that the plan marks as `backed_up`, can be moved. Adds their names
- * to @kept. Writes nothing.
+ * Checks that these files can be moved: those that aside->plan marks as `backed_up`, and those that a partial
+ * survey has omitted. Counts and names the omitted ones in @kept. Writes nothing.
  */
 enum sync_result aside_plan(struct aside *aside, uint64_t epoch, bool dry, struct disk_kept *kept,
                             struct problem *problem);
 
-/* Moves the files. Afterwards the apply's plan can run. */
+/* Moves the files that aside_plan() has checked. Afterwards the apply may write the snapshot. */
 enum sync_result aside_run(struct aside *aside, struct problem *problem);

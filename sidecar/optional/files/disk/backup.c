@@ -14,7 +14,7 @@
 
 static char no_acl[] = "";
 
-/* Writes @plan, whose entries are all new, below the directory @fd. */
+/* Writes the entries of @plan below the directory @fd. None of them exists there yet. */
 static enum sync_result write_copy(struct plan *plan, const struct manifest *manifest, int fd,
                                    const char *directory, struct problem *problem)
 {
@@ -81,7 +81,10 @@ static enum sync_result open_export(const char *directory, struct folder *ret, s
     return error < 0 ? disk_fail(problem, error, "read", directory) : SYNC_OK;
 }
 
-/* Drops each ACL that the copy cannot have, and narrows the mode, so that the export does not fail. */
+/*
+ * Drops an ACL if the file system has no ACLs, or this host lacks one of its users or groups. The export
+ * would fail otherwise. Also removes the mode bits that would give more rights without the ACL.
+ */
 static void drop_impossible_acls(struct plan *plan, int fd, struct owners *owners)
 {
     bool supported = xattr_supports_acls(fd);
@@ -254,7 +257,7 @@ static enum sync_result plan_backup(const struct disk *disk, struct disk_tree *t
                                     const struct manifest *local, const bool *chosen, struct plan *plan,
                                     struct problem *problem)
 {
-    size_t next = 0; /* the first chosen entry from here on */
+    size_t next = 0; /* the first chosen entry at or after position i */
 
     for (size_t i = 0; i < local->entry_count; i++) {
         const struct manifest_entry *entry = &local->entries[i];

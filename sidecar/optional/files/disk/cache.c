@@ -1,5 +1,5 @@
 /*
- * Remembers the chunks of each file that a scan has read, so the next scan need not read it.
+ * Remembers the ids of each file's chunks, so the next scan of the synced paths need not read the file.
  *
  * A file counts as unchanged while it has the same *stamp*: its inode, size, link count, mtime and ctime.
  */
@@ -23,7 +23,7 @@ void cache_deinit(struct stat_cache *cache)
     *cache = (struct stat_cache){0};
 }
 
-/* A `struct cached` begins with its stamp. */
+/* Also compares two `struct cached`, because a stamp is their first field. */
 static int compare_inodes(const void *a, const void *b)
 {
     const struct stamp *x = a, *y = b;

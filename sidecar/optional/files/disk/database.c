@@ -17,7 +17,7 @@
 /* Files that only the data directory of a database server has. */
 static const struct marker {
     const char *name, *server;
-    /* True: a sync of such a directory fails, as it may hold the lease's database. False: only reported. */
+    /* True: syncing the directory fails, as it may hold the lease's database. False: we only warn. */
     bool never_synced;
 } markers[] = {
     {"grastate.dat", "Galera", true},
@@ -40,7 +40,7 @@ static const struct marker {
     {"influxd.bolt", "InfluxDB"},
 };
 
-/* NULL: the directory @fd has no marker file. */
+/* Finds a marker file in the directory @fd; NULL: none. With @for_worker, only never_synced ones count. */
 static const struct marker *find_marker(int fd, mode_t mode, bool for_worker)
 {
     struct statx st;
@@ -119,7 +119,10 @@ static void report_server(const struct search *s, const char *directory, const s
            NULL, below ? DISK_ADD_EXCLUDE : DISK_REMOVE_PATH, below ? directory : s->configured);
 }
 
-/* Is the configured path a server's directory, or inside one? This reads no file, so it may follow links. */
+/*
+ * Reports a configured path that is a server's data directory, or inside one. Following links is safe here,
+ * because no file is read.
+ */
 static bool report_server_above(const struct search *s)
 {
     char existing[PATH_MAX], real[PATH_MAX];
@@ -220,7 +223,7 @@ static int search_single_file(const struct search *s, const struct place *place)
 
 /*
  * For a file in a synced directory: reports a SQLite database if the excludes match the file but not its
- * journal, or the reverse. Only in that case is the file read.
+ * journal, or the reverse. Only in that case does it read the file, to see whether it is a database.
  */
 static int search_file(const struct search *s, const struct folder *folder, const char *name, bool excluded)
 {
@@ -280,7 +283,7 @@ static bool is_below_real_synced(const struct search *s, const char *path)
 
 /*
  * Reports a link whose target is not synced. Never follows the link: the controller's user may have made it,
- * and the sandbox may hide its target.
+ * and the sidecar's systemd sandbox may hide its target.
  */
 static int search_link(const struct search *s, const struct folder *folder, const char *name)
 {
@@ -303,7 +306,7 @@ static int search_link(const struct search *s, const struct folder *folder, cons
 
 /* ------------------------------------------------------------------ the walk */
 
-/* After a failure, s->path names the entry. */
+/* After a failure, s->path names the entry that could not be read. */
 /* NOLINTNEXTLINE(misc-no-recursion): MANIFEST_DEPTH_MAX bounds it */
 static int search_directory(struct search *s, const struct folder *parent, const char *name, unsigned depth)
 {

@@ -1,15 +1,15 @@
 #pragma once
 /*
  * Finds the databases that file sync would damage: the data directory of a server, and a SQLite file that is
- * not synced together with its journals. The worker reports them, and goes on syncing them. The same walk
- * finds the symbolic links whose targets are not synced.
+ * not synced together with its journals. This search only reports them. It also finds the symbolic links
+ * whose targets are not synced.
  */
 
 #include "optional/files/disk/disk.h"
 
 enum disk_remedy { DISK_ADD_PATH, DISK_REMOVE_PATH, DISK_ADD_EXCLUDE, DISK_REMOVE_EXCLUDE };
 
-/* The texts last only during the call. They may have unprintable bytes. */
+/* One finding. Its strings are valid only during the callback. They may have unprintable bytes. */
 struct disk_hazard {
     const char *reason;
     const char *path, *exclude; /* the configured entries that cause the hazard; @exclude may be NULL */

@@ -1,4 +1,4 @@
-/* The disk's settings, its messages, and the names of users and groups. */
+/* Creates a struct disk from its settings, builds error messages, and looks up users and groups. */
 #include <errno.h>
 #include <fnmatch.h>
 #include <grp.h>

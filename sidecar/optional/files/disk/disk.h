@@ -4,11 +4,12 @@
  *
  * The controller's user may own these directories, and change them at any moment. So each component is opened
  * by descriptor, and only links that root alone can change are followed. Nothing outside the configured paths
- * is read or written, but for our own directory and the exceptions of R18.22, such as missing parents.
+ * is read or written, except in our own directory (disk_settings.directory) and in a few cases such as
+ * creating missing parent directories (R18.22).
  *
  * Our own directory holds the *known* manifest. It lists the local files that are safe to replace, because a
  * snapshot or a backup has them. Any other file is copied to a backup before it is replaced. If no copy can
- * be made, it is moved aside.
+ * be made, the file is renamed into another directory (*moved aside*).
  *
  * All calls block. They return SYNC_OK, or fill @ret_problem.
  *
@@ -37,7 +38,7 @@ struct disk_settings {
     bool without_enable;
     const struct seal_key *key;
     void (*progress)(void *userdata, uint64_t done_bytes, uint64_t total_bytes); /* on writes; may be NULL */
-    void (*pause)(void *userdata, bool begin);                                   /* for DISK_PAUSE */
+    void (*pause)(void *userdata, bool begin); /* freezes or thaws the controller */
     void *userdata;
 };
 
@@ -53,18 +54,18 @@ enum disk_scan_flags {
     DISK_DURABLE = 1 << 0,   /* syncs changed files and directories to the disk */
     DISK_FINAL = 1 << 1,     /* also reads the files whose times cannot show a write through mmap() */
     DISK_WATCH = 1 << 2,     /* disk_take_changes() reports later changes */
-    DISK_ACCEPT = 1 << 3,    /* a directory that has vanished is no fault */
+    DISK_ACCEPT = 1 << 3,    /* does not fail if a synced directory has vanished */
     DISK_INSTANT = 1 << 4,   /* read all paths as of one instant, or else set disk_scan.unsteady */
     DISK_PAUSE = 1 << 5,     /* with DISK_INSTANT: freeze the controller to read the busy files */
-    DISK_ANY_MOUNT = 1 << 6, /* like DISK_ACCEPT, and accepts a changed mount; never store this scan */
+    DISK_ANY_MOUNT = 1 << 6, /* like DISK_ACCEPT, also for a changed mount; never store this scan */
 };
 
 /* Begins as zero. */
 struct disk_scan {
     struct manifest manifest;
-    struct chunks contents; /* the files' chunks that @stored lacks, with data */
+    struct chunks contents; /* the files' chunks that the database lacks, with their data */
     bool unsteady;          /* something changed during the scan */
-    bool guessed_wrong;     /* the only change was in an entry that the pause left out as idle */
+    bool guessed_wrong;     /* only entries changed that seemed idle, and were read without a freeze */
 };
 
 void disk_scan_deinit(struct disk_scan *scan);
@@ -74,14 +75,14 @@ void disk_scan_deinit(struct disk_scan *scan);
  * chunks. A file is read only if it may have changed since the last scan. @stored has the ids of the chunks
  * in the database; with NULL, scan->contents stays empty.
  *
- * Fails for: a refused path or file system, an exceeded limit (the problem names the largest files), a hard
- * link that the directory's user could not read, and a configured directory of the known manifest that is
- * gone or on another mount.
+ * Fails for: a path or file system that must not be synced, too many files or bytes (the problem names the
+ * largest files), a hard link to a file that the directory's users cannot read, a path whose mount has
+ * changed, and a configured directory that the known manifest lists but that is gone.
  */
 enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const struct chunks *stored,
                            unsigned flags, struct disk_scan *scan, struct problem *ret_problem);
 
-/* Readable if something may have changed; -1: nothing is watched. */
+/* An inotify descriptor that is readable if a synced path may have changed; -1: nothing is watched. */
 int disk_watch_fd(const struct disk *disk);
 
 /* Drains disk_watch_fd(). True: a synced path may have changed. */
@@ -95,21 +96,24 @@ void disk_stop_watching(struct disk *disk);
 enum sync_result disk_remember(struct disk *disk, const struct manifest *manifest,
                                struct problem *ret_problem);
 
-/* Before a start on this host's own files: is each directory of the known manifest there, on its mount? */
+/*
+ * Checks that no configured directory of the known manifest is gone or on another mount. Call it before the
+ * controller starts without an apply.
+ */
 enum sync_result disk_check_known(struct disk *disk, struct problem *ret_problem);
 enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be_gone,
                                       struct problem *ret_problem);
 
-/* This host's last start. Zero: it has had none. */
+/* The last start of the controller on this host. Zero: there was none. */
 struct disk_start {
     uint64_t epoch;
     uint64_t began_ns; /* wall time; 0: unknown */
 };
 
 /*
- * What was changed at the paths of @head since the first call for this @start? That first call saves a
- * baseline, which survives a reboot. Call only while no controller runs here. Watches the paths, as
- * DISK_WATCH does.
+ * Finds local changes at the paths of @head, the newest snapshot. The first call for each @start saves the
+ * state of the files, and later calls compare with it, even after a reboot. Call only while no controller
+ * runs here. Watches the paths, as DISK_WATCH does.
  */
 enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
                                  const struct chunk_source *source, struct disk_start start,
@@ -118,8 +122,8 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
 /* ------------------------------------------------------------------ mounts */
 
 /*
- * Records the mount of each synced path that has no mount record yet. If that fails, the next call tries
- * again.
+ * Saves the present mount of each synced path as its expected mount, unless one is saved already. If that
+ * fails, the next call tries again.
  */
 void disk_record_new_mounts(const struct disk *disk);
 
@@ -128,14 +132,17 @@ struct disk_mount {
     const char *path;
     char record[PATH_MAX + 16];
     bool recorded, changed;
-    /* After a change of mount: the first known file that is gone; empty: none. */
+    /* After a change of mount: the first file of the known manifest that is gone; empty: none. */
     char missing[SYNC_TEXT_SIZE];
 };
 
 enum sync_result disk_read_mount(const struct disk_settings *settings, const char *path,
                                  struct disk_mount *ret, struct problem *ret_problem);
 
-/* Records @mount as the expected mount. @own_files: the next start here may keep this host's files. */
+/*
+ * Records @mount as the expected mount. @own_files: the controller's next start here might use the local
+ * files, without an apply.
+ */
 enum sync_result disk_accept_mount(const struct disk_settings *settings, const struct disk_mount *mount,
                                    bool own_files, struct problem *ret_problem);
 
@@ -149,19 +156,23 @@ enum sync_result disk_dry_run(struct disk *disk, const struct manifest *manifest
                               struct problem *ret_problem);
 
 /*
- * Like disk_dry_run(), for periodic calls. The more files there are, the more rarely it checks each one.
- * In between it checks only the manifest, the configured paths themselves, the owners and the free space.
+ * Like disk_dry_run(), for periodic calls. The more files there are, the longer it waits between two full
+ * runs. In between it checks only the manifest, the configured paths themselves, the owners and the free
+ * space.
  */
 enum sync_result disk_dry_run_if_due(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
                                      struct problem *ret_problem);
 
-/* The last dry run's warning about a parent directory that an apply would leave different. Empty: none. */
+/*
+ * The last dry run's warning that access to the files would differ from the snapshot even after an apply, for
+ * example through the owner, mode or ACL of a parent directory. Empty: none.
+ */
 const char *disk_access_warning(const struct disk *disk);
 
 /* What went into a backup. */
 struct disk_kept {
     size_t count;   /* files, links and moved directories; 0: no backup was made */
-    size_t removed; /* known files that were removed here, and that the manifest still has */
+    size_t removed; /* files of the known manifest that were removed here, but are in the snapshot */
     size_t named;
     char names[SYNC_TEXT_SIZE]; /* the first few kept or removed files: "/a, /b and 3 more" */
     char directory[SYNC_TEXT_SIZE];
@@ -169,13 +180,13 @@ struct disk_kept {
 
 struct disk_backup {
     uint64_t epoch; /* the name of the backup's directory begins with this number */
-    bool all;       /* back up known files, too: the database may have lost their snapshot */
+    bool all;       /* also back up the known manifest's files: the database may have lost their snapshot */
 };
 
 /*
  * Backs up each file and link that is neither in @manifest nor in the known manifest. Then records all local
- * files in the known manifest. Changes no synced path: what it cannot copy stays in place, and the next apply
- * moves it aside.
+ * files in the known manifest. Changes no synced path: if the backup fails, the files stay in place, and the
+ * next apply moves them aside.
  */
 enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manifest, struct disk_backup backup,
                                 struct disk_kept *ret_kept, struct problem *ret_problem);
@@ -192,12 +203,15 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
                             struct disk_kept *ret_kept, struct problem *ret_problem);
 
 /*
- * Writes what was staged, and records it in the known manifest. After SYNC_OK all of it is on the disk. After
- * an interruption, staging and applying again gives the same tree, and backs up nothing that the first try
- * wrote.
+ * Writes what disk_stage() has prepared, and records it in the known manifest. After SYNC_OK all of it is on
+ * the disk. After an interruption, staging and applying again gives the same tree, and backs up nothing that
+ * the first try wrote.
  */
 enum sync_result disk_apply(struct disk *disk, struct problem *ret_problem);
 
-/* Writes @manifest below @directory: a missing one, or an empty one of our own. Needs no settings. */
+/*
+ * Writes @manifest below @directory: a missing one, or an empty one that no other user can write to. Needs no
+ * settings.
+ */
 enum sync_result disk_export(const struct manifest *manifest, const struct chunk_source *source,
                              const char *directory, struct problem *ret_problem);

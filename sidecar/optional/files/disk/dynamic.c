@@ -28,7 +28,7 @@ static bool is_dynamic(uint32_t id)
     return id == MAPPED_ID || (id >= DYNAMIC_ID_MIN && id <= DYNAMIC_ID_MAX);
 }
 
-/* The rest of @path after one of `bases`; empty: it is below none. */
+/* The rest of @path after one of `bases`; empty: @path is not below any of them. */
 static const char *after_base(const char *path)
 {
     for (size_t i = 0; i < ARRAY_SIZE(bases); i++)

@@ -2,7 +2,7 @@
  * Finds what was changed on this host while no controller ran here (R24).
  *
  * The file `baseline` lists the synced paths as the last controller left them, or as they were when this host
- * joined. If it is missing or not valid, a new one is made. So it needs no sync to the disk.
+ * joined. If it is missing or not valid, a new one is made. So it needs no fsync().
  *
  *   tag:8, for each entry: path, whole:8, shared:8; then the FNV-1a hash of all that:8
  *
@@ -120,8 +120,8 @@ static enum sync_result equals_head(struct search *s, const char *path, struct h
 /* ------------------------------------------------------------------ the baseline */
 
 /*
- * Hashes the epoch, the key and the options. A baseline is valid only with the same tag, because another key
- * or other options give other entries for the same files.
+ * Hashes the epoch of this host's last start, the encryption key and the sync options. A baseline is valid
+ * only with the same tag, because another key or other options give other entries for the same files.
  */
 static uint64_t make_tag(const struct search *s, uint64_t epoch)
 {
@@ -179,7 +179,7 @@ static void put_entry(struct wire *w, const char *path, struct hashes hashes)
     wire_put(w, hashes.shared, HASH_SIZE);
 }
 
-/* False: the end. */
+/* Reads the next entry of a baseline. False: there is no further entry. */
 static bool get_entry(struct wire *w, char ret_path[PATH_MAX], struct hashes *ret)
 {
     if (w->at >= w->size || !manifest_get_text(w, ret_path, PATH_MAX))
@@ -222,8 +222,7 @@ static void take_baseline(struct search *s, struct disk_start start)
 
 /*
  * Compares one entry with the baseline. Reports a change that an apply would undo. Any other change goes into
- * the new baseline. Without that update, the file would look edited here as soon as the leader changes it
- * again.
+ * the new baseline. Otherwise the file would look edited here as soon as the leader changes it again.
  */
 static enum sync_result compare_entry(struct search *s, const char *path, struct hashes was,
                                       const struct manifest_entry *e)

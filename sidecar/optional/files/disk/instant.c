@@ -121,8 +121,8 @@ void quiet_deinit(struct quiet *quiet)
 }
 
 /*
- * Guesses from its times whether an entry is quiet. A regular file must also be in @cache. An earlier try of
- * this scan drops a file from the cache if its content has changed, even if its times have not.
+ * Guesses from its times whether an entry is quiet. A regular file must also be in @cache. That catches a
+ * change that the times do not show: a scan that sees such a change drops the file from the cache.
  */
 bool quiet_guess(const struct quiet *quiet, const struct stat_cache *cache, struct stamp stamp, uint32_t mode)
 {
@@ -186,9 +186,9 @@ bool quiet_leave_out(struct quiet *quiet, const char *path, const struct folder 
 }
 
 /*
- * Checks that the entries that the pause has left out are unchanged. The stamp of a quiet entry was older
- * than a clock tick, so any later change gives another stamp. Directories and links therefore need not be
- * read again.
+ * Checks that the entries that the pause has left out are unchanged. A quiet entry's ctime was more than one
+ * clock tick old when it was noted, so any later change gives another stamp. Directories and links therefore
+ * need not be read again.
  */
 bool quiet_is_unchanged(const struct quiet *quiet, struct disk_tree *tree,
                         uint8_t buffer[MANIFEST_CHUNK_SIZE])

@@ -1,11 +1,11 @@
 #pragma once
 /*
- * Proves that a scan shows all files at one instant (R23). A first walk notes each entry, and copies the
- * changed files into memory. A second walk compares. If nothing differs, all was as noted at the moment
- * between the two.
+ * Proves that a scan shows all files at one instant (R23). A first walk over the synced paths notes each
+ * entry's metadata, and copies the changed files into memory. A second walk compares the disk with these
+ * notes and copies. If nothing differs, they show the files at the moment between the two walks.
  *
  * The copies are compared byte by byte: file times may be coarse, and a write through mmap() need not change
- * them. Hashes and syncs come later, so the time in which nothing may change is short.
+ * them. Hashing and fsync() come later, so the files need to stay unchanged only for a short time.
  */
 #include <time.h>
 
@@ -15,11 +15,11 @@
 struct seen_entry {
     struct stamp stamp;
     uint32_t mode, uid, gid;
-    const uint8_t *copy; /* NULL: not a file, or unchanged by its times, so its chunks are known */
+    const uint8_t *copy; /* the content; NULL: not a file, or not read, as when its chunk ids are cached */
 };
 
 struct instant {
-    struct seen_entry *entries; /* for each entry of the manifest */
+    struct seen_entry *entries; /* one for each entry of the scan's manifest, in the same order */
     size_t count, compared;
     uint8_t *memory; /* for the copies */
     size_t used, released;
@@ -51,16 +51,18 @@ void instant_release(struct instant *instant, const uint8_t *end);
 /*
  * Shortens a *pause*, in which the controller is frozen while its files are read (R23). *Quiet* entries,
  * which have not changed for some seconds, are noted before the pause, and compared after it. The other
- * entries are noted and compared within it. If nothing differs, all was as noted at one moment of the pause.
+ * entries are noted and compared within it. If nothing differs, the notes show all entries at one moment of
+ * the pause.
  *
- * That an entry is quiet is only a guess. A wrong guess costs another try. Nothing relies on inotify.
+ * That an entry is quiet is only a guess. If it changes after all, the scan must be repeated. Nothing relies
+ * on inotify.
  */
 
 /* Begins as zero. */
 struct quiet {
     struct timespec began; /* when the walk before the pause began */
     struct manifest manifest;
-    struct instant instant; /* the notes of that walk; no copies of busy files */
+    struct instant instant; /* the notes of that walk; it copies only quiet files */
     struct quiet_subtree *subtrees;
     size_t next; /* position in `manifest`; each walk in the pause begins at 0 */
     uint64_t busy_bytes;
@@ -82,9 +84,9 @@ bool quiet_find_subtrees(struct quiet *quiet, const struct stat_cache *cache);
  */
 bool quiet_leave_out(struct quiet *quiet, const char *path, const struct folder *folder, bool first);
 
-/* After the pause: is all that was left out still as noted? */
+/* After the pause: are the entries that its walks have left out still as they were noted before it? */
 bool quiet_is_unchanged(const struct quiet *quiet, struct disk_tree *tree,
                         uint8_t buffer[MANIFEST_CHUNK_SIZE]);
 
-/* Adds what was left out to the entries of @manifest. False: no memory. */
+/* Adds the entries that the walks in the pause have left out to @manifest. False: no memory. */
 bool quiet_merge(const struct quiet *quiet, struct manifest *manifest);

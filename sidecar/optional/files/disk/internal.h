@@ -1,6 +1,7 @@
 #pragma once
 /*
- * What the files behind disk.h share. A function that returns an int gives a negative errno on failure.
+ * Declarations shared by the files that implement disk.h. A function that returns an int gives a negative
+ * errno on failure.
  *
  * A *manifest* lists the files of a snapshot. A *scan* reads the synced paths into one. An *apply* writes a
  * snapshot to the disk, and a *stage* prepares that: it makes a *plan*, with one *step* for each path.
@@ -27,11 +28,11 @@
 #define BASELINE_PATH(disk) FSIO_PATH((disk)->settings.directory, "baseline")
 
 /*
- * Describes a mount roughly. Releases before 0.6.0 compare only this; see disk/mounts.c for the full record.
- * A bind mount does not change it.
+ * Describes a mount roughly. Releases before 0.6.0 detect a changed mount only by this; later ones also save
+ * the mount point. A bind mount within one file system does not change it.
  */
 struct mount_summary {
-    uint32_t depth; /* components of the mount point */
+    uint32_t depth; /* the number of components in the mount point's path */
     uint32_t type;  /* the magic number of the file system; 0: the mount is unknown */
 };
 
@@ -43,7 +44,7 @@ struct stamp {
 };
 
 struct stat_cache {
-    struct cached *items; /* sorted by device and inode */
+    struct cached *items; /* sorted by inode, then by device */
     struct sync_id *ids;
     size_t count, id_count;
 };
@@ -60,10 +61,10 @@ struct space {
     uint64_t bytes, inodes;
 };
 
-/* The last dry run of a stage. Zero: there is none. */
+/* The last dry run, which checks whether an apply would work. Zero: there was none. */
 struct dry_run {
     uint64_t at_ns;
-    uint64_t inputs;    /* a hash of the manifest's root, and of the stamps of its paths */
+    uint64_t inputs;    /* a hash of the manifest's id, and of the stamps and mounts of its paths */
     size_t entries;     /* how many entries the run has looked at */
     struct space local; /* the size of this host's own files */
     bool stable;        /* `local` has not grown since the previous run, so no files are being copied in */
@@ -80,7 +81,7 @@ struct owners {
 struct disk {
     struct disk_settings settings;
     struct line_matcher ignore_lines;
-    struct mount_summary scanned[SYNC_PATHS_MAX]; /* where the last scan found each configured path */
+    struct mount_summary scanned[SYNC_PATHS_MAX]; /* each configured path's mount in the last scan */
     struct stat_cache cache;
     /*
      * User and group names from the last scan. A scan that freezes the controller reuses them. A new lookup
@@ -88,10 +89,10 @@ struct disk {
      */
     struct owners owners;
     uint64_t copy_bytes;    /* what the next scan with DISK_INSTANT will probably copy */
-    unsigned wrong_guesses; /* scans in a row that failed only on an entry that seemed idle */
+    unsigned wrong_guesses; /* scans in a row in which only seemingly idle entries changed */
     struct watches watches;
     struct dry_run dry_run;
-    uint64_t *without_acl; /* a cache of inodes that have no ACL: see disk/xattr.c */
+    uint64_t *without_acl; /* a cache: hashed stamps of inodes that have no ACL */
     struct stage *stage;   /* waits for disk_apply() */
     bool staged_nothing;   /* the last stage found no change */
 };
@@ -123,7 +124,7 @@ static inline struct disk_list disk_list_of(char *const *items, size_t count)
 /* Is @name a temporary file of ours, or a directory with files that we have moved aside? */
 bool disk_is_own_name(const char *name);
 
-/* Does one of @patterns match @path, or does disk_is_own_name() accept its name? */
+/* Is @path excluded from sync? Yes if one of @patterns matches, or disk_is_own_name() is true of its name. */
 bool disk_excludes(struct disk_list patterns, const char *path);
 
 enum owner_kind { OWNER_USER, OWNER_GROUP };
@@ -138,7 +139,7 @@ int owners_id(struct owners *owners, enum owner_kind kind, const char *name, uin
 struct folder {
     int fd;
     struct statx st;
-    bool anchored; /* it is root's or ours, and no other user can move it or anything above it */
+    bool anchored; /* root or our user owns it, and no other user can rename it or a directory above it */
 };
 
 /* Where a configured path leads. */
@@ -150,14 +151,14 @@ struct place {
     size_t rest;             /* where that component begins in @real */
     bool parent_missing, exists;
     struct statx st;
-    struct mount_summary mount; /* of the parent, unless the path is a directory */
+    struct mount_summary mount; /* the mount of the path if it is a directory, else of @parent */
     size_t mount_length;        /* the length of the mount point in @real; 0: the mount point is "/" */
     uint32_t dynamic_id;        /* the id of the systemd DynamicUser= that owns the path; 0: none */
 };
 
 /* A set of configured paths, resolved and open. Begins as zero. */
 struct disk_tree {
-    struct place *places; /* in the order of a manifest */
+    struct place *places; /* sorted by path, as in a manifest */
     size_t count;
     struct folder current; /* the directory that disk_tree_enter() opened last */
     char current_path[PATH_MAX];
@@ -185,7 +186,7 @@ bool folder_trusted(const struct folder *folder);
 /* Opens the directory @name for reading. Never follows a link. */
 int folder_open(const struct folder *parent, const char *name, struct folder *ret);
 
-/* Makes a private directory, and opens it. -ESTALE: another program was faster, or has swapped it. */
+/* Makes a directory with mode 0700, and opens it. -ESTALE: another program has made or replaced it. */
 int folder_make(const struct folder *parent, const char *name, struct folder *ret);
 
 /* Opens the directory @path, or makes it with @mode. Follows no link that another user could replace. */
@@ -194,7 +195,7 @@ enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *
 /* Is @path a directory such as /etc or /var/lib? */
 bool disk_is_system_directory(const char *path);
 
-/* Resolves @paths, and refuses those that must not be synced. They must be sorted, and outlive the tree. */
+/* Resolves @paths, and refuses those that must not be synced. @paths must be sorted, and outlive @ret. */
 enum sync_result disk_tree_open(const struct disk *disk, struct disk_list paths, struct disk_tree *ret,
                                 struct problem *problem);
 
@@ -206,7 +207,7 @@ void disk_tree_close(struct disk_tree *tree);
 struct place *disk_tree_place(const struct disk_tree *tree, const char *path);
 int place_make_parents(struct place *place, mode_t mode);
 
-/* The directory that holds @path, and the name in it. Both last until the next call. */
+/* Opens the directory that holds @path, and gives the name in it. Both are valid until the next call. */
 int disk_tree_enter(struct disk_tree *tree, const char *path, const struct folder **ret,
                     const char **ret_name);
 
@@ -221,7 +222,7 @@ enum sync_result disk_refuse_database_in(const struct folder *folder, const char
 
 /* ------------------------------------------------------------------ disk/read.c */
 
-#define DISK_HARD_LINK   (-EMLINK)    /* a hard link that we must not read */
+#define DISK_HARD_LINK   (-EMLINK)    /* disk_may_read() refuses this hard link */
 #define DISK_LONG_ACL    (-EMSGSIZE)  /* an ACL does not fit into a snapshot */
 #define DISK_MOUNT_BELOW (-EREMOTE)   /* a mount below a synced path */
 #define DISK_NO_PROC     (-ENOMEDIUM) /* /proc is not mounted */
@@ -253,7 +254,7 @@ void blob_deinit(struct blob *blob);
 int disk_tree_read(struct disk_tree *tree, const char *path, size_t size_max, struct blob *ret,
                    struct statx *ret_st);
 
-/* Adds the chunks of @blob to @into. Sets the size and the chunks of @file; the caller frees those. */
+/* Adds the chunks of @blob to @into. Sets the size and chunks of @file. The caller frees file->chunks. */
 bool disk_split(const struct seal_key *key, const struct blob *blob, struct chunks *into,
                 struct manifest_entry *file);
 
@@ -303,14 +304,14 @@ void watches_begin(struct watches *watches);
  */
 void watches_add(struct watches *watches, int fd, const char *text, bool one_name);
 
-/* If the scan was complete (@whole), removes the watches that it did not add again. */
+/* If the scan was complete (@whole), removes the watches that it has not added since watches_begin(). */
 void watches_end(struct watches *watches, bool whole);
 
 /* ------------------------------------------------------------------ disk/scan.c */
 
 /* What this host has at the synced paths before an apply. Begins as zero. */
 struct survey {
-    struct manifest manifest; /* without pages */
+    struct manifest manifest; /* only the paths and entries; not encoded for the database */
     struct stamp *stamps;     /* for each entry */
     struct manifest skipped;  /* sockets, devices and excluded entries; only their paths are set */
     struct manifest leftover; /* temporary files of an interrupted apply; only their paths are set */
@@ -319,8 +320,9 @@ struct survey {
 void survey_deinit(struct survey *survey);
 
 /*
- * Lists the entries of @tree. Skips @excludes besides the configured ones. After an @unfinished apply the
- * limits are higher: old and new files are here. A @dry survey reads only the files whose times have changed.
+ * Lists the entries of @tree. Skips @excludes besides the configured ones. After an @unfinished apply it
+ * allows more files and bytes, because old and new files are both on the disk. A @dry survey reads only the
+ * files whose times have changed.
  */
 enum sync_result disk_survey(struct disk *disk, struct disk_tree *tree, struct disk_list excludes,
                              bool unfinished, bool dry, struct survey *ret, struct problem *problem);
@@ -332,14 +334,14 @@ struct known_path {
     struct mount_summary mount;
 };
 
-/* What is safe in a snapshot or backup (disk.h). Only the manifests' entries are used. Begins as zero. */
+/* The known files, as saved in the file `known`. Only the manifests' entries are used. Begins as zero. */
 struct known {
     struct known_path paths[SYNC_PATHS_MAX]; /* for each configured path */
     struct manifest here;
     struct manifest staged; /* what an unfinished apply may have written */
     bool unfinished;
-    bool backed_up; /* a backup with disk_backup.all has covered the known files */
-    bool damaged;   /* the file is not valid, and nothing is known */
+    bool backed_up; /* the backup for disk_backup.all is made already, so a retry does not repeat it */
+    bool damaged;   /* the file `known` is corrupt, so no file counts as known */
 };
 
 void known_deinit(struct known *known);
@@ -355,17 +357,22 @@ enum sync_result known_save(const struct disk *disk, const struct known *known, 
  */
 bool known_replace(const struct disk *disk, struct known *known, const struct manifest *manifest);
 
-/* Notes that the paths of @tree are as in @manifest, on their present mounts. */
+/*
+ * Records each path of @tree in known->paths: its present mount, and whether @manifest has a directory there.
+ */
 void known_set_paths(const struct disk *disk, struct known *known, const struct disk_tree *tree,
                      const struct manifest *manifest);
 
-/* Fails unless each path is on its recorded mount. With @own_files, a vanished directory fails, too. */
+/*
+ * Fails unless each path is on its recorded mount. @own_files: the local files are used as they are, without
+ * an apply. Then a vanished directory or a damaged @known fails, too.
+ */
 enum sync_result known_check(const struct disk *disk, const struct known *known, const struct disk_tree *tree,
                              bool own_files, struct problem *problem);
 
 /* ------------------------------------------------------------------ disk/mounts.c */
 
-/* 1: @entry is a mount point. 0: it is not, or is only bound to itself, as in a sandbox. Else -errno. */
+/* 1: @entry is a mount point. 0: it is not, or is only bind-mounted onto itself, as in systemd's sandbox. */
 int mounts_hides_entry(const struct statx *parent, const struct statx *entry);
 
 /* Fails if @place is no longer on the mount that was recorded for it. */
@@ -376,7 +383,7 @@ enum sync_result mounts_check(const struct disk *disk, const struct known *known
 
 struct plan;
 
-/* The checks that read no directory: users and groups, the right to write and to change owners, space. */
+/* Could @manifest be applied? Checks users, groups, our rights and free space, but lists no directory. */
 enum sync_result disk_check_tree(const struct disk *disk, struct disk_tree *tree,
                                  const struct manifest *manifest, struct owners *owners,
                                  struct problem *problem);
@@ -384,13 +391,13 @@ enum sync_result disk_check_tree(const struct disk *disk, struct disk_tree *tree
 /* Would the kernel allow each step of @plan? */
 enum sync_result disk_check_plan(struct disk_tree *tree, const struct plan *plan, struct problem *problem);
 
-/* Opens the directory @path, or else the one in which it would be made. */
+/* Opens the directory @path or, if it is missing, the nearest existing one above it. */
 int disk_open_nearest(const char *path);
 
 /* The least space that the backup of @plan needs, plus what the apply adds to the same file system. */
 struct space disk_backup_need(const struct disk *disk, const struct disk_tree *tree, const struct plan *plan);
 
-/* Can our own directory be written, and take a backup of that size? */
+/* Is settings.directory writable, and has it room for a backup of the size @need? */
 enum sync_result disk_check_backup(const struct disk *disk, struct space need, struct problem *problem);
 
 /* The position of the first entry from @at on that is within @tree, and not excluded. */
@@ -405,7 +412,7 @@ struct lines {
     const struct disk *disk;
     struct disk_tree *tree;
     const struct manifest *local;
-    struct spare_line *spares; /* this host's lines in other files; read when first needed */
+    struct spare_line *spares; /* own lines from other local files; read when first needed */
 };
 
 void lines_deinit(struct lines *lines);
@@ -416,7 +423,7 @@ bool lines_has_own(const struct disk *disk, const struct blob *blob);
 int lines_merge(struct lines *lines, const struct blob *incoming, const struct blob *own, const char *path,
                 bool for_root, struct blob *ret);
 
-/* Continues @hash with all but the host's own lines. */
+/* Adds the lines of @blob to @hash, except this host's own lines. */
 uint64_t lines_hash_shared(const struct disk *disk, const struct blob *blob, uint64_t hash);
 
 /* Are @a and @b equal but for the host's own lines? */
@@ -429,15 +436,15 @@ bool lines_same_otherwise(const struct disk *disk, const struct blob *a, const s
 
 /* One path of an apply. */
 struct step {
-    struct manifest_entry want;        /* only the path is set unless @wanted */
-    const struct manifest_entry *have; /* NULL: nothing is there */
+    struct manifest_entry want;        /* the new entry; unless @wanted, only its path is set */
+    const struct manifest_entry *have; /* the entry that is on the disk now; NULL: none */
     const struct stamp *stamp;         /* the stamp of @have */
-    size_t parent;                     /* the position of its directory's step */
-    uint64_t inode;                    /* of the directory that the stage saw, or that we made */
+    size_t parent;                     /* the index of the parent directory's step in the plan */
+    uint64_t inode;                    /* for a directory: the inode that the stage saw, or that we made */
     uint32_t uid, gid;
     char *own_acl; /* want.acl, if the step has allocated it */
     bool wanted, changes;
-    bool loses_lines; /* @have has ignore_lines that are unsafe to copy: see lines_may_pass() */
+    bool loses_lines; /* the own lines of @have are dropped: another user could forge or read them */
     bool merged;      /* want.chunks was allocated for this step, and is freed with it */
     bool covered;     /* @have needs no backup: @want has its content and access rights */
     bool backed_up;   /* @have goes to the backup */
@@ -446,7 +453,7 @@ struct step {
 
 /* Begins as zero. */
 struct plan {
-    struct step *steps; /* in the order of a manifest */
+    struct step *steps; /* sorted by path, as in a manifest */
     size_t count;
     struct chunks contents;
     void (*progress)(void *userdata, uint64_t done_bytes, uint64_t total_bytes);
@@ -461,7 +468,7 @@ struct step *plan_add(struct plan *plan, char *path);
 /* Must the existing entry of @step be removed before anything is written? */
 bool plan_is_in_the_way(const struct plan *plan, const struct step *step);
 
-/* Fetches the chunks that the plan lacks for the files that change. */
+/* Fetches the content of the files that change, except the chunks that plan->contents has already. */
 enum sync_result plan_fetch(struct plan *plan, const struct chunk_source *source, struct problem *problem);
 
 /* Carries out the steps that change something, and syncs them to the disk. */

@@ -1,13 +1,15 @@
 /*
- * The file `known`: what was at the synced paths, and on which mounts. Later releases must read it.
+ * The file `known`: what was at the synced paths, and on which mounts. Later releases must be able to read
+ * this format, in which a number after a colon is a size in bytes:
  *
  *   "GLK", version:1, then the head, the body and the ACLs. Each has: size:4, bytes, their FNV-1a hash:8
  *   head   flags:1, then for each path: text, directory:1, depth:4, type:4
  *   body   for each entry: list:1, entry (see manifest_format.c)
- *   ACLs   for each entry: 0 (not recorded) | 1 (none) | 2, text. 0.3.0 neither writes nor reads this part.
+ *   ACLs   for each entry: 0 (not recorded) | 1 (none) | 2, text. Release 0.3.0 omits it, so it is optional.
  *
- * depth and type describe the path's mount. list says whether the entry is in place, or only staged.
- * Every scan reads the head. Only an apply needs the body, so it does not stay in memory.
+ * `depth` counts the components of the path's mount point, and `type` is its file system's magic number.
+ * `list` says whether the entry was on the disk, or was about to be written. A scan needs only the head. The
+ * body is read on demand, and does not stay in memory.
  *
  * The body lists the files that a snapshot or a backup has. An *apply*, which writes a snapshot to the disk,
  * may replace those without another backup.
@@ -39,7 +41,7 @@ void known_deinit(struct known *known)
     *known = (struct known){0};
 }
 
-/* ------------------------------------------------------------------ reading. -EBADMSG: damaged. */
+/* ------------------------------------------------------------------ reading (-EBADMSG: corrupt file) */
 
 static int read_exactly(int fd, uint8_t *buffer, size_t size)
 {
@@ -318,7 +320,10 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
         if (index < 0)
             continue;
 
-        /* Record the mount that the scan saw: a later unmount must not look like a removal of all files. */
+        /*
+         * Record the mount that the scan saw, not the present one. Otherwise an unmount since the scan would
+         * look like a removal of all files.
+         */
         struct mount_summary mount = disk->scanned[index];
 
         if (mount.type == 0) {
@@ -333,7 +338,7 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
     r = known_replace(disk, &known, manifest) ? known_save(disk, &known, ret_problem)
                                               : sync_no_memory(ret_problem);
     known_deinit(&known);
-    /* Give the memory back to the kernel: the entries may have taken some MB, and the worker idles next. */
+    /* Give the memory back to the kernel: the entries may have taken some MB, and this process idles next. */
     malloc_trim(0);
     return r;
 }

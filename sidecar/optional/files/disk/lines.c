@@ -10,8 +10,8 @@
 
 /*
  * *Spare* lines for one pattern of ignore_lines. If the local file has no line to replace an incoming one, a
- * line from another local file is used. Each array has lines of two files, so that one of them is not the
- * file being merged. `public` has only lines of world-readable files.
+ * line from another local file is used. Each array has lines of two different files, so at least one line is
+ * not from the file being merged. `public` has only lines of world-readable files.
  */
 struct spare_line {
     struct spare {
@@ -171,7 +171,7 @@ struct merge {
         bool used;
     } * own; /* the local file's lines that match a pattern */
     size_t own_count;
-    size_t *next; /* for each pattern: where its search in @own goes on */
+    size_t *next; /* for each pattern: the index in @own at which to look for its next line */
     FILE *out;
     char *text;
     size_t size;
@@ -196,7 +196,7 @@ static const struct text_line *take_own(struct merge *m, size_t pattern)
     return NULL;
 }
 
-/* Writes @text, with the line end of @place. */
+/* Writes @text, followed by the line ending (such as "\r\n") that the line @place has. */
 static void put_line(struct merge *m, const char *text, size_t length, const struct text_line *place)
 {
     if (m->open_line)

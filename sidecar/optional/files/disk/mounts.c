@@ -1,9 +1,9 @@
 /*
  * The mount of each synced path on this host (R18.23).
  *
- * Each path has a *mount record* in our directory, with one line: the type of its file system, and its mount
- * point. It names no device, because a boot may change that. The worker only adds a missing record, and only
- * an operator's command replaces one.
+ * Each path has a *mount record*, a file in settings.directory with one line: the type of its file system,
+ * and its mount point. It names no device, because device names can change at boot. The sidecar only adds a
+ * missing record, and only an operator's command replaces one.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -85,7 +85,7 @@ static enum sync_result compare(const struct disk *disk, const struct known *kno
                 (int)max_u64(place->mount_length, 1), place->real);
     if (ret->recorded)
         ret->changed = strcmp(was, ret->record) != 0;
-    else /* releases before 0.6.0 have recorded only the type and the depth */
+    else /* no record: compare the type and the mount point's depth, which releases before 0.6.0 saved */
         ret->changed = summary->type != 0 &&
                        (summary->type != place->mount.type || summary->depth != place->mount.depth);
     return SYNC_OK;
@@ -110,7 +110,7 @@ enum sync_result mounts_check(const struct disk *disk, const struct known *known
                      SHORT_PATH(mount.record + TYPE_LENGTH));
 }
 
-/* Sets mount->missing to the first file that we knew below mount->path, and that is gone. */
+/* Sets mount->missing to the first file below mount->path that @known lists, and that is gone. */
 static void find_missing(const struct known *known, struct disk_mount *mount)
 {
     struct statx st;
@@ -178,7 +178,7 @@ void disk_record_new_mounts(const struct disk *disk)
 
 /*
  * Removes the files of the old mount from `known`, our list of the files that were at @path. Otherwise the
- * next start would raise an alarm for their removal.
+ * controller's next start would raise an alarm for their removal.
  */
 static enum sync_result forget_files(const struct disk *disk, const char *path, struct problem *problem)
 {
@@ -194,8 +194,8 @@ static enum sync_result forget_files(const struct disk *disk, const char *path, 
 }
 
 /*
- * Accepts a changed mount for an operator's command. Saves the mount record last. Until then the sidecar's
- * worker sees the wrong mount and writes nothing, so it cannot race with us.
+ * Accepts a changed mount for an operator's command. Saves the mount record last. Until then the running
+ * sidecar sees a changed mount and writes nothing, so it cannot race with this command.
  */
 enum sync_result disk_accept_mount(const struct disk_settings *settings, const struct disk_mount *mount,
                                    bool own_files, struct problem *ret_problem)
@@ -206,8 +206,8 @@ enum sync_result disk_accept_mount(const struct disk_settings *settings, const s
     if (!own_files && mount->missing[0])
         r = forget_files(&disk, mount->path, ret_problem);
     /*
-     * Remove the baseline against which local edits are found. Otherwise the files on the new mount would
-     * look like edits (R24).
+     * Remove the baseline, the saved file list that the sidecar compares with the disk to find local edits.
+     * Otherwise the files on the new mount would look like edits (R24).
      */
     if (!own_files)
         unlink(BASELINE_PATH(&disk));

@@ -1,10 +1,10 @@
 /*
- * The directories above the synced paths. They decide who reaches the files, so a snapshot records their
+ * The directories above the synced paths. They decide who can access the files, so a snapshot records their
  * owners, modes and ACLs.
  *
  * An *apply*, which writes a snapshot to the disk, sets these on a directory that is missing, or that holds
- * only synced paths. Other programs may depend on any other directory, so it stays unchanged, and a
- * difference is a warning.
+ * only synced paths. Other programs may depend on any other directory, so it stays unchanged, and we only
+ * warn if it differs from the snapshot.
  */
 #include <errno.h>
 
@@ -27,7 +27,7 @@ struct parent_walk {
 
     char real[PATH_MAX];
     struct folder above, folder; /* fd -1: the directory is missing */
-    struct manifest_record here; /* describes `folder`; only the path if it is missing */
+    struct manifest_record here; /* describes `folder`; only the path is set if that is missing */
 };
 
 typedef enum sync_result (*visit_fn)(struct parent_walk *w);
@@ -47,8 +47,8 @@ static struct manifest_entry plain_directory(char *path)
 /* ------------------------------------------------------------------ the walk */
 
 /*
- * Chooses the directory's name in the manifest. Prefers a prefix of the configured path that leads to it,
- * because the resolved path may differ between hosts.
+ * Chooses the path under which the manifest lists the current directory. Prefers a prefix of the configured
+ * path that leads to that directory, because the resolved path may differ between hosts.
  */
 static void choose_name(struct parent_walk *w)
 {
@@ -82,7 +82,7 @@ static enum sync_result step_down(struct parent_walk *w, size_t length)
     return r < 0 && r != -ENOENT ? disk_fail(w->problem, r, "read", w->real) : SYNC_OK;
 }
 
-/* Visits the directories above those paths that exist in @manifest. */
+/* Calls @visit for each directory above each synced path that has an entry in @manifest. */
 static enum sync_result walk(struct parent_walk *w, const struct manifest *manifest, visit_fn visit)
 {
     enum sync_result r = SYNC_OK;
@@ -125,7 +125,7 @@ enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owner
     return walk(&w, manifest, add_parent);
 }
 
-/* ------------------------------------------------------------------ what may be changed */
+/* ------------------------------------------------------------------ which directories we may change */
 
 static bool leads_to_a_place(const struct disk_tree *tree, const char *path)
 {
@@ -196,9 +196,9 @@ static const char *find_bypassed(const struct disk_tree *tree, const struct mani
 }
 
 /*
- * Is the directory read-only in the sidecar's sandbox? Below /etc, /usr and /boot, only the direct parent of
- * a synced path is writable. This decides by the path, because `galera-lease check` runs outside the sandbox,
- * and must get the same answer.
+ * Is the directory read-only in the sidecar's systemd sandbox? Below /etc, /usr and /boot, only the direct
+ * parent of a synced path is writable. This decides by the path, because `galera-lease check` runs outside
+ * the sandbox, and must get the same answer.
  */
 static bool is_protected(const struct parent_walk *w)
 {

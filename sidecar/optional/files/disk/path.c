@@ -1,4 +1,4 @@
-/* Finds the way to a synced path, one descriptor at a time, and refuses the paths that must not be synced. */
+/* Opens a synced path one component at a time, and refuses the paths that must not be synced. */
 #include <errno.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
@@ -114,7 +114,7 @@ int folder_make(const struct folder *parent, const char *name, struct folder *re
     return r == 0 && !is_empty(ret->fd) ? -ESTALE : r;
 }
 
-/* Replaces @folder by its subdirectory. */
+/* Opens the subdirectory @name, and stores it in @folder in place of its parent. */
 static int descend(struct folder *folder, const char *name, int flags)
 {
     struct folder child;
@@ -257,7 +257,7 @@ struct walk {
     struct place *place;
     char path[PATH_MAX];
     size_t at;      /* `path` is resolved up to this offset; place->real has the result */
-    uint32_t depth; /* the components of place->parent */
+    uint32_t depth; /* the number of path components of place->parent */
     bool again, done;
     bool synced; /* the path is a synced path, so database directories are refused */
     struct problem *problem;

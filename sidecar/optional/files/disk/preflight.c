@@ -1,6 +1,7 @@
 /*
  * Finds what would make an *apply* fail, that is, the writing of a snapshot to the disk. Runs before the
- * controller starts, and in a follower's dry run. Reads no file and no directory.
+ * controller starts, and when a follower tests whether it could take over. Reads no file's content, and lists
+ * no directory.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -269,7 +270,7 @@ static bool seems_here(const struct checker *c, const struct manifest_entry *ent
 
     if (stat_entry(c, entry, &st) < 0)
         return false;
-    /* With ignore_lines, compare only the mtime: an apply keeps such local lines, so sizes may differ. */
+    /* With the option ignore_lines, skip the size: an apply keeps the local lines that match it. */
     return entry->kind != MANIFEST_FILE ||
            (st.stx_mtime.tv_sec == entry->mtime_s && st.stx_mtime.tv_nsec == entry->mtime_ns &&
             (st.stx_size == entry->size || c->disk->ignore_lines.count > 0));
@@ -360,7 +361,7 @@ static enum sync_result check_step(struct disk_tree *tree, const struct plan *pl
                                 FORMAT(PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path));
     /*
      * Fail only if the apply cannot get write access to the directory. It can chmod() one that we own. With
-     * CAP_CHOWN it can take over one whose owner changes.
+     * CAP_CHOWN it can first make us the owner of one that the plan changes anyway.
      */
     if (step->parent == STEP_NO_PARENT || folder->st.stx_uid == geteuid() ||
         faccessat(folder->fd, ".", W_OK | X_OK, AT_EACCESS) == 0 || errno != EACCES ||
@@ -393,7 +394,10 @@ int disk_open_nearest(const char *path)
     return fd < 0 ? -errno : fd;
 }
 
-/* A lower bound of the apply's peak use of @device: a new file is written before the old one is removed. */
+/*
+ * A lower bound of the extra bytes that the apply needs on @device at its peak. It writes each new file
+ * before it removes the old one.
+ */
 static uint64_t peak_bytes(const struct disk_tree *tree, const struct plan *plan, uint64_t device,
                            uint64_t block_size)
 {

@@ -1,11 +1,11 @@
-/* Reads one file or one directory, although another user may swap it at any moment. */
+/* Reads one file or one directory, although another user could replace it at any moment. */
 #include <errno.h>
 
 #include "optional/files/disk/internal.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 
-#define NAMES_MAX 500000 /* in one directory, with the excluded ones */
+#define NAMES_MAX 500000 /* entries in one directory, including those excluded from sync */
 
 /* ------------------------------------------------------------------ files */
 

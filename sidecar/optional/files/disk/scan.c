@@ -1,16 +1,17 @@
 /*
- * Reads the synced paths into a manifest: in one walk, or in several that prove one instant (R23).
+ * A *scan* lists the synced files in a manifest. It walks them once, or several times to prove that it shows
+ * all files as of one instant (R23).
  *
  * A scan is *unsteady* if a file changed during it. A *pause* freezes the controller to prevent that. To keep
- * it short, *quiet* entries, which have not changed for some seconds, are read outside the pause. If one of
- * them changes after all, that was a *wrong guess*.
+ * the pause short, *quiet* entries, which have not changed for some seconds, are read outside the pause. If
+ * one of them changes after all, that was a *wrong guess*.
  */
 #include <time.h>
 
 #include "optional/files/disk/walk.h"
 #include "util/cleanup.h"
 
-#define WRONG_GUESSES_MAX 2 /* after so many wrong guesses in a row, a pause covers all entries */
+#define WRONG_GUESSES_MAX 2 /* after so many wrong guesses in a row, read all entries in the pause */
 /*
  * Multiplies the size limits after an interrupted write of a snapshot: files of several snapshots may be on
  * the disk.
@@ -20,8 +21,9 @@
 /* ------------------------------------------------------------------ instants */
 
 /*
- * Keeps a copied file in the cache if it was already synced to disk. If the scan was unsteady, the file's
- * content must also be unchanged. Without this, each retry on overlayfs would fsync() all files again.
+ * For a file that was copied into memory: keeps its chunk ids in the cache if it was already synced to disk.
+ * If the scan was unsteady, the file's content must also be unchanged. Without this, each retry on overlayfs
+ * would fsync() all files again.
  */
 static void cache_copy(struct scanner *s, const struct stamp *stamp, const struct manifest_entry *file)
 {

@@ -10,11 +10,11 @@
 #include "util/macro.h"
 
 /*
- * The interval between two dry runs is this time multiplied by the number of entries. Checking one entry
- * takes less than 10 microseconds.
+ * The interval between two dry runs is this time multiplied by the number of files and directories. Checking
+ * one entry takes less than 10 microseconds.
  */
 #define DRY_PAUSE_NS       (100 * NS_PER_MS)
-#define DRY_SHORT_PAUSE_NS NS_PER_MS        /* after a change or a failure */
+#define DRY_SHORT_PAUSE_NS NS_PER_MS        /* the same, after a change or a failure */
 #define DRY_PAUSE_MAX_NS   (600 * NS_PER_S) /* the limit of the whole interval */
 
 struct stage *stage_free(struct stage *s)
@@ -88,9 +88,9 @@ enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manife
 }
 
 /*
- * Makes the plan rewrite the files that are moved aside although they equal the snapshot. That happens to a
- * SQLite database whose journal is moved. Such a move only makes a hard link. Without the rewrite, the
- * controller would go on changing the kept file.
+ * A local file that cannot be copied to a backup is kept as a hard link in another directory. That can happen
+ * even if it equals the snapshot, as with a SQLite database whose journal is kept. Makes the plan rewrite
+ * such a file. Otherwise the controller would go on changing the kept file through the old name.
  */
 static enum sync_result replace_moved(struct stage *s, const struct chunk_source *source)
 {
@@ -109,7 +109,7 @@ static enum sync_result replace_moved(struct stage *s, const struct chunk_source
     return r == SYNC_OK ? disk_check_plan(&s->tree, &s->plan, s->problem) : r;
 }
 
-/* Makes the plan, and checks that it can run. A start and a follower's dry run share this (R18). */
+/* Makes the plan, and checks that it can run. A real start and a follower's dry run both use this (R18). */
 static enum sync_result prepare(struct stage *s, const struct chunk_source *source, struct disk_backup backup,
                                 struct disk_kept *ret_kept)
 {
@@ -136,7 +136,7 @@ static enum sync_result prepare(struct stage *s, const struct chunk_source *sour
     if (r == SYNC_OK)
         r = stage_keep_changes(s, backup, ret_kept);
     if (r == SYNC_OK && (r = replace_moved(s, source)) != SYNC_OK)
-        *ret_kept = (struct disk_kept){0}; /* nothing is moved */
+        *ret_kept = (struct disk_kept){0}; /* no apply follows, so report no file as kept */
     return r;
 }
 
@@ -151,7 +151,7 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
     *ret_changes = 0;
     disk->staged_nothing = false;
     for (size_t i = 0; i < paths.count; i++)
-        dynamic_make_link(manifest, paths.items[i]); /* on failure, systemd makes the link later */
+        dynamic_make_link(manifest, paths.items[i]); /* for DynamicUser=; on failure, systemd does it later */
 
     enum sync_result r = stage_new(disk, manifest, paths, &s, ret_problem);
 
@@ -241,7 +241,7 @@ const char *disk_access_warning(const struct disk *disk)
     return disk->dry_run.access_warning.reason;
 }
 
-/* True if the last dry run has passed, and the checks that read no directory show no change since. */
+/* True if the last dry run has passed, and quick checks, which skip the files, show no change since. */
 static bool seems_unchanged(const struct disk *disk, const struct manifest *manifest)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};

@@ -30,7 +30,7 @@ static bool needs_backup(const struct stage *s, const struct step *step, struct 
     /*
      * Back up even a known file if the database may have lost its snapshot (backup.all), or if the apply
      * drops its lines that match ignore_lines. Do so only on the first try: only a few backups are kept, so
-     * those of the retries would push out the first one.
+     * the backups of retries would push out the first one.
      */
     if ((backup.all && !s->known.backed_up) || (step->loses_lines && !s->known.unfinished))
         return true;
@@ -56,7 +56,7 @@ static int compare_with_step(const void *path, const void *step)
     return sync_path_compare(path, ((const struct step *)step)->want.path);
 }
 
-/* Does this host's entry @path differ from all that is stored? */
+/* Is the local entry @path *unstored*: does it need a backup, or was it removed on this host? */
 static bool is_unstored(struct stage *s, const char *path)
 {
     const struct step *step = bsearch(path, s->plan.steps, s->plan.count, sizeof *step, compare_with_step);

@@ -1,4 +1,4 @@
-/* Compares a manifest with the disk, and plans a step and the new content for each path. */
+/* Compares a snapshot's file list (its manifest) with the disk, and plans one step for each path. */
 #include <errno.h>
 
 #include "optional/files/disk/stage.h"
@@ -6,7 +6,7 @@
 
 /* ------------------------------------------------------------------ the steps */
 
-/* Looks up the owner *@name, and replaces it by the name that a scan on this host would give. */
+/* Looks up the id of the owner *@name, and replaces *@name by this host's name for that id. */
 static int localise(struct stage *s, const char *path, enum owner_kind kind, char **name, uint32_t *ret_id)
 {
     const struct place *place = disk_tree_place(&s->tree, path);
@@ -71,7 +71,7 @@ static void compare(struct step *step)
                     manifest_same_access(&step->want, step->have);
 }
 
-/* The first excluded or special entry at or below @path; NULL: none. */
+/* The first entry at or below @path that is excluded, or special (a socket, FIFO or device); NULL: none. */
 static const char *skipped_within(const struct stage *s, const char *path)
 {
     const struct manifest *skipped = &s->local.skipped;
@@ -110,7 +110,10 @@ enum sync_result stage_make_steps(struct stage *s)
                                      s->known.unfinished, s->dry, &s->local, &ignored);
     size_t i = disk_next_applied(s->disk, &s->tree, m, 0), k = 0;
 
-    /* If the scan refuses the local files, such as for their size, move them aside: the start must go on. */
+    /*
+     * If the local files cannot be listed, for example because they are too large, plan to move them aside.
+     * The controller must still be able to start.
+     */
     s->moves = r != SYNC_OK;
     if (s->moves)
         r = aside_survey(&s->aside, s->dry, s->problem);
@@ -175,9 +178,9 @@ enum sync_result stage_reuse_local_contents(struct stage *s)
 }
 
 /*
- * May the local file's own lines (ignore_lines) be copied into the new file? A user who can write to @folder
- * can rename any file in it to the path of @step. That must neither show root's private lines to that user,
- * nor put the user's lines into a file of root.
+ * May the local file's lines that match the option ignore_lines be copied into the new file? A user who can
+ * write to @folder can rename any file in it to the path of @step. That must neither show root's private
+ * lines to that user, nor put the user's lines into a file of root.
  */
 static bool lines_may_pass(const struct folder *folder, const struct statx *own, const struct step *step)
 {
@@ -195,7 +198,7 @@ static bool lines_may_pass(const struct folder *folder, const struct statx *own,
            ((own->stx_mode & S_IROTH) || (step->uid == 0 && !(gained & (S_IRGRP | S_IROTH))));
 }
 
-/* Reads the local text file. *@ret stays without data if there is none whose own lines may be kept. */
+/* Reads the local file of @step. *@ret is empty if it is no text file, or lines_may_pass() refuses it. */
 static int read_own(struct stage *s, struct step *step, struct blob *ret)
 {
     const struct folder *folder = NULL;
@@ -251,7 +254,8 @@ static int merge_step(struct stage *s, struct lines *lines, struct step *step)
 
 /*
  * Replaces merge_step() in a dry run, which has not fetched the new content. A dry run must report only
- * failures that are sure to happen. So assume the best case: the files differ only in their ignore_lines.
+ * failures that are sure to happen. So assume the best case: the files differ only in lines that match
+ * ignore_lines.
  */
 static int assume_merged(struct step *step)
 {

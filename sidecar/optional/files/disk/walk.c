@@ -25,7 +25,7 @@
     "but never a database's journal or WAL; "                                                                \
     "this host may have their only copy"
 
-/* The entry was replaced or changed: scan it again. This result never leaves this file. */
+/* The entry was replaced or changed: scan it again. Callers outside this file never see this result. */
 #define LOOK_AGAIN SYNC_RETRY
 /* An entry differs from what WALK_COPY noted. This result ends WALK_COMPARE. */
 #define DIFFERS SYNC_FAILED
@@ -185,7 +185,10 @@ static bool times_show_all_writes(const struct scanner *s, bool durable)
     return durable && type != TMPFS_MAGIC && type != RAMFS_MAGIC && type != OVERLAYFS_SUPER_MAGIC;
 }
 
-/* Fills s->ids, and takes the needed chunks from the last scan. False: the file must be read. */
+/*
+ * Fills s->ids from the cache. For chunks that the database lacks, takes the data from the last scan. False:
+ * the file must be read.
+ */
 static bool take_from_cache(struct scanner *s, const struct statx *st)
 {
     struct stamp stamp = disk_stamp(st);
@@ -349,7 +352,7 @@ static bool is_left_out(struct scanner *s, const struct folder *folder)
     return s->in_pause && quiet_leave_out(&s->quiet, s->path, folder, s->walk == WALK_COPY);
 }
 
-/* Syncs a directory whose entries may have changed since its last sync. */
+/* Calls fsync() on a directory whose entries may have changed since its last fsync(). */
 static int sync_directory(struct scanner *s, int fd)
 {
     struct timespec read_at;
@@ -506,7 +509,7 @@ static enum sync_result scan_place(struct scanner *s, const struct place *place)
 
     if (r != SYNC_OK || walk_over_limit(s))
         return r;
-    /* disk_tree_open() has seen a directory here, so its absence is a fault and not a removal. */
+    /* disk_tree_open() has seen a directory here, so fail if it is gone. Do not store that as a removal. */
     if (s->walk <= WALK_COPY && place->exists && S_ISDIR(place->st.stx_mode) &&
         (first == s->manifest->entry_count || s->manifest->entries[first].kind != MANIFEST_DIRECTORY))
         return fail(s, -ESTALE);

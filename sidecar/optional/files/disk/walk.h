@@ -1,5 +1,5 @@
 #pragma once
-/* One walk over the synced paths, within their limits. scan.c makes a scan of one or several walks. */
+/* A *walk* visits each entry of the synced paths once. A *scan* lists them in one or several walks. */
 #include "optional/files/disk/access.h"
 #include "optional/files/disk/instant.h"
 
@@ -10,7 +10,10 @@ struct large_file {
     char path[SHORT_PATH_SIZE];
 };
 
-/* A plain scan is one WALK_READ. With DISK_INSTANT it is the other three walks, in this order. */
+/*
+ * A plain scan is one WALK_READ. A scan that must show one instant (DISK_INSTANT) copies the files into
+ * memory, compares the disk with the copies, and calls fsync() where needed: the other three walks.
+ */
 enum walk_kind { WALK_READ, WALK_COPY, WALK_COMPARE, WALK_SYNC };
 
 struct scanner {
@@ -22,9 +25,9 @@ struct scanner {
     uint64_t copy_bytes;
     struct disk *disk;
     unsigned flags;
-    const struct chunks *stored, *old_contents; /* NULL: no contents are kept */
+    const struct chunks *stored, *old_contents; /* chunks in the database, and of the last scan; or NULL */
     struct disk_list more_excludes;
-    struct survey *survey; /* NULL: no apply follows */
+    struct survey *survey; /* the output of disk_survey(); NULL in disk_scan() */
     struct manifest *manifest;
     struct chunks contents;
     struct stat_cache cache; /* replaces disk->cache after the scan */
@@ -36,7 +39,7 @@ struct scanner {
     struct large_file largest[LARGEST_NAMED];
     struct large_file fullest; /* the directory with the most entries */
     bool unsteady;
-    bool dry; /* a dry run: it is repeated while it fails, and nothing is stored or applied from it */
+    bool dry; /* only a check, repeated while it fails; its result is not stored or written to the disk */
     struct problem *problem;
     char path[PATH_MAX];
     uint8_t buffer[MANIFEST_CHUNK_SIZE];
@@ -52,5 +55,5 @@ bool walk_over_limit(const struct scanner *s);
 /* Fails with a problem that names the limit, and the largest files or the fullest directory. */
 enum sync_result walk_fail_limit(const struct scanner *s);
 
-/* Computes the id of a chunk, and keeps its data if the database lacks it. False: that has failed. */
+/* Computes the id of a chunk, and keeps its data if the database lacks it. Returns false on failure. */
 bool walk_add_chunk(struct scanner *s, const uint8_t *data, size_t size, struct sync_id *ret);

@@ -13,7 +13,7 @@
 
 #define READS_MAX 64 /* limits disk_take_changes(), which a busy writer could keep reading forever */
 
-/* A directory that holds several synced paths has one item for each. */
+/* A directory that holds several synced paths has one of these for each path, all with the same id. */
 struct watch {
     int id;
     bool one_name, renewed;

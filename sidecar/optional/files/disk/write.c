@@ -1,6 +1,6 @@
 /*
- * Carries out a *plan*, which has one *step* for each path to write or remove. It serves a backup, an export,
- * or an *apply*, which writes a snapshot to the synced paths.
+ * Carries out a *plan*, which has one *step* for each path to write or remove. The plan writes a backup,
+ * exports a snapshot to a directory, or *applies* a snapshot: writes it to the synced paths.
  *
  * No file changes in place, because it may be a hard link to a file that we must not touch. New files are
  * written in batches: one commit of the file system's journal then serves many of them. We avoid syncfs(),
@@ -120,7 +120,7 @@ struct writer {
     struct pending batch[BATCH_FILES];
     size_t batch_count;
     uint64_t batch_bytes, done_bytes, total_bytes;
-    bool touched_places[SYNC_PATHS_MAX]; /* the directory that holds the path has changed */
+    bool touched_places[SYNC_PATHS_MAX]; /* per synced path: we have changed its parent directory */
     const struct step *current;          /* for the error message */
 };
 
@@ -186,7 +186,7 @@ static int enter(struct writer *w, const struct step *step, const struct folder 
     return 0;
 }
 
-/* Refuses a file that has changed since disk_stage(): that change is in no backup. */
+/* Refuses to replace or remove a file that has changed since the plan was made: no backup has that change. */
 static int check_unchanged(const struct folder *folder, const char *name, const struct step *step)
 {
     struct statx st;
@@ -233,8 +233,8 @@ static int set_owner(int fd, const struct statx *st, const struct step *step)
 
 /*
  * Removes the ACL that a new entry has inherited from @parent. If the snapshot records no ACLs, that ACL
- * stays: the leader's entry inherited its ACL in the same way. In an untrusted @parent it is always removed,
- * or the directory's owner could use a default ACL to read the new files of other users.
+ * stays: the leader's entry inherited its ACL in the same way. If another user controls @parent, the ACL is
+ * always removed. Otherwise that user could use a default ACL to read the new files of other users.
  */
 static int drop_inherited_acl(struct writer *w, const struct folder *parent, int fd, const struct step *step)
 {
@@ -348,7 +348,9 @@ static bool changes_acl(const struct step *step)
     return step->want.acl && strcmp(step->want.acl, step->have ? step->have->acl : "") != 0;
 }
 
-/* Restricts a directory during the apply, to the users whom both its old and its new rights allow. */
+/*
+ * For the time of the apply, lets only those users into a directory whom both its old and new rights allow.
+ */
 static int narrow_directory(struct writer *w, const struct folder *folder, const struct step *step)
 {
     uint32_t mode = folder->st.stx_mode & 07777;
@@ -448,8 +450,8 @@ static void abandon_batch(struct writer *w)
 /* ------------------------------------------------------------------ all steps */
 
 /*
- * rename() can replace a file or a link, but cannot exchange a directory for one of them, or the reverse. In
- * those cases the old entry, and all below it, must be removed first.
+ * rename() can replace a file or a link, but not with a directory, and cannot replace a directory with a file
+ * or link. In those cases the old entry, and all below it, must be removed first.
  */
 bool plan_is_in_the_way(const struct plan *plan, const struct step *step)
 {
@@ -536,7 +538,7 @@ enum sync_result write_plan_run(struct plan *plan, struct disk_tree *tree, struc
 
     /*
      * First remove only what is in the way. Other old files go last: if the apply is interrupted, the next
-     * try may need this host's own lines (ignore_lines) from them.
+     * try may need to copy their lines that match the option ignore_lines.
      */
     if (r == 0)
         r = remove_entries(&w, true);

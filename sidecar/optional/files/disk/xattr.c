@@ -1,4 +1,4 @@
-/* ACLs and SELinux labels, in the extended attributes in which the kernel shows them. */
+/* Reads and writes ACLs and SELinux labels through their extended attributes. */
 #include <endian.h>
 #include <errno.h>
 #include <linux/posix_acl_xattr.h>
@@ -31,7 +31,7 @@ static const char *attribute_name(bool is_default)
     return is_default ? XATTR_DEFAULT_ACL : XATTR_ACL;
 }
 
-/* The errno of a failed read. 0: there is no such attribute. */
+/* The negative errno of a failed getxattr(), or 0 if the attribute just does not exist. */
 static int read_error(void)
 {
     return errno == ENODATA || errno == EOPNOTSUPP ? 0 : errno == ENOENT ? DISK_NO_PROC : -errno;
