@@ -13,10 +13,7 @@ static struct disk_list list_of(const struct config_list *list, const char **ite
     return (struct disk_list){items, list->count};
 }
 
-/*
- * Is the pid file in a synced path? It is then excluded: on another host, its pid would name another process.
- */
-static bool syncs_pid_file(const struct config *c)
+bool config_syncs_pid_file(const struct config *c)
 {
     for (size_t i = 0; c->scripts.pid_file[0] && i < c->sync.count; i++)
         if (config_paths_overlap(c->sync.text[i], c->scripts.pid_file))
@@ -45,7 +42,7 @@ void config_get_sync(const struct config *c, struct config_sync *ret)
     for (size_t i = 0; i < ARRAY_SIZE(reserved); i++)
         if (reserved[i][0] == '/')
             ret->reserved[ret->disk.reserved.count++] = reserved[i];
-    if (syncs_pid_file(c) && c->sync_exclude.count < CONFIG_LIST_MAX)
+    if (config_syncs_pid_file(c) && c->sync_exclude.count < CONFIG_LIST_MAX)
         ret->excludes[ret->disk.excludes.count++] = c->scripts.pid_file;
 }
 

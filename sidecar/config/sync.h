@@ -14,5 +14,11 @@ struct config_sync {
 
 void config_get_sync(const struct config *config, struct config_sync *ret);
 
+/*
+ * Is the pid file in a synced path? config_get_sync() then excludes it, because on another host its pid would
+ * name another process. That takes one of the places in sync_exclude.
+ */
+bool config_syncs_pid_file(const struct config *config);
+
 /* A digest of the options that a reload passes on to the sync worker. It shows whether they have changed. */
 uint64_t config_sync_digest(const struct config *config);

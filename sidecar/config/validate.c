@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "config/reader.h"
+#include "config/sync.h"
 #include "controller/systemd/unit_name.h"
 #include "optional/web/http/redirect.h"
 #include "util/macro.h"
@@ -71,6 +72,11 @@ static void check_scripts(struct config_reader *r)
         config_reject_option(
             r, "promote_command",
             "needs pid_file or check_command, to find a copy that galera-lease did not start");
+    if (config_syncs_pid_file(c) && c->sync_exclude.count == CONFIG_LIST_MAX)
+        config_warn(r, config_find_setting(r, "sync_exclude"), "sync_exclude",
+                    "has no room left for the pid file, so %s may be copied to the other hosts: "
+                    "use at most %d patterns",
+                    s->pid_file, CONFIG_LIST_MAX - 1);
 }
 
 /*

@@ -224,6 +224,28 @@ def test_suspicious_value_gets_a_warning(directory, form):
     assert check(directory, VALID_CONFIG + text) == (0, [message])
 
 
+def test_full_sync_exclude_warns_of_the_pid_file(directory):
+    """The sidecar adds a pid file in a synced path to the patterns, if they are fewer than 64."""
+
+    def warnings(pid_file, patterns):
+        text = config_text(
+            **dict.fromkeys(("promote", "demote", "fence", "check")),
+            promote_command='"/bin/true"',
+            demote_command='"/bin/true"',
+            pid_file=f'"{pid_file}"',
+            sync='("/srv/app")',
+            sync_exclude="(%s)" % ", ".join(f'"*.{n}"' for n in range(patterns)),
+        )
+        return [line for line in check(directory, text)[1] if "sync_exclude" in line]
+
+    assert warnings("/srv/app/pid", 64) == [
+        "CONF:1: warning: sync_exclude: has no room left for the pid file, so /srv/app/pid may be copied to "
+        "the other hosts: use at most 63 patterns"
+    ]
+    assert warnings("/srv/app/pid", 63) == []
+    assert warnings("/run/app/pid", 64) == []
+
+
 def test_include_is_relative_to_the_including_file(directory):
     """A path is relative to the including file, at any depth. The working directory is only the fallback."""
     inner = directory / "conf/inner"
