@@ -42,7 +42,7 @@ bool members_accept_list(struct sidecar *sidecar, const struct client_answer *an
  */
 void members_record_sightings(struct sidecar *sidecar, const struct client_answer *answer);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const char *members_duplicate_address(const struct members *members)
 {

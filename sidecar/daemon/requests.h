@@ -53,7 +53,7 @@ void requests_advance_force_stop(struct sidecar *sidecar);
 bool requests_delay_start(const struct sidecar *sidecar);
 const char *requests_hold_reason(const struct sidecar *sidecar, const struct lease_row *wanted);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const struct rows_request *requests_current(const struct requests *requests)
 {

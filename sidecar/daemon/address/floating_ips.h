@@ -71,7 +71,7 @@ void floating_ips_follow_earlier_deadline(struct floating_ips *floating_ips);
 void floating_ips_count_renewal(struct floating_ips *floating_ips);
 void floating_ips_status(const struct floating_ips *floating_ips, struct view_floating_ips *ret);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const struct ip_keeper_report *floating_ips_report(const struct floating_ips *floating_ips)
 {

@@ -24,7 +24,7 @@ struct tracking {
 
 int tracking_start(struct sidecar *sidecar); /* 0 or -errno */
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const struct problem *tracking_problem(const struct tracking *tracking)
 {

@@ -44,7 +44,7 @@ void escapes_report_copy(struct sidecar *sidecar, const char *text);
  */
 bool escapes_observe_members(struct sidecar *sidecar);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const char *escapes_notice(const struct escapes *escapes)
 {

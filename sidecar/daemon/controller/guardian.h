@@ -60,7 +60,7 @@ void guardian_watchdog_status(const struct sidecar *sidecar, struct view_watchdo
  */
 void guardian_set_stop_confirmed(struct sidecar *sidecar);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline int guardian_page_fd(const struct guardian_link *guardian)
 {

@@ -64,7 +64,7 @@ struct hook_spec hooks_make_spec(const struct sidecar *sidecar, enum hook_kind k
  */
 void hooks_sync_budget(struct sidecar *sc);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline enum lease_hook hooks_kind(const struct hooks *hooks)
 {

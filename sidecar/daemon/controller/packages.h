@@ -42,7 +42,7 @@ bool packages_wait_is_overdue(const struct sidecar *sidecar);
 const char *packages_version(const struct sidecar *sidecar);
 const char *packages_old_program(const struct sidecar *sidecar);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline bool packages_is_waiting(const struct packages *packages)
 {

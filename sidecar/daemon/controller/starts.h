@@ -47,7 +47,7 @@ bool starts_is_unproven(const struct sidecar *sidecar);
 /* The likely mistake behind a hook that has not ended in time; NULL: none. */
 const char *starts_timeout_hint(const struct sidecar *sidecar, const struct hook_run *run);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const struct member_start *starts_last(const struct starts *starts)
 {

@@ -33,7 +33,7 @@ bool stops_keeps_waiting(struct sidecar *sidecar, enum hook_outcome outcome);
 void stops_record_killed_leftovers(struct sidecar *sidecar);
 void stops_apply_note(struct sidecar *sidecar, const struct lease_command *note);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline bool stops_is_waiting(const struct stops *stops)
 {

@@ -26,7 +26,7 @@ void unit_watch_update(struct sidecar *sidecar);
  */
 void unit_watch_explain_failed_start(struct sidecar *sidecar);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline bool unit_watch_is_stopping(const struct unit_watch *watch)
 {

@@ -41,7 +41,7 @@ static inline bool sync_child_allows_election(const struct sync_child *child)
     return child->report.status.state == SYNC_STATE_NONE || child->report.status.fit;
 }
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const struct sync_status *sync_child_status(const struct sync_child *child)
 {

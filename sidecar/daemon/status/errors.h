@@ -26,7 +26,7 @@ void errors_report_if_failed(struct sidecar *sidecar, const struct client_answer
 /* Reports that @endpoint did not answer in time. Does nothing for NULL. */
 void errors_report_timeout(struct sidecar *sidecar, const char *endpoint);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const char *errors_last(const struct errors *errors)
 {

@@ -45,7 +45,7 @@ void fitness_update_watchdog(struct sidecar *sidecar);
 /* Makes the next start check test state_dir. Call when the state file could not be written. */
 void fitness_note_save_failed(struct sidecar *sidecar);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const struct member_setting *fitness_extra_hooks(const struct fitness *fitness)
 {

@@ -33,7 +33,7 @@ uint64_t stall_status_holder_seen_ns(const struct sidecar *sidecar);
 /* Could a write stall have caused this database error? */
 bool stall_status_is_stall_error(unsigned error);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline uint64_t stall_status_began_fast_ns(const struct stall_status *status)
 {

@@ -36,7 +36,7 @@ void status_post_with_details(struct sidecar *sidecar); /* the whole view; call 
 /* Records that a read or write of the lease was answered. True: the caller should read the members now. */
 bool status_record_answer(struct sidecar *sidecar, const struct client_answer *answer);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const struct view *status_view(const struct status *status)
 {

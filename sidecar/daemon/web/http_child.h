@@ -41,7 +41,7 @@ void http_child_end(struct sidecar *sidecar);
 /* The HTTP port to publish in the member table; 0: HTTP is not served. */
 uint16_t http_child_port(const struct sidecar *sidecar);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline struct double_buffer *http_child_buffer(const struct http_child *child)
 {

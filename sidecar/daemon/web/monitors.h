@@ -45,7 +45,7 @@ void monitors_set_drift(struct sidecar *sidecar, const char *drift);
 /* The last result of the health URL. */
 enum view_health monitors_health(const struct sidecar *sidecar);
 
-/* ---------------------------------------------------------------- for the other parts */
+/* ---------------------------------------------------------------- accessors for other files */
 
 static inline const struct poller_result *monitors_last_health(const struct monitors *monitors)
 {

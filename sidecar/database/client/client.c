@@ -197,7 +197,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
 
     if (ours && send_next_statement(client, result))
         return;
-    if (blocked) { /* R16: a stopped or retired lease refuses the write; that is no error */
+    if (blocked) { /* R16: an operator has closed the lease to claims, so this refusal is no error */
         result->error = 0;
         result->text[0] = '\0';
     }

@@ -135,7 +135,8 @@ static int install(struct schema_work *w)
     int r = 0;
 
     if (w->version != SCHEMA_VERSION) {
-        r = schema_work_run(w, from, SCHEMA_FILE_TABLES); /* two inits may run these at once */
+        /* These files are safe even while an older init, which takes no lock, runs them too. */
+        r = schema_work_run(w, from, SCHEMA_FILE_TABLES);
         if (r == 0 && w->sink->server == SERVER_MARIADB)
             wait_for_legacy_init(w->sink);
         if (r == 0)

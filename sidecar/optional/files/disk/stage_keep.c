@@ -28,9 +28,9 @@ static bool needs_backup(const struct stage *s, const struct step *step, struct 
     if (aside_is_unread(step->have))
         return true;
     /*
-     * Back up even a known file if the database may have lost its snapshot (backup.all), or if the apply
-     * drops its lines that match ignore_lines. Do so only on the first try: only a few backups are kept, so
-     * the backups of retries would push out the first one.
+     * Back up even a known file if the database may have lost its snapshot (backup.all). Also do so if the
+     * apply drops lines that only this host has (the option ignore_lines). Do so only on the first try: only
+     * a few backups are kept, so the backups of retries would push out the first one.
      */
     if ((backup.all && !s->known.backed_up) || (step->loses_lines && !s->known.unfinished))
         return true;

@@ -39,7 +39,7 @@ struct scanner {
     struct large_file largest[LARGEST_NAMED];
     struct large_file fullest; /* the directory with the most entries */
     bool unsteady;
-    bool dry; /* only a check, repeated while it fails; its result is not stored or written to the disk */
+    bool dry; /* a periodic test of whether an apply would work; it changes no file and no table */
     struct problem *problem;
     char path[PATH_MAX];
     uint8_t buffer[MANIFEST_CHUNK_SIZE];
