@@ -124,8 +124,8 @@ unsigned lease_rank(const struct lease *lease);
 
 /*
  * The priority to write into our row of the member table. It is 0 while this member cannot take a free lease
- * (it lets others go first, has no guardian, is not fit to lead, or shuts down). Otherwise the other members
- * would wait for its turn in vain.
+ * (it backs off, has no guardian, is not fit to lead, or shuts down). Otherwise the other members would wait
+ * for its turn in vain.
  */
 uint32_t lease_effective_priority(const struct lease *lease);
 

@@ -302,7 +302,7 @@ struct lease_sync {
     bool answered, ok;
     bool used;                    /* a controller has run here since we took the lease */
     bool check_good, health_good; /* check hook and health URL: each has passed since we began to lead */
-    bool corrected; /* the files were edited after a failed start, so we may try again at once */
+    bool corrected; /* files were edited after a failed start; cleared by a start or by ending the back-off */
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
 };
 

@@ -123,7 +123,7 @@ struct sync_starts {
 /* One read of the database. */
 struct sync_stored {
     uint64_t epoch;    /* the lease's epoch; the database refuses file writes with any other */
-    bool other_holder; /* another member holds the lease */
+    bool other_holder; /* another member holds the lease, or was its last holder */
     bool closed;       /* syncing was turned off, or the lease was retired */
     enum sync_head_state state;
     struct sync_head head;       /* zero unless it is valid */

@@ -3,8 +3,8 @@
  * fix a bad setting that makes each start fail.
  *
  * An *edit* is a change that is made while no controller runs on this host. An edit is a *correction* if
- * starts keep failing, and the controller has failed on this host, too. Any other edit is only reported,
- * because the next start overwrites it.
+ * the latest start was not good, and the controller has failed on this host. Any other edit is only
+ * reported, because the next start overwrites it.
  *
  * The *head* is the database row that names the newest snapshot. Each start of the controller *moves* the
  * head: it writes its epoch there, and makes its host the *owner*. A *search* looks for edits on the disk.

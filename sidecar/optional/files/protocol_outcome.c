@@ -418,7 +418,7 @@ static void apply_start_failure(struct sync_protocol *p, const struct sync_step 
                sync_restore_pending(&p->stored)) {
         t->head_damaged = true;
     } else if (step->kind == SYNC_CHECK_OWN && current_plan(p) == SYNC_PLAN_APPLY) {
-        /* A synced directory is gone. Give up our own files: the head's snapshot brings it back. */
+        /* Our own files fail the check, so give them up. The head brings a vanished directory back. */
         p->record.keeps = false;
         t->searched = true;
     } else {

@@ -81,6 +81,6 @@ void suspects_find(const struct manifest *good, const struct manifest *head, str
     manifest_compare(good, head, add_suspect, &s);
     sync_names_finish(&ret->names);
     if (!s.all_listed)
-        /* Give the suggested restore command a placeholder. With no path, it would restore all files. */
+        /* The suggested restore gets a placeholder. With no path, it would restore the state files, too. */
         strcpy(ret->settings, "PATH");
 }

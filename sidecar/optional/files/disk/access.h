@@ -93,7 +93,7 @@ enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owner
 
 struct parents_verdict {
     size_t changes;         /* parent directories that an apply makes or changes */
-    struct problem warning; /* the first one whose access rights an apply cannot correct; empty: none */
+    struct problem warning; /* a difference in access that an apply would leave; empty: none */
 };
 
 /*

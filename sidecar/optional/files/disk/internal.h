@@ -372,7 +372,10 @@ enum sync_result known_check(const struct disk *disk, const struct known *known,
 
 /* ------------------------------------------------------------------ disk/mounts.c */
 
-/* 1: @entry is a mount point. 0: it is not, or is only bind-mounted onto itself, as in systemd's sandbox. */
+/*
+ * 1: @entry is a mount point. 0: it is not, or is only bind-mounted onto itself, as in systemd's sandbox.
+ * Else -errno.
+ */
 int mounts_hides_entry(const struct statx *parent, const struct statx *entry);
 
 /* Fails if @place is no longer on the mount that was recorded for it. */

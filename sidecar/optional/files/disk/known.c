@@ -5,7 +5,7 @@
  *   "GLK", version:1, then the head, the body and the ACLs. Each has: size:4, bytes, their FNV-1a hash:8
  *   head   flags:1, then for each path: text, directory:1, depth:4, type:4
  *   body   for each entry: list:1, entry (see manifest_format.c)
- *   ACLs   for each entry: 0 (not recorded) | 1 (none) | 2, text. Release 0.3.0 omits it, so it is optional.
+ *   ACLs   for each entry: 0 (not recorded) | 1 (none) | 2, text. Release 0.3.0 neither writes nor reads it.
  *
  * `depth` counts the components of the path's mount point, and `type` is its file system's magic number.
  * `list` says whether the entry was on the disk, or was about to be written. A scan needs only the head. The

@@ -198,7 +198,10 @@ static bool lines_may_pass(const struct folder *folder, const struct statx *own,
            ((own->stx_mode & S_IROTH) || (step->uid == 0 && !(gained & (S_IRGRP | S_IROTH))));
 }
 
-/* Reads the local file of @step. *@ret is empty if it is no text file, or lines_may_pass() refuses it. */
+/*
+ * Reads the local file of @step. *@ret is empty if it is too large or no text file, or if it has lines that
+ * match ignore_lines and lines_may_pass() refuses them.
+ */
 static int read_own(struct stage *s, struct step *step, struct blob *ret)
 {
     const struct folder *folder = NULL;

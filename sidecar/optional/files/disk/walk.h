@@ -39,7 +39,7 @@ struct scanner {
     struct large_file largest[LARGEST_NAMED];
     struct large_file fullest; /* the directory with the most entries */
     bool unsteady;
-    bool dry; /* a periodic test of whether an apply would work; it changes no file and no table */
+    bool dry; /* only tests an apply: it is repeated while it fails, and nothing is stored or applied */
     struct problem *problem;
     char path[PATH_MAX];
     uint8_t buffer[MANIFEST_CHUNK_SIZE];
