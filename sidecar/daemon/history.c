@@ -12,7 +12,7 @@
 #include "util/macro.h"
 
 #define PRUNE_TICKS 600 /* seconds between the leader's deletions of old history, done in small parts */
-#define DEFERRAL_NS (60 * LEASE_NS_PER_MS) /* writes wait this long; a quick handover takes less */
+#define DEFERRAL_NS (60 * LEASE_NS_PER_MS) /* writes wait at most this; a quick handover takes less */
 
 void history_add(struct sidecar *sc, struct statement_event *event)
 {

@@ -96,7 +96,7 @@ struct client_answer {
     uint32_t id; /* the caller's id of a read, write or probe; else 0 */
     /*
      * OK, or REFUSED: the statement failed and changed nothing. A read of the lease may give NO_ROW. A write
-     * may give UNKNOWN: it may be applied, even later. It gives MISMATCH if it matched no row: the lease row
+     * may give UNKNOWN: it may be applied, even later. It gives MISMATCH if it changed no row: the lease row
      * has changed, another sidecar has our name (heartbeat), or the request was already claimed.
      */
     enum lease_result outcome;

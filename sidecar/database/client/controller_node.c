@@ -11,7 +11,7 @@
 #define TEST_COLUMNS 2 /* tells the test's result from a read of the lease, which has more columns */
 
 #define TEST_INTERVAL_NS (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
-#define COMMIT_VALID_NS  (4 * LEASE_NS_PER_S)  /* a commit on the node replaces the test for this long */
+#define COMMIT_VALID_NS  (4 * LEASE_NS_PER_S)  /* a commit there replaces the test this long, plus a tick */
 #define IDLE_CLOSE_NS    (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
 
 static bool has_recent_commit(const struct controller_node *node, const struct route *route)

@@ -87,8 +87,8 @@ size_t route_next_endpoint(const struct route *route, size_t endpoint);
 void route_close_role(struct route *route, enum client_connection_role role);
 
 /*
- * These open a connection that stays on @endpoint: for the leader's signs of life while writes hang, or to
- * test whether a takeover would work. 0 or -errno.
+ * These open a connection that stays on @endpoint. The first is for probes, which identify the node or carry
+ * the leader's signs of life while writes hang. The second tests whether a takeover would work. 0 or -errno.
  */
 int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint);
 int route_open_rehearsal(struct route *route, struct route_connection *c, size_t endpoint,

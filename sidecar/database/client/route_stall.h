@@ -5,7 +5,7 @@
  *
  *   3  statements that wait for the cluster, even if we have closed their connections;
  *   2  connections, by the priority of their role: lease, background, controller, spare, failback, dashboard;
- *   1  connection for the leader's signs of life (client_probe());
+ *   1  connection for client_probe(), which identifies the node or carries the leader's signs of life;
  *   2  of a command: `galera-lease check` connects to each endpoint, and a node may be listed twice.
  *
  * File sync adds two: its worker's connection, and one statement that waits for the cluster.

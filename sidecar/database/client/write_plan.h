@@ -4,9 +4,11 @@
  * the lease by UPDATE. If not, it needs the procedure write_lease. The sidecar does not know which case
  * applies. It sends the next statement only if the answer proves that the last one has changed nothing:
  *
- *   a renewal ──► UPDATE, unless stopped ── no match ──┐
+ *   a renewal ──► UPDATE, unless blocked ── no match ──┐
  *   a claim ────► UPDATE of no row ─────── allowed ───┴─► CALL write_lease ── no such procedure ──┐
  *   a release ────────────────────────────────────────────────────────────────────────────────────┴─► UPDATE
+ *
+ * A lease is blocked if stopped_at or reviving is set in its row (R16).
  *
  * A claim begins with an UPDATE of no row (WRITE_STEP_PROBE), which tests that the account could renew. The
  * procedure works even without the UPDATE privilege, or when the quota of updates is used up. So without that

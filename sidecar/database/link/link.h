@@ -19,7 +19,7 @@ struct link {
     MYSQL *mysql;                       /* NULL: not connected */
     struct worker_facts facts;          /* from the last login */
     bool causal;                        /* the session is set so that reads wait for all earlier commits */
-    bool replication_proven;            /* it has passed the test that writes replicate, or needs none */
+    bool replication_proven;            /* the test that writes replicate has passed, or was not possible */
     char last_gtid[64];                 /* the GTID of its last write; empty: not read since that write */
     uint64_t admitted_until_ns;         /* until then, writes skip the search for a hanging statement */
     bool admission_refused;             /* the last such search gave up: a statement still hung */

@@ -69,7 +69,7 @@ enum condition_code {
     CONDITION_SIDECAR_RESTART,
     CONDITION_CONTROLLER_RESTART, /* new extra hooks have not run yet */
     CONDITION_LINK,
-    CONDITION_HANDOVER, /* the sidecar needs a restart, and waits until it no longer leads */
+    CONDITION_HANDOVER, /* the sidecar restarts by itself once it no longer leads */
 
     CONDITION_OTHER, /* an unknown code, published by a later version */
     CONDITION_CODES

@@ -28,7 +28,7 @@ struct dialect_schema {
      * name and type. NULL: this server replaces routines without a DROP.
      */
     const char *routine_grants;
-    const char *has_body; /* format: name, SHA-256 of a body. 1: our procedure has that body */
+    const char *has_body; /* format: name, SHA-256. 1: the procedure has our definer and that body */
 };
 
 /* SQL for init, as printf formats. Their arguments are user, host and role, unless a comment names others. */

@@ -79,7 +79,7 @@ enum drill_verdict {
 /* What a member says of its forced stop, as the outcome of that request. */
 struct drill_answer {
     enum drill_verdict verdict;
-    uint64_t snapshot;            /* the file snapshot stored just before the stop; 0: no file sync */
+    uint64_t snapshot;            /* the whole file snapshot stored just before the stop; 0: no file sync */
     uint32_t hooks;               /* a hash of the member's check hook, fence hook and kill_budget */
     char text[ROWS_TEXT_MAX + 1]; /* times and exit codes, for operators */
 };

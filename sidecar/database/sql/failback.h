@@ -10,8 +10,8 @@ struct failback_facts {
     bool busy;   /* `galera-lease hold` or `drill` is in effect, or a request has no outcome yet */
     bool chosen; /* an operator's switchover or step-down has made the holder the leader */
     /*
-     * How many failbacks this member has asked for in the last day. A planned release of the lease by this
-     * member (shutdown, step-down or switchover) resets the count.
+     * How many failbacks this member has asked for in the last day. They count as failed until this member
+     * releases the lease in a planned way (shutdown, step-down or switchover), which resets the count.
      */
     uint64_t failures;
     bool has_procedure; /* the schema has failback(), from revision 12 on */
