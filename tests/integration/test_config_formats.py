@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 from inputs import NO_TEXT, check, config_text, write
-from program import BINARY, VALID_CONFIG, run
+from program import BINARY, BUILD, VALID_CONFIG, run
 
 CLEAN = VALID_CONFIG + '# für alle\nttl = "12s";\nfiles = ("/etc/passwd", "/etc/group");\naddress = "db-1";\n'
 
@@ -230,13 +230,16 @@ def test_full_sync_exclude_warns_of_the_pid_file(directory):
     def warnings(pid_file, patterns):
         text = config_text(
             **dict.fromkeys(("promote", "demote", "fence", "check")),
+            libexec_dir=f'"{BUILD}"',
             promote_command='"/bin/true"',
             demote_command='"/bin/true"',
             pid_file=f'"{pid_file}"',
             sync='("/srv/app")',
             sync_exclude="(%s)" % ", ".join(f'"*.{n}"' for n in range(patterns)),
         )
-        return [line for line in check(directory, text)[1] if "sync_exclude" in line]
+        code, lines = check(directory, text)
+        assert code == 0, lines
+        return lines
 
     assert warnings("/srv/app/pid", 64) == [
         "CONF:1: warning: sync_exclude: has no room left for the pid file, so /srv/app/pid may be copied to "
