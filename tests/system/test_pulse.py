@@ -5,6 +5,7 @@ import hashlib
 import pymysql
 import pytest
 
+from database.lease_row import is_marked, wait_marked
 from faults import write_stall
 from members.sidecars import wait_for
 
@@ -20,14 +21,9 @@ def pulses(group):
     return [node.query(sql, ("galera_lease", pulse_table(group)))[0][0] for node in group.lab.nodes]
 
 
-def is_marked(group):
-    sql = "SELECT mark IS NOT NULL FROM galera_lease.lease WHERE name = %s"
-    return group.lab.nodes[0].query(sql, (group.lease,))[0][0]
-
-
 def test_pulses_stay_local_and_never_decrease(running_group):
     leader, nodes = running_group.leader(), running_group.lab.nodes
-    wait_for("the mark", lambda: is_marked(running_group), 10)
+    wait_marked(running_group)
     connections = [node.connect() for node in nodes]
 
     def pulsed_under_lock():
@@ -64,7 +60,7 @@ def test_pulses_stay_local_and_never_decrease(running_group):
 @pytest.mark.slice
 @pytest.mark.parametrize("setting", ["read_only = 1", "check_constraint_checks = 0"])
 def test_node_that_refuses_pulses_unmarks_the_row(running_group, setting):
-    wait_for("the mark", lambda: is_marked(running_group), 10)
+    wait_marked(running_group)
     node = next(n for n in running_group.lab.nodes if n is not running_group.leader().node)
     node.query(f"SET GLOBAL {setting}")
     try:
@@ -78,7 +74,7 @@ def test_node_that_refuses_pulses_unmarks_the_row(running_group, setting):
 @pytest.mark.slice
 @pytest.mark.parametrize("damage", ["DROP TABLE {}", "REVOKE INSERT ON {} FROM galera_lease_sidecar"])
 def test_init_repairs_the_pulse_table(running_group, damage):
-    wait_for("the mark", lambda: is_marked(running_group), 10)
+    wait_marked(running_group)
     running_group.lab.nodes[0].query(damage.format(f"galera_lease.{pulse_table(running_group)}"))
     wait_for("no mark", lambda: not is_marked(running_group), 10)
     running_group.init()
@@ -90,7 +86,7 @@ def test_member_that_cannot_read_the_pulse_unmarks_the_row(each_form, running_gr
     """An account with privileges of its own, as an earlier version needed them. It must still take over."""
     root, leader = running_group.lab.nodes[0], running_group.leader()
     other, successor = (m for m in running_group.members if m is not leader)
-    wait_for("the mark", lambda: is_marked(running_group), 10)
+    wait_marked(running_group)
     root.query("CREATE OR REPLACE USER no_role@'%' IDENTIFIED BY 'secret'")
     for name in ("lease", "lease_and_epoch", "member", "request", "event", "schema_version"):
         root.query(f"GRANT SELECT, INSERT, UPDATE, DELETE ON galera_lease.{name} TO no_role@'%'")
@@ -115,7 +111,7 @@ def test_locked_out_leader_stops_pulsing(group):
     group.init().start().wait_leader(10)
     successor = group.add(2).start()
     successor.wait_joined()
-    wait_for("the mark", lambda: is_marked(group), 10)
+    wait_marked(group)
     password.write_text("wrong\n")
     with write_stall.Ddl(group.lab, 9):
         wait_for("the stall", lambda: "event=stalled" in leader.log_text(), 10)

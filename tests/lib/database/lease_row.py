@@ -38,9 +38,23 @@ def wait_renewals(group, count=3):
 
 
 def wait_marked(group):
-    """Waits until the leader knows that its row is marked (R15)."""
-    wait_for("a marked row", lambda: is_marked(group), 15)
-    wait_renewals(group, 1)
+    """Waits until the leader knows that its row is marked (R15), and will keep it so.
+
+    In a new lease, a member's first heartbeat may not say that it reads pulses. The leader then clears the
+    mark until it has read a later heartbeat.
+    """
+    behind = "SELECT name FROM galera_lease.member WHERE lease = %s AND NOT pulses_at <=> seen_at"
+
+    def stays_marked():
+        if _node(group).query_retry(behind, (group.lease,)) or not is_marked(group):
+            return False
+        for _ in range(2):
+            wait_renewals(group, 1)
+            if not is_marked(group):
+                return False
+        return True
+
+    wait_for("a marked row", stays_marked, 15)
 
 
 def send_request(group, call, *args):
