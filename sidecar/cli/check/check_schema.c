@@ -100,6 +100,20 @@ static void check_layout(const struct check_facts *facts, struct findings *f)
                      "DDL on our tables can hang the whole cluster");
 }
 
+/* R30.6: only a note, because the operator can do no more than avoid that DDL. */
+static void note_ddl_crash(const struct check_facts *facts, struct findings *f)
+{
+    for (size_t i = 0; !facts->config->standalone && i < facts->node_count; i++)
+        if (facts->nodes[i].reached && version_may_crash_in_ddl(facts->nodes[i].server.version)) {
+            findings_add(f, FINDING_NOTE, "schema", NULL,
+                         "leave our database out of such jobs (mariadb-check --skip-database=galera_lease), "
+                         "or stop all sidecars meanwhile",
+                         "DDL on our tables, such as OPTIMIZE TABLE, can in rare cases crash a node with "
+                         "MariaDB 11 or later");
+            return;
+        }
+}
+
 /* A missing record of the cluster is only a SKIP: an older schema has none, and the lease still works. */
 static void check_cluster_recorded(const struct check_facts *facts, struct findings *f)
 {
@@ -215,6 +229,7 @@ void check_schema(const struct check_facts *facts, struct findings *f)
         check_schema_parses(facts, f);
         check_dumps(facts->database.schema, f);
         check_layout(facts, f);
+        note_ddl_crash(facts, f);
     }
     if (facts_know(facts, FACTS_PART_CLUSTER))
         check_cluster_recorded(facts, f);

@@ -57,6 +57,13 @@ bool version_has_set_path(const char *text)
     return strcasestr(text, "mariadb") && parse_version(text, &server) && server.series >= 12003;
 }
 
+bool version_may_crash_in_ddl(const char *text)
+{
+    struct version_number server;
+
+    return strcasestr(text, "mariadb") && parse_version(text, &server) && server.series >= 11000;
+}
+
 bool version_pxc_replicates_roles(const char *text)
 {
     struct version_number server;
