@@ -108,7 +108,7 @@ static void note_ddl_crash(const struct check_facts *facts, struct findings *f)
             findings_add(
                 f, FINDING_NOTE, "schema", NULL,
                 "leave our database out of such jobs (mariadb-check --skip-database=galera_lease), "
-                "or stop all sidecars meanwhile",
+                "or stop all sidecars meanwhile, which also stops the controller",
                 "DDL on our tables, such as OPTIMIZE TABLE, can crash a node with MariaDB 11 or later");
             return;
         }

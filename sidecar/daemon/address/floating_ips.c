@@ -199,8 +199,8 @@ static bool ranks_before(const struct lease_member *a, const struct lease_member
 }
 
 /*
- * The best-ranked follower that can lead, and gets answers in a floating IP's network where we get none.
- * NULL: there is none.
+ * Finds the best-ranked follower that can lead, and gets answers in a floating IP's network where we do not.
+ * Returns NULL if no follower fits.
  */
 static const struct rows_member *find_answered_follower(const struct sidecar *sc)
 {

@@ -35,5 +35,8 @@ int quick_check_init(struct quick_check *quick_check, const struct config *confi
 bool quick_check_start(struct quick_check *quick_check, uint32_t id, enum hook_outcome expected,
                        bool scan_rogue);
 
-/* Takes the answer; false: there is none. If @ret_outcome is HOOK_NOT_RUN, run the hook for check @ret_id. */
+/*
+ * Takes the check's answer. Returns false if no answer is waiting. If @ret_outcome is HOOK_NOT_RUN, the
+ * caller must run the check hook for the check @ret_id.
+ */
 bool quick_check_take(struct quick_check *quick_check, uint32_t *ret_id, enum hook_outcome *ret_outcome);

@@ -83,7 +83,7 @@ struct worker_facts {
      */
     uint64_t up_ns;
     enum server server;
-    bool lacks_selftest;       /* PXC has not passed `galera-lease selftest`, so nobody leads (R21) */
+    bool lacks_selftest; /* PXC has not passed `galera-lease selftest`, so no member is eligible (R21) */
     uint64_t selftest_read_ns; /* clocks_boot_ns() when lacks_selftest was read; 0: no selftest is needed */
     bool galera;
     bool wsrep_off; /* a provider is set but wsrep_on is OFF: counts as no cluster */

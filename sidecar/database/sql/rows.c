@@ -148,7 +148,7 @@ static enum rows_reason decode_reason(const char *code, const char *sidecar)
 
 /*
  * R31: a member before 0.5.0 cannot claim on a lease table without triggers, but does not know that. So
- * whoever reads its row marks it as not eligible.
+ * we mark it as not eligible when we read its row.
  */
 static void set_blocked(struct rows_member *m)
 {
