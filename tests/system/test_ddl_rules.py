@@ -126,12 +126,6 @@ CALLS = (
 )
 
 
-def restart(node, *options):
-    node.stop()
-    node.lab.server_options = options
-    node.lab.repair()
-
-
 @pytest.fixture
 def member(group, lab):
     """It does not run, and there is no schema."""
@@ -142,11 +136,11 @@ def member(group, lab):
 @pytest.fixture
 def logging_node(member):
     """Its binary log has the events of its own write sets, with the texts of their statements."""
-    restart(member.node, f"--log-bin={member.node.binlog}/rules")
+    member.node.restart(f"--log-bin={member.node.binlog}/rules")
     yield member.node
     member.group.end()
     drop_schema(member.node)
-    restart(member.node)
+    member.node.restart()
 
 
 def run_sidecar(member):

@@ -104,12 +104,11 @@ static void check_layout(const struct check_facts *facts, struct findings *f)
 static void note_ddl_crash(const struct check_facts *facts, struct findings *f)
 {
     for (size_t i = 0; !facts->config->standalone && i < facts->node_count; i++)
-        if (facts->nodes[i].reached && version_may_crash_in_ddl(facts->nodes[i].server.version)) {
-            findings_add(
-                f, FINDING_NOTE, "schema", NULL,
-                "leave our database out of such jobs (mariadb-check --skip-database=galera_lease), "
-                "or stop all sidecars meanwhile, which also stops the controller",
-                "DDL on our tables, such as OPTIMIZE TABLE, can crash a node with MariaDB 11 or later");
+        if (facts->nodes[i].reached && version_crashes_in_reparse(facts->nodes[i].server.version)) {
+            findings_add(f, FINDING_NOTE, "schema", NULL,
+                         "leave our database out of such jobs (mariadb-check --skip-database=galera_lease)",
+                         "DDL on our tables, such as OPTIMIZE TABLE, can crash a node with MariaDB 11 or "
+                         "later, if a program calls guard() or another of our procedures afterwards");
             return;
         }
 }

@@ -425,12 +425,28 @@ static bool log_in(struct link *link, const char *password, struct worker_result
     return ok;
 }
 
+/* Forgets all that the last session has shown or proven. */
+static void forget_session(struct link *link)
+{
+    link->facts = (struct worker_facts){.auth_restricted = link->facts.auth_restricted};
+    link->causal = link->replication_proven = link->needs_reset = false;
+}
+
+static bool start_session(struct link *link, struct worker_result *result)
+{
+    link->login_step_ns = clocks_boot_ns();
+    bool ok = session_start(link, result);
+
+    link->login_step_ns = 0;
+    return ok;
+}
+
 bool link_open(struct link *link, struct worker_result *result)
 {
     char password[ENDPOINT_PASSWORD_MAX + 1];
 
-    link->facts = (struct worker_facts){};
-    link->causal = link->replication_proven = link->admission_refused = false;
+    forget_session(link);
+    link->admission_refused = false;
     link->admitted_until_ns = 0;
     if (!read_password(link, password, result))
         return false;
@@ -442,9 +458,18 @@ bool link_open(struct link *link, struct worker_result *result)
     set_options(link);
     bool ok = log_in(link, password, result);
     explicit_bzero(password, sizeof(password));
-    link->login_step_ns = clocks_boot_ns();
-    ok = ok && session_start(link, result);
-    link->login_step_ns = 0;
+    ok = ok && start_session(link, result);
+    if (!ok)
+        link_close(link);
+    return ok;
+}
+
+bool link_reset(struct link *link, struct worker_result *result)
+{
+    forget_session(link);
+    bool ok = mysql_reset_connection(link->mysql) == 0 ? start_session(link, result)
+                                                       : link_set_error(link, ANSWER_STAGE_CONNECT, result);
+
     if (!ok)
         link_close(link);
     return ok;

@@ -17,6 +17,7 @@
 #include "database/link/local_account.h"
 #include "database/link/replication.h"
 #include "database/link/session.h"
+#include "database/sql/version.h"
 #include "util/clocks.h"
 #include "util/thread.h"
 
@@ -28,7 +29,7 @@
 struct worker {
     struct worker_config config;
     struct link link;          /* used only by the thread, except to cancel */
-    uint64_t connected_raw_ns; /* when the link connected */
+    uint64_t connected_raw_ns; /* when the link's session began */
     struct thread thread;
     char *sql_buffer;
     int event_fd;
@@ -78,14 +79,31 @@ static struct worker *destroy(struct worker *worker)
 
 /* ------------------------------------------------------------------ the thread */
 
-static bool connect_link(struct worker *worker, struct worker_result *result)
+/* Connects, or replaces the session, if either is needed. */
+static bool prepare_link(struct worker *worker, struct worker_result *result)
 {
-    bool ok = link_open(&worker->link, result);
+    struct link *link = &worker->link;
+    bool connects = !link->mysql;
 
-    if (ok)
-        local_account_prefer_socket(&worker->link);
+    if (!connects && !link->needs_reset)
+        return true;
+    bool ok = connects ? link_open(link, result) : link_reset(link, result);
+
+    if (ok && connects)
+        local_account_prefer_socket(link);
     worker->connected_raw_ns = clocks_raw_ns();
     return ok;
+}
+
+/*
+ * R30.6. A session keeps each procedure that it has called. After DDL, the server parses its statements
+ * again at the next call, and crashes if a conflict aborts the transaction just then. A new session keeps
+ * none. Commands are exempt: they end soon, and rely on their session's variables and locks.
+ */
+static bool spoils_session(const struct link *link, const char *sql)
+{
+    return !link->config->for_command && link->facts.galera && strncmp(sql, "CALL ", 5) == 0 &&
+           version_crashes_in_reparse(link->facts.version);
 }
 
 /* The server has been up for as long as the connection is open, so add that time. */
@@ -113,7 +131,7 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
         link_close(&worker->link);
         return;
     }
-    if (!worker->link.mysql && !connect_link(worker, result))
+    if (!prepare_link(worker, result))
         return;
     if (kind == WORKER_CONNECT || !session_set_causal(&worker->link, causal, result))
         return;
@@ -127,6 +145,7 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
          link_run_submitted(&worker->link, stage, text, result, writes || empty ? NULL : &result->table) &&
          (kind != WORKER_LEASE_WRITE || replication_confirm_write(&worker->link, result));
     session_complete_error(&worker->link, result);
+    worker->link.needs_reset = spoils_session(&worker->link, worker->op_sql);
     if (ok && !causal)
         result->took_ns = clocks_boot_ns() - started_ns;
     if (writes)

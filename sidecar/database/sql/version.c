@@ -57,7 +57,7 @@ bool version_has_set_path(const char *text)
     return strcasestr(text, "mariadb") && parse_version(text, &server) && server.series >= 12003;
 }
 
-bool version_may_crash_in_ddl(const char *text)
+bool version_crashes_in_reparse(const char *text)
 {
     struct version_number server;
 

@@ -46,8 +46,11 @@ enum version_result version_check(const char *text, const char **ret_wanted);
 #define SCHEMA_REVISION_FOR_SET_PATH 8
 bool version_has_set_path(const char *text);
 
-/* R30.6: MariaDB 11.8 has crashed when DDL aborted one of our procedures. The series before 11 have not. */
-bool version_may_crash_in_ddl(const char *text);
+/*
+ * R30.6. MariaDB 11 parses the statements of a procedure again after DDL. 11.8.9 crashes if Galera aborts the
+ * transaction meanwhile. We know of no release that has fixed that.
+ */
+bool version_crashes_in_reparse(const char *text);
 
 /*
  * From this patch release of 8.4 on, Percona XtraDB Cluster (PXC) replicates CREATE ROLE even while

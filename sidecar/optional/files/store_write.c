@@ -355,21 +355,14 @@ static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct pro
 }
 
 /*
- * Sends the number of directories, and the file that causes the most writes, for display. The bytes that
- * `files seed` stores count for no file, because they do not come from changes.
+ * Sends the number of directories, and the file that causes the most writes, for display. They are session
+ * variables, and last only until the next batch (R30.6).
  */
-static enum sync_result describe_snapshot(struct store *s, const struct store_commit *commit,
-                                          struct problem *problem)
+static enum sync_result describe_snapshot(struct store *s, const struct manifest *m, struct problem *problem)
 {
-    const struct manifest *m = commit->manifest;
     uint8_t sealed[BUSIEST_SEALED_MAX];
     char hex[2 * sizeof sealed + 1] = "";
-    enum sync_result r = load_busiest(s, commit->epoch, problem);
 
-    if (r != SYNC_OK)
-        return r;
-    if (!commit->seeds)
-        busiest_count(&s->busiest, m, &s->ids, commit->head->stored_s);
     format_hex(sealed, busiest_seal(&s->busiest, s->key, sealed), hex);
     return store_run(s, false, FORMAT(1024, SYNC_DESCRIBE_SQL, m->entry_count - (size_t)m->files, hex), NULL,
                      problem);
@@ -391,9 +384,15 @@ static enum sync_result add_snapshot(struct batch *b, const struct store_commit 
         r = manifest_list_chunks(commit->manifest, &live) ? prune(b, commit->keep, &live, problem)
                                                           : sync_no_memory(problem);
     if (r == SYNC_OK)
-        r = describe_snapshot(s, commit, problem);
+        r = load_busiest(s, commit->epoch, problem);
+    if (r != SYNC_OK)
+        return r;
+    /* The bytes that `files seed` stores count for no file, because they do not come from changes. */
+    if (!commit->seeds)
+        busiest_count(&s->busiest, commit->manifest, &s->ids, commit->head->stored_s);
     chunks_sort(&needed);
-    return r == SYNC_OK ? add_missing_chunks(b, commit, &needed, problem) : r;
+    r = add_missing_chunks(b, commit, &needed, problem);
+    return r == SYNC_OK ? describe_snapshot(s, commit->manifest, problem) : r;
 }
 
 enum sync_result store_commit(struct store *s, const struct store_commit *commit, struct problem *problem)

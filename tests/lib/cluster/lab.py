@@ -293,6 +293,12 @@ class Node:
         self.process.wait(60)
         self.process = None
 
+    def restart(self, *options):
+        """The options stay for each node that starts, until the next restart."""
+        self.stop()
+        self.lab.server_options = options
+        self.lab.repair()
+
     def cut(self):
         sh(*self.inside(), "ip", "link", "set", "eth0", "down")
 
