@@ -51,6 +51,8 @@ def test_sidecar_calls_each_procedure_in_a_new_session(group, general_log):
     assert [calls for sessions in connections for calls in sessions if len(calls) > 1] == []
     for name in ("write_lease", "files_write"):
         assert max(sessions.count([name]) for sessions in connections) >= 3, f"{name} needs a new login"
+    claims = max(connections, key=lambda sessions: sessions.count(["write_lease"]))
+    assert claims[-1] == ["write_lease"], "a reset has delayed the start of the controller"
 
 
 def test_advised_optimize_leaves_our_tables_alone(group, lab):

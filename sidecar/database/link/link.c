@@ -429,7 +429,7 @@ static bool log_in(struct link *link, const char *password, struct worker_result
 static void forget_session(struct link *link)
 {
     link->facts = (struct worker_facts){.auth_restricted = link->facts.auth_restricted};
-    link->causal = link->replication_proven = link->needs_reset = false;
+    link->causal = link->replication_proven = link->has_called = false;
 }
 
 static bool start_session(struct link *link, struct worker_result *result)
@@ -438,6 +438,7 @@ static bool start_session(struct link *link, struct worker_result *result)
     bool ok = session_start(link, result);
 
     link->login_step_ns = 0;
+    link->session_raw_ns = clocks_raw_ns();
     return ok;
 }
 

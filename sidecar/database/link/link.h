@@ -17,13 +17,14 @@
 struct link {
     const struct worker_config *config; /* the owner's; outlives the link */
     MYSQL *mysql;                       /* NULL: not connected */
-    struct worker_facts facts;          /* from the last login */
+    struct worker_facts facts;          /* from the start of the session */
+    uint64_t session_raw_ns;            /* when those facts were read */
     bool causal;                        /* the session is set so that reads wait for all earlier commits */
     bool replication_proven;            /* the test that writes replicate has passed, or was not possible */
     char last_gtid[64];                 /* the GTID of its last write; empty: not read since that write */
     uint64_t admitted_until_ns;         /* until then, writes skip the search for a hanging statement */
     bool admission_refused;             /* the last such search gave up: a statement still hung */
-    bool needs_reset;                   /* the session keeps a procedure that it must not run again (R30.6) */
+    bool has_called;                    /* the owner has sent a CALL in this session (R30.6) */
     _Atomic uint64_t login_step_ns;     /* when the session's set-up last got an answer; 0: none runs */
 
     pthread_mutex_t lock; /* protects the fields below */

@@ -19,6 +19,7 @@
 #include "database/link/session.h"
 #include "database/sql/version.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 #include "util/thread.h"
 
 #define STACK_SIZE        ((size_t)512 * 1024)
@@ -28,8 +29,7 @@
 
 struct worker {
     struct worker_config config;
-    struct link link;          /* used only by the thread, except to cancel */
-    uint64_t connected_raw_ns; /* when the link's session began */
+    struct link link; /* used only by the thread, except to cancel */
     struct thread thread;
     char *sql_buffer;
     int event_fd;
@@ -79,31 +79,32 @@ static struct worker *destroy(struct worker *worker)
 
 /* ------------------------------------------------------------------ the thread */
 
-/* Connects, or replaces the session, if either is needed. */
-static bool prepare_link(struct worker *worker, struct worker_result *result)
+static bool connect_link(struct worker *worker, struct worker_result *result)
 {
-    struct link *link = &worker->link;
-    bool connects = !link->mysql;
+    bool ok = link_open(&worker->link, result);
 
-    if (!connects && !link->needs_reset)
-        return true;
-    bool ok = connects ? link_open(link, result) : link_reset(link, result);
-
-    if (ok && connects)
-        local_account_prefer_socket(link);
-    worker->connected_raw_ns = clocks_raw_ns();
+    if (ok)
+        local_account_prefer_socket(&worker->link);
     return ok;
 }
 
 /*
- * R30.6. A session keeps each procedure that it has called. After DDL, the server parses its statements
- * again at the next call, and crashes if a conflict aborts the transaction just then. A new session keeps
- * none. Commands are exempt: they end soon, and rely on their session's variables and locks.
+ * R30.6. A session keeps each procedure that it has called. After DDL, MariaDB 11 parses its statements again
+ * at the next call, and crashes if a conflict aborts the transaction just then. A new session keeps none.
+ * Commands are exempt: they end soon, and rely on their session's variables and locks.
+ *
+ * A reset costs as much as a login, so it waits for the next call. Right after a claim on overloaded nodes,
+ * it would use up the lease before the controller starts. File sync cannot wait: it sets variables for its
+ * next call.
  */
-static bool spoils_session(const struct link *link, const char *sql)
+static bool reset_if_needed(struct worker *worker, bool calls, struct worker_result *result)
 {
-    return !link->config->for_command && link->facts.galera && strncmp(sql, "CALL ", 5) == 0 &&
-           version_crashes_in_reparse(link->facts.version);
+    struct link *link = &worker->link;
+
+    if (!link->has_called || !(calls || worker->config.bulk) || worker->config.for_command ||
+        !link->facts.galera || !version_crashes_in_reparse(link->facts.version))
+        return true;
+    return link_reset(link, result);
 }
 
 /* The server has been up for as long as the connection is open, so add that time. */
@@ -113,8 +114,8 @@ static struct worker_facts current_facts(const struct worker *worker)
 
     uint64_t now_ns = clocks_raw_ns();
 
-    if (worker->link.mysql && now_ns > worker->connected_raw_ns)
-        facts.up_ns += now_ns - worker->connected_raw_ns;
+    if (worker->link.mysql && now_ns > worker->link.session_raw_ns)
+        facts.up_ns += now_ns - worker->link.session_raw_ns;
     return facts;
 }
 
@@ -131,9 +132,11 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
         link_close(&worker->link);
         return;
     }
-    if (!prepare_link(worker, result))
+    if ((!worker->link.mysql && !connect_link(worker, result)) || kind == WORKER_CONNECT)
         return;
-    if (kind == WORKER_CONNECT || !session_set_causal(&worker->link, causal, result))
+    bool calls = starts_with(worker->op_sql, "CALL ");
+
+    if (!reset_if_needed(worker, calls, result) || !session_set_causal(&worker->link, causal, result))
         return;
     size_t length = (size_t)snprintf(prefix, sizeof(prefix), "%s%s", waits ? worker->config.tag : "",
                                      causal ? link_dialect(&worker->link)->causal_prefix : "");
@@ -145,7 +148,7 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
          link_run_submitted(&worker->link, stage, text, result, writes || empty ? NULL : &result->table) &&
          (kind != WORKER_LEASE_WRITE || replication_confirm_write(&worker->link, result));
     session_complete_error(&worker->link, result);
-    worker->link.needs_reset = spoils_session(&worker->link, worker->op_sql);
+    worker->link.has_called = worker->link.has_called || calls;
     if (ok && !causal)
         result->took_ns = clocks_boot_ns() - started_ns;
     if (writes)

@@ -70,7 +70,7 @@ struct worker_config {
     uint32_t password_tries; /* such tests stop after so many refused passwords in a row */
 };
 
-/* Facts about the server, read when we connected. Only up_ns and the selftest fields change later. */
+/* Facts about the server, read when the session began. Only up_ns and the selftest fields change later. */
 struct worker_facts {
     uint64_t instance; /* identity of this start of the server: hash of its wsrep_gcomm_uuid; 0: not Galera */
     /*
