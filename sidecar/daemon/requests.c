@@ -37,6 +37,8 @@
 
 static void poll_requests(void *userdata);
 
+/* ------------------------------------------------------------------ reading, claiming and answering */
+
 static bool accepts_requests(const struct sidecar *sc)
 {
     bool runs = sc->lease.role == LEASE_LEADER || sc->lease.role == LEASE_PROMOTING;
@@ -207,6 +209,8 @@ void requests_claim_next(struct sidecar *sc, const struct client_answer *a)
              (unsigned long long)q->id, action_specs[q->action].verb, LOG_QUOTE(q->who), LOG_QUOTE(q->reason),
              (unsigned long long)q->epoch, action_origin_names[q->origin]);
 }
+
+/* ------------------------------------------------------------------ checks that can refuse a request */
 
 static const struct lease_peer *find_peer(const struct lease *l, const char *name)
 {
@@ -482,6 +486,8 @@ static bool may_keep_address(struct sidecar *sc)
     return true;
 }
 
+/* ------------------------------------------------------------------ executing a request */
+
 static void begin_force_stop(struct sidecar *sc)
 {
     if (refuse_in_maintenance(sc) || refuse_if_unfit(sc))
@@ -658,6 +664,8 @@ void requests_apply_note(struct sidecar *sc, const struct lease_command *c)
         finish_request(sc, "done: the hold is over, the lease is as long as configured");
     }
 }
+
+/* ------------------------------------------------------------------ requests of a previous run */
 
 /*
  * Looks for unfinished requests only after our heartbeat is in our member row. Until then, a live sidecar

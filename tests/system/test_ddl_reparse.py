@@ -10,7 +10,7 @@ import pytest
 from members.mixed_versions import run_verb
 from members.synced import add_member, head, start_synced, write, write_and_store
 
-pytestmark = pytest.mark.ci
+pytestmark = pytest.mark.slice
 
 QUERY = re.compile(rb"^(?:\d{6} +[\d:]+)?\t+ *(\d+) Query\t(?:/\* \w+ \*/ )?(.{0,60})", re.M)
 
