@@ -22,8 +22,8 @@ LIBRARIES = {
 SYNCED_SERVICES = (
     () if RELEASE == "bullseye" else ("slurmctld", "munge", "icinga2", "redis-server", "kea-dhcp4-server")
 )
-# For the Ansible role, and the DNS update of docs/hooks.md. Only the default release runs them.
-OTHER_PROGRAMS = ("python3-apt", "bind9", "bind9-dnsutils") if RELEASE == "bookworm" else ()
+# For the Ansible role, and the DNS update of docs/hooks.md. Debian 11 runs neither.
+OTHER_PROGRAMS = () if RELEASE == "bullseye" else ("python3-apt", "bind9", "bind9-dnsutils")
 PACKAGES = (
     "systemd",
     "systemd-sysv",

@@ -16,6 +16,8 @@ from members import released as releases
 from product import ROOT
 from steps import switch_over, track_changes, write
 
+pytestmark = pytest.mark.bookworm
+
 ROLES, PLAYBOOK = "usr/share/ansible/roles", "usr/share/doc/galera-lease/examples/playbook.yml"
 
 

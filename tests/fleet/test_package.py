@@ -146,6 +146,7 @@ def test_reinstalled_host_rejoins(drill_hosts, endpoints):
 
 
 @pytest.mark.slice
+@pytest.mark.bookworm
 def test_build_with_another_prefix_works(hosts, built_for_opt):
     """systemd does not search that prefix for units."""
     program = "/opt/lease/bin/galera-lease"

@@ -12,6 +12,8 @@ from members import released
 from observers.failover import drill
 from steps import apt, wait_for, write
 
+pytestmark = pytest.mark.bookworm
+
 SERVICE = "sidecar-of-cmon"  # users chose this name themselves
 
 

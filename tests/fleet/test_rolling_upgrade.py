@@ -10,6 +10,8 @@ from members import released as releases
 from observers.failover import drill
 from steps import switch_over, wait_for, write
 
+pytestmark = pytest.mark.bookworm
+
 PROCESSES = "systemctl show -p MainPID --value cmon galera-lease@cmon; pgrep -f 'guardian [0-9]'"
 INSTALL = "apt install -qy /root/build-deb/galera-lease_*.deb"
 each_release = releases.each(releases.WITH_PACKAGE)

@@ -148,6 +148,7 @@ def test_files_survive_disable_on_all_hosts(install):
     assert set(files(lease, third)) == {"default", "before", "alone", "after"}
 
 
+@pytest.mark.bookworm
 @released.each([released.THIRD], in_ci=())
 def test_sync_is_refused_while_a_member_is_of_an_earlier_version(install, release):
     lease = install(app("mixed")).set_up(options="")

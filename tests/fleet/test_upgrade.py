@@ -13,7 +13,7 @@ from members import released
 from steps import wait_for
 
 # Its drop-in and its records are of an older kind. test_rolling_upgrade.py has the later releases.
-pytestmark = pytest.mark.slice
+pytestmark = [pytest.mark.slice, pytest.mark.bookworm]
 
 RELEASE = released.SECOND
 

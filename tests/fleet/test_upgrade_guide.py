@@ -14,6 +14,8 @@ from members import released
 from product import ROOT
 from steps import wait_for, write
 
+pytestmark = pytest.mark.bookworm
+
 PAGE = (ROOT / "docs/guides/upgrade.md").read_text().split("\n## Bring the triggers back\n")[0]
 _, INSTALL, CHECK_CONFIG, RESTART, MOVE, ENABLE, INIT, VERSIONS, STOP, MAKE_PLAIN, START = code_blocks(PAGE)
 FLOATING = f"{ADDRESS}142"
@@ -169,7 +171,7 @@ def make_plain(hosts):
 
 
 @pytest.mark.slice
-@released.each((released.FIFTH, released.LATEST))
+@released.each((released.FIFTH, released.SIXTH, released.LATEST))
 def test_files_address_and_guard_survive_the_upgrade(old_hosts, release):
     hosts, (first, _, third) = old_hosts, old_hosts.machines
     assert_serves(hosts, first)

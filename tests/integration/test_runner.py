@@ -14,7 +14,8 @@ SUITES = """runner/pytest runner/meson-test lint/run fuzz/run sanitize/run debia
     rpm/run chaos/chaos.py debian/package ../packaging/quickstart ../build/tests/sim/sim""".split()
 HELPERS = """runner/debian fleet/check-boot runner/report-loop-stalls lib/members/released.py
     runner/check-role-coverage""".split()
-TOOLS = "bash cat dirname mktemp tee tail head sed sort uniq grep awk rm mkdir xargs ninja id nice".split()
+TOOLS = "bash cat dirname mktemp tee tail head sed sort uniq grep awk rm mkdir xargs ninja id nice cp".split()
+ON_TRIXIE = "debian/run build/trixie trixie tests/run --no-install --no-build"
 LACKS = "echo it lacks a thing; exit 77"
 
 
@@ -81,7 +82,7 @@ def test_summary_has_the_error_of_a_failed_test(tree):
 
 def test_summary_names_the_release_of_a_failed_test(tree):
     tree.script("tests/debian/run", "echo FAIL a; echo 0 passed, 1 failed")
-    assert tree.run("trixie") == (1, 0) and tree.output.splitlines()[-2] == "FAIL a (on trixie)"
+    assert tree.run("--on", "trixie", "system") == (1, 0) and tree.output.splitlines()[-2] == "FAIL a (on trixie)"
 
 
 def test_run_passes_if_all_has_run(tree):
@@ -92,13 +93,14 @@ def test_run_passes_if_all_has_run(tree):
 def test_group_counts_what_the_machine_cannot_run(tree, slices):
     tree.script("tests/runner/debian", LACKS)
     tree.mysqld.unlink()
-    assert tree.run("ci") == (0, 1)
-    assert "not run: fleet: it lacks a thing\n" in tree.output.partition(" s in all")[2]
-    assert tree.run("ci", "trixie") == (1, 1)
+    assert tree.run("ci") == (0, 2)
+    for part in "fleet", "trixie":
+        assert f"not run: {part}: it lacks a thing\n" in tree.output.partition(" s in all")[2]
+    assert tree.run("--on", "trixie", "system") == (1, 0)
     assert tree.run("slice", "mysql") == tree.run("slice", "bullseye") == (0, 1)
 
 
-@pytest.mark.parametrize("suite, parts", [("fleet", 1), ("mysql", 1), ("packages", 3), ("mutants", 2)])
+@pytest.mark.parametrize("suite, parts", [("fleet", 1), ("mysql", 1), ("packages", 3), ("mutants", 3)])
 def test_named_suite_fails_if_it_cannot_run(tree, suite, parts):
     tree.use_real("debian/fleet.txt")
     tree.script("tests/runner/debian", LACKS)
@@ -130,7 +132,7 @@ def test_wrong_path_of_mysql_fails(tree, slices):
 
 
 @needs_root
-@pytest.mark.parametrize("mirror_works, counts", [(True, (0, 2)), (False, (2, 0))])
+@pytest.mark.parametrize("mirror_works, counts", [(True, (0, 3)), (False, (3, 0))])
 def test_release_is_skipped_only_if_a_working_mirror_lacks_it(tree, slices, mirror_works, counts):
     tree.use_real("runner/debian")
     tree.script("bin/debootstrap", "exit 1")
@@ -159,6 +161,7 @@ def slices(tree):
     """The real parts, with a few tests. The file `commit` has the commit, and `changes` git's status."""
     for name in "runner/slices", "runner/parts.txt", "debian/fleet.txt", "mutants/rows.py":
         tree.use_real(name)
+    tree.script("tests/debian/package", ": >bin/own.deb; echo bin/own.deb")
     tree.script("tests/runner/supervise", 'exec "$@"')
     tree.script("packaging/deb", "echo built.deb")
     tree.script("bin/git", "case $1 in rev-parse) cat commit ;; status) cat changes ;; esac")
@@ -177,9 +180,10 @@ def test_full_runs_each_suite(tree, slices):
     suites = set(re.findall(r"(?m)^suite_(\w+)", (TESTS / "run").read_text())) - {"slice", "full"}
     calls = tree.calls("full")
     assert programs(tree.calls(*suites, "--short")) - programs(calls) == set()
-    for suite, options in ("system", " -n 4 -m "), ("fleet", " -m "):
-        tests = f"tests/{suite}/test_x.py::test_a[a b] tests/{suite}/test_y.py::test_b"
-        assert f"runner/pytest build/slices/{suite}-1/{suite}.xml{options} {tests}" in calls
+    tests = "tests/{0}/test_x.py::test_a[a b] tests/{0}/test_y.py::test_b"
+    assert f"{ON_TRIXIE} --no-install --no-build system -- {tests.format('system')}" in calls
+    for part, markers in ("fleet", "not bookworm"), ("bookworm-fleet", "not trixie"):
+        assert f"runner/pytest build/slices/{part}-1/fleet.xml -m {markers} {tests.format('fleet')}" in calls
     assert "mutants/kill --report=build/slices/cluster-mutants-1/mutants.xml --clusters b" in calls
 
 
@@ -204,11 +208,12 @@ def test_full_repeats_what_has_not_passed_on_this_commit(tree, slices):
 
 
 def test_ci_leaves_out_only_what_the_slices_have(tree):
-    assert {call.split(" ", 2)[2] for call in tree.calls() + tree.calls("ci") if "pytest" in call} == {
+    calls = tree.calls() + tree.calls("ci")
+    assert {call.split(" ", 2)[2] for call in calls if "pytest" in call} == {
         "tests/system -n 4 -m not ci and not slice",
-        "tests/system -n 2 -m ci and not slice",
         "tests/fleet -m not slice",
     }
+    assert f"{ON_TRIXIE} system -- -n 2 -m ci and not slice" in calls
 
 
 def test_ci_runs_the_model_that_the_default_leaves_out(tree):

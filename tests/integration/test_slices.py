@@ -41,10 +41,16 @@ def copy(tmp_path):
     return tmp_path
 
 
-@pytest.mark.parametrize("suite", ["system", "fleet"])
-def test_slices_have_the_rest_of_each_suite(suite):
+def test_slices_have_the_rest_of_the_fleet():
     """test_runner.py pins the markers of CI."""
-    assert sorted(sliced(suite)) == sorted(collected(suite, "-m", "slice"))
+    assert sorted(sliced("fleet") + sliced("bookworm-fleet")) == sorted(collected("fleet", "-m", "slice"))
+
+
+def test_slices_have_each_system_test_on_one_of_its_releases():
+    """The part trixie has the default tier."""
+    assert sorted(sliced("system")) == sorted(collected("system", "-m", "slice and not bookworm"))
+    listed = (ROOT / "tests/debian/bookworm.txt").read_text().splitlines()
+    assert set(collected("system", "-m", "bookworm")) - set(listed) == set()
 
 
 @pytest.mark.parametrize("suite", ["watchdog", "bench"])
@@ -55,7 +61,7 @@ def test_suite_outside_ci_can_be_collected(suite):
 def test_new_mutant_lands_in_a_slice(copy):
     (copy / "tests/mutants/new.txt").write_text("== new\nDriver: unit core\n")
     rows = "".join(f"\n{path.read_text()}" for path in copy.glob("tests/mutants/*.txt")).split("\n== ")
-    elsewhere = "scenario|system|mysql|fleet"  # the parts ci and cluster-mutants run these drivers
+    elsewhere = "scenario|system|trixie|mysql|fleet"  # the parts ci and cluster-mutants run these drivers
     expected = [row.split()[0] for row in rows if re.search(f"\nDriver: (?!{elsewhere})", row)]
     assert sorted(sliced("mutants", copy)) == sorted(expected)
 

@@ -9,7 +9,7 @@ import subprocess
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SOURCE_FOLDERS = "sidecar", "sql", "hooks", "packaging", "tests/sim", "tests/model", "tests/lib"
-CLUSTER_DRIVERS = "system", "mysql", "fleet"
+CLUSTER_DRIVERS = "system", "trixie", "mysql", "fleet"
 CLUSTER_WORKERS = 6  # of kill --clusters
 HEADER_LINE = "(Also|What|Driver|Checker): "
 COMMENT = r"(?: +/\*.*\*/$)?"  # after code, at the end of a line

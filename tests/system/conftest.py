@@ -89,10 +89,17 @@ def runs_on(mysql, item):
     return not mysql or ("any_server" in marks and "mariadb_only" not in marks)
 
 
+def needs_other_release(item):
+    system = pathlib.Path("/etc/os-release").read_text()
+    return any(item.get_closest_marker(r) and f"CODENAME={r}\n" not in system for r in ("bookworm", "trixie"))
+
+
 def pytest_collection_modifyitems(config, items):
-    mysql = config.getoption("mysql")
-    config.hook.pytest_deselected(items=[item for item in items if not runs_on(mysql, item)])
-    items[:] = [item for item in items if runs_on(mysql, item)]
+    """A mere list has the tests of all releases, because the slices are planned on any host."""
+    mysql, listing = config.getoption("mysql"), config.option.collectonly
+    left_out = {i for i in items if not runs_on(mysql, i) or (not listing and needs_other_release(i))}
+    config.hook.pytest_deselected(items=list(left_out))
+    items[:] = [item for item in items if item not in left_out]
 
 
 @pytest.hookimpl(trylast=True)
@@ -268,7 +275,7 @@ def tls_lab(lab):
     yield lab
     for node in lab.nodes:
         node.issue_certificate()
-        if not node.query("SELECT @@have_ssl = 'YES'")[0][0]:
+        if not node.query("SELECT @@have_ssl = 'YES' AND @@ssl_cert IS NOT NULL")[0][0]:
             node.stop()
             node.start()
             node.wait_synced()

@@ -51,6 +51,7 @@ JOBS = {
     "automysqlbackup": [Automysqlbackup("root"), Automysqlbackup("backup")],
     "mariadb_backup": [MariadbBackup("root")],
 }
+MARKS = {"dump": (), "mydumper": (pytest.mark.slice, pytest.mark.bookworm)}
 NIGHTLY = MariadbDump("backup", "--single-transaction")
 WHOLE = 2 * [((1, 300, 700), (2, 400, 700))]
 
@@ -158,9 +159,7 @@ def bring_lease_back(server, leader, follower):
 @pytest.mark.parametrize(
     "release", [pytest.param(None, id="new"), *released.cases((released.FIFTH, released.LATEST), in_ci=())]
 )
-@pytest.mark.parametrize(
-    "tool", [pytest.param(tool, marks=() if tool == "dump" else pytest.mark.slice) for tool in JOBS]
-)
+@pytest.mark.parametrize("tool", [pytest.param(t, marks=MARKS.get(t, pytest.mark.slice)) for t in JOBS])
 def test_backups_work_as_without_us(group, lab, node, tool, release):
     jobs, results = JOBS[tool], {}
     with application(lab.nodes[0]):

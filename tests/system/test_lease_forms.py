@@ -246,7 +246,7 @@ def test_upgrade_keeps_the_triggers(site, release, printed):
         site.run_printed_sql()
     changes = site.init()
     assert ("schema:" in changes) == (release.has_older_schema() and not printed)
-    assert "TRIGGER" not in changes or release not in (released.FIFTH, released.LATEST_WITH_TRIGGERS)
+    assert "TRIGGER" not in changes or release in released.ALL[:4]
     after = site.tables()
     assert all(after[name] == before[name] for name in ("epoch", "writer"))
     assert "lease_link" in str(after["request"]), "DDL on it must be ordered with the renewals"
@@ -258,13 +258,13 @@ def test_upgrade_keeps_the_triggers(site, release, printed):
 
 
 @pytest.mark.parametrize("printed", [False, True])
-@pytest.mark.slice
-def test_upgrade_keeps_the_plain_table(site, printed):
-    assert site.released_init(released.LATEST).returncode == 0
+@released.each((released.SIXTH, released.LATEST), in_ci=())
+def test_upgrade_keeps_the_plain_table(site, printed, release):
+    assert site.released_init(release).returncode == 0
     before = site.tables()
     if printed:
         site.run_printed_sql()
-    assert ("schema:" in site.init()) == (released.LATEST.has_older_schema() and not printed)
+    assert ("schema:" in site.init()) == (release.has_older_schema() and not printed)
     after = site.tables()
     assert all(after[name] == before[name] for name in ("epoch", "writer", "schema_lock"))
     assert form_of(site.node) == "plain" and site.can_claim() and not site.can_claim(old=True)

@@ -73,7 +73,7 @@ def crash_reports(lab):
     return "\n".join(log.partition("got signal")[2][:6000] for log in logs)
 
 
-@released.each((released.FIFTH, *released.LATEST_FORMS))
+@released.each((released.FIFTH, released.SIXTH, *released.LATEST_FORMS))
 def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab, release):
     members = leader, *followers = [add_member(group, index, ttl="10s") for index in (1, 2, 3)]
     for member in members:

@@ -196,7 +196,7 @@ def random_history(rng):
 
 
 @pytest.mark.ci
-@released.each((released.FIFTH, *released.LATEST_FORMS), in_ci=[released.LATEST])
+@released.each((released.FIFTH, released.SIXTH, *released.LATEST_FORMS), in_ci=[released.LATEST])
 def test_upgrade_keeps_rows_and_privileges(group, lab, release):
     member = group.add(1)
     drop_schema(member.node)

@@ -95,11 +95,13 @@ SECOND = Release("d48e6b8")  # 0.1.0, too
 THIRD = Release("6e31971")  # 0.2.0
 FOURTH = Release("d3563bd5")  # 0.3.0
 FIFTH = Release("66e4f86e")  # 0.4.0
-LATEST = Release("3ea7225b", "plain")  # 0.5.0
+SIXTH = Release("3ea7225b", "plain")  # 0.5.0
+SIXTH_WITH_TRIGGERS = Release(SIXTH.commit, "triggers", f"{SIXTH.commit}_triggers")
+LATEST = Release("c1240763", "plain")  # 0.6.0
 LATEST_WITH_TRIGGERS = Release(LATEST.commit, "triggers", f"{LATEST.commit}_triggers")
 
-ALL = FIRST, SECOND, THIRD, FOURTH, FIFTH, LATEST
-EACH_FORM = *ALL, LATEST_WITH_TRIGGERS
+ALL = FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, LATEST
+EACH_FORM = *ALL, SIXTH_WITH_TRIGGERS, LATEST_WITH_TRIGGERS
 LATEST_FORMS = LATEST, LATEST_WITH_TRIGGERS
 IN_CI = FIRST, *LATEST_FORMS  # a test that needs another release is marked `slice`
 
