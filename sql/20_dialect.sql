@@ -35,6 +35,20 @@ BEGIN
     SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
 END$$
 
+-- only: mariadb
+-- Galera's abort can come out of dynamic SQL as error 1317. The handlers that dynamic.py adds call this. No
+-- handler runs after a real KILL.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.report_abort()
+    CONTAINS SQL
+    SQL SECURITY DEFINER
+    COMMENT 'for the other procedures: raises error 1213'
+BEGIN
+    SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213, MESSAGE_TEXT =
+        'galera_lease: a conflict with another write has rolled back the transaction: try again';
+END$$
+-- end only
+
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.count_tries(OUT tries INT)
     CONTAINS SQL

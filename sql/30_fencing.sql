@@ -2,19 +2,13 @@
 
 DELIMITER $$
 
--- Internal: adds the guard to the caller's transaction. It inserts a row and deletes it. The foreign key of
--- that row makes the write set depend on the row of that epoch.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-PROCEDURE galera_lease.guard_row(
+PROCEDURE galera_lease.prepare_guard(
         IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
-    MODIFIES SQL DATA
+    CONTAINS SQL
     SQL SECURITY DEFINER
-    COMMENT 'for guard and the triggers of protected tables'
+    COMMENT 'for guard_row: fails if a guard would not work in this session'
 BEGIN
-    DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID())); -- RANDOM_BYTES() needs MariaDB 10.10
--- only: mariadb
-    DECLARE ignored INT;
--- end only
     DECLARE error_text TEXT DEFAULT CASE
         WHEN @@foreign_key_checks = 0 THEN 'foreign_key_checks is 0, so it would guard nothing: leave it at 1'
 -- only: mariadb pxc
@@ -40,6 +34,27 @@ BEGIN
     IF @@idle_write_transaction_timeout NOT BETWEEN 1 AND 5 THEN
         SET SESSION idle_write_transaction_timeout = 5;
     END IF;
+-- end only
+END$$
+
+-- Internal: adds the guard to the caller's transaction. It inserts a row and deletes it. The foreign key of
+-- that row makes the write set depend on the row of that epoch.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.guard_row(
+        IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for guard and the triggers of protected tables'
+BEGIN
+    DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID())); -- RANDOM_BYTES() needs MariaDB 10.10
+-- only: mariadb
+    DECLARE ignored INT;
+-- only: mysql pxc
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
+-- end only
+
+    CALL galera_lease.prepare_guard(lease_name, lease_epoch);
+-- only: mariadb
     -- R30. The INSERT takes no metadata lock on its parent. While an ALTER swaps that table for a copy, the
     -- current epoch would get error 1452. This takes the lock, and reads no row.
     SELECT COUNT(*) INTO ignored FROM galera_lease.epoch WHERE FALSE;
@@ -47,6 +62,25 @@ BEGIN
     INSERT INTO galera_lease.guard (id, name, epoch) VALUES (guard_id, lease_name, lease_epoch);
     DELETE FROM galera_lease.guard WHERE id = guard_id;
 END$$
+
+-- only: mariadb
+-- R30.6. The build turns these statements into dynamic SQL. Those of guard_row must stay, for triggers.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.guard_row_dynamic(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for guard: as guard_row, and safe after DDL'
+BEGIN
+    DECLARE row_id BINARY(16) DEFAULT UNHEX(MD5(UUID()));
+    DECLARE no_rows INT;
+
+    CALL galera_lease.prepare_guard(lease_key, lease_epoch);
+    SELECT COUNT(*) INTO no_rows FROM galera_lease.epoch WHERE FALSE;
+    INSERT INTO galera_lease.guard (id, name, epoch) VALUES (row_id, lease_key, lease_epoch);
+    DELETE FROM galera_lease.guard WHERE id = row_id;
+END$$
+-- end only
 
 -- Rolls the transaction back. The connection then refuses writes until the client sends COMMIT or ROLLBACK.
 -- This is a separate procedure because users' triggers call guard, and a trigger must not call a procedure
@@ -63,7 +97,7 @@ END$$
 
 -- For controllers, inside their transaction: CALL galera_lease.guard('cmon', 42). The transaction commits
 -- only while 42 is the epoch of that lease. Otherwise it fails with error 1452 at once, or with 1213 by its
--- commit.
+-- commit. It must come before the transaction's first write, or the node can stall (R30.5).
 -- only: mysql pxc
 -- MySQL replaces a procedure only by DROP and CREATE. In between, a controller that ignores errors would
 -- commit without a guard. So the texts of guard and refuse_writes must never change. 1305 from the savepoint:
@@ -92,7 +126,13 @@ BEGIN
             CALL galera_lease.refuse_writes();
             RESIGNAL;
         END;
-        CALL galera_lease.guard_row(lease_name, lease_epoch);
+        BEGIN
+            -- The server refuses dynamic SQL in a trigger or function (1336), and for a client that accepts
+            -- only one result (1312).
+            DECLARE EXIT HANDLER FOR 1336, 1312 CALL galera_lease.guard_row(lease_name, lease_epoch);
+
+            CALL galera_lease.guard_row_dynamic(lease_name, lease_epoch);
+        END;
     END;
 -- only: mysql pxc
     BEGIN
@@ -119,6 +159,8 @@ BEGIN
 END$$
 
 -- The leader calls it. A DELETE of several rows can lock the gap where new requests go.
+-- Sidecars call again soon if the server counts a changed row. It counts each row of a SELECT INTO, too, so
+-- the query must have no row if there is nothing to delete.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.prune_requests(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN days INT UNSIGNED)
@@ -128,15 +170,15 @@ PROCEDURE galera_lease.prune_requests(
 BEGIN
     DECLARE cutoff DATETIME(3) DEFAULT UTC_TIMESTAMP(3) - INTERVAL GREATEST(days, 1) DAY;
     DECLARE request_id BIGINT UNSIGNED;
-    DECLARE oldest CURSOR FOR SELECT id FROM galera_lease.request WHERE lease = lease_key
-        AND asked_at < cutoff AND COALESCE(finished_at, asked_at) < cutoff ORDER BY asked_at LIMIT 10;
+    DECLARE deleted INT DEFAULT 0;
     DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
-    OPEN oldest;
-    LOOP
-        FETCH oldest INTO request_id;
+    WHILE deleted < 10 DO
+        SELECT id INTO request_id FROM galera_lease.request WHERE lease = lease_key
+            AND asked_at < cutoff AND COALESCE(finished_at, asked_at) < cutoff ORDER BY asked_at LIMIT 1;
         DELETE FROM galera_lease.request WHERE id = request_id;
-    END LOOP;
+        SET deleted = deleted + 1;
+    END WHILE;
 END$$
 
 -- only: mysql pxc

@@ -145,8 +145,9 @@ BEGIN
     IF matches THEN
         CALL galera_lease.obey_bars(lease_key, member_key, new_epoch, new_state = 'handover', syncs);
         -- For the trigger lease_bars_claims, which exists until a change of the form is complete.
-        SET @galera_lease_syncs = new_epoch;
-        UPDATE galera_lease.lease SET epoch = new_epoch, claimed_epoch = new_epoch, counter = old_counter + 1,
+        SET @galera_lease_syncs = new_epoch, @galera_lease_written = NULL;
+        UPDATE galera_lease.lease SET epoch = new_epoch, claimed_epoch = new_epoch,
+            counter = (@galera_lease_written := old_counter + 1),
             nonce = new_nonce, claimed_nonce = LEFT(new_nonce, 4), holder = member_key, ttl_ms = new_ttl_ms,
             state = new_state, target = new_target,
             mark = CASE WHEN marks THEN new_nonce WHEN marks IS NULL THEN mark END,
@@ -156,7 +157,7 @@ BEGIN
             hold_until = UTC_TIMESTAMP(3) + INTERVAL NULLIF(hold_ms, 0) * 1000 MICROSECOND,
             hold_reason = IF(hold_ms = 0, '', COALESCE(hold_text, hold_reason))
             WHERE name = lease_key AND epoch = old_epoch AND counter = old_counter AND nonce = old_nonce;
-        IF ROW_COUNT() <> 1 THEN -- we have lost the row's lock, so the transaction was aborted
+        IF @galera_lease_written IS NULL THEN -- we have lost the row's lock, so the transaction was aborted
             SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213,
                 MESSAGE_TEXT = 'galera_lease: the lease row has changed during the claim';
         END IF;

@@ -99,10 +99,13 @@ PROCEDURE galera_lease.prune_receipts()
     SQL SECURITY DEFINER
     COMMENT 'for sidecars: deletes some receipts from before yesterday'
 BEGIN
-    FOR oldest IN (SELECT day FROM galera_lease.guard_receipt
-                   WHERE day < UNIX_TIMESTAMP() DIV 86400 - 1 ORDER BY day LIMIT 1) DO
-        DELETE FROM galera_lease.guard_receipt WHERE day = oldest.day ORDER BY id LIMIT 1000;
-    END FOR;
+    DECLARE oldest INT UNSIGNED;
+    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+
+    -- No MIN(): see prune_requests.
+    SELECT day INTO oldest FROM galera_lease.guard_receipt
+        WHERE day < UNIX_TIMESTAMP() DIV 86400 - 1 ORDER BY day LIMIT 1;
+    DELETE FROM galera_lease.guard_receipt WHERE day = oldest ORDER BY id LIMIT 1000;
 END$$
 
 -- R30: the trigger locks the table guard also for an exempt account, so it must change a row there.

@@ -39,9 +39,15 @@ BEGIN
     CALL galera_lease.selftest_claim(scratch, 0);
     CALL galera_lease.selftest_claim(scratch, 1);
     SELECT COUNT(*) INTO epoch_moved FROM galera_lease.epoch WHERE name = scratch AND epoch = 2;
+-- only: mariadb
+    CALL galera_lease.guard_row_dynamic(scratch, 2);
+    SET current_passed = NOT refused, refused = FALSE;
+    CALL galera_lease.guard_row_dynamic(scratch, 1);
+-- only: mysql pxc
     CALL galera_lease.guard_row(scratch, 2);
     SET current_passed = NOT refused, refused = FALSE;
     CALL galera_lease.guard_row(scratch, 1);
+-- end only
     SET stale_refused = refused, refused = FALSE;
     UPDATE galera_lease.lease SET stopped_at = UTC_TIMESTAMP(3) WHERE name = scratch;
     CALL galera_lease.selftest_claim(scratch, 2);

@@ -100,6 +100,7 @@ PROCEDURE galera_lease.end_stop(
     COMMENT 'for start and start_with_hold'
 BEGIN
     DECLARE tries INT;
+    DECLARE request_id BIGINT UNSIGNED DEFAULT 0;
 
     CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
@@ -112,22 +113,16 @@ BEGIN
     END; END LOOP;
     IF has_changed THEN
         CALL galera_lease.record_bar(lease_key, 'lease_started', NULL, NULL);
-        BEGIN
-            DECLARE request_id BIGINT UNSIGNED;
-            DECLARE unclaimed CURSOR FOR SELECT id FROM galera_lease.request WHERE lease = lease_key
-                AND claimed_by = '' AND outcome = '' AND id <> own_hold
+        unclaimed: LOOP
+            SELECT MIN(id) INTO request_id FROM galera_lease.request WHERE lease = lease_key
+                AND claimed_by = '' AND outcome = '' AND id <> own_hold AND id > request_id
                 AND (origin IN ('stop', 'start')
                      OR (origin = '' AND action = 'step_down' AND why LIKE 'stop: %'));
-            DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
-
-            OPEN unclaimed;
-            LOOP
-                FETCH unclaimed INTO request_id;
-                UPDATE galera_lease.request SET outcome = 'refused: the lease was started again',
-                    claimed_at = UTC_TIMESTAMP(3), finished_at = UTC_TIMESTAMP(3)
-                    WHERE id = request_id AND claimed_by = '';
-            END LOOP;
-        END;
+            IF request_id IS NULL THEN LEAVE unclaimed; END IF;
+            UPDATE galera_lease.request SET outcome = 'refused: the lease was started again',
+                claimed_at = UTC_TIMESTAMP(3), finished_at = UTC_TIMESTAMP(3)
+                WHERE id = request_id AND claimed_by = '';
+        END LOOP;
     END IF;
 END$$
 

@@ -23,14 +23,14 @@ PROCEDURE galera_lease.files_write(
     COMMENT 'for sidecars: stores or prunes files, under the guard'
 BEGIN
     DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID()));
-    DECLARE found_token, used_bytes, chunk_size, snapshots, sync_state, ignored BIGINT UNSIGNED;
+    DECLARE found_token, used_bytes, chunk_size, snapshots, sync_state, old_number, ignored BIGINT UNSIGNED;
     DECLARE chunk_id BINARY(16);
     DECLARE chunk_sealed MEDIUMBLOB;
     DECLARE byte_at INT UNSIGNED DEFAULT 1;
     DECLARE new_bytes INT UNSIGNED DEFAULT COALESCE(LENGTH(new_chunks), 0) + COALESCE(LENGTH(new_head), 0);
     DECLARE idle_s DOUBLE;
     DECLARE now_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    DECLARE CONTINUE HANDLER FOR NOT FOUND SET chunk_size = NULL;
+    DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
     IF LENGTH(new_chunks) > 262144 OR @@foreign_key_checks = 0 THEN
@@ -64,26 +64,18 @@ BEGIN
 
     -- Only SET reads the lists: for any other statement the server quotes each variable into its text.
     WHILE byte_at <= LENGTH(old_chunks) DO
-        SET chunk_id = SUBSTRING(old_chunks, byte_at, 16);
+        SET chunk_id = SUBSTRING(old_chunks, byte_at, 16), chunk_size = NULL;
         SELECT size INTO chunk_size FROM galera_lease.file_chunk WHERE lease = lease_key AND id = chunk_id;
         DELETE FROM galera_lease.file_chunk WHERE lease = lease_key AND id = chunk_id;
         SET used_bytes = used_bytes - LEAST(used_bytes, COALESCE(chunk_size + 128, 0)),
             byte_at = byte_at + 16;
     END WHILE;
-    IF old_snapshots <> '' THEN
-        BEGIN
-            DECLARE old_number BIGINT UNSIGNED;
-            DECLARE listed CURSOR FOR SELECT number FROM galera_lease.file_snapshot
-                WHERE lease = lease_key AND FIND_IN_SET(number, old_snapshots);
-            DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
-
-            OPEN listed;
-            LOOP
-                FETCH listed INTO old_number;
-                DELETE FROM galera_lease.file_snapshot WHERE lease = lease_key AND number = old_number;
-            END LOOP;
-        END;
-    END IF;
+    listed: WHILE old_snapshots <> '' DO
+        SELECT MIN(number) INTO old_number FROM galera_lease.file_snapshot WHERE lease = lease_key
+            AND FIND_IN_SET(number, old_snapshots) AND (old_number IS NULL OR number > old_number);
+        IF old_number IS NULL THEN LEAVE listed; END IF;
+        DELETE FROM galera_lease.file_snapshot WHERE lease = lease_key AND number = old_number;
+    END WHILE;
     SET byte_at = 1;
     WHILE byte_at <= LENGTH(new_chunks) DO
         SET chunk_size = CONV(HEX(SUBSTRING(new_chunks, byte_at + 16, 4)), 16, 10);
@@ -137,19 +129,16 @@ PROCEDURE galera_lease.files_report(
     COMMENT 'for sidecars'
 BEGIN
     DECLARE members INT;
-    -- A member that was removed leaves its row behind.
-    BEGIN
-        DECLARE removed_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
-        DECLARE removed CURSOR FOR SELECT member FROM galera_lease.file_member WHERE lease = lease_key
-            AND member NOT IN (SELECT name FROM galera_lease.member WHERE lease = lease_key);
-        DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+    DECLARE removed_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin DEFAULT '';
 
-        OPEN removed;
-        LOOP
-            FETCH removed INTO removed_key;
-            DELETE FROM galera_lease.file_member WHERE lease = lease_key AND member = removed_key;
-        END LOOP;
-    END;
+    -- A member that was removed leaves its row behind.
+    removed: LOOP
+        SELECT MIN(member) INTO removed_key FROM galera_lease.file_member WHERE lease = lease_key
+            AND member > removed_key
+            AND member NOT IN (SELECT name FROM galera_lease.member WHERE lease = lease_key);
+        IF removed_key IS NULL THEN LEAVE removed; END IF;
+        DELETE FROM galera_lease.file_member WHERE lease = lease_key AND member = removed_key;
+    END LOOP;
     SELECT COUNT(*) INTO members FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
     IF members = 0 OR (new_preference = 0 AND unstored_ms IS NULL AND new_problem = '') THEN
         DELETE FROM galera_lease.file_member WHERE lease = lease_key AND member = member_key;

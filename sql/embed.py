@@ -15,6 +15,8 @@ import re
 import sys
 from collections.abc import Iterator
 
+from dynamic import wrap_procedures
+
 # The kind of a part, how its statement begins, and its name as init reports it.
 FORMS = [
     ("SESSION", r"SET SESSION (\S+)", r"\1"),
@@ -59,7 +61,7 @@ def add_character_sets(signature: re.Match[str]) -> str:
 
 
 def select(text: str, server: str) -> str:
-    """Returns the lines for SERVER, without the marks."""
+    """Returns the lines for SERVER, without the marks, and in the form that it needs."""
     kept, wanted = [], list(SERVERS)
     for line in text.splitlines(keepends=True):
         if line.startswith("-- only:"):
@@ -72,7 +74,8 @@ def select(text: str, server: str) -> str:
             kept.append(line)
     if wanted != list(SERVERS):
         raise ValueError('the file lacks an "-- end only"')
-    return "".join(kept) if server == "mariadb" else SIGNATURE.sub(add_character_sets, "".join(kept))
+    text = "".join(kept)
+    return wrap_procedures(text) if server == "mariadb" else SIGNATURE.sub(add_character_sets, text)
 
 
 def run_if_missing(ddl: str, catalog: str, table: str, condition: str) -> list[str]:

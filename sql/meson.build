@@ -10,5 +10,6 @@ endforeach
 schema_parts_c = custom_target('schema_parts.c',
   input: sql_names,
   output: ['schema_parts.c'] + sql_names,
-  command: [find_program('python3'), files('embed.py'), '@OUTPUT0@', '@INPUT@'],
+  command: [find_program('python3'), '-B', files('embed.py'), '@OUTPUT0@', '@INPUT@'],
+  depend_files: 'dynamic.py',
   install: true, install_dir: sql_install_dirs)[0]

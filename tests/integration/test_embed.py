@@ -1,12 +1,13 @@
-"""sql/embed.py: how the build splits, names and digests the statements of sql/."""
+"""How the build splits, names and digests the statements of sql/, and makes them dynamic."""
 
+import importlib
 import pathlib
-import runpy
-import types
+import sys
 
 import pytest
 
-embed = types.SimpleNamespace(**runpy.run_path(str(pathlib.Path(__file__).parents[2] / "sql/embed.py")))
+sys.path.insert(0, str(pathlib.Path(__file__).parents[2] / "sql"))
+embed, dynamic = map(importlib.import_module, ("embed", "dynamic"))
 
 REPLACE = "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost"
 
@@ -72,3 +73,42 @@ def test_permanent_procedures_never_change(server):
     if server == "pxc":
         expected += ["5d3966d9ac2127eb868f976d59e19f5d", "70e5d4c3001d46d7615a9593e8d8f01e"]
     assert [digests[name] for name in embed.PERMANENT if name in digests] == expected
+
+
+def wrapped(body, name="p"):
+    head = f"PROCEDURE galera_lease.{name}(IN a INT, IN unused TEXT)\n    SQL SECURITY DEFINER\nBEGIN\n"
+    text = dynamic.wrap_procedures(f"{head}{body}\nEND$$\n")
+    return " ".join(text.removeprefix(head).replace(dynamic.ABORT_HANDLER, "").split())
+
+
+def test_statement_gets_the_variables_that_it_names():
+    body = "    DECLARE n, m CHAR(2) DEFAULT 'x';\n    SELECT 'm;' INTO n FROM galera_lease.t WHERE id = a;"
+    assert wrapped(body) == (
+        "DECLARE n, m CHAR(2) DEFAULT 'x'; BEGIN SET @galera_lease_1 = n; "
+        "EXECUTE IMMEDIATE 'BEGIN NOT ATOMIC DECLARE a INT DEFAULT ?; "
+        "SELECT ''m;'' INTO @galera_lease_1 FROM galera_lease.t WHERE id = a; END' USING a; "
+        "SET n = @galera_lease_1; END; END$$"
+    )
+
+
+def test_variable_of_an_ended_block_is_not_passed():
+    body = "    BEGIN\n        DECLARE id INT;\n    END;\n    DELETE FROM galera_lease.t WHERE id = 1;"
+    assert "EXECUTE" in wrapped(body) and "USING" not in wrapped(body)
+
+
+def test_calls_and_procedures_of_triggers_stay():
+    assert "EXECUTE" not in wrapped("    CALL galera_lease.q(a);")
+    assert "EXECUTE" not in wrapped("    DELETE FROM galera_lease.t;", "guard_row")
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "    DECLARE c CURSOR FOR\n        SELECT 1 FROM galera_lease.t;",
+        "    IF EXISTS (SELECT 1 FROM galera_lease.t) THEN\n        DO 1;\n    END IF;",
+        "    DELETE FROM galera_lease.t;\n    SET a = ROW_COUNT();",
+    ],
+)
+def test_what_dynamic_sql_would_miss_or_change_fails_the_build(body):
+    with pytest.raises(ValueError):
+        wrapped(body)

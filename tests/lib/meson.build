@@ -1,6 +1,7 @@
 executable('ticker', 'programs/ticker.c')
 executable('canary', 'programs/canary.c', override_options: 'b_sanitize=none')
 executable('job_writer', 'programs/job_writer.c', dependencies: [dep_mariadb, dep_threads])
+executable('one_connection', 'programs/one_connection.c', dependencies: db_dep)
 shared_library('wallclock', 'preload/wallclock.c')
 shared_library('noentropy', 'preload/noentropy.c')
 lib_exit_probe = shared_library('exit_probe', 'preload/exit_probe.c', dependencies: dep_crypto)

@@ -100,15 +100,20 @@ static void check_layout(const struct check_facts *facts, struct findings *f)
                      "DDL on our tables can hang the whole cluster");
 }
 
-/* R30.6: only a note, because the operator can do no more than avoid that DDL. */
-static void note_ddl_crash(const struct check_facts *facts, struct findings *f)
+/* R30.6. Sidecars avoid the crash by themselves (R30.7), but other programs do not. */
+static void check_reparse(const struct check_facts *facts, struct findings *f)
 {
-    for (size_t i = 0; !facts->config->standalone && i < facts->node_count; i++)
+    if (facts->config->standalone ||
+        !schema_inventory_is_before(facts->database.schema, SCHEMA_REVISION_FOR_REPARSE))
+        return;
+    for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].reached && version_crashes_in_reparse(facts->nodes[i].server.version)) {
-            findings_add(f, FINDING_NOTE, "schema", NULL,
-                         "leave our database out of such jobs (mariadb-check --skip-database=galera_lease)",
-                         "DDL on our tables, such as OPTIMIZE TABLE, can crash a node with MariaDB 11 or "
-                         "later, if a program calls guard() or another of our procedures afterwards");
+            findings_add(
+                f, FINDING_WARN_EXIT_0, "schema", NULL,
+                advise("run {init}. Until then, leave our database out of such jobs (mariadb-check "
+                       "--skip-database=galera_lease)"),
+                "with this older schema, DDL on our tables, such as OPTIMIZE TABLE, can crash a node "
+                "with MariaDB 11 or later, if a program calls guard() or another of our procedures");
             return;
         }
 }
@@ -228,7 +233,7 @@ void check_schema(const struct check_facts *facts, struct findings *f)
         check_schema_parses(facts, f);
         check_dumps(facts->database.schema, f);
         check_layout(facts, f);
-        note_ddl_crash(facts, f);
+        check_reparse(facts, f);
     }
     if (facts_know(facts, FACTS_PART_CLUSTER))
         check_cluster_recorded(facts, f);

@@ -425,29 +425,12 @@ static bool log_in(struct link *link, const char *password, struct worker_result
     return ok;
 }
 
-/* Forgets all that the last session has shown or proven. */
-static void forget_session(struct link *link)
-{
-    link->facts = (struct worker_facts){.auth_restricted = link->facts.auth_restricted};
-    link->causal = link->replication_proven = link->has_called = false;
-}
-
-static bool start_session(struct link *link, struct worker_result *result)
-{
-    link->login_step_ns = clocks_boot_ns();
-    bool ok = session_start(link, result);
-
-    link->login_step_ns = 0;
-    link->session_raw_ns = clocks_raw_ns();
-    return ok;
-}
-
 bool link_open(struct link *link, struct worker_result *result)
 {
     char password[ENDPOINT_PASSWORD_MAX + 1];
 
-    forget_session(link);
-    link->admission_refused = false;
+    link->facts = (struct worker_facts){0};
+    link->causal = link->replication_proven = link->has_called = link->admission_refused = false;
     link->admitted_until_ns = 0;
     if (!read_password(link, password, result))
         return false;
@@ -459,18 +442,10 @@ bool link_open(struct link *link, struct worker_result *result)
     set_options(link);
     bool ok = log_in(link, password, result);
     explicit_bzero(password, sizeof(password));
-    ok = ok && start_session(link, result);
-    if (!ok)
-        link_close(link);
-    return ok;
-}
-
-bool link_reset(struct link *link, struct worker_result *result)
-{
-    forget_session(link);
-    bool ok = mysql_reset_connection(link->mysql) == 0 ? start_session(link, result)
-                                                       : link_set_error(link, ANSWER_STAGE_CONNECT, result);
-
+    link->login_step_ns = clocks_boot_ns();
+    ok = ok && session_start(link, result);
+    link->login_step_ns = 0;
+    link->session_raw_ns = clocks_raw_ns();
     if (!ok)
         link_close(link);
     return ok;

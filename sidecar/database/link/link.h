@@ -4,6 +4,9 @@
  * statements through the connector. It knows nothing about leases and never retries. Only workers own
  * links.
  *
+ * Never reset a session, and never change its user. After COM_RESET_CONNECTION or COM_CHANGE_USER, MariaDB
+ * ignores wsrep_sync_wait on that connection, so a causal read would not wait (R30.7).
+ *
  * Thread: the worker's. Any thread may call link_cancel() and link_clear_cancel(), and read login_step_ns.
  */
 #include <mysql.h>
@@ -24,7 +27,7 @@ struct link {
     char last_gtid[64];                 /* the GTID of its last write; empty: not read since that write */
     uint64_t admitted_until_ns;         /* until then, writes skip the search for a hanging statement */
     bool admission_refused;             /* the last such search gave up: a statement still hung */
-    bool has_called;                    /* the owner has sent a CALL in this session (R30.6) */
+    bool has_called;                    /* the owner has sent a CALL in this session (R30.7) */
     _Atomic uint64_t login_step_ns;     /* when the session's set-up last got an answer; 0: none runs */
 
     pthread_mutex_t lock; /* protects the fields below */
@@ -43,9 +46,6 @@ void link_deinit(struct link *link);
 /* Connects, sets up the session and reads the facts. False: the link is closed; @result says why. */
 bool link_open(struct link *link, struct worker_result *result);
 void link_close(struct link *link);
-
-/* Starts a new session on the open connection, without a login. Otherwise like link_open(). */
-bool link_reset(struct link *link, struct worker_result *result);
 
 /* Sends one statement; the first result set goes to @ret_table, others are read and dropped. */
 bool link_run_submitted(struct link *link, enum answer_stage stage, const char *sql,

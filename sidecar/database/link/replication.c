@@ -80,20 +80,28 @@ static bool skip_proof(struct link *link, struct worker_result *result)
     return true;
 }
 
+bool replication_proof_passed(const struct table *answer)
+{
+    return strcmp(table_text(answer, 0, 0), table_text(answer, 0, 1)) != 0;
+}
+
 static bool run_proof(struct link *link, struct worker_result *result)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
     struct options options;
     const char *tag = link->config->tag;
     char sql[sizeof PROOF_SQL + 4 * sizeof link->config->tag];
 
     snprintf(sql, sizeof sql, "%s" PROOF_SQL, tag, tag, tag, tag);
-    if (!link_run_auxiliary(link, sql, result, &t))
-        return answer_permanent(result->error) && skip_proof(link, result);
-    if (strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0) {
-        store_gtid(link, t, 1);
-        link->replication_proven = true;
-        return true;
+    for (unsigned tries = 0; tries < REPLICATION_PROOF_TRIES; tries++) {
+        _cleanup_(table_freep) struct table *t = NULL;
+
+        if (!link_run_auxiliary(link, sql, result, &t))
+            return answer_permanent(result->error) && skip_proof(link, result);
+        if (replication_proof_passed(t)) {
+            store_gtid(link, t, 1);
+            link->replication_proven = true;
+            return true;
+        }
     }
     if (!read_options(link, result, &options) || !check_options(&options, result))
         return false;

@@ -33,16 +33,19 @@
  * written GTID before and after. Equal values mean that it was not replicated. The handler rolls back on
  * errors, because a session with an open transaction would never commit the lease. The process list shows
  * only the current part of the block, so the COMMIT carries @tag, the SQL comment by which we find our
- * hanging statements there (admission.h). The GTID also stays the same if Galera replays the commit after a
- * conflict, so the test makes up to three tries.
+ * hanging statements there (admission.h).
+ *
+ * The GTID also stays the same if Galera replays the commit after a conflict, so send it up to three times. A
+ * loop in the block could be parsed again after DDL (R30.6).
  */
 #define REPLICATION_PROOF_SQL(insert, remove, tag)                                                           \
-    "BEGIN NOT ATOMIC DECLARE before_it TEXT DEFAULT WSREP_LAST_WRITTEN_GTID(); DECLARE tries INT DEFAULT "  \
-    "0; "                                                                                                    \
-    "DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END; REPEAT START TRANSACTION; " insert \
-    "; " remove "; COMMIT " tag "WORK; SET tries = tries + 1; "                                              \
-    "UNTIL tries = 3 OR before_it <> WSREP_LAST_WRITTEN_GTID() END REPEAT; "                                 \
-    "SELECT before_it, WSREP_LAST_WRITTEN_GTID(); END"
+    "BEGIN NOT ATOMIC DECLARE before_it TEXT DEFAULT WSREP_LAST_WRITTEN_GTID(); "                            \
+    "DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END; START TRANSACTION; " insert        \
+    "; " remove "; COMMIT " tag "WORK; SELECT before_it, WSREP_LAST_WRITTEN_GTID(); END"
+#define REPLICATION_PROOF_TRIES 3
+
+/* @answer is that of REPLICATION_PROOF_SQL. */
+bool replication_proof_passed(const struct table *answer);
 
 /*
  * Makes the test write, unless this connection has passed it already. Call it before any write. False: writes

@@ -89,22 +89,20 @@ static bool connect_link(struct worker *worker, struct worker_result *result)
 }
 
 /*
- * R30.6. A session keeps each procedure that it has called. After DDL, MariaDB 11 parses its statements again
- * at the next call, and crashes if a conflict aborts the transaction just then. A new session keeps none.
- * Commands are exempt: they end soon, and rely on their session's variables and locks.
+ * R30.7. A session keeps each procedure that it has called. With an older schema, MariaDB 11 can crash at the
+ * next call after DDL. A new session keeps none. Commands are exempt: they end soon, and rely on their
+ * session's variables and locks.
  *
- * A reset costs as much as a login, so it waits for the next call. Right after a claim on overloaded nodes,
- * it would use up the lease before the controller starts. File sync cannot wait: it sets variables for its
- * next call.
+ * The login waits for the next call. Right after a claim on overloaded nodes, it would use up the lease
+ * before the controller starts. File sync cannot wait: it sets variables for its next call.
  */
-static bool reset_if_needed(struct worker *worker, bool calls, struct worker_result *result)
+static bool needs_new_session(const struct worker *worker, bool calls)
 {
-    struct link *link = &worker->link;
+    const struct link *link = &worker->link;
 
-    if (!link->has_called || !(calls || worker->config.bulk) || worker->config.for_command ||
-        !link->facts.galera || !version_crashes_in_reparse(link->facts.version))
-        return true;
-    return link_reset(link, result);
+    return link->has_called && (calls || worker->config.bulk) && !worker->config.for_command &&
+           link->facts.galera && link->facts.revision < SCHEMA_REVISION_FOR_REPARSE &&
+           version_crashes_in_reparse(link->facts.version);
 }
 
 /* The server has been up for as long as the connection is open, so add that time. */
@@ -132,11 +130,12 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
         link_close(&worker->link);
         return;
     }
-    if ((!worker->link.mysql && !connect_link(worker, result)) || kind == WORKER_CONNECT)
-        return;
-    bool calls = starts_with(worker->op_sql, "CALL ");
+    bool calls = strstr(worker->op_sql, "CALL galera_lease."); /* also inside a block */
 
-    if (!reset_if_needed(worker, calls, result) || !session_set_causal(&worker->link, causal, result))
+    if (needs_new_session(worker, calls))
+        link_close(&worker->link);
+    if ((!worker->link.mysql && !connect_link(worker, result)) || kind == WORKER_CONNECT ||
+        !session_set_causal(&worker->link, causal, result))
         return;
     size_t length = (size_t)snprintf(prefix, sizeof(prefix), "%s%s", waits ? worker->config.tag : "",
                                      causal ? link_dialect(&worker->link)->causal_prefix : "");

@@ -97,20 +97,21 @@ static int check_pxc_filters(struct sink *sink)
 
 int schema_proof_test_replication(struct sink *sink, const struct schema_plan *plan)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-
     if (plan->standalone || !blocking_facts(sink->db)->galera)
         return 0;
     snprintf(sink->step, SCHEMA_STEP_SIZE, "the test that rows reach the cluster");
     if (sink_dialect(sink)->needs_proof)
         return check_pxc_filters(sink);
-    int r = run_proof(sink, &t);
+    for (unsigned tries = 0; tries < REPLICATION_PROOF_TRIES; tries++) {
+        _cleanup_(table_freep) struct table *t = NULL;
+        int r = run_proof(sink, &t);
 
-    if (r == SCHEMA_FAILED && sink_denied(sink)) /* this user only manages accounts */
-        return 0;
-    if (r != 0)
-        return r;
-    return strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0 ? 0 : explain_not_replicated(sink);
+        if (r == SCHEMA_FAILED && sink_denied(sink)) /* this user only manages accounts */
+            return 0;
+        if (r != 0 || replication_proof_passed(t))
+            return r;
+    }
+    return explain_not_replicated(sink);
 }
 
 /*

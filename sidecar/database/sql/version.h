@@ -11,7 +11,7 @@
  * The revision rises with every change of the files in sql/ (tests/lint/check-schema). It keeps an older
  * `galera-lease init` from replacing views and routines that a newer one has installed.
  */
-#define SCHEMA_REVISION    20
+#define SCHEMA_REVISION    21
 #define SCHEMA_VERSION_SQL "SELECT MAX(version) FROM galera_lease.schema_version"
 
 #define VERSION_MINIMUM "10.5.28" /* the oldest MariaDB release that we support */
@@ -48,8 +48,10 @@ bool version_has_set_path(const char *text);
 
 /*
  * R30.6. MariaDB 11 parses the statements of a procedure again after DDL. 11.8.9 crashes if Galera aborts the
- * transaction meanwhile. We know of no release that has fixed that.
+ * transaction meanwhile. We know of no release that has fixed that. From this revision on, our procedures
+ * keep no statement that it would parse again.
  */
+#define SCHEMA_REVISION_FOR_REPARSE 21
 bool version_crashes_in_reparse(const char *text);
 
 /*

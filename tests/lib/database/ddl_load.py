@@ -68,7 +68,6 @@ class Load:
         self.results = collections.defaultdict(collections.Counter)
         self.committed, self.ids = set(), itertools.count()
         self.done, self.futures = threading.Event(), []
-        self.reparses = not self.nodes[0].query("SELECT @@version")[0][0].startswith("10.")
         self.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
         self.nodes[0].query(WORK_TABLE)
 
@@ -76,20 +75,12 @@ class Load:
         sql = "SELECT epoch, state FROM galera_lease.lease WHERE name = %s"
         return node.causal(sql, self.group.lease)[0]
 
-    def session_for_call(self, node, session):
-        """R30.6: on MariaDB 11, only a session's first call of a procedure is safe beside DDL."""
-        if not self.reparses:
-            return session
-        session.connection.close()
-        return open_session(node)
-
     def guards(self, node):
         """A commit waits for DDL. So half of the transactions roll back, and the next one meets that DDL."""
         session, epoch = open_session(node), self.read_lease(node)[0]
         guard = f"CALL guard('{self.group.lease}', {{}})".format
         for number in self.ids:
             end = random.choice(("COMMIT", "ROLLBACK"))
-            session = self.session_for_call(node, session)
             result = session("BEGIN", guard(epoch), f"INSERT INTO app.beside_ddl VALUES ({number})", end)
             if result != ():
                 session("ROLLBACK")
@@ -99,18 +90,14 @@ class Load:
                 refused, (epoch, state) = epoch, self.read_lease(node)
                 assert epoch > refused or state == "free", "the rightful controller got error 1452"
             elif number % 20 == 0:
-                session = self.session_for_call(node, session)
                 assert session("BEGIN", guard(epoch - 1)) != (), f"{node.name} accepts an old epoch"
                 session("ROLLBACK")
             yield "guard", outcome(result)
 
     def statements(self, name, texts):
-        sessions = {node: open_session(node) for node in self.nodes}
-        for node in itertools.cycle(self.nodes):
+        for session in itertools.cycle([open_session(node) for node in self.nodes]):
             for sql in texts:
-                if sql.startswith("CALL"):
-                    sessions[node] = self.session_for_call(node, sessions[node])
-                with sessions[node].connection.cursor() as cursor:
+                with session.connection.cursor() as cursor:
                     try:
                         cursor.execute(sql)
                         while cursor.nextset():  # an error can follow the first result

@@ -194,7 +194,8 @@ FAULT(part_outdated, catalog->schema.older_revision = true; catalog->schema.revi
       catalog->schema.outdated_count = 1; strcpy(catalog->schema.outdated, "PROCEDURE ask"))
 FAULT(unparsable_function, catalog->schema.older_revision = true; catalog->schema.revision = 7;
       strcpy(facts.nodes[1].server.version, "12.3.2-MariaDB-log"))
-FAULT(server_11_8, strcpy(facts.nodes[1].server.version, "11.8.9-MariaDB-0+deb13u1"))
+FAULT(old_schema_on_11_8, catalog->schema.older_revision = true; catalog->schema.revision = 20;
+      strcpy(facts.nodes[1].server.version, "11.8.9-MariaDB-0+deb13u1"))
 FAULT(function_for_older_servers, catalog->schema.older_revision = true; catalog->schema.revision = 7)
 FAULT(views_with_functions, catalog->schema.older_revision = true; catalog->schema.revision = 15)
 FAULT(epochs_differ, facts.database.row.epoch_table = 43)

@@ -134,7 +134,7 @@ static const struct {
      "run galera-lease init"},
     {CASE(function_for_older_servers), FINDING_WARN_EXIT_0, "schema", "12.3 and later cannot parse",
      "before you upgrade"},
-    {CASE(server_11_8), FINDING_NOTE, "schema", "crash a node", "--skip-database=galera_lease"},
+    {CASE(old_schema_on_11_8), FINDING_WARN_EXIT_0, "schema", "crash a node", "--skip-database=galera_lease"},
     {CASE(views_with_functions), FINDING_WARN, "schema", "break backups", "make a new backup"},
     {CASE(old_schema), FINDING_WARN, "schema", "break backups", "make a new backup"},
     {CASE(epochs_differ), FINDING_FAIL, "lease", "epoch 42, the epoch table 43", "edited"},

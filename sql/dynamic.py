@@ -1,0 +1,86 @@
+"""R30.6: rewrites the procedures for MariaDB, so that each statement on our tables is dynamic SQL.
+
+A session keeps each procedure that it has called. After DDL on a table, MariaDB 11 parses the kept statements
+on that table again, and crashes if Galera aborts the transaction meanwhile. The text of an EXECUTE IMMEDIATE
+is new at each run, also in a loop, so the server never parses it again.
+
+Conditions, loops, handlers and calls stay in the procedure. Each statement keeps its text, and runs in a
+block that declares the variables that it names. So they have the same types and collations as outside.
+"""
+
+import re
+import textwrap
+
+# Triggers and functions call these, and must not run dynamic SQL. The server does not crash there.
+KEPT = ("guard_row", "guard_writer", "guard_account", "guard_exempt", "write_receipt")
+
+PROCEDURE = re.compile(
+    r"^(PROCEDURE galera_lease\.(\w+)\((.*?)\)\n    [A-Z].*?BEGIN\n)(.*?)(?=^END\$\$)", re.M | re.S
+)
+PARAMETER = re.compile(r"(?:IN|OUT|INOUT) (\w+) (.*?)(?:, (?=IN |OUT |INOUT )|$)")
+VARIABLES = re.compile(
+    r"^( *)DECLARE (?!EXIT |CONTINUE )(\w+(?:,\s+\w+)*) (.*?)(?:\s+DEFAULT\b.*)?;", re.M | re.S
+)
+STATEMENT = re.compile(r"^( +)(?:SELECT|INSERT|UPDATE|DELETE|REPLACE|SET STATEMENT)\b", re.M)
+CURSOR = re.compile(r"\bCURSOR\b|\bFOR \w+ IN\b")
+OUR_TABLE = re.compile(r"(?<!CALL )(?<!@)\bgalera_lease\.\w")
+INTO = re.compile(r"(?<!INSERT )(?<!IGNORE )(?<!REPLACE )\bINTO\s+(\w+(?:,\s+\w+)*)")
+ABORT_HANDLER = "DECLARE EXIT HANDLER FOR 1317 CALL galera_lease.report_abort();"
+
+
+def code_of(text: str) -> str:
+    """TEXT with blanks in place of its strings and comments."""
+    return re.sub(r"'(?:[^'\\]|\\.)*'|-- .*", lambda found: " " * len(found[0]), text)
+
+
+def wrap_statement(sql: str, types: dict[str, str]) -> str:
+    """Results leave the block in user variables. Those get the old values first, for a query with no row."""
+    targets = []
+    if into := INTO.search(code_of(sql)):
+        targets = [(name, f"@galera_lease_{n}") for n, name in enumerate(re.findall(r"\w+", into[1]), 1)]
+        sql = sql[: into.start(1)] + ", ".join(carrier for _, carrier in targets) + sql[into.end(1) :]
+    words = re.findall(r"(?<![\w.@])\w+", code_of(sql).lower())
+    used = [name for name in types if name in words]
+    block = "".join(f"DECLARE {name} {types[name]} DEFAULT ?;\n" for name in used) + sql
+    quoted = textwrap.indent(block, "    ").replace("\\", "\\\\").replace("'", "''")
+    lines = [f"EXECUTE IMMEDIATE 'BEGIN NOT ATOMIC\n{quoted}\nEND'{' USING ' * bool(used)}{', '.join(used)};"]
+    if targets:
+        lines.insert(0, f"SET {', '.join(f'{carrier} = {name}' for name, carrier in targets)};")
+        lines.append(f"SET {', '.join(f'{name} = {carrier}' for name, carrier in targets)};")
+    return "BEGIN\n" + textwrap.indent("\n".join([ABORT_HANDLER, *lines]), "    ") + "\nEND;"
+
+
+def wrap_body(body: str, parameters: dict[str, str]) -> str:
+    """The indentation tells where the scope of a variable ends."""
+    pieces, declared, code = [], [(0, name, kind) for name, kind in parameters.items()], code_of(body)
+    for found in re.finditer(r"[^;]*;|[^;]+", code):
+        text, first = body[found.start() : found.end()], STATEMENT.search(found[0])
+        depth = min((len(blanks) for blanks in re.findall(r"\n( *)\S", found[0])), default=len(code))
+        declared = [variable for variable in declared if variable[0] <= depth]
+        if variables := VARIABLES.search(found[0]):
+            kind = " ".join(variables[3].split())
+            declared += [(len(variables[1]), name, kind) for name in re.findall(r"\w+", variables[2])]
+        if table := OUR_TABLE.search(found[0]):
+            if not first or table.start() < first.start() or CURSOR.search(found[0]):
+                raise ValueError(f"only a statement that begins a line may name a table; no cursor:{text}")
+            sql = textwrap.dedent(text[first.start() :])
+            wrapped = wrap_statement(sql, {name: kind for _, name, kind in declared})
+            text = text[: first.start()] + textwrap.indent(wrapped, first[1])
+        pieces.append(text)
+    return "".join(pieces)
+
+
+def wrap_procedure(found: re.Match[str]) -> str:
+    head, name, parameters, body = found.groups()
+    if name in KEPT:
+        return found[0]
+    if re.search(r"ROW_COUNT|FOR NOT FOUND\s+SET", code_of(body)):
+        raise ValueError(f"{name}: dynamic SQL changes ROW_COUNT(), and what a NOT FOUND handler sets")
+    return head + wrap_body(body, dict(PARAMETER.findall(" ".join(parameters.split()))))
+
+
+def wrap_procedures(text: str) -> str:
+    wrapped, count = PROCEDURE.subn(wrap_procedure, text)
+    if count != len(re.findall(r"\bPROCEDURE galera_lease\.\w+\(", text)):
+        raise ValueError("a procedure does not have the layout of the others")
+    return wrapped

@@ -1,0 +1,75 @@
+"""Calls that take the lease `a` through all writes of our procedures. They need empty tables."""
+
+
+def write_lease(epoch):
+    return (
+        "SELECT epoch, counter, nonce INTO @e, @c, @n FROM lease WHERE name = 'a'",
+        f"CALL write_lease('a', @e, @c, @n, {epoch}, 'n', 'm1', 10000, 'held', '', FALSE, 0, 0, '', TRUE)",
+    )
+
+
+# Each write of each procedure changes a row here. The other statements prepare that.
+CALLS = (
+    "CALL add_lease('a', 10000)",
+    "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, ready_at, priority) "
+    "VALUES ('a', 'm1', 'x', 1, 0, NOW(), NOW(), 0), ('a', 'm2', 'x', 1, 0, NOW(), NOW(), 0)",
+    "CALL stop('a', 'x')",
+    "CALL start_with_hold('a', 60, 'x')",
+    "CALL switchover('a', 'm1', '')",
+    "CALL allow_writer('app', 'a', 'm1')",
+    "CALL exempt_writer('root', 'a')",
+    "CALL guard_account('a')",
+    "CALL protection_ack('a', 'x')",
+    "CALL forget_writer('root', 'a')",
+    *write_lease(1),
+    "BEGIN",
+    "CALL guard('a', 1)",
+    "CALL guard_row('a', 1)",
+    "COMMIT",
+    *["CALL write_receipt('a')"] * 2,
+    "UPDATE guard_receipt SET day = 1",
+    "CALL prune_receipts()",
+    "CALL files_write('a', 1, 0, 1, 1, CONCAT(REPEAT('c', 16), x'0000000100'), '', '', 'h', 'm1', 1, 0, 0, "
+    "1, 1, 0)",
+    "CALL files_write('a', 1, 1, 2, 0, '', REPEAT('c', 16), '1', NULL, 'm1', 1, 0, 0, NULL, 0, 0)",
+    "CALL files_record_start('a', 1, 1, 1, 0, 0)",
+    "CALL files_ask_restore('a', 2, 3, 'r', 1)",
+    "CALL files_report('a', 'm1', 1, 1, 1, 0, '', '')",
+    "CALL files_report('a', 'm2', 1, 1, 1, 0, '', '')",
+    "CALL files_off('a', 'x')",
+    "CALL drill_switchover('a', 'm2', 1)",
+    "UPDATE request SET outcome = 'done' WHERE id = LAST_INSERT_ID()",
+    "CALL drill_switchover('a', 'm2', 1)",
+    "CALL drill_progress('a', 1, 1, 0)",
+    "INSERT INTO event (lease, epoch, member, what, at, alarm) VALUES ('a', 1, 'm1', 'rogue', NOW(), TRUE)",
+    "INSERT INTO member_detail (lease, member, sidecar, start_result, start_at, edited_files, edited_digest) "
+    "VALUES ('a', 'm2', '', 'failed', NOW(), 'f', 1)",
+    "CALL drill_record_fence('a', 'm2', 7)",
+    "CALL alarm_ack('a', 'x')",
+    "UPDATE member SET role = 'ended' WHERE lease = 'a' AND name = 'm2'",
+    "CALL forget_member('a', 'm2', '')",
+    "CALL files_report('a', 'm1', 0, 0, 0, NULL, '', '')",
+    "CALL stop('a', 'x')",
+    *write_lease(1),
+    "CALL start('a')",
+    "INSERT INTO member_detail SET lease = 'a', member = 'm1', sidecar = '', "
+    "conditions = JSON_ARRAY('cannot-claim')",
+    "CALL stop('a', 'x')",
+    "CALL start('a')",
+    "CALL retire('a', 'm1')",
+    "CALL revive('a', NULL)",
+    "CALL retire('a', 'm1')",
+    "CALL revive('a', 'm1')",
+    *write_lease(1),
+    "CALL raise_epoch('a', 5)",
+    "BEGIN",
+    "INSERT INTO epoch VALUES ('a', 4)",
+    "CALL touch_guard('a', 4)",
+    "COMMIT",
+    "CALL raise_epoch('a', 5)",  # it only deletes that row
+    *write_lease(1 << 63),  # that damages the row
+    f"CALL release_stopped('a', {1 << 63}, 'x')",
+    "UPDATE request SET asked_at = '2000-01-01', finished_at = NULL",
+    "CALL prune_requests('a', 1)",
+    "CALL selftest_record('inconclusive', '', '')",
+)
