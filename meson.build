@@ -49,6 +49,7 @@ foreach name, test : {
   'UNDERSCORE_FORK': ['unistd.h', '_Fork', []],
   'CURL_PROTOCOLS_STR': ['curl/curl.h', 'CURLOPT_PROTOCOLS_STR', dep_curl],
   'RESTRICTED_AUTH': ['mysql.h', 'MARIADB_OPT_RESTRICTED_AUTH', dep_mariadb],
+  'TLS_VERIFY_STATUS': ['mysql.h', 'MARIADB_TLS_VERIFY_STATUS', dep_mariadb],
 }
   found = cc.has_header_symbol(test[0], test[1], dependencies: test[2], args: '-D_GNU_SOURCE')
   add_project_arguments('-DHAVE_@0@=@1@'.format(name, found.to_int()), language: 'c')

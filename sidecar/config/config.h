@@ -75,7 +75,7 @@ struct config {
     bool own_node_first;
     bool experimental_pxc;
     bool standalone; /* the one endpoint need not be a Galera node */
-    bool tls;
+    bool tls, tls_by_password;
     char tls_ca[CONFIG_PATH_MAX], tls_cert[CONFIG_PATH_MAX], tls_key[CONFIG_PATH_MAX];
     char tls_fingerprint[ENDPOINT_FINGERPRINT_SIZE];
     struct lease_timing timing;

@@ -42,6 +42,8 @@ const struct option_row option_rows[] = {
      "network"},
     {"tls_ca", OPTION_PATH, OPTION_SET_IN_SAMPLE | OPTION_PEM | OPTION_RELOADABLE, FIELD(tls_ca), NULL, 0, 0,
      "CA certificates for the database servers on other hosts, as PEM"},
+    {"tls_by_password", OPTION_BOOL, OPTION_RELOADABLE, FIELD(tls_by_password), "false", 0, 0,
+     "true: in place of tls_ca, each server proves its own certificate by the account's password"},
     {"tls_fingerprint", OPTION_TEXT, OPTION_RELOADABLE, FIELD(tls_fingerprint), "", 0, 0,
      "accept only the server certificate with this SHA-1, whichever host it names"},
     {"tls_cert", OPTION_PATH, OPTION_PEM | OPTION_RELOADABLE, FIELD(tls_cert), "", 0, 0,

@@ -249,6 +249,17 @@ static void check_both_or_none(struct config_reader *r, const char *cert_name, c
                       "%s and %s: only one of them is given", cert_name, key_name);
 }
 
+static void check_tls_by_password(struct config_reader *r)
+{
+    const struct config *c = r->config;
+
+    if (!c->tls || c->tls_ca[0])
+        config_reject_option(r, "tls_by_password", "is true although %s: remove one of them",
+                             c->tls ? "tls_ca is set" : "tls is false");
+    else if (c->experimental_pxc)
+        config_reject_option(r, "tls_by_password", "needs MariaDB: set tls_ca instead");
+}
+
 static void check_tls(struct config_reader *r)
 {
     const struct config *c = r->config;
@@ -256,12 +267,13 @@ static void check_tls(struct config_reader *r)
 
     if (!c->tls && c->tls_ca[0])
         config_reject_option(r, "tls", "is false although tls_ca is set: remove one of them");
-    if (c->tls && remote && is_unset(r, "tls_ca"))
-        config_reject_option(
-            r, "endpoints",
-            "\"%s\" is on another host, but there is no tls_ca to verify it; to connect without "
-            "encryption, write tls = false",
-            remote);
+    if (c->tls_by_password)
+        check_tls_by_password(r);
+    else if (c->tls && remote && is_unset(r, "tls_ca"))
+        config_reject_option(r, "endpoints",
+                             "\"%s\" is on another host, but neither tls_ca nor tls_by_password verifies it; "
+                             "to connect without encryption, write tls = false",
+                             remote);
     if (!c->tls && remote && c->experimental_pxc)
         config_reject_option(r, "tls",
                              "is false, but the login of Percona XtraDB Cluster would then give the password "

@@ -41,6 +41,10 @@ static inline pid_t _Fork(void)
 #if !HAVE_RESTRICTED_AUTH /* Connector/C 3.3 */
 #define MARIADB_OPT_RESTRICTED_AUTH ((enum mysql_option)7026)
 #endif
+#if !HAVE_TLS_VERIFY_STATUS /* Connector/C 3.4 */
+#define MARIADB_TLS_VERIFY_STATUS ((enum mariadb_value)37)
+#define MARIADB_TLS_VERIFY_TRUST  1
+#endif
 
 /* Does OpenSSL skip a byte-order mark before a PEM block? */
 #define COMPAT_PEM_SKIPS_BOM (OPENSSL_VERSION_NUMBER >= 0x30000000L)

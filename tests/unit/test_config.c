@@ -157,15 +157,19 @@ static const struct error_case error_cases[] = {
      {":4: tls: must be true or false, without quotes",
       ":2: endpoints: \"127.0.0.1\" is reached over TCP, but there is no password_file: unix_socket "
       "authentication works on a local socket only",
-      ":2: endpoints: \"10.0.0.2:3306\" is on another host, but there is no tls_ca to verify it; to connect "
-      "without encryption"
-      ", write tls = false"}},
+      ":2: endpoints: \"10.0.0.2:3306\" is on another host, but neither tls_ca nor tls_by_password verifies "
+      "it; to connect without encryption, write tls = false"}},
     /* An empty tls_ca is none. */
     {"name = \"a\"; user = \"u\"; promote = \"/p\"; demote = \"/d\"; fence = \"/f\"; check = \"/c\"; member "
      "= \"m\"; endpoints = (\"h:1\");\ntls_ca = \"\"; password_file = \"/w\";\n",
-     {":1: endpoints: \"h:1\" is on another host, but there is no tls_ca to verify it; to connect without "
-      "encryption"
-      ", write tls = false"}},
+     {":1: endpoints: \"h:1\" is on another host, but neither tls_ca nor tls_by_password verifies it; to "
+      "connect without encryption, write tls = false"}},
+    {"name = \"a\"; user = \"u\"; controller_unit = \"a.service\"; endpoints = (\"h:1\");\n"
+     "password_file = \"/w\"; tls_by_password = true; tls_ca = \"/c\";\n",
+     {":2: tls_by_password: is true although tls_ca is set: remove one of them"}},
+    {"name = \"a\"; user = \"u\"; controller_unit = \"a.service\"; endpoints = (\"h:1\");\n"
+     "password_file = \"/w\"; tls_by_password = true; tls = false;\n",
+     {":2: tls_by_password: is true although tls is false: remove one of them"}},
     {"name = \"a b\";\nmember = \".x\";\nendpoints = ();\nuser = \"\";\npromote = \"p\";\n"
      "demote = \"/d\"; fence = \"/f\"; check = \"/c\";\n",
      {":1: name: \"a b\"" NAME_RULE, ":2: member: \".x\"" NAME_RULE, ":3: " LIST_RULE,

@@ -5,6 +5,7 @@
 
 #include "cli/check/check.h"
 #include "database/blocking/cluster.h"
+#include "database/link/password_tls.h"
 #include "database/link/remedy.h"
 #include "database/schema/schema.h"
 #include "database/sql/version.h"
@@ -274,4 +275,10 @@ void check_certificates(const struct check_facts *facts, struct findings *f)
     }
     for (size_t i = 0; i < facts->certificate_count; i++)
         check_expiry(&facts->certificates[i], facts->now_s, f);
+    if (facts->config->tls_by_password && facts->password_short && !facts->password_unknown)
+        findings_add(f, FINDING_WARN, "certificate", facts->config->password_file,
+                     "change the password (docs/security.md)",
+                     "with tls_by_password, the password needs %d characters: a fake server can try to guess "
+                     "it, and then pose as a node",
+                     PASSWORD_TLS_LENGTH_MIN);
 }

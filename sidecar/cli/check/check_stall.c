@@ -164,6 +164,23 @@ static bool in_primary_component(const struct node_facts *n)
     return n->reached && n->server.galera && n->server.primary;
 }
 
+/* Offers tls_by_password if the server has made its own certificate, and this host can verify it. */
+static const char *remedy_for_socket_only(const struct check_facts *facts)
+{
+    const struct node_facts *n = &facts->nodes[0];
+
+    if (facts->connector_old || facts->config->tls_ca[0] || !facts_node_value_is(n, "have_ssl", "YES") ||
+        facts_node_value(n, "ssl_cert")[0])
+        return advise("the local socket is not enough: list every node in endpoints, set tls_ca, "
+                      "run {init} with --account-host, and reload the sidecar");
+    if (facts->password_short)
+        return advise("the local socket is not enough. First change to a password of 32 characters "
+                      "(docs/security.md). Then list every node in endpoints, set "
+                      "tls_by_password = true, run {init}, and reload the sidecar");
+    return advise("the local socket is not enough: list every node in endpoints, set tls_by_password = true, "
+                  "run {init}, and reload the sidecar. That needs no certificates");
+}
+
 static size_t check_node_list(const struct check_facts *facts, struct findings *f)
 {
     size_t reachable = 0, nodes = 0;
@@ -189,10 +206,7 @@ static size_t check_node_list(const struct check_facts *facts, struct findings *
     if (reachable < facts->node_count && facts->node_count - reachable + nodes >= size)
         return add_unprotected(f, NULL, cause, "make all endpoints reachable from this host");
     if (facts->node_count == 1 && starts_with(facts->nodes[0].endpoint, "unix:"))
-        return add_at_level(
-            FINDING_NOTE, f, NULL, cause,
-            advise("the local socket is not enough: list every node in endpoints, set tls_ca, "
-                   "run {init} with --account-host, and reload the sidecar"));
+        return add_at_level(FINDING_NOTE, f, NULL, cause, remedy_for_socket_only(facts));
     return add_at_level(FINDING_NOTE, f, NULL, cause,
                         "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
                         "arbitrator (garbd) takes no pulses: replace it with a database node");

@@ -9,6 +9,7 @@
 #include "cli/check/collect.h"
 #include "database/blocking/blocking.h"
 #include "database/blocking/report_read.h"
+#include "database/link/password_tls.h"
 #include "database/link/remedy.h"
 #include "database/link/resolver.h"
 #include "database/schema/schema.h"
@@ -350,6 +351,8 @@ static void probe_all(const struct collect_login *l, struct check_facts *facts, 
 
 void collect_nodes(const struct collect_login *l, struct check_facts *facts)
 {
+    facts->password_short = !password_tls_is_long_enough(l->password ?: "");
+    facts->connector_old = !password_tls_is_supported();
     probe_all(l, facts, probe_node);
 }
 

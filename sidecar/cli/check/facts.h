@@ -258,6 +258,8 @@ struct check_facts {
     struct sync_facts sync;
     struct unreadable_list unreadable;
     bool password_unknown; /* password_file cannot be used, so the logins had no password */
+    bool password_short;   /* too short for tls_by_password */
+    bool connector_old;    /* the same */
     int64_t now_s;         /* Unix time */
     size_t certificate_count;
     struct certificate_facts certificates[FACTS_CERTIFICATES_MAX];

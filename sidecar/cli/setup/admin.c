@@ -8,8 +8,10 @@
 
 #include "cli/arguments.h"
 #include "database/blocking/cluster.h"
+#include "database/link/password_tls.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
+#include "util/format.h"
 
 static char password[ENDPOINT_PASSWORD_MAX + 1];
 
@@ -74,6 +76,17 @@ static bool prompt_password(const struct blocking_error *e, const char *user)
     return got_line && password[0] != '\0';
 }
 
+static int log_in(struct blocking_config *k, struct blocking **ret, struct blocking_error *error)
+{
+    k->password = password[0] ? password : NULL;
+    int r = blocking_open(k, ret, error);
+
+    if (r == BLOCKING_OK || k->password || !prompt_password(error, k->user))
+        return r;
+    k->password = password;
+    return blocking_open(k, ret, error);
+}
+
 int admin_open(const struct cli_options *o, const struct config *c, struct blocking **ret)
 {
     char text[CONFIG_PATH_MAX + 8];
@@ -96,16 +109,37 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
     if (r != ENDPOINT_OK)
         return output_fail(CLI_USAGE, "--password-file: %s %s", o->password_file, endpoint_result_text(r));
     config_get_tls(c, &k.tls);
-    k.password = password[0] ? password : NULL;
-    r = blocking_open(&k, ret, &error);
-    if (r != BLOCKING_OK && !k.password && prompt_password(&error, k.user)) {
-        k.password = password;
+    /* enable has yet to learn whether the server has its own certificate, or one from a CA, or none. */
+    bool tries_tls = !c->name[0] && c->tls && !c->tls_ca[0] && endpoint_is_remote(&k.endpoints[0]) &&
+                     password_tls_is_supported();
+
+    k.tls.by_password |= tries_tls;
+    r = log_in(&k, ret, &error);
+    if (r != BLOCKING_OK && tries_tls && (error.error == WORKER_ERROR_NO_PROOF || !k.password)) {
+        k.tls.by_password = false;
         r = blocking_open(&k, ret, &error);
     }
     if (r != BLOCKING_OK)
         return is_denied(&error) ? print_denied(o, &error) : session_print_connect_error(r, &error);
     blocking_wait_for_locks(*ret);
     return CLI_OK;
+}
+
+int admin_refuse_short_password(const struct config *c)
+{
+    char text[ENDPOINT_PASSWORD_MAX + 1];
+    bool is_short = c->tls_by_password && endpoint_password_read(c->password_file, text) == ENDPOINT_OK &&
+                    !password_tls_is_long_enough(text);
+
+    explicit_bzero(text, sizeof text);
+    if (!is_short)
+        return CLI_OK;
+    return output_fail(CLI_USAGE,
+                       "with tls_by_password, the password in %s needs %d characters: a fake server can try "
+                       "to guess it. Nothing was changed\n"
+                       "      do: echo \"Gl-$(openssl rand -hex 16)\" >%s\n"
+                       "          Copy that file to all hosts, and run {init --change-password}",
+                       c->password_file, PASSWORD_TLS_LENGTH_MIN, SHELL_PATH(c->password_file));
 }
 
 int admin_refuse_cluster(const struct blocking *db, const char *accepted)

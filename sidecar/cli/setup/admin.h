@@ -5,7 +5,8 @@
 /*
  * Logs in with --user and --password-file, or as root by unix_socket authentication, through --socket or the
  * first endpoint of @config. If the server wants a password and stdin is a terminal, prompts for
- * it, once for the whole program. CLI_OK, or an exit code after a line on stderr.
+ * it, once for the whole program. A @config without a name is enable's first login: it prefers TLS by the
+ * password to no TLS. CLI_OK, or an exit code after a line on stderr.
  */
 int admin_open(const struct cli_options *options, const struct config *config, struct blocking **ret);
 
@@ -14,6 +15,9 @@ const char *admin_password(void);
 
 /* Says on stderr how to hand the work to a DBA. */
 void admin_advise_dba(const struct cli_options *options);
+
+/* With tls_by_password, refuses a password_file that is too short. CLI_OK, or CLI_USAGE after its lines. */
+int admin_refuse_short_password(const struct config *config);
 
 /* Prints that the leases belong to the cluster @accepted, and what to do. Returns CLI_FAILED. */
 int admin_refuse_cluster(const struct blocking *db, const char *accepted);

@@ -181,8 +181,10 @@ static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const
     s->endpoint_count = count;
     if (count == 0)
         return output_fail(CLI_UNREACHABLE, "no node of the cluster is left");
-    if (count == 1 && starts_with(s->endpoints[0], "unix:") && !o->tls_ca)
+    if (count == 1 && starts_with(s->endpoints[0], "unix:") && !o->tls_ca) {
         s->tls_ca = NULL;
+        s->tls_by_password = false;
+    }
     return CLI_OK;
 }
 
@@ -192,7 +194,7 @@ static void warn_about_missing_nodes(const struct setup *s, const struct config 
         printf("To add a node that is left out, list it in endpoints in %s, by the name or address in its "
                "certificate.%s%s Then repeat this command.\n",
                path, s->endpoint_count == 1 ? " Set own_node_first = true." : "",
-               s->tls_ca || s->unencrypted ? "" : " Set tls_ca.");
+               s->tls_ca || s->tls_by_password || s->unencrypted ? "" : " Set tls_ca or tls_by_password.");
     else if (s->endpoint_count == 1)
         printf(
             "Each host uses its own database server only: when that server is stopped, %s moves to another "
@@ -399,6 +401,8 @@ bool setup_format_config(const struct setup *s, char *buf, size_t size)
                "password_file = \"" SETUP_PASSWORD_FILE "\";\n");
     if (s->tls_ca)
         config_edit_print_string(f, "tls_ca", s->tls_ca);
+    if (s->tls_by_password)
+        fprintf(f, "tls_by_password = true;\n");
     if (s->tls_ca && s->tls_fingerprint)
         config_edit_print_string(f, "tls_fingerprint", s->tls_fingerprint);
     if (s->experimental_pxc)

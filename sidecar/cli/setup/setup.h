@@ -32,9 +32,10 @@ struct setup {
     const struct config_list *sync, *sync_exclude, *floating_ip, *neighbours; /* may be NULL */
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
-    bool has_left_out;                    /* a node has failed its probe */
-    bool keeps_order;                     /* leave own_node_first out */
-    bool unencrypted;                     /* connect to other hosts without TLS */
+    bool has_left_out; /* a node has failed its probe */
+    bool keeps_order;  /* leave own_node_first out */
+    bool unencrypted;  /* connect to other hosts without TLS */
+    bool tls_by_password;
     const char *tls_ca, *tls_fingerprint; /* NULL: none */
     char network[CONFIG_TEXT_MAX];        /* of the members' addresses; empty: not known */
     uint64_t ttl_s;

@@ -11,6 +11,7 @@
 #include "cli/setup/dba.h"
 #include "cli/setup/setup.h"
 #include "database/blocking/cluster.h"
+#include "database/link/password_tls.h"
 #include "database/schema/login.h"
 #include "database/sql/node_sql.h"
 #include "database/sql/verb_sql.h"
@@ -99,7 +100,7 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
     if (o->endpoints.count > 0)
         return true;
     output_error("no database server runs on this host: start it, or name a node of the Galera cluster: "
-                 "--endpoint HOST:3306 --tls-ca FILE");
+                 "--endpoint HOST:3306 [--tls-ca FILE]");
     return false;
 }
 
@@ -242,6 +243,58 @@ static int find_ca(const struct cli_options *o, struct blocking *db, char *buf, 
     return query_text(db, NODE_CA_FILE_SQL, 0, buf, size);
 }
 
+/* Would the sidecars get a short password? One that enable makes is long enough. */
+static bool has_short_password(const struct cli_options *o)
+{
+    char password[ENDPOINT_PASSWORD_MAX + 1];
+    bool is_short = dba_has_prepared(o)
+                        ? !password_tls_is_long_enough(admin_password())
+                        : endpoint_password_read(SETUP_PASSWORD_FILE, password) == ENDPOINT_OK &&
+                              !password_tls_is_long_enough(password);
+
+    explicit_bzero(password, sizeof password);
+    return is_short;
+}
+
+/* Does an earlier lease use an account that cannot log in from other hosts? Only a flag may widen that. */
+static bool keeps_local_account(const struct cli_options *o, struct blocking *db)
+{
+    if (o->account_host || o->endpoints.count > 0 || dba_has_prepared(o))
+        return false;
+    _cleanup_(table_freep) struct table *hosts =
+        blocking_query_or_null(db, blocking_dialect(db)->accounts->hosts, SETUP_USER);
+
+    return hosts && hosts->rows == 1 && table_equals(hosts, 0, 0, "localhost");
+}
+
+/* NULL: the sidecars can verify the servers' own certificates. */
+static const char *why_no_tls_by_password(const struct cli_options *o, struct blocking *db)
+{
+    if (!password_tls_is_supported())
+        return "this host's Connector/C is older than " PASSWORD_TLS_CONNECTOR;
+    if (has_short_password(o))
+        return "the sidecars' password has fewer than 32 characters";
+    return keeps_local_account(o, db) ? "the sidecars' account may log in only from localhost" : NULL;
+}
+
+static int choose_tls_by_password(const struct cli_options *o, struct blocking *db, struct setup *s)
+{
+    char makes_certificate[4];
+
+    if (blocking_facts(db)->server != SERVER_MARIADB || o->tls_fingerprint)
+        return CLI_OK;
+    int r = query_text(db, NODE_MAKES_CERTIFICATE_SQL, 0, makes_certificate, sizeof makes_certificate);
+
+    if (r != CLI_OK || strcmp(makes_certificate, "1") != 0)
+        return r;
+    const char *obstacle = why_no_tls_by_password(o, db);
+
+    s->tls_by_password = !obstacle;
+    if (obstacle)
+        output_error("warning: the servers' own certificates are not used (tls_by_password): %s", obstacle);
+    return session_require_reads(db, "cannot read the sidecars' accounts, so nothing was changed");
+}
+
 static int find_endpoints(const struct cli_options *o, struct blocking *db, struct setup *s, char *ca,
                           size_t size)
 {
@@ -252,9 +305,11 @@ static int find_endpoints(const struct cli_options *o, struct blocking *db, stru
         r = query_text(db, NODE_PORT_SQL, 0, port, sizeof port);
     if (r == CLI_OK)
         r = find_ca(o, db, ca, size);
+    if (r == CLI_OK && !ca[0] && !o->no_tls)
+        r = choose_tls_by_password(o, db, s);
     if (r != CLI_OK)
         return r;
-    if (!ca[0] && !o->no_tls)
+    if (!ca[0] && !o->no_tls && !s->tls_by_password)
         return CLI_OK;
     if (o->no_tls && !blocking_facts(db)->auth_restricted)
         return output_fail(CLI_FAILED,
@@ -313,7 +368,7 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
     if (!blocking_facts(db)->galera)
         return output_fail(CLI_FAILED,
                            "%s is not a member of a Galera cluster. Nothing was changed. %s must be in the "
-                           "cluster: name one of its nodes with --endpoint HOST:3306 --tls-ca FILE",
+                           "cluster: name one of its nodes with --endpoint HOST:3306 [--tls-ca FILE]",
                            blocking_endpoint(db),
                            cli_names_controller(o) ? "The controller's own database" : "The lease");
     if (o->experimental_pxc && blocking_facts(db)->server != SERVER_PXC)

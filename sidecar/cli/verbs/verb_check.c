@@ -233,7 +233,8 @@ static void check_files(const struct cli_options *o, const struct config *c, str
                      errors.warnings[i]);
     if (config_unencrypted_endpoint(c))
         findings_add(f, FINDING_WARN, "config", config_unencrypted_endpoint(c),
-                     "set tls_ca instead of tls = false",
+                     "set tls_ca instead of tls = false. If the servers make their own certificates (MariaDB "
+                     "11.4 or later), set tls_by_password = true instead",
                      "traffic to this endpoint can be read and changed on the network");
     if (c->standalone)
         findings_add(f, FINDING_WARN, "config", NULL, "use a Galera cluster of three nodes",

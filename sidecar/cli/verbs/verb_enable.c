@@ -9,6 +9,7 @@
 #include "cli/inspect/local_status.h"
 #include "cli/membership.h"
 #include "cli/service.h"
+#include "cli/setup/admin.h"
 #include "cli/setup/adopt.h"
 #include "cli/setup/enable_hooks.h"
 #include "cli/setup/enable_options.h"
@@ -493,6 +494,16 @@ static void warn_about_two_controllers(const struct enable *e, const struct unit
         now.names);
 }
 
+/* The first host has not seen these errors, because they depend on this host. */
+static bool fails_to_verify_a_node(const struct check_facts *facts)
+{
+    FACTS_FOREACH_NODE (n, facts)
+        if (n->error == WORKER_ERROR_OLD_CONNECTOR || n->error == WORKER_ERROR_CLOCK_BEHIND ||
+            n->error == WORKER_ERROR_NO_PROOF)
+            return true;
+    return false;
+}
+
 /* Prints what `check` would report about write stalls. */
 static void warn_about_stalls(const struct config *c)
 {
@@ -507,7 +518,7 @@ static void warn_about_stalls(const struct config *c)
     collect_nodes(&login, &facts);
     collect_database(&login, &facts);
     explicit_bzero(password, sizeof password);
-    if (!facts_any_node_usable(&facts))
+    if (!facts_any_node_usable(&facts) || fails_to_verify_a_node(&facts))
         check_endpoints(&facts, &findings);
     check_unknown(&facts, &findings);
     check_stall_setup(&facts, &findings);
@@ -551,6 +562,8 @@ static int plan_and_run(struct enable *e, json_t *lines)
     int r = e->is_first_host ? setup_plan(&plan, &e->first_host, &e->requested_units)
                              : service_load_config(o, true, &e->config);
 
+    if (r == CLI_OK && !o->reload)
+        r = admin_refuse_short_password(&e->config);
     if (r == CLI_OK)
         r = read_and_verify_host(e);
     if (r == CLI_OK)

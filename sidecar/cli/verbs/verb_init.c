@@ -499,6 +499,8 @@ static int run(const struct cli_options *o, bool previewed)
 
     if (session_read_password(o, &config, &plan.sidecar.password) != CLI_OK)
         return CLI_USAGE;
+    if (o->change_password && admin_refuse_short_password(&config) != CLI_OK)
+        return CLI_USAGE;
     if (o->account_host && !plan.sidecar.password)
         return output_verb_fail(CLI_USAGE, "init",
                                 "--account-host: there is no password_file: the account belongs to an OS "

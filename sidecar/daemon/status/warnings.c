@@ -12,7 +12,8 @@ void warnings_check_config(const struct config *c)
 {
     if (config_unencrypted_endpoint(c))
         log_warning("tls", "tls = false: traffic to other hosts can be read and changed",
-                    "Set tls_ca instead", "lease=%s endpoint=%s", c->name, config_unencrypted_endpoint(c));
+                    "Set tls_ca or tls_by_password instead", "lease=%s endpoint=%s", c->name,
+                    config_unencrypted_endpoint(c));
     if (c->address_network[0] && !c->address[0])
         log_warning("address", "This host has no address in the network, so the list shows none",
                     "Fix the option address, unless the host is about to get one", "lease=%s network=%s",

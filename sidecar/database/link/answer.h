@@ -38,6 +38,9 @@ enum {
     WORKER_ERROR_MYSQL = 65010,          /* a MySQL or PXC that is not supported, or not allowed */
     WORKER_ERROR_CLEAR_TCP = 65011,      /* this Connector/C cannot protect the password on TCP without TLS */
     WORKER_ERROR_BROKEN_TRIGGER = 65012, /* this node could not parse a trigger; see link_set_error() */
+    WORKER_ERROR_OLD_CONNECTOR = 65013,  /* this Connector/C cannot verify a server by the password */
+    WORKER_ERROR_NO_PROOF = 65014,       /* the server has not proved its certificate (password_tls.h) */
+    WORKER_ERROR_CLOCK_BEHIND = 65015,   /* by this host's clock, that certificate is not yet valid */
     WORKER_ERROR_STALLED = 65020,        /* not sent: our earlier statement still hangs on this node */
 };
 

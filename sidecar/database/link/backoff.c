@@ -83,6 +83,8 @@ static int open_endpoint_record(const struct worker_config *c, bool of_rehearsal
 
     snprintf(key, sizeof key, "%s\n%s\n%s\n%s%s%s%s", c->endpoint.text, c->tls.ca, c->tls.cert, c->tls.key,
              c->tls.fingerprint, c->experimental_pxc ? "\np" : "", c->standalone ? "\ns" : "");
+    if (c->tls.by_password)
+        strbuf_append_or_cut(key, sizeof key, "\nb");
     if (of_rehearsals)
         strbuf_append_or_cut(key, sizeof key, "\n%s\n%s", c->user, c->password_file);
     snprintf(name, sizeof name, RECORD_PREFIX "%016" PRIx64, hash_text(key));

@@ -31,10 +31,11 @@ struct endpoint {
  */
 #define ENDPOINT_PATH_MAX 256
 struct endpoint_tls {
-    char ca[ENDPOINT_PATH_MAX];                           /* the trusted CA; empty: no TLS */
+    char ca[ENDPOINT_PATH_MAX];                           /* the trusted CA; empty: none */
     char cert[ENDPOINT_PATH_MAX], key[ENDPOINT_PATH_MAX]; /* client certificate; empty: none */
     /* The fingerprint of the server's certificate. If it is empty, the certificate must name the host. */
     char fingerprint[ENDPOINT_FINGERPRINT_SIZE];
+    bool by_password; /* in place of a CA (password_tls.h). With neither, there is no TLS */
 };
 
 /* Is @text a SHA-1 fingerprint, as OpenSSL prints it? Connectors before 3.4 know no other hash. */

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include "database/link/backoff.h"
+#include "database/link/password_tls.h"
 #include "database/link/resolver.h"
 #include "database/link/session.h"
 #include "util/cleanup.h"
@@ -216,9 +217,15 @@ static bool duplicate_socket(struct link *link)
     return ok;
 }
 
+static bool verifies_by_password(const struct worker_config *c)
+{
+    return c->tls.by_password && endpoint_is_remote(&c->endpoint);
+}
+
 /*
  * Requires TLS, and a certificate with the right fingerprint or host name. We must ask for one of the two:
- * with only a CA, the connector would log in to a server that offers no TLS.
+ * with only a CA, the connector would log in to a server that offers no TLS. Without a CA, it takes the
+ * proof by the password instead.
  */
 static void set_tls_options(struct link *link)
 {
@@ -230,7 +237,8 @@ static void set_tls_options(struct link *link)
         mysql_options(link->mysql, MARIADB_OPT_TLS_PEER_FP, tls->fingerprint);
     else
         mysql_options(link->mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &yes);
-    mysql_options(link->mysql, MYSQL_OPT_SSL_CA, tls->ca);
+    if (!tls->by_password)
+        mysql_options(link->mysql, MYSQL_OPT_SSL_CA, tls->ca);
     if (tls->cert[0]) {
         mysql_options(link->mysql, MYSQL_OPT_SSL_CERT, tls->cert);
         mysql_options(link->mysql, MYSQL_OPT_SSL_KEY, tls->key);
@@ -282,7 +290,8 @@ static void set_options(struct link *link)
  * Decides whether to use TLS. If restrict_auth() fails, a fake server could get the password, so TCP then
  * needs TLS. That includes loopback: any local user can listen on the port while the server is down.
  */
-static bool choose_transport(struct link *link, bool *ret_tls, struct worker_result *result)
+static bool choose_transport(struct link *link, const char *password, bool *ret_tls,
+                             struct worker_result *result)
 {
     const struct worker_config *c = link->config;
     bool wants_tls = c->tls.ca[0] && !c->endpoint.socket[0] &&
@@ -292,7 +301,9 @@ static bool choose_transport(struct link *link, bool *ret_tls, struct worker_res
         restrict_auth(link->mysql, may_be_mysql(c) && (wants_tls || c->endpoint.socket[0]));
     bool must_verify = !link->facts.auth_restricted && !c->endpoint.socket[0];
 
-    *ret_tls = wants_tls || (c->tls.ca[0] && must_verify);
+    *ret_tls = wants_tls || (c->tls.ca[0] && must_verify) || verifies_by_password(c);
+    if (verifies_by_password(c))
+        return password_tls_may_log_in(password, result);
     if (*ret_tls || !must_verify)
         return true;
     return link_set_refused(
@@ -380,7 +391,7 @@ static bool handshake(struct link *link, const char *password, bool use_tls, str
     if (use_tls && !mysql_get_ssl_cipher(link->mysql))
         return link_set_refused(result, WORKER_ERROR_TLS,
                                 "the server does not use TLS, but tls_ca requires it: refused");
-    return true;
+    return !verifies_by_password(c) || password_tls_confirm(link, result);
 }
 
 /*
@@ -393,7 +404,7 @@ static enum backoff_kind failure_kind(const struct link *link, unsigned error, u
     const struct worker_config *c = link->config;
     bool greeted = link->mysql->server_capabilities != 0;
     bool timed_out = took_ns >= c->connect_timeout_s * LEASE_NS_PER_S;
-    bool broken = error == CR_SERVER_LOST ? c->tls.ca[0] != '\0'
+    bool broken = error == CR_SERVER_LOST ? c->tls.ca[0] || verifies_by_password(c)
                                           : answer_disconnected(error) || error == ER_HANDSHAKE_ERROR;
 
     if (answer_login_refused(error) || error == WORKER_ERROR_TLS)
@@ -409,7 +420,7 @@ static bool log_in(struct link *link, const char *password, struct worker_result
     struct backoff_attempt attempt;
     bool use_tls;
 
-    if (!choose_transport(link, &use_tls, result) ||
+    if (!choose_transport(link, password, &use_tls, result) ||
         !backoff_try_begin(link->config, started_ns, &attempt, result))
         return false;
     bool ok = resolver_begin_connect(link->config, result) && handshake(link, password, use_tls, result);
@@ -418,6 +429,8 @@ static bool log_in(struct link *link, const char *password, struct worker_result
     resolver_end_connect();
     if (!ok)
         explain_mysql(link, result);
+    if (!ok && verifies_by_password(link->config))
+        password_tls_explain(result);
     backoff_record_result(link->config, now_ns, &attempt,
                           failure_kind(link, result->error, now_ns - started_ns), result);
     if (ok && !duplicate_socket(link))

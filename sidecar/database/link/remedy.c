@@ -3,6 +3,7 @@
 #include <stddef.h>
 
 #include "database/link/answer.h"
+#include "database/link/password_tls.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/macro.h"
@@ -125,7 +126,8 @@ static const struct remedy remedies[] = {
      "endpoints, or match tls_fingerprint. Retries may pause for hours: to retry now, reload the "
      "sidecar or touch tls_ca"},
     {ER_SECURE_TRANSPORT_REQUIRED,
-     "require_secure_transport is on there: give tls_ca instead of tls = false, or use its unix socket"},
+     "require_secure_transport is on there: set tls_ca or tls_by_password instead of tls = false, or use its "
+     "unix socket"},
     {ER_ACCOUNT_HAS_BEEN_LOCKED, "ALTER USER ... ACCOUNT UNLOCK"},
     {MYSQL_ER_ACCOUNT_LOCKED, "ALTER USER ... ACCOUNT UNLOCK"},
     {MYSQL_ER_ACCOUNT_BLOCKED, "correct password_file on every host, then ALTER USER ... ACCOUNT UNLOCK"},
@@ -141,6 +143,15 @@ static const struct remedy remedies[] = {
      "use the server's unix socket, or set tls_ca. With MariaDB, Connector/C 3.3 or later is enough"},
     {WORKER_ERROR_TLS,
      "check the server's certificate and tls_ca; the certificate must name the host as written in endpoints"},
+    {WORKER_ERROR_OLD_CONNECTOR,
+     "install Connector/C " PASSWORD_TLS_CONNECTOR " or later on the member's host, as in Debian 13, and "
+     "restart its sidecar. Or give the servers certificates, and set tls_ca in place of tls_by_password"},
+    {WORKER_ERROR_NO_PROOF,
+     "tls_by_password needs MariaDB 11.4 or later with its own certificate, and no proxy that ends TLS. For "
+     "other certificates, set tls_ca instead. Retries may pause for hours: to retry now, reload the sidecar"},
+    {WORKER_ERROR_CLOCK_BEHIND,
+     "synchronize the clocks of the member's host and of that server (timedatectl), then reload the sidecar. "
+     "A server dates its certificate when it starts: if its clock was ahead, run FLUSH LOCAL SSL there"},
 };
 
 static const char *find_remedy(const struct remedy *table, size_t count, unsigned error)

@@ -16,7 +16,8 @@
     "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'read_only', 'wait_timeout', 'wsrep_on', "     \
     "'wsrep_desync', 'wsrep_reject_queries', 'binlog_format', 'slave_run_triggers_for_rbr', "                \
     "'innodb_flush_log_at_trx_commit', 'wsrep_provider_pc_weight', 'max_allowed_packet', 'socket', "         \
-    "'foreign_key_checks', 'wsrep_trx_fragment_size', 'tx_read_only', 'transaction_read_only')"
+    "'foreign_key_checks', 'wsrep_trx_fragment_size', 'tx_read_only', 'transaction_read_only', 'have_ssl', " \
+    "'ssl_cert')"
 
 #define NODE_INIT_CONNECT_SQL "SELECT LEFT(@@global.init_connect, 1000)"
 
@@ -36,6 +37,9 @@
 #define NODE_CA_FILE_SQL                                                                                     \
     "SELECT COALESCE(CONCAT(IF(LEFT(@@global.ssl_ca, 1) IN ('', '/'), '', @@global.datadir), "               \
     "@@global.ssl_ca), '')"
+
+/* Only for MariaDB. */
+#define NODE_MAKES_CERTIFICATE_SQL "SELECT @@global.have_ssl = 'YES' AND COALESCE(@@global.ssl_cert, '') = ''"
 
 #define NODE_ADDRESSES_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_incoming_addresses'"
 

@@ -120,14 +120,14 @@ class Node:
             "--wsrep-cluster-address=gcomm://"
             + ("" if bootstrap else ",".join(n.address for n in self.lab.nodes)),
         ]
-        if tls:  # offered, not required
+        if tls is True:  # offered, not required
             args += [
                 f"--ssl-ca={self.lab.authority.certificate}",
                 f"--ssl-cert={self.dir}/tls.pem",
                 f"--ssl-key={self.dir}/tls.key",
             ]
-        else:
-            args.append("--skip-ssl")  # newer servers would generate a certificate
+        elif tls != "own":  # from 11.4 on, a server makes its own certificate
+            args.append("--skip-ssl")
         if bootstrap:
             args.append("--wsrep-new-cluster")
         if position:

@@ -20,7 +20,7 @@ def enable(member, *flags):
     if hasattr(member, "config"):
         (etc / f"{member.group.lease}.conf").write_text(member.config.read_text())
     done = subprocess.run(
-        [*member.node.inside(), "unshare", "-m", "sh", "-c", SCRIPT, "sh", etc]
+        [*member.prefix, *member.node.inside(), "unshare", "-m", "sh", "-c", SCRIPT, "sh", etc]
         + [BINARY, "enable", "--lease", member.group.lease, *map(str, flags)],
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
