@@ -82,7 +82,8 @@ def test_summary_has_the_error_of_a_failed_test(tree):
 
 def test_summary_names_the_release_of_a_failed_test(tree):
     tree.script("tests/debian/run", "echo FAIL a; echo 0 passed, 1 failed")
-    assert tree.run("--on", "trixie", "system") == (1, 0) and tree.output.splitlines()[-2] == "FAIL a (on trixie)"
+    assert tree.run("--on", "trixie", "system") == (1, 0)
+    assert tree.output.splitlines()[-2] == "FAIL a (on trixie)"
 
 
 def test_run_passes_if_all_has_run(tree):

@@ -166,7 +166,7 @@ static void test_unreachable_and_refusing_servers_get_different_messages(void **
                 {2002, "cannot reach the database: ", NULL},
                 {1045, "cannot use the database: ", "check user and password_file"},
                 {1047, "cannot use the database: ", "bring the other nodes back"},
-                {3159, "cannot use the database: ", "give tls_ca"},
+                {3159, "cannot use the database: ", "set tls_ca"},
                 {65001, "cannot use the database: ", NULL},
                 {65004, "cannot use the database: ", "tls_ca"}};
 
