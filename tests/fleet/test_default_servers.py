@@ -12,6 +12,7 @@ from steps import wait_for
 pytestmark = [pytest.mark.slice, pytest.mark.trixie]
 
 ENABLE, JOIN = re.findall(r"(?m)^    (.*?) +# on (?:node1|the others)$", README)
+TTL_S = 10
 SERVER = "/etc/mysql/mariadb.conf.d/60-galera.cnf"
 TABLE = "CREATE DATABASE chores; CREATE TABLE chores.t (id INT PRIMARY KEY) SELECT seq id FROM chores.{}"
 # Each row is expensive until the time is over, on every node.
@@ -71,6 +72,7 @@ def test_controller_keeps_running_through_chores(new_hosts):
     first.run("systemctl restart mariadb", timeout=300)
     hosts.wait_database()
     assert_undisturbed()
+    time.sleep(2 * TTL_S)  # database.md: the leader cannot pulse within a ttl after a node has joined
     alter_for(others[0], 30)
     assert_undisturbed()
     for machine in hosts.machines:

@@ -6,7 +6,7 @@ import time
 import pymysql
 import pytest
 
-from faults.db_faults import applier_held, create_lock_target
+from faults.db_faults import applier_held, create_lock_target, global_variable
 from members.sidecars import wait_for
 
 pytestmark = pytest.mark.ci
@@ -172,7 +172,21 @@ def no_lease_link(trigger_form, held_lease):
     held_lease.lab.nodes[0].query("ALTER TABLE galera_lease.request DROP FOREIGN KEY request_lease_link")
 
 
-@pytest.mark.usefixtures("no_lease_link")
+@pytest.fixture
+def one_applier(lab):
+    """With several, a node can apply the ALTER beside a write that Galera has not ordered, and hang (R30)."""
+    node = lab.nodes[2]
+
+    def others_have_ended():
+        lab.nodes[0].query("DROP EVENT IF EXISTS mysql.none")  # an applier ends only after a write set
+        return counter(node, "wsrep_applier_thread_count") == 1
+
+    with global_variable(node, "wsrep_slave_threads", 1):
+        wait_for("one applier", others_have_ended, 10)
+        yield
+
+
+@pytest.mark.usefixtures("one_applier", "no_lease_link")
 def test_replayed_procedures_record_their_change(lease_name, lab):
     """After Galera has replayed a statement, ROW_COUNT() is 0."""
     local, remote = lab.nodes[:2]

@@ -124,11 +124,10 @@ def test_init_leaves_the_protected_table_alone(group, release, mixed_members):
     ):
         assert root(sql) == ()
     before = root("SHOW CREATE TABLE app.job"), root("SHOW TRIGGERS FROM app")
-    replaces = release in released.WITHOUT_PLAIN  # 0.5.0 has our procedures for the triggers
-    assert ("stop all programs that write" in new.cli("check").stdout) == replaces
+    assert "stop all programs that write" in new.cli("check").stdout  # init replaces guard_row
     with reader.connection:
         assert reader("BEGIN", "SELECT * FROM app.job") == ()
-        assert ("keep their writers stopped" in run_init(new)) == replaces
+        assert "keep their writers stopped" in run_init(new)
         run_init(old)
         assert "keep their writers stopped" not in run_init(new)
         assert reader("SELECT @@in_transaction") == ((1,),)
