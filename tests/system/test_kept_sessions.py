@@ -74,8 +74,9 @@ def test_older_schema_gets_a_new_session_for_each_call(group, general_log):
     assert [calls for calls in connections if len(calls) > 1] == []
     assert min(connections.count([name]) for name in ("write_lease", "files_write")) >= 3
     statements = QUERY.findall(general_log.read_bytes())
-    claimer = [number for number, sql in statements if b"write_lease('" + group.lease.encode() in sql][-1]
-    renewed = any(number == claimer and b"UPDATE galera_lease.lease" in sql for number, sql in statements)
+    claims = [i for i, (_, sql) in enumerate(statements) if b"write_lease('" + group.lease.encode() in sql]
+    (claimer, _), *later = statements[claims[-1] :]
+    renewed = any(number == claimer and b"UPDATE galera_lease.lease" in sql for number, sql in later)
     assert renewed, "a login after the claim has delayed the start of the controller"
     assert "can crash a node" in member.cli("check").stdout
 
