@@ -124,7 +124,8 @@ def test_init_leaves_the_protected_table_alone(group, release, mixed_members):
     ):
         assert root(sql) == ()
     before = root("SHOW CREATE TABLE app.job"), root("SHOW TRIGGERS FROM app")
-    assert "stop all programs that write" in new.cli("check").stdout  # init replaces guard_row
+    cannot_count = release in released.WITHOUT_PLAIN  # its schema cannot list the protected tables
+    assert ("stop all programs that write" in new.cli("check").stdout) == cannot_count
     with reader.connection:
         assert reader("BEGIN", "SELECT * FROM app.job") == ()
         assert "keep their writers stopped" in run_init(new)
