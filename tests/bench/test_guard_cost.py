@@ -12,10 +12,11 @@ from observers.bench_table import QUICK_RUNS, RUNS, Tolerance
 BATCH = 30
 BULK = 5000
 TIME, BYTES = Tolerance(1.25, 0.1), Tolerance(1.05)
+WITH_DYNAMIC_SQL = Tolerance(2.5)  # 0.6.0 has none (R30.6)
 
 SMALL = {
     "guard()": (
-        Figure("a transaction with guard(): added time", "ms", TIME, 0.5),
+        Figure("a transaction with guard(): added time", "ms", WITH_DYNAMIC_SQL, 0.5),
         Figure("a transaction with guard(): added replication", "bytes", BYTES, 700),
     ),
     "protected": (

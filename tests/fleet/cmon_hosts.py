@@ -31,6 +31,13 @@ DROP_SCHEMA = (
 )
 
 
+def drop_schema(machines):
+    """Waits for all nodes: enable would take an account that is left for that of another host."""
+    machines[0].run(f'mariadb -e "{DROP_SCHEMA}"')
+    for machine in machines[1:]:
+        machine.run("mariadb -e 'SET wsrep_sync_wait = 1; SELECT 1 FROM mysql.user LIMIT 0'")
+
+
 def controller_pid(machine):
     """The controller's pid, or "0" if it does not run."""
     return machine.run("systemctl show -p MainPID --value cmon").stdout.strip()
@@ -93,7 +100,7 @@ class Hosts:
         """Removes galera-lease from all hosts and from the database, and stops the controller."""
         purge = f"apt-get purge -qy galera-lease; systemctl disable --now cmon; {REMOVE_CONFIG}"
         self.on_all(lambda m: m.run(purge))
-        self.machines[0].run(f'mariadb -e "{DROP_SCHEMA}"')
+        drop_schema(self.machines)
         self.clear_activity()
 
     def reinstall(self):

@@ -26,7 +26,7 @@ import address_lease
 import drills
 import product
 from cluster.certificates import Authority
-from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG, UNIT, Hosts
+from cmon_hosts import REMOVE_CONFIG, UNIT, Hosts, drop_schema
 from floating_lease import FloatingLease
 from leases import Lease
 from machines import SYNCED_SERVICES, Fleet
@@ -231,7 +231,7 @@ def unconfigured_hosts(hosts):
     for machine in hosts.machines:
         machine.run("galera-lease disable", timeout=120)
         machine.run(f"systemctl stop cmon; {REMOVE_CONFIG}")
-    hosts.machines[0].run(f'mariadb -e "{DROP_SCHEMA}"')
+    drop_schema(hosts.machines)
     hosts.assert_exclusive()
     return hosts
 

@@ -2,7 +2,7 @@
 
 import pytest
 from cluster.certificates import Authority
-from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG
+from cmon_hosts import REMOVE_CONFIG, drop_schema
 from steps import switch_over, write
 
 pytestmark = pytest.mark.slice
@@ -19,7 +19,7 @@ CONFIG = "/etc/galera-lease/cmon.conf"
 def remove_lease(machines):
     for machine in machines:
         machine.run(f"galera-lease disable; systemctl stop cmon; {REMOVE_CONFIG}")
-    machines[0].run(f'mariadb -e "{DROP_SCHEMA}"')
+    drop_schema(machines)
 
 
 @pytest.fixture
