@@ -26,6 +26,7 @@ BUILD = pathlib.Path(
 CLONE_NEWNET = 0x40000000
 NO_UUID = "00000000-0000-0000-0000-000000000000"
 MIN_UPTIME_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
+GRANT_TABLES = "global_priv", "roles_mapping", "db", "tables_priv", "columns_priv", "procs_priv", "proc"
 SYNC_WAIT = "SET SESSION wsrep_sync_wait = 1"
 START_NICE = 10  # nice value of a node until it is synced
 APPLIERS = 1, 1, 4  # of each node. Some faults of the server need one applier, and others several
@@ -425,7 +426,7 @@ class Lab:
         for node in self.nodes:
             with contextlib.suppress(pymysql.MySQLError), node.connect() as connection:  # only a precaution
                 connection.query("SET wsrep_on = OFF, lock_wait_timeout = 1")
-                connection.query("FLUSH LOCAL TABLES mysql.procs_priv, mysql.tables_priv, mysql.proc")
+                connection.query(f"FLUSH LOCAL TABLES {', '.join(f'mysql.{t}' for t in GRANT_TABLES)}")
 
     def replace_if_hung(self):
         """Starts a new cluster if a node no longer applies commits. Returns what the old nodes showed."""
