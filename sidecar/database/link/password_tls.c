@@ -25,8 +25,8 @@ bool password_tls_may_log_in(const char *password, struct worker_result *result)
 }
 
 /*
- * Only a self-signed certificate makes the connector ask for the proof. Another fault is not enough: 3.4.10
- * reports an unknown CA, and yet accepts its certificate without one.
+ * Accepts only a self-signed certificate: for that, the connector has checked the proof. Connector/C 3.4.10
+ * also reports a fault for a certificate of an unknown CA, but it then skips the proof.
  */
 bool password_tls_confirm(struct link *link, struct worker_result *result)
 {
