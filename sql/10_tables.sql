@@ -231,6 +231,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.member_detail (
     ip_conflict    VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'another machine answers for a floating IP',
     proven_fence   INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'digest of the hooks that passed a forced stop',
     conditions     VARCHAR(3071) NOT NULL DEFAULT '' COMMENT 'JSON: all that is wrong with the member',
+    command_identity VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'what the process of controller_command runs',
     PRIMARY KEY (lease, member)
 ) ENGINE = InnoDB;
 
@@ -261,6 +262,25 @@ ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
 ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
     conditions     VARCHAR(3071) NOT NULL DEFAULT '' COMMENT 'JSON: all that is wrong with the member'
 );
+
+ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
+    command_identity VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'what the process of controller_command runs'
+);
+
+-- The last run of each timer of the controller (R37). The times are those of the leader's wall clock. No job
+-- waits for its row, so a row may lack the last runs, unless stopped_at is set.
+CREATE TABLE IF NOT EXISTS galera_lease.timer (
+    lease         VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    name          VARCHAR(255) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    job           VARCHAR(255) CHARACTER SET ascii COLLATE ascii_bin NOT NULL COMMENT 'the unit that it starts',
+    outcome       ENUM('none', 'running', 'ended', 'killed', 'unknown') CHARACTER SET ascii NOT NULL,
+    started_at    DATETIME(3) NULL,
+    ended_at      DATETIME(3) NULL,
+    covered_until DATETIME(3) NOT NULL COMMENT 'each time up to this one has run, or is in the history',
+    stopped_at    DATETIME(3) NULL COMMENT 'the stop is confirmed: this epoch has started no later run',
+    epoch         BIGINT UNSIGNED NOT NULL COMMENT 'of the leader that wrote the row',
+    PRIMARY KEY (lease, name)
+) ENGINE = InnoDB;
 
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.
 CREATE TABLE IF NOT EXISTS galera_lease.request (

@@ -214,7 +214,7 @@ PROCEDURE galera_lease.revive(IN lease_name TEXT, IN member_name TEXT)
 BEGIN
     DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE error_text TEXT;
-    DECLARE has_changed BOOLEAN;
+    DECLARE has_changed, is_retired BOOLEAN;
     DECLARE tries INT;
 
     CALL galera_lease.check_bar('revive', lease_name, member_name, NULL);
@@ -222,6 +222,11 @@ BEGIN
     CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
+        SELECT COUNT(*) INTO is_retired FROM galera_lease.lease
+            WHERE name = lease_key AND retired_at IS NOT NULL;
+        IF is_retired THEN -- the timers may have run without the lease (R37.7)
+            DELETE FROM galera_lease.timer WHERE lease = lease_key;
+        END IF;
         SET @galera_lease_written = NULL;
         IF member_key IS NULL THEN
             UPDATE galera_lease.lease SET retired_at = NULL, retired_by = '',

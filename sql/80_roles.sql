@@ -13,6 +13,7 @@ GRANT SELECT ON galera_lease.lease_and_epoch TO galera_lease_reader;
 GRANT SELECT ON galera_lease.lease TO galera_lease_reader;
 GRANT SELECT ON galera_lease.member TO galera_lease_reader;
 GRANT SELECT ON galera_lease.member_detail TO galera_lease_reader;
+GRANT SELECT ON galera_lease.timer TO galera_lease_reader;
 GRANT SELECT ON galera_lease.request TO galera_lease_reader;
 GRANT SELECT ON galera_lease.event TO galera_lease_reader;
 GRANT SELECT ON galera_lease.writer TO galera_lease_reader;
@@ -76,6 +77,7 @@ GRANT EXECUTE ON PROCEDURE galera_lease.write_lease TO galera_lease_sidecar;
 GRANT INSERT, UPDATE ON galera_lease.member TO galera_lease_sidecar;
 GRANT UPDATE (claimed_by, claimed_at, outcome, finished_at) ON galera_lease.request TO galera_lease_sidecar;
 GRANT INSERT, DELETE ON galera_lease.event TO galera_lease_sidecar;
+GRANT INSERT, UPDATE, DELETE ON galera_lease.timer TO galera_lease_sidecar;
 -- only: mariadb
 GRANT EXECUTE ON PROCEDURE galera_lease.prune_receipts TO galera_lease_sidecar;
 -- only: mysql pxc

@@ -182,6 +182,19 @@ static int print_overview(const struct run *runs, size_t count)
     return ok ? CLI_OK : CLI_FAILED;
 }
 
+/* A lease of `run -- COMMAND` has no sidecar, and mostly no leader. Returns the number of the others. */
+static size_t drop_commands(glob_t *found)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < found->gl_pathc; i++)
+        if (config_is_for_run(found->gl_pathv[i]))
+            free(found->gl_pathv[i]);
+        else
+            found->gl_pathv[count++] = found->gl_pathv[i];
+    return found->gl_pathc = count;
+}
+
 int all_leases_run(const struct cli_verb *v, struct cli_options *o)
 {
     _cleanup_(globfree) glob_t found = {0};
@@ -191,7 +204,7 @@ int all_leases_run(const struct cli_verb *v, struct cli_options *o)
     if (o->config_path[0] || o->watch)
         return output_verb_fail(usage, v->name, "--all or %s: give one of them",
                                 o->watch ? "--watch" : "a single lease");
-    if (fsio_glob(SERVICE_CONFIG_DIR, "*" SUFFIX, 0, &found) != 0)
+    if (fsio_glob(SERVICE_CONFIG_DIR, "*" SUFFIX, 0, &found) != 0 || drop_commands(&found) == 0)
         return output_verb_fail(usage, v->name, "no configuration was found in " SERVICE_CONFIG_DIR);
     _cleanup_(freep) struct run *runs = calloc(found.gl_pathc, sizeof *runs);
 

@@ -83,6 +83,8 @@ static const struct flag {
     {FLAG_FORCE, "force", NULL, STORE_TRUE, FIELD(force), "hand over although synced files are not stored"},
     {FLAG_IGNORE_REHEARSAL, "ignore-rehearsal", NULL, STORE_TRUE, FIELD(ignore_rehearsal),
      "go on although the next claim may fail"},
+    {FLAG_AFTER_JOB, "after-job", NULL, STORE_TRUE, FIELD(after_job),
+     "first wait until no job of a timer runs; only a given --timeout limits that"},
     {FLAG_FORCE_STOP, "force-stop", NULL, STORE_TRUE, FIELD(force_stop),
      "also prove the fence: kill the controller on each host"},
     {FLAG_IS_LEADER, "is-leader", NULL, STORE_TRUE, FIELD(is_leader),
@@ -102,6 +104,8 @@ static const struct flag {
      "the controller's systemd unit, on the first host; can be repeated"},
     {FLAG_COMMAND, "command", "TEXT", STORE_TEXT, FIELD(command),
      "or the command that runs it in the foreground"},
+    {FLAG_COMMAND, "recycles", NULL, STORE_TRUE, FIELD(recycles),
+     "that unit or command exits with 0 to be started afresh: that is no crash"},
     {FLAG_SCRIPTS, "promote", "TEXT", STORE_TEXT, FIELD(scripts[SCRIPT_PROMOTE]),
      "or the command that starts it in the background"},
     {FLAG_SCRIPTS, "demote", "TEXT", STORE_TEXT, FIELD(scripts[SCRIPT_DEMOTE]), "the command that stops it"},
@@ -409,8 +413,22 @@ static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct 
     return r;
 }
 
+/* Returns the number of arguments before the command. */
+static int take_command(const struct cli_verb *v, int argc, char *argv[], struct cli_options *o)
+{
+    for (int i = 1; v->takes_command && i < argc; i++)
+        if (strcmp(argv[i], "--") == 0) {
+            o->has_command = true;
+            o->words = argv + i + 1;
+            o->word_count = (size_t)(argc - i - 1);
+            return i;
+        }
+    return argc;
+}
+
 int arguments_parse(const struct cli_verb *v, int argc, char *argv[], struct cli_options *o)
 {
+    argc = take_command(v, argc, argv, o);
     int r = parse_flags(v, argc, argv, o);
 
     /* A member's name needs no --member before it. */

@@ -62,6 +62,7 @@ enum cli_flag {
     FLAG_IGNORE_REHEARSAL = 1ULL << 56,
     FLAG_START_AS_BEFORE = 1ULL << 57,
     FLAG_HOLD = 1ULL << 58,
+    FLAG_AFTER_JOB = 1ULL << 59,
 };
 
 struct cli_verb {
@@ -74,6 +75,7 @@ struct cli_verb {
     const char *exit_codes_help; /* its own exit codes; NULL: those of exit_codes.h */
     int usage_exit_code;         /* exit code for a wrong command line; 0: CLI_USAGE */
     bool stops_controller;       /* stops the controller: stop_timeout is added to timeout_s */
+    bool takes_command;          /* after "--" */
     const char *actions_help;    /* its arguments name an action; NULL: it has none */
     const char *timeout_help;    /* NULL: --timeout limits the whole verb */
     const char *group;           /* the heading that begins with this verb in the help; mostly NULL */

@@ -37,8 +37,9 @@ struct cli_paths {
 struct cli_options {
     char config_path[CONFIG_PATH_MAX]; /* empty: neither --config nor --lease */
     const char *file;                  /* the argument of a verb that takes one */
-    char *const *words;                /* the arguments of a verb with actions */
+    char *const *words;                /* the arguments of a verb with actions, or the command of `run` */
     size_t word_count;
+    bool has_command;                 /* `run --` */
     struct cli_paths paths;           /* the values of --path, for `files` */
     char other_flags[CLI_FLAGS_SIZE]; /* all but --sync and --sync-exclude, quoted for a shell */
     const char *trace;
@@ -55,11 +56,11 @@ struct cli_options {
     bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, run_check_hook,
         watch, handovers;
     bool change_password, accept_cluster, restored, accept_risk, dry_run, no_tls, force, all, yes;
-    bool experimental_pxc, no_selftest, reload, untracked; /* of enable */
-    const char *dialect;                                   /* of init --print-sql */
+    bool experimental_pxc, no_selftest, reload, untracked, recycles; /* of enable */
+    const char *dialect;                                             /* of init --print-sql */
     bool bulk;          /* connect for file sync: see struct blocking_config */
     enum action action; /* of the verb */
-    bool ignore_rehearsal;
+    bool ignore_rehearsal, after_job;
     bool adopt;           /* of enable */
     bool start_as_before; /* of disable */
     bool force_stop;      /* of drill */

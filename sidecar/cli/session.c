@@ -81,7 +81,8 @@ int session_load_config_with_errors(const struct cli_options *o, bool verify_hoo
         errors->timing_invalid = true;
         return output_fail(CLI_USAGE, "%s", session_explain_no_config());
     }
-    int r = config_load(o->config_path, verify_hooks ? hook_verify : NULL, ret, errors);
+    int r = (verify_hooks && !o->has_command ? config_load : config_load_any)(
+        o->config_path, verify_hooks ? hook_verify : NULL, ret, errors);
 
     for (size_t i = 0; i < errors->count; i++)
         fprintf(stderr, "%s\n", errors->list[i]);
@@ -90,6 +91,9 @@ int session_load_config_with_errors(const struct cli_options *o, bool verify_hoo
     for (size_t i = 0; verify_hooks && r == 0 && errors->nonfatal_count == 0 && i < errors->warning_count;
          i++)
         fprintf(stderr, "%s\n", errors->warnings[i]);
+    if (r != 0 && config_is_for_run(o->config_path) && !o->has_command)
+        output_error(
+            "without a controller, this file serves only for: galera-lease run --config FILE -- COMMAND");
     return r == 0 ? CLI_OK : CLI_USAGE;
 }
 

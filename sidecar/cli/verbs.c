@@ -4,6 +4,7 @@
 
 #include "cli/all_leases.h"
 #include "cli/arguments.h"
+#include "cli/run_once.h"
 #include "cli/terminal.h"
 #include "database/selftest/selftest.h"
 #include "lease/core/lease.h"
@@ -17,6 +18,7 @@
 #define CONFIG_FLAGS (FLAG_CONFIG | FLAG_LEASE)
 #define QUERY_FLAGS  (CONFIG_FLAGS | FLAG_TIMEOUT | FLAG_JSON)
 #define WAIT_FLAGS   (FLAG_WAIT | FLAG_NO_WAIT)
+#define STOP_FLAGS   (QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON | FLAG_AFTER_JOB | FLAG_YES)
 #define ADMIN_FLAGS  (FLAG_SOCKET | FLAG_USER | FLAG_PASSWORD_FILE)
 #define INIT_FLAGS   (ADMIN_FLAGS | FLAG_ACCOUNT_HOST | FLAG_CHANGE_PASSWORD | FLAG_ACCEPT_CLUSTER | FLAG_YES)
 
@@ -69,12 +71,12 @@ static const struct cli_verb verbs[] = {
                      "  seed                   store this host's files, whatever is stored\n"
                      "  off                    each member leads with its own files; needs --reason\n",
      .example = "restore 12 --path /etc/app/app.conf"},
-    {"switchover", QUERY_FLAGS | WAIT_FLAGS | FLAG_TO | FLAG_REASON | FLAG_FORCE | FLAG_IGNORE_REHEARSAL, 30,
-     verb_request, "ask the leader to hand the lease to the member named by --to", .stops_controller = true,
+    {"switchover", STOP_FLAGS | FLAG_TO | FLAG_FORCE | FLAG_IGNORE_REHEARSAL, 30, verb_request,
+     "ask the leader to hand the lease to the member named by --to", .stops_controller = true,
      .action = ACTION_SWITCHOVER, .group = "Move, restart or stop the controller",
      .example = "--to node2 --reason 'new kernel'"},
-    {"step-down", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON | FLAG_FORCE | FLAG_IGNORE_REHEARSAL, 30,
-     verb_request, "ask the leader to stop its controller and let another lead", .stops_controller = true,
+    {"step-down", STOP_FLAGS | FLAG_FORCE | FLAG_IGNORE_REHEARSAL, 30, verb_request,
+     "ask the leader to stop its controller and let another lead", .stops_controller = true,
      .action = ACTION_STEP_DOWN, .example = "--reason 'new kernel'"},
     {"drill", QUERY_FLAGS | FLAG_YES | FLAG_FORCE_STOP, 0, verb_drill,
      "prove the standbys: move the controller to each one, and back",
@@ -82,12 +84,11 @@ static const struct cli_verb verbs[] = {
      .exit_codes_help = "0 all hosts passed, 1 a host failed, or refused or interrupted,\n"
                         "      2 usage or configuration, 3 no leader, 4 no database, 5 no answer in time",
      .example = "--yes"},
-    {"restart", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON | FLAG_IGNORE_REHEARSAL, 30, verb_request,
+    {"restart", STOP_FLAGS | FLAG_IGNORE_REHEARSAL, 30, verb_request,
      "ask the leader to restart its controller on the same host", .stops_controller = true,
      .action = ACTION_RESTART, .example = "--reason 'new certificate'"},
-    {"stop", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON, 30, verb_stop,
-     "stop the controller, and keep it stopped on all hosts", .stops_controller = true,
-     .example = "--reason 'data migration'"},
+    {"stop", STOP_FLAGS, 30, verb_stop, "stop the controller, and keep it stopped on all hosts",
+     .stops_controller = true, .example = "--reason 'data migration'"},
     {"start", QUERY_FLAGS | WAIT_FLAGS | FLAG_HOLD | FLAG_REASON, 30, verb_start,
      "end a stop: a member starts the controller again", .example = "--timeout 5m"},
     {"hold", QUERY_FLAGS | WAIT_FLAGS | FLAG_FOR | FLAG_REASON, 10, verb_request,
@@ -104,8 +105,11 @@ static const struct cli_verb verbs[] = {
     {"forget", QUERY_FLAGS | FLAG_MEMBER | FLAG_REASON, 40, verb_forget,
      "remove a member that will not come back from the list", .example = "--member node3"},
     {"run", CONFIG_FLAGS | FLAG_TRACE | FLAG_CHECK_CONFIG | FLAG_PRINT_CONFIG | FLAG_JSON, 0, verb_run,
-     "run the sidecar until SIGTERM; --check-config: check its files", .group = "Other verbs",
-     .example = "--check-config"},
+     "run the sidecar until SIGTERM, or run -- COMMAND once under the lease", .group = "Other verbs",
+     .takes_command = true,
+     .exit_codes_help = "0 ended as told, 1 failed, 2 usage or configuration, 6 the name is in use\n"
+                        "      with a COMMAND: its own code, 124 the lease was lost, 125 it was not started",
+     .example = "--config ~/reports.conf -- ./make-report --all"},
     {"replay", FLAG_SCENARIO | FLAG_JSON, 0, verb_replay,
      "replay a trace through the core, and compare the results", "FILE", .example = "/var/tmp/app.trace"},
     {"version", FLAG_JSON, 0, verb_version, "the version of this program", .example = "--json"},
@@ -236,7 +240,7 @@ static void choose_config(const struct cli_verb *v, struct cli_options *o)
 {
     bool names_controller = cli_names_controller(o) || o->tracked_units[0];
 
-    if (!o->all && !o->config_path[0] && (v->flags & FLAG_CONFIG) && !names_controller)
+    if (!o->all && !o->config_path[0] && (v->flags & FLAG_CONFIG) && !names_controller && !o->has_command)
         strcpy(o->config_path, session_default_config());
     if (o->config_path[0])
         advice_set_config(o->config_path);
@@ -277,7 +281,7 @@ int cli_main(int argc, char *argv[])
     if (r == ARGUMENTS_HELP_REQUESTED)
         return flush_output(print_verb_help(v));
     if (r != CLI_OK)
-        return v->usage_exit_code ? v->usage_exit_code : r;
+        return o.has_command ? RUN_ONCE_NOT_STARTED : v->usage_exit_code ?: r;
     if (v->run != verb_run || o.check_config)
         unreadable_keep_notes();
     else

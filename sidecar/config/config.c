@@ -4,10 +4,14 @@
 #include <string.h>
 
 #include "config/reader.h"
+#include "controller/systemd/unit_name.h"
 #include "database/blocking/blocking.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
 #include "util/hash.h"
 #include "util/macro.h"
 #include "util/parse.h"
+#include "util/wordlist.h"
 
 #define FIRST_LISTED_PRIORITY 2000
 
@@ -88,11 +92,15 @@ static void clear_sparsely(struct config *c)
             bytes[i] = 0;
 }
 
-int config_load(const char *path, config_verify_hook_fn verify, struct config *ret,
+static int load(const char *path, config_verify_hook_fn verify, bool may_lack_controller, struct config *ret,
                 struct config_errors *errors)
 {
-    struct config_reader r = {
-        .path = path, .config = ret, .base = ret, .errors = errors, .verify_hook = verify};
+    struct config_reader r = {.path = path,
+                              .config = ret,
+                              .base = ret,
+                              .errors = errors,
+                              .verify_hook = verify,
+                              .may_lack_controller = may_lack_controller};
 
     clear_sparsely(ret);
     snprintf(ret->file, sizeof ret->file, "%s", path);
@@ -115,6 +123,26 @@ int config_load(const char *path, config_verify_hook_fn verify, struct config *r
     config_destroy(&r.file);
     config_text_deinit(&r.text);
     return errors->count > 0;
+}
+
+int config_load(const char *path, config_verify_hook_fn verify, struct config *ret,
+                struct config_errors *errors)
+{
+    return load(path, verify, false, ret, errors);
+}
+
+int config_load_any(const char *path, config_verify_hook_fn verify, struct config *ret,
+                    struct config_errors *errors)
+{
+    return load(path, verify, true, ret, errors);
+}
+
+bool config_is_for_run(const char *path)
+{
+    _cleanup_(freep) struct config *c = calloc(1, sizeof *c);
+    _cleanup_(freep) struct config_errors *errors = calloc(1, sizeof *errors);
+
+    return c && errors && config_load_any(path, NULL, c, errors) == 0 && config_driver(c)->starts_once;
 }
 
 uint32_t config_listed_priority(const struct config_list *prefer, const char *member)
@@ -206,6 +234,24 @@ uint32_t config_fence_digest(const struct config *c)
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
         hash = hash_bytes(hash, texts[i], strlen(texts[i]) + 1);
     return (uint32_t)(hash % UINT32_MAX) + 1;
+}
+
+struct hook_scripts config_user_commands(const struct config *c)
+{
+    struct hook_scripts s = c->scripts;
+
+    s.is_command = c->driver == DRIVER_COMMAND && !fsio_exists(FSIO_PATH(c->state_dir, "process.conf"));
+    if (s.is_command)
+        snprintf(s.promote_command, sizeof s.promote_command, "%s", c->controller_command);
+    return s;
+}
+
+bool config_has_timer(const struct config *config)
+{
+    WORDLIST_FOREACH (unit, config->controller_unit)
+        if (unit_name_has_type(unit.word, "timer"))
+            return true;
+    return false;
 }
 
 bool config_is_address_only(const struct config *config)

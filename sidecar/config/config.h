@@ -88,7 +88,7 @@ struct config {
     bool controller_accept_risk;
     char controller_command[CONFIG_URL_MAX];
     struct hook_scripts scripts;
-    bool controller_untracked;
+    bool controller_untracked, controller_recycles, timer_catch_up;
     char http_listen[CONFIG_TEXT_MAX], http_redirect[CONFIG_TEXT_MAX];
     char http_tls_cert[CONFIG_PATH_MAX], http_tls_key[CONFIG_PATH_MAX];
     char promote[CONFIG_PATH_MAX], demote[CONFIG_PATH_MAX], fence[CONFIG_PATH_MAX], check[CONFIG_PATH_MAX];
@@ -145,6 +145,14 @@ typedef int (*config_verify_hook_fn)(const char *path, char *ret_reason, unsigne
 int config_load(const char *path, config_verify_hook_fn verify, struct config *ret,
                 struct config_errors *errors);
 
+/* The same, but the file may name no controller. It is then for `run -- COMMAND` (R38). */
+int config_load_any(const char *path, config_verify_hook_fn verify, struct config *ret,
+                    struct config_errors *errors);
+bool config_is_for_run(const char *path); /* is it such a file, and without errors? */
+
+#define CONFIG_ONCE_VERSION     "run --"             /* what such a member publishes as controller_version */
+#define CONFIG_ONCE_SHARED_BASE "/tmp/galera-lease-" /* and the uid: for a user without a home */
+
 /* The endpoint that the controller itself uses. */
 const char *config_controller_endpoint(const struct config *config);
 
@@ -192,6 +200,13 @@ bool config_has_own_fence(const struct config *config);
 
 /* A digest of the options that `drill --force-stop` tests: check, fence and kill_budget (R33). Never 0. */
 uint32_t config_fence_digest(const struct config *config);
+
+/* The user's commands. controller_command is among them as promote_command, unless process.conf replaces it.
+ */
+struct hook_scripts config_user_commands(const struct config *config);
+
+/* Is a timer among the controller's units (R37)? */
+bool config_has_timer(const struct config *config);
 
 /* Has the lease no controller, so that only its addresses move (R26)? */
 bool config_is_address_only(const struct config *config);

@@ -12,13 +12,15 @@ static const struct driver_words address = {"the floating IP", "removes", "remov
 const struct driver driver_rows[DRIVERS] = {
     [DRIVER_HOOKS] = {NULL, "promote", &controller, .has_start_script = true},
     [DRIVER_UNIT] = {"systemd", "controller_unit", &controller, .needs_drop_ins = true,
-                     .prints_no_secret = true, .fits_sandbox = true, .has_conf_file = true},
+                     .prints_no_secret = true, .fits_sandbox = true, .can_recycle = true,
+                     .has_conf_file = true},
     [DRIVER_COMMAND] = {"process", "controller_command", &controller, .takes_run_as = true,
-                        .has_conf_file = true},
-    [DRIVER_SCRIPTS] = {"scripts", "promote_command", &controller, .takes_run_as = true,
+                        .can_recycle = true, .finds_copies = true, .has_conf_file = true},
+    [DRIVER_SCRIPTS] = {"scripts", "promote_command", &controller, .takes_run_as = true, .finds_copies = true,
                         .has_start_script = true, .wraps_scripts = true},
     [DRIVER_ADDRESS_ONLY] = {"address-only", "track_unit", &address, .address_only = true,
                              .fits_sandbox = true},
+    [DRIVER_ONCE] = {"once", NULL, &controller, .starts_once = true},
 };
 
 static bool is_shipped_as(const char *hook, const char *libexec_dir, const char *name)

@@ -8,7 +8,15 @@
 #include <stdbool.h>
 
 /* If a configuration sets the options of several drivers, the first in this order is chosen. */
-enum driver_id { DRIVER_HOOKS, DRIVER_UNIT, DRIVER_COMMAND, DRIVER_SCRIPTS, DRIVER_ADDRESS_ONLY, DRIVERS };
+enum driver_id {
+    DRIVER_HOOKS,
+    DRIVER_UNIT,
+    DRIVER_COMMAND,
+    DRIVER_SCRIPTS,
+    DRIVER_ADDRESS_ONLY,
+    DRIVER_ONCE,
+    DRIVERS
+};
 
 /* The words that messages use for what the lease moves: a controller, or only a floating IP. */
 struct driver_words {
@@ -17,13 +25,16 @@ struct driver_words {
 
 struct driver {
     const char *hook;   /* in hooks/; it serves as all four. NULL: the user writes them */
-    const char *option; /* selects that hook */
+    const char *option; /* selects that hook; NULL: the lack of all others does */
     const struct driver_words *words;
     bool address_only;     /* there is no controller (R26) */
     bool needs_drop_ins;   /* its units start only through their gate */
     bool prints_no_secret; /* the last line of a failed start may go into the database */
     bool fits_sandbox;     /* no program of the user would inherit the sidecar's sandbox (sandbox.h) */
     bool takes_run_as;
+    bool starts_once;   /* `run -- COMMAND` (R38) */
+    bool can_recycle;   /* it takes the option controller_recycles (R9.4) */
+    bool finds_copies;  /* the members search their hosts for copies of its daemon (R13.5) */
     bool has_conf_file; /* without @option, the hook reads the controller from its own file */
     /* The user's script starts a daemon, and the check also finds a daemon that ran before the sidecar. */
     bool has_start_script;

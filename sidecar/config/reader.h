@@ -14,6 +14,7 @@ struct config_reader {
     const char *message_prefix; /* message prefix inside a group: "webhooks: "; NULL: none */
     struct config_errors *errors;
     config_verify_hook_fn verify_hook;
+    bool may_lack_controller;
     struct config_text text;
     config_t file; /* parsed from text */
 };

@@ -1,4 +1,5 @@
 /* Checks the configuration as a whole, for errors that no single setting shows. */
+#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -8,6 +9,7 @@
 #include "config/sync.h"
 #include "controller/systemd/unit_name.h"
 #include "optional/web/http/redirect.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/wordlist.h"
@@ -34,9 +36,10 @@ static void choose_driver(struct config_reader *r)
     if (c->controller_unit[0] && c->controller_command[0])
         config_reject_option(r, "controller_command", "controller_unit is also set: remove one of them");
     for (const struct driver *d = driver_rows; !shipped && d < driver_rows + DRIVERS; d++) {
-        const char *value = (const char *)c + option_find(d->option)->offset;
+        bool is_chosen =
+            d->option ? *((const char *)c + option_find(d->option)->offset) != '\0' : r->may_lack_controller;
 
-        shipped = value[0] ? d->hook : NULL;
+        shipped = is_chosen ? d->hook : NULL;
     }
     for (size_t i = 0; i < ARRAY_SIZE(hooks); i++) {
         if (shipped && !names_hook(r))
@@ -54,6 +57,8 @@ static void check_scripts(struct config_reader *r)
     if (c->controller_untracked && !config_has_own_fence(c))
         config_reject_option(r, "controller_untracked",
                              "needs a fence of your own: ours kills only the processes that it tracks");
+    if (c->controller_recycles && !config_driver(c)->can_recycle)
+        config_reject_option(r, "controller_recycles", "needs controller_unit or controller_command");
     if (s->run_as[0] && !s->promote_command[0] && !config_driver(c)->takes_run_as)
         config_reject_option(r, "run_as", "has no effect without promote_command or controller_command");
     for (enum script_option o = SCRIPT_DEMOTE; !s->promote_command[0] && o <= SCRIPT_PID_FILE; o++)
@@ -180,13 +185,48 @@ static void set_default_member(struct config_reader *r)
         config_error(r, NULL, "member", "is missing, and the host name \"%s\" cannot be used instead", host);
 }
 
+/*
+ * R38: `run -- COMMAND` has other defaults. Its log must not mix with the command's output, and its cgroup is
+ * the caller's. Each user of a host is a member, with directories that no other host shares.
+ */
+static void complete_once(struct config_reader *r)
+{
+    struct config *c = r->config;
+    const struct passwd *user = getpwuid(geteuid());
+    char host[sizeof c->member];
+
+    if (!config_driver(c)->starts_once)
+        return;
+    if (c->sync.count > 0)
+        config_reject_option(r, "sync", "needs a controller");
+    if (!config_find_setting(r, "log_level"))
+        strcpy(c->log_level, "error");
+    if (!config_find_setting(r, "cgroup"))
+        strcpy(c->cgroup, "off");
+    strcpy(c->controller_version, CONFIG_ONCE_VERSION);
+    if (geteuid() == 0)
+        return;
+    if (!config_find_setting(r, "member") &&
+        snprintf(c->member, sizeof c->member, "%s-%u", strcpy(host, c->member), geteuid()) >=
+            (int)sizeof c->member)
+        config_error(r, NULL, "member", "is missing, and the host name is too long to be used instead");
+    const char *base = user && user->pw_dir[0] == '/' && access(user->pw_dir, W_OK) == 0
+                           ? FORMAT(CONFIG_PATH_MAX, "%s/.local/state/galera-lease", user->pw_dir)
+                           : FORMAT(CONFIG_PATH_MAX, CONFIG_ONCE_SHARED_BASE "%u", geteuid());
+
+    if (!c->state_dir[0])
+        format_text(c->state_dir, sizeof c->state_dir, "%s/%s/%s/state", base, c->member, c->name);
+    if (!c->run_dir[0])
+        format_text(c->run_dir, sizeof c->run_dir, "%s/%s/%s/run", base, c->member, c->name);
+}
+
 /* Finds options that depend on another option that is not set. */
 static void check_dependencies(struct config_reader *r)
 {
     static const char *const names[][2] = {{"health_text", "health_url"}, {"health_timeout", "health_url"},
                                            {"health_ca", "health_url"},   {"sync_exclude", "sync"},
                                            {"neighbours", "floating_ip"}, {"track_grace", "track_unit"},
-                                           {"require_match", "files"}};
+                                           {"require_match", "files"},    {"pid_dir_owner", "pid_file"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++)
         if (config_find_setting(r, names[i][0]) && !config_find_setting(r, names[i][1]))
@@ -358,6 +398,7 @@ void config_complete_and_check(struct config_reader *r)
     check_choices(r);
     check_standalone(r);
     set_default_member(r);
+    complete_once(r);
     check_dependencies(r);
     config_check_drift_paths(r);
     check_drift_paths_length(r);

@@ -89,6 +89,14 @@ void command_record_stop(const char *run_dir)
     write_started(run_dir, "- - none");
 }
 
+void command_read_log_path(const char *run_dir, char *ret, size_t size)
+{
+    if (fsio_read(FSIO_PATH(run_dir, COMMAND_LOG_PATH_FILE), ret, size, NULL) == 0 && ret[0] == '/')
+        ret[strcspn(ret, "\n")] = '\0';
+    else
+        snprintf(ret, size, "%s/controller.log", run_dir);
+}
+
 bool command_take_log_path(const char *run_dir, char ret_log[PATH_MAX])
 {
     const char *path = FSIO_PATH(run_dir, COMMAND_UNREPORTED_LOG_FILE);

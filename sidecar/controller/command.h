@@ -45,6 +45,9 @@ int command_record_start(const char *run_dir, uint64_t first, int part, const ch
 /* Records that no process of the command is left, so that later checks need not search for one. */
 void command_record_stop(const char *run_dir);
 
+/* The log of the last start, or else the default one. */
+void command_read_log_path(const char *run_dir, char *ret, size_t size);
+
 /* Gives the path of the log, once for each start. */
 bool command_take_log_path(const char *run_dir, char ret_log[PATH_MAX]);
 

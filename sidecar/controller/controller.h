@@ -18,6 +18,9 @@
 #define CONTROLLER_EXIT_FILE  "controller.exit"   /* in run_dir: "EPOCH TEXT" */
 #define CONTROLLER_FORCE_FILE "controller.forced" /* in run_dir: "TEXT" */
 
+/* R9.4: a controller that recycles has crashed if it exits sooner than this. */
+#define CONTROLLER_RECYCLE_MIN_S 5
+
 /* In run_dir: see lease/state/leader_file.h. */
 #define CONTROLLER_LEADER_FILE "leads"
 

@@ -1,14 +1,17 @@
 #include "controller/copies.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "controller/pid_file.h"
+#include "controller/proc/cgroup.h"
 #include "controller/proc/pidref.h"
 #include "controller/proc/tree.h"
 #include "util/format.h"
+#include "util/fsio.h"
 #include "util/hash.h"
 #include "util/macro.h"
 
@@ -61,6 +64,8 @@ static bool runs_daemon(struct pass *p, pid_t pid, struct identity *ret)
             continue;
         if (has_failed(p, identity_read_arguments(pid, ret)) || ret->arguments != known->arguments)
             continue;
+        if (known->directory != 0 && (identity_read_directory(pid) ?: known->directory) != known->directory)
+            continue;
         if (!has_failed(p, identity_read(pid, ret)) && (has_paths || strcmp(ret->name, known->name) == 0))
             return true;
     }
@@ -108,11 +113,22 @@ static bool belongs_to_another(struct pass *p, pid_t pid)
     return tree_find_part(p->search->run_dir, pid) >= 0;
 }
 
+static uint64_t read_origin(pid_t pid, const struct identity *id)
+{
+    char cgroup[CGROUP_PATH_MAX] = "";
+    uint32_t directory = identity_read_directory(pid);
+
+    cgroup_of_pid(pid, cgroup);
+    return directory == 0
+               ? 0
+               : hash_text(FORMAT(CGROUP_PATH_MAX + 32, "%u %u %s", id->uid, directory, cgroup)) | 1;
+}
+
 static void add(struct copies *found, uint64_t process, const struct identity *id)
 {
     if (found->count == COPIES_MAX || !pidref_alive(process) || copies_contain(found, process))
         return;
-    found->list[found->count].process = process;
+    found->list[found->count] = (struct copy){process, read_origin(pidref_pid(process), id)};
     identity_describe(pidref_pid(process), id, found->list[found->count++].text);
 }
 
@@ -122,6 +138,37 @@ static void examine(struct pass *p, pid_t pid)
 
     if (runs_daemon(p, pid, &id) && !is_in_container(pid) && !belongs_to_another(p, pid))
         add(&p->search->found, pidref_from_pid(pid), &id);
+}
+
+/* ---------------------------------------------------------------- acknowledgements */
+
+/* The file has a line for each origin, the newest first. */
+#define ORIGIN_LINE(origin) FORMAT(ORIGIN_LENGTH + 1, "%016" PRIx64 "\n", origin)
+#define ORIGIN_LENGTH       17
+#define ORIGINS_SIZE        (32 * ORIGIN_LENGTH + 1)
+
+static const char *read_origins(const char *state_dir, char ret[ORIGINS_SIZE])
+{
+    return fsio_read(FSIO_PATH(state_dir, COPIES_ACKNOWLEDGED_FILE), ret, ORIGINS_SIZE, NULL) == 0 ? ret : "";
+}
+
+void copies_acknowledge(const char *state_dir, uint64_t origin)
+{
+    char buffer[ORIGINS_SIZE];
+    const char *known = read_origins(state_dir, buffer);
+
+    if (!strstr(known, ORIGIN_LINE(origin))) /* after a failure, the next such copy raises the alarm */
+        fsio_replace_printf(FSIO_PATH(state_dir, COPIES_ACKNOWLEDGED_FILE), 0644, "%s%.*s",
+                            ORIGIN_LINE(origin), ORIGINS_SIZE - 1 - 2 * ORIGIN_LENGTH, known);
+}
+
+static void mark_acknowledged(struct copy_search *s)
+{
+    char buffer[ORIGINS_SIZE];
+    const char *known = s->state_dir && s->found.count > 0 ? read_origins(s->state_dir, buffer) : "";
+
+    for (struct copy *c = s->found.list; c < s->found.list + s->found.count; c++)
+        c->is_acknowledged = c->origin != 0 && strstr(known, ORIGIN_LINE(c->origin));
 }
 
 /* ---------------------------------------------------------------- a pass */
@@ -185,7 +232,7 @@ static uint64_t digest_of(const struct pass *p)
     uint64_t hash = HASH_INIT + p->own_daemon;
 
     for (const struct identity *id = p->known.list; id < p->known.list + p->known.count; id++)
-        hash = hash_bytes(hash + id->path, &id->arguments, sizeof id->arguments);
+        hash = hash_bytes(hash + id->path + id->directory, &id->arguments, sizeof id->arguments);
     return hash;
 }
 
@@ -205,6 +252,7 @@ int copies_search(struct copy_search *s, pid_t last_pid)
         add(&s->found, f.process, &f.identity);
     if (p.known.count > 0)
         examine_host(&p, last_pid, digest_of(&p) != last_digest);
+    mark_acknowledged(s);
     if (p.error == 0)
         s->known_digest = digest_of(&p);
     return p.error;

@@ -1,8 +1,8 @@
 #pragma once
 /*
  * Finds the *copies* of a daemon: processes that run it, but that no sidecar has started (R13.5). It sends no
- * signal. A copy has the executable and the arguments of a known identity, or is in the pid file and has that
- * executable. Its workers and the processes of containers do not count.
+ * signal. A copy has the executable, the arguments and the directory of a known identity, or is in the pid
+ * file and has that executable. Its workers and the processes of containers do not count.
  *
  * A *pass* is one call of copies_search(). Its cost must not grow with the number of processes. So only the
  * first one examines all. Later ones examine the pids that the kernel has given out lately, and a few older
@@ -18,11 +18,15 @@
 /* A new process is examined in this many passes, because a start script may call exec() late. */
 #define COPIES_RECENT_PASSES 5
 
+#define COPIES_ACKNOWLEDGED_FILE "acknowledged-copies" /* in state_dir */
+
 #define COPIES_REMEDY                                                                                        \
     "stop that process, and find what has started it. Then, or if it may run: {alarm ack} --reason TEXT"
 
 struct copy {
-    uint64_t process; /* pidref */
+    uint64_t process;     /* pidref */
+    uint64_t origin;      /* a digest of its user, directory and unit; 0: unknown */
+    bool is_acknowledged; /* an operator has accepted an earlier copy of that origin */
     char text[PROBLEM_TEXT_SIZE];
 };
 
@@ -33,6 +37,7 @@ struct copies {
 
 struct copy_search {
     const char *run_dir, *pid_file, *run_as; /* the last two may be empty */
+    const char *state_dir;                   /* NULL: no copy counts as acknowledged */
     bool may_be_untracked; /* the lease's own daemon may run outside our trees, as after an adoption */
     struct copies found;
     /*
@@ -53,5 +58,7 @@ struct copy_search {
 int copies_search(struct copy_search *search, pid_t last_pid);
 
 void copies_deinit(struct copy_search *search);
+
+void copies_acknowledge(const char *state_dir, uint64_t origin);
 
 bool copies_contain(const struct copies *copies, uint64_t process);

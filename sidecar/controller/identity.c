@@ -5,10 +5,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "controller/proc/cgroup.h"
 #include "controller/proc/pidref.h"
+#include "controller/proc/pids.h"
 #include "controller/proc/user.h"
+#include "controller/process.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -34,6 +37,11 @@ static uint32_t shorten(uint64_t hash)
     return (uint32_t)(hash % UINT32_MAX) + 1;
 }
 
+uint32_t identity_digest(const char *path)
+{
+    return shorten(hash_text(path));
+}
+
 static int read_link(pid_t pid, const char *name, char ret[PATH_MAX])
 {
     ssize_t length = readlink(FORMAT(64, "/proc/%d/%s", (int)pid, name), ret, PATH_MAX - 1);
@@ -51,10 +59,41 @@ int identity_read_executable(pid_t pid, struct identity *ret)
     char path[PATH_MAX];
     int r = read_link(pid, "exe", path);
 
-    ret->path = r < 0 ? 0 : shorten(hash_text(path));
+    ret->path = r < 0 ? 0 : identity_digest(path);
     snprintf(ret->file, sizeof ret->file, "%s", r < 0 ? UNREAD_FILE : basename(path));
     make_word(ret->file);
     return r;
+}
+
+uint32_t identity_read_directory(pid_t pid)
+{
+    char path[PATH_MAX];
+
+    return read_link(pid, "cwd", path) < 0 ? 0 : identity_digest(path);
+}
+
+/* Only a regular file counts: a verb such as "run" is also the name of a directory in /. */
+static bool names_relative_file(pid_t pid, const char *argument)
+{
+    const char *equals = argument[0] == '-' ? strchr(argument, '=') : NULL,
+               *name = equals ? equals + 1 : argument;
+    struct stat st;
+
+    return !strchr("/-", name[0]) && stat(FORMAT(PATH_MAX, "/proc/%d/cwd/%s", (int)pid, name), &st) == 0 &&
+           S_ISREG(st.st_mode);
+}
+
+/* The digest of the arguments has the directory of a first one that begins with "./". */
+static uint32_t read_relevant_directory(pid_t pid)
+{
+    _cleanup_(fclosep) FILE *file = fopen(FORMAT(64, "/proc/%d/cmdline", (int)pid), "re");
+    _cleanup_(freep) char *word = NULL;
+    size_t size = 0;
+
+    for (size_t i = 0; file && getdelim(&word, &size, '\0', file) > 0; i++)
+        if (i > 0 && !(i == 1 && starts_with(word, "./")) && names_relative_file(pid, word))
+            return identity_read_directory(pid);
+    return 0;
 }
 
 /*
@@ -134,17 +173,21 @@ int identity_read(pid_t pid, struct identity *ret)
 
 void identity_format(const struct identity *id, char ret[IDENTITY_TEXT_SIZE])
 {
-    snprintf(ret, IDENTITY_TEXT_SIZE, "%.54s %s %s %08" PRIx32 " %08" PRIx32 " %d", id->user, id->name,
-             id->file, id->path, id->arguments, (int)id->writer);
+    snprintf(ret, IDENTITY_TEXT_SIZE, "%.54s %s %.54s %08" PRIx32 " %08" PRIx32 " %d%s", id->user, id->name,
+             id->file, id->path, id->arguments, (int)id->writer,
+             id->directory ? FORMAT(10, " %08" PRIx32, id->directory) : "");
 }
 
 bool identity_parse(const char *text, struct identity *ret)
 {
     unsigned writer = IDENTITY_WRITER_UNKNOWN;
+    char file[64] = ""; /* as long as version 0.6.0 writes it */
 
     *ret = (struct identity){0};
-    int words = sscanf(text, "%63s %19s %63s %8" SCNx32 " %8" SCNx32 " %1u", ret->user, ret->name, ret->file,
-                       &ret->path, &ret->arguments, &writer);
+    int words = sscanf(text, "%63s %19s %63s %8" SCNx32 " %8" SCNx32 " %1u %8" SCNx32, ret->user, ret->name,
+                       file, &ret->path, &ret->arguments, &writer, &ret->directory);
+
+    snprintf(ret->file, sizeof ret->file, "%.54s", file);
 
     if (writer <= IDENTITY_WRITER_USER)
         ret->writer = (enum identity_writer)writer;
@@ -188,13 +231,30 @@ void identity_learn(const char *run_dir, uint64_t process, uint64_t age_ms, enum
     if (identity_read(pidref_pid(process), &id) < 0 || id.arguments == 0 || !pidref_alive(process))
         return;
     id.writer = writer;
+    id.directory = read_relevant_directory(pidref_pid(process));
     if (age_ms < IDENTITY_MIN_AGE_MS) {
-        id.path = id.arguments = 0;
+        id.path = id.arguments = id.directory = 0;
         strcpy(id.file, NO_PROGRAM);
     }
     identity_format(&id, text);
     if (strcmp(text, own) != 0) /* if this fails, the next check tries again */
         fsio_replace_printf(FSIO_PATH(run_dir, IDENTITY_OWN_FILE), 0644, "%s", text);
+}
+
+/* A lease that only chooses a host runs `sleep infinity`. Other programs run that, too, and do no harm. */
+void identity_learn_command(const char *run_dir)
+{
+    _cleanup_(pids_deinit) struct pids children = {0};
+    uint64_t process = process_read_main(run_dir);
+    struct identity id;
+
+    if (identity_read_executable(pidref_pid(process), &id) == 0 && strcmp(id.file, PROCESS_PROGRAM) == 0) {
+        pids_add_children(&children, pidref_pid(process)); /* of the recycler, the oldest first */
+        process = children.count > 0 ? pidref_from_pid(children.list[0]) : 0;
+        identity_read_executable(pidref_pid(process), &id);
+    }
+    if (strcmp(id.file, "sleep") != 0 && pidref_alive(process))
+        identity_learn(run_dir, process, pidref_age_ms(process), IDENTITY_WRITER_UNKNOWN);
 }
 
 /* ---------------------------------------------------------------- for messages */

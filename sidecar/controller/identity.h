@@ -4,7 +4,8 @@
  * identities: that of the daemon which it has started, and the one that the last holder of the lease has
  * published. So even a host that has never led can recognise the daemon.
  *
- * As text it is "USER NAME FILE PATH ARGUMENTS WRITER". Version 0.5.0 writes and reads the first three words.
+ * As text it is "USER NAME FILE PATH ARGUMENTS WRITER DIRECTORY". Version 0.5.0 writes and reads the first
+ * three words, and 0.6.0 the first six.
  *
  * Any process, any thread. The functions can block on a process that hangs in the kernel.
  */
@@ -25,11 +26,12 @@ enum identity_writer { IDENTITY_WRITER_UNKNOWN, IDENTITY_WRITER_ROOT, IDENTITY_W
 struct identity {
     char user[64];
     char name[20]; /* the process can change it, so it proves nothing */
-    char file[64]; /* the last part of the executable's path */
+    char file[55]; /* the last part of the executable's path */
     /*
      * Digests; 0: unknown. The arguments can hold a password, and a digest of 32 bits reveals little of it.
      */
     uint32_t path, arguments;
+    uint32_t directory; /* the working directory; 0 also if no argument names a file relative to it */
     enum identity_writer writer; /* of the pid file */
     uid_t uid;                   /* not a part of the text */
 };
@@ -45,6 +47,11 @@ int identity_read(pid_t pid, struct identity *ret);
 /* These read only a part, which is much cheaper. They return as above. */
 int identity_read_executable(pid_t pid, struct identity *ret); /* file and path */
 int identity_read_arguments(pid_t pid, struct identity *ret);
+
+/* The digests of a @path as in struct identity, and of the working directory of @pid; 0: it cannot be read.
+ */
+uint32_t identity_digest(const char *path);
+uint32_t identity_read_directory(pid_t pid);
 
 void identity_format(const struct identity *identity, char ret[IDENTITY_TEXT_SIZE]);
 bool identity_parse(const char *text, struct identity *ret);
@@ -63,6 +70,7 @@ struct identities identity_load_known(const char *run_dir, const char *holder_te
  * only if no identity is known, and without its executable and arguments.
  */
 void identity_learn(const char *run_dir, uint64_t process, uint64_t age_ms, enum identity_writer writer);
+void identity_learn_command(const char *run_dir); /* the same for controller_command, if it runs */
 bool identity_has_program(const struct identity *identity);
 
 /* "process 7 (appd, user app), started by the unit cron.service". Returns @ret. */

@@ -131,8 +131,6 @@ static pid_t read_pid(const char *path, struct stat *ret_stat, uid_t *author, bo
     return (pid_t)pid;
 }
 
-#define DIRECTORY_OF(path) FORMAT(PATH_MAX, "%.*s", (int)(basename(path) - (path)), path)
-
 int pid_file_remove(const char *path)
 {
     struct stat st = {0};
@@ -140,7 +138,7 @@ int pid_file_remove(const char *path)
 
     if (geteuid() != 0)
         return unlink(path) == 0 || truncate(path, 0) == 0 ? 0 : -errno;
-    _cleanup_(closep) int directory = open_by_steps(DIRECTORY_OF(path), &st, &author);
+    _cleanup_(closep) int directory = open_by_steps(PID_FILE_DIRECTORY(path), &st, &author);
 
     if (directory < 0)
         return directory;
@@ -152,45 +150,6 @@ int pid_file_remove(const char *path)
 static bool runs_as_user(const char *run_as)
 {
     return run_as[0] && strcmp(run_as, "root") != 0;
-}
-
-/*
- * Finds the user that writes the pid file, and leaves @ret unchanged for root. -ENODATA: neither run_as nor a
- * recorded identity names that user.
- */
-static int find_writer(const char *run_as, const char *run_dir, struct user *ret)
-{
-    const struct identities known = identity_load_known(run_dir, "");
-
-    if (runs_as_user(run_as))
-        return user_find(run_as, ret);
-    for (const struct identity *id = known.list; id < known.list + known.count; id++)
-        if (id->writer == IDENTITY_WRITER_USER && sscanf(id->user, "%u%c", &ret->uid, &(char){0}) == 1)
-            return 0; /* the identity has a numeric uid if the user is not in /etc/passwd */
-        else if (id->writer != IDENTITY_WRITER_UNKNOWN)
-            return id->writer == IDENTITY_WRITER_USER ? user_find(id->user, ret) : 0;
-    return -ENODATA;
-}
-
-/*
- * A boot empties /run, and only root can create a directory there. Before galera-lease took over, the
- * daemon's former way of starting usually did that.
- */
-void pid_file_make_directory(const char *path, const char *run_as, const char *run_dir, bool start)
-{
-    const char *directory = DIRECTORY_OF(path);
-    const char *name = directory + (starts_with(directory, "/var/") ? strlen("/var") : 0);
-    struct user user = {0};
-
-    if (!starts_with(name, "/run/") || strchr(name + strlen("/run/"), '/') != strrchr(name, '/') ||
-        fsio_exists(directory))
-        return;
-    int r = find_writer(run_as, run_dir, &user);
-
-    if ((r < 0 && !(r == -ENODATA && start)) || mkdir(directory, 0755) < 0)
-        return;
-    if (chmod(directory, 0755) < 0 || lchown(directory, user.uid, user.gid) < 0)
-        rmdir(directory);
 }
 
 /* ---------------------------------------------------------------- the verdict */

@@ -13,6 +13,9 @@
 
 #define PID_FILE_COPY_RECORD "copy.record" /* record.h: a probable copy that is being stopped */
 
+/* With the slash at its end. Needs util/format.h. */
+#define PID_FILE_DIRECTORY(path) FORMAT(PATH_MAX, "%.*s", (int)(basename(path) - (path)), path)
+
 enum pid_owner {
     PID_NONE,     /* there is no file, or its process has ended */
     PID_FOREIGN,  /* the file is stale, and another process has its number */
@@ -67,13 +70,6 @@ struct pid_file pid_file_probe(const char *path, const char *run_as, const char 
  * another owner. 0 or a negative errno.
  */
 int pid_file_remove(const char *path);
-
-/*
- * Creates the pid file's directory if it is missing and lies directly in /run. Its owner is the user that
- * writes the file (R32.12). If root runs the scripts, that user is unknown until some host has started the
- * daemon. Until then, the directory is created only if @start is set, and belongs to root.
- */
-void pid_file_make_directory(const char *path, const char *run_as, const char *run_dir, bool start);
 
 /* As identity_describe(). */
 const char *pid_file_describe(const struct pid_file *file, char ret[PROBLEM_TEXT_SIZE]);

@@ -202,6 +202,8 @@ static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
         return r;
     sc->machine = machine_read_fingerprint(MACHINE_SYS, c->state_dir);
     load_state(c, saved, &sc->state_read_at);
+    if (config_driver(c)->starts_once) /* what an earlier run has left is another command */
+        saved->remaining_ns = 0;
     saved->fencing = predecessor != 0;
     swap_incarnation(sc, saved);
     take_adoption_request(c, saved);

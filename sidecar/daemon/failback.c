@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "daemon/controller/timers.h"
 #include "daemon/sidecar.h"
 #include "util/log.h"
 #include "util/macro.h"
@@ -53,8 +54,10 @@ void failback_supervise(struct sidecar *sc)
         strcpy(f->holder, sc->lease.row.holder);
     }
     /* Ask the database what could prevent a failback. Ask early, too, so that the status can show it. */
-    if (begins || is_due(sc))
-        client_read_failback_facts(sc->client);
+    if (!begins && !is_due(sc))
+        return;
+    timers_ask_leader(sc);
+    client_read_failback_facts(sc->client);
 }
 
 void failback_request_if_allowed(struct sidecar *sc, const struct client_answer *a)
@@ -72,7 +75,7 @@ void failback_request_if_allowed(struct sidecar *sc, const struct client_answer 
     sc->status_due = true;
     if (facts.busy)
         f->since_slow_ns = sc->lease.now.slow_ns;
-    if (!is_due(sc))
+    if (!is_due(sc) || timers_job_runs(sc))
         return;
     log_info("failback", "This member ranks above the leader, and asks for a switchover", NULL,
              "lease=%s member=%s leader=%s failures=%" PRIu64, sc->config->name, sc->config->member,
@@ -90,7 +93,8 @@ struct view_failback failback_status(const struct sidecar *sc)
     if (f->since_slow_ns == 0 || lease_rank(&sc->lease) != 0)
         return (struct view_failback){VIEW_FAILBACK_IDLE};
     return (struct view_failback){f->facts.chosen ? VIEW_FAILBACK_OVERRULED
-                                  : f->facts.busy ? VIEW_FAILBACK_PAUSED
-                                                  : VIEW_FAILBACK_WAITING,
+                                  : f->facts.busy || (is_due(sc) && timers_job_runs(sc))
+                                      ? VIEW_FAILBACK_PAUSED
+                                      : VIEW_FAILBACK_WAITING,
                                   .left_ns = wait_left_ns(sc), .failures = f->facts.failures};
 }

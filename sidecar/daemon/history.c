@@ -85,6 +85,14 @@ void history_observe_leader(struct sidecar *sc)
     }
 }
 
+uint64_t history_last_leader_ms(const struct history *history)
+{
+    const struct last_leader *last = &history->last_leader;
+    uint64_t age_ms = last->age_ms + (clocks_boot_ns() - last->read_ns) / LEASE_NS_PER_MS;
+
+    return last->epoch == 0 ? 0 : sub_u64(clocks_wall_ms(), age_ms);
+}
+
 /*
  * The last leader was lost if its lease expired. It was also lost if its heartbeats have stopped and its
  * lease was free: an operator has then released the lease, or the leader's host did so after a reboot (R7.6).
@@ -92,10 +100,9 @@ void history_observe_leader(struct sidecar *sc)
 void history_add_lost_leader(struct sidecar *sc, enum lease_reason acquired_for)
 {
     const struct last_leader *last = &sc->history.last_leader;
-    uint64_t age_ms = last->age_ms + (clocks_boot_ns() - last->read_ns) / LEASE_NS_PER_MS;
     bool lost = acquired_for == LEASE_REASON_EXPIRED || (acquired_for == LEASE_REASON_FREE && last->silent);
     struct statement_event event = {
-        .at_ms = sub_u64(clocks_wall_ms(), age_ms),
+        .at_ms = history_last_leader_ms(&sc->history),
         .epoch = last->epoch,
         .member = last->name,
         .what = "last-seen",

@@ -36,6 +36,9 @@ void history_add(struct sidecar *sidecar, struct statement_event *event); /* set
 void history_observe_leader(struct sidecar *sidecar); /* after each read of the members */
 void history_add_lost_leader(struct sidecar *sidecar, enum lease_reason acquired_for);
 
+/* The wall time of that leader's last sign of life; 0: this sidecar has seen no leader. */
+uint64_t history_last_leader_ms(const struct history *history);
+
 void history_log_if_refused(struct sidecar *sidecar, const struct client_answer *answer);
 /* On the leader, deletes old events from time to time. Call once a second. */
 void history_prune_if_due(struct sidecar *sidecar);

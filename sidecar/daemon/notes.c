@@ -16,8 +16,10 @@
 #include "daemon/controller/guardian.h"
 #include "daemon/controller/hooks.h"
 #include "daemon/controller/late_fence.h"
+#include "daemon/controller/once.h"
 #include "daemon/controller/starts.h"
 #include "daemon/controller/stops.h"
+#include "daemon/controller/timers.h"
 #include "daemon/files/sync_child.h"
 #include "daemon/history.h"
 #include "daemon/members.h"
@@ -224,6 +226,8 @@ void notes_apply(struct sidecar *sc, const struct lease_command *c)
     crashes_detect_and_report(sc, c, event.at_ms);
     stops_apply_note(sc, c);
     starts_apply_note(sc, c);
+    timers_apply_note(sc, c);
+    once_apply_note(sc, c);
     log_note(sc, c);
     if (c->note.note == LEASE_NOTE_ROGUE)
         copy_watch_note_alarm(sc, escapes_describe_rogue(&sc->escapes));

@@ -19,6 +19,7 @@
 #include "daemon/controller/force_stop.h"
 #include "daemon/controller/packages.h"
 #include "daemon/controller/stops.h"
+#include "daemon/controller/timers.h"
 #include "daemon/event_queue.h"
 #include "daemon/files/sync_child.h"
 #include "daemon/members.h"
@@ -398,12 +399,18 @@ static bool refuse_if_none_can_claim(struct sidecar *sc)
     return eligible && refuse_if_cannot_claim(sc, sc->config->member);
 }
 
+#define ONCE_REFUSAL "refused: the leader runs a command once, and would not start it again"
+
 /* Refuses a restart if the controller could not start here again after its stop. */
 static bool refuse_if_unfit(struct sidecar *sc)
 {
     const struct condition *cause = conditions_first(&sc->conditions, EFFECT_UNFIT);
     char reason[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1] = "";
 
+    if (config_driver(sc->config)->starts_once) {
+        finish_request(sc, ONCE_REFUSAL);
+        return true;
+    }
     if (!cause)
         return refuse_if_cannot_claim(sc, sc->config->member);
     strbuf_append_or_cut(outcome, sizeof outcome,
@@ -415,19 +422,24 @@ static bool refuse_if_unfit(struct sidecar *sc)
 }
 
 /*
- * R20, R25: refuses an automatic switchover (failback) or a test (drill) during a hold or a package upgrade.
- * The sender has checked that, too, but the hold or upgrade may have begun since.
+ * R20, R25, R37.6: refuses an automatic switchover (failback) or a test (drill) during a hold, a package
+ * upgrade or a job. The sender has checked that, too, but they may have begun since.
  */
 static bool refuse_in_maintenance(struct sidecar *sc)
 {
     enum action_origin origin = sc->requests.current.origin;
     bool held = lease_hold_left_ns(&sc->lease) != 0;
 
-    if ((origin != ORIGIN_FAILBACK && origin != ORIGIN_DRILL) || (!held && !lease_awaits_package(&sc->lease)))
+    if (origin != ORIGIN_FAILBACK && origin != ORIGIN_DRILL)
         return false;
-    finish_request(sc, FORMAT(64, "refused: there is no %s during a %s", action_origin_names[origin],
-                              held ? "hold" : "package upgrade"));
-    return true;
+    if (held || lease_awaits_package(&sc->lease))
+        finish_request(sc, FORMAT(64, "refused: there is no %s during a %s", action_origin_names[origin],
+                                  held ? "hold" : "package upgrade"));
+    else if (timers_job_runs(sc))
+        finish_request(sc, ACTION_JOB_REFUSAL);
+    else if (config_driver(sc->config)->starts_once)
+        finish_request(sc, ONCE_REFUSAL);
+    return sc->requests.id == 0;
 }
 
 /*

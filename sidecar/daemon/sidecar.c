@@ -9,9 +9,11 @@
 #include <unistd.h>
 
 #include "daemon/confinement.h"
+#include "daemon/controller/once.h"
 #include "daemon/endpoints.h"
 #include "daemon/notes.h"
 #include "daemon/status/rehearsals.h"
+#include "database/link/answer.h"
 #include "database/link/worker.h"
 #include "util/clocks.h"
 #include "util/log.h"
@@ -235,7 +237,7 @@ static void on_members(struct sidecar *sc, const struct client_answer *a)
     bool could_overwrite = lease_heartbeat_mode(&sc->lease) == LEASE_HEARTBEAT_OVERWRITE;
 
     history_observe_leader(sc);
-    if (members_accept_list(sc, a)) {
+    if (!once_refuses_members(sc) && members_accept_list(sc, a)) {
         push_and_step(sc, &e);
         if (!could_overwrite && lease_heartbeat_mode(&sc->lease) == LEASE_HEARTBEAT_OVERWRITE) {
             members_send_heartbeat(sc); /* so that the others see us at once */
@@ -294,8 +296,10 @@ static void on_answer(const struct client_answer *a, void *userdata)
 {
     struct sidecar *sc = userdata;
     bool ok = a->outcome == LEASE_RESULT_OK;
+    bool is_about_timers = a->kind == CLIENT_TIMERS || a->kind == CLIENT_WRITE_TIMER;
 
-    if (a->kind != CLIENT_PROBE) {
+    /* An older schema has no table for timers. */
+    if (a->kind != CLIENT_PROBE && !(is_about_timers && answer_absent(a->error))) {
         errors_report_if_failed(sc, a);
         stop_if_schema_foreign(sc, a);
     }
@@ -328,6 +332,8 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_EVENT: history_log_if_refused(sc, a); break;
     case CLIENT_PRUNE: history_continue_pruning(sc, a); break;
     case CLIENT_FAILBACK_FACTS: failback_request_if_allowed(sc, a); break;
+    case CLIENT_TIMERS:
+    case CLIENT_WRITE_TIMER: timers_take_answer(sc, a); break;
     case CLIENT_FAILBACK_REQUEST:
     case CLIENT_HEARTBEAT:
     case CLIENT_DETAIL:
@@ -366,6 +372,7 @@ static void on_tick(void *userdata)
     client_tick(sc->client, clocks_boot_ns());
     rehearsals_tick(sc);
     copy_watch_tick(sc);
+    timers_tick(sc);
     fitness_update_endpoint(sc);
     status_post_with_details(sc);
     http_child_supervise(sc);
@@ -445,6 +452,8 @@ int sidecar_start(struct sidecar *sc, const struct lease_saved_state *saved)
         r = hooks_init(sc);
     if (r >= 0)
         r = copy_watch_init(sc, saved->adopt);
+    if (r >= 0)
+        r = timers_init(sc);
     if (r >= 0)
         r = floating_ips_init(sc);
     if (r >= 0)

@@ -27,6 +27,7 @@
 #include "daemon/controller/packages.h"
 #include "daemon/controller/starts.h"
 #include "daemon/controller/stops.h"
+#include "daemon/controller/timers.h"
 #include "daemon/controller/unit_watch.h"
 #include "daemon/event_queue.h"
 #include "daemon/failback.h"
@@ -68,6 +69,7 @@ enum sidecar_timer {
     TIMER_PAUSE,
     TIMER_HANDOVER,
     TIMER_TRACKING,
+    TIMER_JOBS,
     TIMER_LEFTOVERS
 };
 _Static_assert(TIMER_LEFTOVERS < LOOP_TIMERS, "the loop has a timer for each");
@@ -107,9 +109,10 @@ struct sidecar {
     struct controller_watch controller;
     struct hooks hooks;
     struct escapes escapes;
-    struct copy_watch *copy_watch; /* NULL: the controller has no scripts */
+    struct copy_watch *copy_watch; /* NULL: the controller has no scripts, and is no command */
     struct floating_ips floating_ips;
     struct unit_watch unit_watch;
+    struct timers *timers; /* NULL: the controller has no timer */
     struct packages packages;
     struct tracking tracking;
     struct members members;

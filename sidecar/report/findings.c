@@ -112,6 +112,16 @@ void report_add(struct lease_report *report, enum report_kind kind, const char *
     va_end(args);
 }
 
+const char *report_attribute(const char *member, const char *published, char ret[FINDING_TEXT_SIZE])
+{
+    ret[0] = '\0';
+    if (published[0]) /* nothing follows the text, so it cannot pretend to end */
+        snprintf(ret, FINDING_TEXT_SIZE, "verify, and then follow what %s has published: %s", member,
+                 published);
+    utf8_sanitise(ret);
+    return ret;
+}
+
 bool report_has(const struct lease_report *report, enum report_kind kind)
 {
     REPORT_FOREACH (finding, report)

@@ -130,6 +130,13 @@ __attribute__((format(printf, 5, 6))) void report_add(struct lease_report *repor
                                                       const char *member, const char *remedy,
                                                       const char *format, ...);
 
+/*
+ * R22.7: a remedy that comes from the database, as the word of @member. Each holder of the sidecars' password
+ * can write it, so it must not look like our own advice. Empty for an empty @published. Returns @ret.
+ */
+const char *report_attribute(const char *member, const char *published, char ret[FINDING_TEXT_SIZE]);
+#define REPORT_ATTRIBUTE(member, published) report_attribute(member, published, (char[FINDING_TEXT_SIZE]){""})
+
 bool report_quotes(const struct lease_report *report, const char *text); /* does a finding contain it? */
 bool report_has(const struct lease_report *report, enum report_kind kind);
 const struct report_kind_info *report_info(const struct finding *finding);

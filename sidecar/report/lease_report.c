@@ -248,7 +248,7 @@ static void judge_unstored_files(const struct lease_facts *f, const struct sync_
     report_add(
         report, REPORT_SYNC_UNSTORED, NULL,
         m->remedy[0]
-            ? m->remedy
+            ? REPORT_ATTRIBUTE(m->name, m->remedy)
             : FORMAT(FINDING_TEXT_SIZE,
                      advise("run {files} on %s. A start stores nothing until its controller is healthy"),
                      m->name),
@@ -301,7 +301,10 @@ static void judge_crash_loop(const struct lease_facts *f, struct lease_report *r
         return;
     crash_loop_describe(loop, text, sizeof text);
     report_add(report, REPORT_CRASH_LOOP, NULL,
-               advise("read the controller's log on that member; {history} lists each crash"), "%s", text);
+               FORMAT(FINDING_TEXT_SIZE,
+                      advise("read the controller's log on that member; {history} lists each crash%s"),
+                      crash_loop_is_clean_exit(loop->reason) ? ". " CRASH_LOOP_RECYCLES_HINT : ""),
+               "%s", text);
 }
 
 static void judge_alarms(const struct lease_facts *f, struct lease_report *report)

@@ -134,10 +134,11 @@ static void judge_last_start(const struct lease_facts *f, const struct rows_memb
 
     report_add(report, REPORT_START_FAILED, m->member.name,
                FORMAT(FINDING_TEXT_SIZE,
-                      advise("on that host, read the log (%s), and remove the cause. A good start there ends "
+                      advise("on that host, read the log, and remove the cause. A good start there ends "
                              "this warning%s. So does {alarm ack} --reason TEXT"),
-                      start->log, member_status_is_holder(&f->context, m) ? "" : switchover),
-               "its last start failed at %s (UTC): %s", start->at, start->cause);
+                      member_status_is_holder(&f->context, m) ? "" : switchover),
+               "its last start failed at %s (UTC): %s. It names its log: %s", start->at, start->cause,
+               start->log);
 }
 
 /*
@@ -163,7 +164,8 @@ static bool judge_sync(const struct lease_facts *f, const struct rows_member *m,
         return unseeded && rows_member_reason(m) == ROWS_REASON_SYNC_BLOCKED;
     if (!unseeded && files != sync_summary_unstored(f->files, f->context.row))
         report_add(report, unfit ? REPORT_NOT_ELECTED_FOR_SYNC : REPORT_SYNC_PROBLEM, m->member.name,
-                   files->remedy, "%s%s", unfit ? "it is not eligible: " : "", files->problem);
+                   REPORT_ATTRIBUTE(m->member.name, files->remedy), "%s%s",
+                   unfit ? "it is not eligible: " : "", files->problem);
     /* Version 0.3.0 publishes no reason code for a sync problem, so also search its text. */
     return rows_member_reason(m) == ROWS_REASON_SYNC_BLOCKED || strstr(m->why_not, files->problem);
 }
@@ -230,10 +232,7 @@ static bool is_hidden(const struct rows_member *m, const struct conditions *all,
  */
 static bool rogue_is_acknowledged(const struct lease_facts *f)
 {
-    for (size_t i = 0; i < f->summary->alarms.kind_count; i++)
-        if (strcmp(f->summary->alarms.kinds[i].what, "rogue") == 0)
-            return false;
-    return !f->alarms_unknown;
+    return !f->alarms_unknown && !open_alarms_have(&f->summary->alarms, "rogue");
 }
 
 static void judge_conditions(const struct lease_facts *f, const struct rows_member *m,
@@ -244,7 +243,8 @@ static void judge_conditions(const struct lease_facts *f, const struct rows_memb
 
     member_detail_conditions(&m->detail, &all);
     CONDITIONS_FOREACH (c, &all) {
-        const char *remedy = c->remedy[0] ? c->remedy : advise("run {check} on that host");
+        const char *remedy =
+            c->remedy[0] ? REPORT_ATTRIBUTE(m->member.name, c->remedy) : advise("run {check} on that host");
 
         condition_sentence(c, sentence, sizeof sentence);
         if (c->code == CONDITION_ROGUE && rogue_is_acknowledged(f))

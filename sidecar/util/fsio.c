@@ -85,6 +85,17 @@ int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length)
     return r;
 }
 
+ssize_t fsio_read_end(const char *path, char *ret, size_t size)
+{
+    struct stat st;
+    bool is_file = stat(path, &st) == 0 && S_ISREG(st.st_mode);
+    _cleanup_(closep) int fd = is_file ? open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK) : -1;
+    ssize_t n = fd < 0 ? -1 : pread(fd, ret, size - 1, (off_t)sub_u64((uint64_t)st.st_size, size - 1));
+
+    ret[n > 0 ? n : 0] = '\0';
+    return n;
+}
+
 bool fsio_read_beginning(const char *path, char *buf, size_t size)
 {
     int r = fsio_read(path, buf, size, NULL);

@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 #include <stdint.h>
 
 /* Writes "@dir/@name", and returns @ret. */
@@ -22,6 +23,9 @@ int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);
 
 /* The same, but a longer file is cut. False: it cannot be read. */
 bool fsio_read_beginning(const char *path, char *buf, size_t size);
+
+/* The last bytes of a regular file, such as a log. Returns their number, or -1 and an empty text. */
+ssize_t fsio_read_end(const char *path, char *ret, size_t size);
 
 /*
  * Writes @path.tmp, renames it over @path. With @durable both the file and its directory are synced before

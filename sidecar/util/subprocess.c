@@ -62,8 +62,9 @@ static bool read_output(int fd, int timeout_ms, char *buf, size_t size)
     return true;
 }
 
-/* Reads the stdout of @line, or else the stderr of @argv. */
-static int capture(const char *line, const char *const argv[], int timeout_ms, char *ret_output, size_t size)
+/* Reads the descriptor @fd of @line, or else of @argv. */
+static int capture(const char *line, const char *const argv[], int fd, int timeout_ms, char *ret_output,
+                   size_t size)
 {
     char *const envp[] = {(char *)"PATH=/usr/sbin:/usr/bin:/sbin:/bin", (char *)"LC_ALL=C", NULL};
     posix_spawn_file_actions_t actions;
@@ -73,9 +74,9 @@ static int capture(const char *line, const char *const argv[], int timeout_ms, c
     if (pipe2(ends, O_CLOEXEC) < 0)
         return -errno;
     posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], line ? STDOUT_FILENO : STDERR_FILENO);
-    posix_spawn_file_actions_addopen(&actions, line ? STDERR_FILENO : STDOUT_FILENO, "/dev/null", O_WRONLY,
-                                     0);
+    posix_spawn_file_actions_adddup2(&actions, ends[1], fd);
+    posix_spawn_file_actions_addopen(&actions, fd == STDOUT_FILENO ? STDERR_FILENO : STDOUT_FILENO,
+                                     "/dev/null", O_WRONLY, 0);
     pid_t pid = line ? spawn(line, &actions, envp) : spawn_words((char *const *)argv, &actions, envp);
 
     posix_spawn_file_actions_destroy(&actions);
@@ -92,10 +93,15 @@ static int capture(const char *line, const char *const argv[], int timeout_ms, c
 
 int subprocess_capture(const char *line, int timeout_ms, char *ret_output, size_t size)
 {
-    return capture(line, (const char *const[]){NULL}, timeout_ms, ret_output, size);
+    return capture(line, (const char *const[]){NULL}, STDOUT_FILENO, timeout_ms, ret_output, size);
 }
 
 int subprocess_capture_errors(const char *const argv[], int timeout_ms, char *ret_output, size_t size)
 {
-    return capture(NULL, argv, timeout_ms, ret_output, size);
+    return capture(NULL, argv, STDERR_FILENO, timeout_ms, ret_output, size);
+}
+
+int subprocess_capture_words(const char *const argv[], int timeout_ms, char *ret_output, size_t size)
+{
+    return capture(NULL, argv, STDOUT_FILENO, timeout_ms, ret_output, size);
 }

@@ -16,3 +16,6 @@ int subprocess_capture(const char *line, int timeout_ms, char *ret_output, size_
 
 /* The same for stderr, and with arguments that may have blanks. */
 int subprocess_capture_errors(const char *const argv[], int timeout_ms, char *ret_output, size_t size);
+
+/* Like subprocess_capture(), for arguments that may have blanks. */
+int subprocess_capture_words(const char *const argv[], int timeout_ms, char *ret_output, size_t size);

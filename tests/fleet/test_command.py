@@ -1,7 +1,10 @@
 """A controller that is a command, not a unit."""
 
+import time
+
+import pytest
 from leases import now
-from shapes import WORK, Shape
+from shapes import AT_BOOT, WORK, Shape
 from steps import wait_for
 
 PROGRAM = "/usr/local/sbin/scheduler"
@@ -29,3 +32,102 @@ def test_command_is_handed_over_fenced_and_disabled(install):
     for machine in lease.machines:
         lease.run(machine, "disable")
         assert machine.run("pgrep -f 'work [c]ommand'", check=False).stdout == ""
+
+
+@pytest.mark.slice
+@pytest.mark.parametrize(
+    "command, words", [("python3 worker.py", "can't open file"), ("/opt/none/worker", "/opt/none/worker")]
+)
+def test_enable_fails_with_the_first_start(install, command, words):
+    name = f"fails{len(command)}"
+    failed = install(Shape(name, [], {}, (), f"--command '{command}' --run-as nobody")).enable(check=False)
+    assert failed.returncode == 1 and words in failed.stderr and "Next, add" not in failed.stdout
+
+
+@pytest.mark.slice
+def test_command_has_the_guards_of_scripts(install):
+    lease = install(Shape("guards", [], {"/tmp/guards/job": f"#!/bin/sh\n{WORK} guards.main\n"}, options="--command /tmp/guards/job"))
+    lease.first.run("chown worker /tmp/guards/job")
+    assert "another user can change it" in lease.enable().stderr
+    checked = lease.run(lease.first, "check", check=False)
+    assert checked.returncode == 1, checked.stdout
+    assert "another user can change it" in checked.stdout and "a boot empties" in checked.stdout
+    assert "warning: root runs controller_command" in lease.run(lease.first, "run --check-config").stderr
+
+
+def alarm_count(lease):
+    sql = f"SELECT COUNT(*) FROM galera_lease.event WHERE lease = '{lease.name}' AND what = 'rogue'"
+    return int(lease.first.run(f'mariadb -Ne "{sql}"').stdout)
+
+
+@pytest.mark.slice
+def test_copy_is_this_command_and_no_other(install):
+    """Two sites have one framework. The follower has never led, so it knows the worker only from the leader."""
+    files = {f"/srv/{site}/manage.py": "import time; time.sleep(1000)\n" for site in ("shop", "blog")}
+    lease = install(Shape("shop", [], files, (), "--command 'env -C /srv/shop python3 manage.py worker'"))
+    first, second = lease.machines
+
+    def start(machine, unit, site):
+        machine.run(f"systemd-run -q --unit {unit} --working-directory /srv/{site} python3 manage.py worker")
+
+    def restart_and_count():
+        second.run("systemctl restart by-hand")
+        time.sleep(10)
+        return alarm_count(lease)
+
+    try:
+        start(first, "blog", "blog")
+        lease.enable()
+        lease.join()
+        start(second, "blog", "blog")
+        time.sleep(10)
+        lease.wait_clean()
+
+        start(second, "by-hand", "shop")
+        wait_for("the alarm", lambda: alarm_count(lease) == 1, 15)
+        assert "by-hand.service" in lease.findings(second, "WARN")
+        time.sleep(2)
+        second.run("systemctl restart by-hand")
+        lease.run(first, "alarm ack --reason 'it has ended'")
+        wait_for("the alarm for the next one", lambda: alarm_count(lease) == 2, 15)
+        time.sleep(2)
+        lease.run(first, "alarm ack --reason 'it may run'")
+        assert restart_and_count() == 2
+        second.run(f"systemctl restart {lease.sidecar}")
+        assert restart_and_count() == 2 and "\nFAIL" not in lease.run(second, "check", check=False).stdout
+        start(second, "another", "shop")
+        wait_for("the alarm for another unit", lambda: alarm_count(lease) == 3, 15)
+    finally:
+        for machine in lease.machines:
+            machine.run("systemctl stop blog by-hand another", check=False)
+
+
+@pytest.mark.slice
+def test_unit_of_the_same_daemon_is_named(install):
+    """Debian's unit of beanstalkd has other arguments. The other unit shares only the interpreter."""
+    other = f"{AT_BOOT}[Service]\nExecStart=/bin/sh -c 'sleep 1000; true'\n"
+    options = "--command \"/bin/sh -c 'beanstalkd -p 11999; true'\""
+    lease = install(Shape("rival", [], {"other.service": other}, (), options, client="other.service"))
+    lease.first.run("systemctl enable beanstalkd.service")
+    try:
+        said = lease.enable().stderr
+        assert "beanstalkd.service: this unit is enabled" in said and "other.service" not in said
+        assert "systemctl disable --now beanstalkd.service" in lease.findings(lease.first, "WARN")
+        with open(lease.first.root / lease.config, "a") as config:
+            config.write('controller_exclude = "beanstalkd";\n')
+        assert not lease.findings(lease.first, "WARN")
+    finally:
+        lease.first.run("systemctl disable beanstalkd.service beanstalkd.socket")
+
+
+@pytest.mark.slice
+def test_stop_of_a_plain_unit_is_no_fence(install):
+    """Its KillMode= signals the guardian, too."""
+    lease = install(Shape("plain", [], {}, options=f"--command '{WORK} plain.main 1'"))
+    lease.enable()
+    lease.first.run(f"systemctl stop {lease.sidecar}; systemd-run -q --unit plain galera-lease run --lease plain")
+    lease.wait_work(lease.first)
+    lease.wait_role(lease.first, "leader")
+    lease.first.run("systemctl stop plain")
+    history = lease.run(lease.first, "history").stdout
+    assert "fence" not in history and "guardian" not in history and "crashed" not in history, history

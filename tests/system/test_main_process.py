@@ -14,8 +14,8 @@ MAIN_SCRIPT = "trap 'exit 7' USR2; echo $$ >{dir}/main.pid; echo main output; {t
 START_SCRIPTS = {"foreground": "exec sh {dir}/main", "daemon": "(setsid sh {dir}/main &) &"}
 
 
-def start_member(group, start):
-    member = group.add(1, restarts=1, check_interval="60s", ttl="20s")
+def start_member(group, start, **options):
+    member = group.add(1, restarts=1, check_interval="60s", ttl="20s", **options)
     for name, text in (("main", MAIN_SCRIPT), ("start", start)):
         (member.dir / name).write_text(text.format(dir=member.dir, ticker=f"{TICKER} {member.ticks}"))
     member.command = f"sh {member.dir}/start"
@@ -71,3 +71,29 @@ def test_immediate_exit_is_recorded(group, status):
         lambda: exit_file.exists() and exit_file.read_text() == f"2 exit status {status}\n",
         15,
     )
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("end", ["exit 0", "exit 4", "kill -KILL $$"])
+def test_command_recycles_only_after_a_clean_exit_in_time(group, end):
+    """R9.4. The first run leaves its ticker behind, and the second ends at once."""
+    member = start_member(
+        group,
+        "echo $GALERA_LEASE_EPOCH >>{dir}/runs; mkdir {dir}/once || {{ pgrep -f '^{ticker}' >{dir}/left; exit 0; }}; "
+        f"{{ticker}} & sleep 5.2; {end}",
+        controller_recycles=True,
+    )
+    wait_for("a crash", lambda: "event=crashed" in member.log_text(), 15)
+    runs = (member.dir / "runs").read_text().split()
+    crash = next(line for line in member.log_text().splitlines() if "event=crashed" in line)
+    assert runs.count("1") == (2 if end == "exit 0" else 1)
+    assert {"exit 0": "status 0", "exit 4": "status 4"}.get(end, "signal 9") in crash
+    assert end != "exit 0" or not (member.dir / "left").read_text()
+
+
+@pytest.mark.ci
+def test_stop_recycles_nothing(group):
+    script = "echo run >>{dir}/runs; trap 'exit 0' TERM; sleep 5.2; {ticker} & wait"
+    member = start_member(group, script, controller_recycles=True)
+    wait_for("its controller", lambda: spans(group), 15)
+    assert member.terminate() == 0 and (member.dir / "runs").read_text() == "run\n"

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "controller/copies.h"
+#include "controller/hook/pid_directory.h"
 #include "controller/pid_file.h"
 #include "controller/proc/pidref.h"
 #include "util/format.h"
@@ -231,20 +232,27 @@ static void test_shell_of_a_failed_start_hides_no_copy(void **state)
     assert_int_equal(identity_load_known(dir, "").list[0].writer, IDENTITY_WRITER_USER);
 }
 
-static int owner_after_making(const char *directory, const char *run_as, const char *run_dir, bool start)
+static int owner_after_making(const char *directory, const char *run_as, const char *state_dir, bool start)
 {
+    struct hook_scripts scripts = {0};
     struct stat st;
 
-    pid_file_make_directory(FSIO_PATH(directory, "pid"), run_as, run_dir, start);
+    format_text(scripts.pid_file, sizeof scripts.pid_file, "%.200s/pid", directory);
+    strcpy(scripts.run_as, run_as);
+    pid_directory_provide(&scripts, state_dir, start);
     return stat(directory, &st) == 0 && rmdir(directory) == 0 ? (int)st.st_uid : -1;
 }
 
-static void test_directory_is_made_for_the_writer(void **state)
+static void test_only_this_host_names_the_owner_of_the_directory(void **state)
 {
     const char *directory = FSIO_PATH("/run", basename(dir));
 
     (void)state;
-    assert_int_equal(owner_after_making(directory, "root", dir, false), 1); /* daemon */
+    assert_int_equal(owner_after_making(directory, "root", dir, false), -1); /* the identity names daemon */
+    assert_int_equal(mkdir(directory, 0755) + chown(directory, 3, 3), 0);
+    assert_int_equal(owner_after_making(directory, "root", dir, false), 3);
+    assert_int_equal(owner_after_making(directory, "root", dir, false), 3); /* as after a boot */
+    assert_int_equal(owner_after_making(FORMAT(PATH_MAX, "%s-2", directory), "root", dir, false), -1);
     assert_int_equal(owner_after_making(directory, "bin", dir, false), 2);
     assert_int_equal(owner_after_making(directory, "root", "/nonexistent", false), -1);
     assert_int_equal(owner_after_making(directory, "root", "/nonexistent", true), 0);
@@ -269,7 +277,7 @@ int main(void)
         TEST(test_user_cannot_have_a_foreign_file_changed),
         TEST(test_identity_of_0_5_0_still_proves_a_copy),
         TEST(test_shell_of_a_failed_start_hides_no_copy),
-        TEST(test_directory_is_made_for_the_writer),
+        TEST(test_only_this_host_names_the_owner_of_the_directory),
     };
 
     umask(022);

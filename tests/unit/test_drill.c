@@ -136,6 +136,19 @@ static void test_no_move_to_a_host_that_cannot_claim(void **state)
     expect_end("pfp", "a", "");
 }
 
+static void test_no_move_while_a_job_runs(void **state)
+{
+    (void)state;
+    strcpy(view.job, "backup.service");
+    assert_string_equal(run(5000), "");
+    view.job[0] = '\0';
+    expect_request("b", ACTION_JOB_REFUSAL); /* the next job has just begun */
+    expect_move(B);
+    expect_move(C);
+    expect_move(A);
+    expect_end("ppp", "a", "");
+}
+
 static void test_interrupt_waits_for_no_lease_that_stays_free(void **state)
 {
     (void)state;
@@ -464,6 +477,7 @@ int main(void)
         cmocka_unit_test_setup(test_interrupt_waits_for_the_forced_stop, set_up_forced),
         cmocka_unit_test_setup(test_no_kill_beside_an_old_or_lost_standby, set_up_forced),
         cmocka_unit_test_setup(test_no_move_to_a_host_that_cannot_claim, set_up),
+        cmocka_unit_test_setup(test_no_move_while_a_job_runs, set_up),
         cmocka_unit_test_setup(test_interrupt_waits_for_no_lease_that_stays_free, set_up),
     };
 

@@ -24,14 +24,18 @@ static bool all_nodes_current(const struct check_facts *facts)
 static void add_unreported_copy(const struct check_facts *facts, struct lease_report *report)
 {
     const struct condition_kind *kind = condition_kind(CONDITION_ROGUE);
+    const struct copies *copies = &facts->host.copies;
 
     REPORT_FOREACH (finding, report)
         if (strcmp(finding_code(finding), kind->name) == 0 &&
             strcmp(finding->where, facts->config->member) == 0)
             return;
-    if (facts->host.copies.count > 0)
-        report_add(report, REPORT_ROGUE, facts->config->member, advise(COPIES_REMEDY), "%s%s", kind->before,
-                   facts->host.copies.list[0].text);
+    for (const struct copy *c = copies->list; c < copies->list + copies->count; c++)
+        if (!c->is_acknowledged) {
+            report_add(report, REPORT_ROGUE, facts->config->member, advise(COPIES_REMEDY), "%s%s",
+                       kind->before, c->text);
+            return;
+        }
 }
 
 void check_make_report(const struct check_facts *facts, struct lease_report *ret)

@@ -53,6 +53,13 @@ static const struct need detail_grants[] = {
     {"UPDATE", "member_detail", NULL},
 };
 
+static const struct need timer_grants[] = {
+    {"SELECT", "timer", NULL},
+    {"INSERT", "timer", NULL},
+    {"UPDATE", "timer", NULL},
+    {"DELETE", "timer", NULL},
+};
+
 /* Only with the option sync. */
 static const struct need sync_grants[] = {
     {"SELECT", "files", NULL},
@@ -113,6 +120,7 @@ static size_t check_missing_grants(const struct check_facts *facts, const struct
                                    struct findings *f)
 {
     bool syncs = facts->config->sync.count > 0 && c->schema.revision >= SCHEMA_REVISION_FOR_SYNC;
+    bool has_timer = config_has_timer(facts->config) && c->schema.revision >= SCHEMA_REVISION_FOR_TIMERS;
     char missing[MISSING_SIZE] = "";
     size_t count = 0;
 
@@ -124,6 +132,8 @@ static size_t check_missing_grants(const struct check_facts *facts, const struct
     for (size_t i = 0; c->schema.revision >= SCHEMA_REVISION_FOR_DETAILS && i < ARRAY_SIZE(detail_grants);
          i++)
         count += add_if_missing(c, &detail_grants[i], missing);
+    for (size_t i = 0; has_timer && i < ARRAY_SIZE(timer_grants); i++)
+        count += add_if_missing(c, &timer_grants[i], missing);
     if (c->schema.revision >= SCHEMA_REVISION_FOR_PLAIN && c->schema.layout != SCHEMA_LAYOUT_TRIGGERS)
         count += add_if_missing(c, &claim_grant, missing);
     for (size_t i = 0; syncs && i < ARRAY_SIZE(sync_grants); i++)

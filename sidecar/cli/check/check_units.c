@@ -144,11 +144,17 @@ void check_units(const struct check_facts *facts, struct findings *f)
         const struct unit_facts *u = &h->units[i];
 
         check_active_without_lease(h, u, f);
+        if (u->is_persistent && !facts->config->timer_catch_up)
+            findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name,
+                         "on each host, set timer_catch_up = true, and reload the sidecar",
+                         "it has Persistent=true, but a run that falls due while no host leads is skipped");
         if (needs_gate(facts) || !u->unloaded)
             check_startable(facts, u, f);
         if (!needs_gate(facts) || !u->unloaded) /* systemd shows no drop-in for an unloaded unit */
             check_autostart(facts, u, f);
     }
+    for (const struct rival_unit *r = h->rivals.list; r < h->rivals.list + h->rivals.count; r++)
+        findings_add(f, FINDING_WARN, "unit", r->name, r->problem.remedy, "%s", r->problem.reason);
     if (needs_gate(facts) || h->units[0].gated)
         check_shape(facts, f);
     for (const struct trackable *t = h->tracked; t < h->tracked + h->tracked_count; t++)
@@ -196,11 +202,13 @@ static void check_paths(const struct config *c, struct findings *f)
         warn_if_volatile(w->secret_file, f);
         warn_if_volatile(w->ca_file, f);
     }
+    const struct hook_scripts commands = config_user_commands(c);
+
     for (enum script_option i = 0; i < SCRIPT_COMMANDS; i++) {
-        const char *command = scripts_value(&c->scripts, i);
+        const char *command = scripts_value(&commands, i);
         int length = (int)strcspn(command, " \t"); /* only the program: an argument may be a password */
 
-        if (i == 0 || strncmp(command, scripts_value(&c->scripts, i - 1), (size_t)length + 1) != 0)
+        if (i == 0 || strncmp(command, scripts_value(&commands, i - 1), (size_t)length + 1) != 0)
             warn_if_volatile(FORMAT(HOOK_COMMAND_SIZE, "%.*s", length, command), f);
     }
 }

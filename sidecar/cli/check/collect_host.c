@@ -1,6 +1,5 @@
 /* This host: what the sidecar wrote, the files it needs, the check hook. */
 #include <errno.h>
-#include <fcntl.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
@@ -13,6 +12,7 @@
 #include "cli/check/collect.h"
 #include "cli/inspect/local_status.h"
 #include "config/running.h"
+#include "controller/command.h"
 #include "util/executable.h"
 #include "util/fsio.h"
 #include "util/macro.h"
@@ -58,10 +58,10 @@ static void search_copies(struct check_facts *facts)
 {
     const struct config *c = facts->config;
     bool leads = strcmp(facts->host.role, "leader") == 0;
-    struct copy_search search = {c->run_dir, c->scripts.pid_file, c->scripts.run_as,
+    struct copy_search search = {c->run_dir, c->scripts.pid_file, c->scripts.run_as, c->state_dir,
                                  .may_be_untracked = leads && config_has_own_fence(c)};
 
-    if (!config_driver(c)->wraps_scripts || !(leads || strcmp(facts->host.role, "follower") == 0))
+    if (!config_driver(c)->finds_copies || !(leads || strcmp(facts->host.role, "follower") == 0))
         return;
     int r = copies_search(&search, 0);
 
@@ -71,33 +71,14 @@ static void search_copies(struct check_facts *facts)
     copies_deinit(&search);
 }
 
-/* The process hook records the path of its controller's log. */
-static void find_controller_log(const char *run_dir, char *buf, size_t size)
-{
-    char path[CONFIG_PATH_MAX + 16];
-    size_t length;
-
-    snprintf(path, sizeof path, "%s/process.log", run_dir);
-    if (fsio_read(path, buf, size, &length) == 0 && buf[0] == '/')
-        buf[strcspn(buf, "\n")] = '\0';
-    else
-        snprintf(buf, size, "%s/controller.log", run_dir);
-}
-
 /* Reads the last line of the controller's log (process hook only). */
 static void read_last_output(struct check_facts *facts)
 {
     char text[4096];
 
-    find_controller_log(facts->config->run_dir, facts->host.log_path, sizeof facts->host.log_path);
-    int fd = open(facts->host.log_path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    command_read_log_path(facts->config->run_dir, facts->host.log_path, sizeof facts->host.log_path);
+    ssize_t n = fsio_read_end(facts->host.log_path, text, sizeof text);
 
-    if (fd < 0)
-        return;
-    off_t size = lseek(fd, 0, SEEK_END), tail_size = (off_t)sizeof text - 1;
-    ssize_t n = pread(fd, text, sizeof text - 1, size > tail_size ? size - tail_size : 0);
-
-    close(fd);
     while (n > 0 && (text[n - 1] == '\n' || text[n - 1] == '\r'))
         n--;
     text[n > 0 ? n : 0] = '\0';

@@ -7,6 +7,7 @@
 #include "controller/systemd/dependencies.h"
 #include "controller/systemd/drop_in.h"
 #include "controller/systemd/inspect.h"
+#include "controller/systemd/timer_run.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -56,8 +57,10 @@ static void collect_unit_facts(const struct config *c, struct manager *m, const 
                                struct host_facts *h)
 {
     const struct drop_in_settings settings = {c->name, c->run_dir, c->controller_accept_risk,
-                                              c->sync.count > 0 ? config_libexec_dir(c) : NULL};
-    const struct drop_in_settings without_hold = {c->name, c->run_dir, c->controller_accept_risk, NULL};
+                                              c->sync.count > 0 ? config_libexec_dir(c) : NULL,
+                                              c->controller_recycles};
+    const struct drop_in_settings without_hold = {c->name, c->run_dir, c->controller_accept_risk, NULL,
+                                                  c->controller_recycles};
     char gated[UNIT_SET_NAMES_SIZE] = "";
 
     drop_in_list_units(c->name, gated);
@@ -74,6 +77,7 @@ static void collect_unit_facts(const struct config *c, struct manager *m, const 
                                  .needs_reload = u->need_daemon_reload,
                                  .outdated = !drop_in_up_to_date(&settings, set, u)};
         d->unsafe_hold = geteuid() == 0 && drop_in_has_unsafe_hold(c->run_dir, u);
+        d->is_persistent = timer_is_persistent(u);
         d->lacks_spare = !drop_in_has_spare(u->id);
         d->lacks_hold = d->outdated && drop_in_up_to_date(&without_hold, set, u);
         snprintf(d->name, sizeof d->name, "%s", u->id);
@@ -154,4 +158,5 @@ void collect_other_units(struct check_facts *facts)
             trackable_check(&set, u, &h->tracked[h->tracked_count++]);
     if (h->service_state[0])
         proxies_find(c, "", &h->proxies);
+    rival_units_find(c, &h->rivals);
 }

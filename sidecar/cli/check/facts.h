@@ -6,6 +6,7 @@
 
 #include "cli/inspect/hook_probe.h"
 #include "cli/inspect/proxies.h"
+#include "cli/inspect/rival_units.h"
 #include "config/running.h"
 #include "config/watchdog.h"
 #include "controller/copies.h"
@@ -162,8 +163,9 @@ struct unit_facts {
      * It lacks only the command that stores the synced files when a package upgrade stops the unit (0.5.0).
      */
     bool lacks_hold;
-    bool unloaded;    /* masked, not installed, or with a bad setting */
-    bool is_volatile; /* it is gone after a boot */
+    bool unloaded;      /* masked, not installed, or with a bad setting */
+    bool is_volatile;   /* it is gone after a boot */
+    bool is_persistent; /* a timer whose own unit says Persistent=true */
     enum startable startable;
     struct problem start_problem; /* why not */
 };
@@ -192,8 +194,9 @@ struct host_facts {
     size_t unit_count;
     struct unit_facts units[UNIT_SET_MAX];
     struct shape_problems shape;
-    bool legacy_drop_in;                      /* 0.1.0 has enabled the unit */
-    struct copies copies;                     /* rogue copies of a controller that scripts start */
+    bool legacy_drop_in;  /* 0.1.0 has enabled the unit */
+    struct copies copies; /* R13.5 */
+    struct rival_units rivals;
     bool units_changed;                       /* the sidecar runs with another controller_unit */
     char unlisted_gated_unit[UNIT_NAME_SIZE]; /* has our drop-in, but is not configured; empty: none */
     char stopped_requirement[UNIT_NAME_SIZE]; /* controller/systemd/dependencies.h; empty: none */

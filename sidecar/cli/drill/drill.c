@@ -448,6 +448,15 @@ static void yield_to_others(struct drill *d, const struct drill_view *v)
     d->restarts = v->facts.restarts;
 }
 
+/* R37.6: a drill kills no job. The wait has no limit, because a job has none. */
+static bool await_job(struct drill *d, const struct drill_view *v)
+{
+    strcpy(d->awaited_job, v->job);
+    if (v->job[0])
+        extend_deadline(d);
+    return v->job[0] != '\0';
+}
+
 /* ---- the forced stop (R33) ---- */
 
 static bool wants_kill(const struct drill *d)
@@ -457,7 +466,7 @@ static bool wants_kill(const struct drill *d)
 
 static bool try_kill(struct drill *d, const struct drill_view *v)
 {
-    if (v->facts.busy || !is_up(v) || leads_with_reason(v, ROWS_REASON_UNPROVEN))
+    if (v->facts.busy || !is_up(v) || leads_with_reason(v, ROWS_REASON_UNPROVEN) || await_job(d, v))
         return false;
     d->kill = (struct drill_kill){
         .host = d->start.host, .epoch = d->start.epoch, .requests = v->facts.requests, .asked_ns = d->now_ns};
@@ -466,7 +475,7 @@ static bool try_kill(struct drill *d, const struct drill_view *v)
     return true;
 }
 
-/* Only the member's own answer shows that the fence was used. The request is never repeated. */
+/* Only the member's own answer shows that the fence was used. Only a refused request is repeated. */
 static void read_answer(struct drill *d, const struct drill_view *v)
 {
     struct drill_kill *k = &d->kill;
@@ -475,6 +484,11 @@ static void read_answer(struct drill *d, const struct drill_view *v)
 
     if (!h || k->answered_ns != 0 || (written ? !v->facts.outcome[0] : d->now_ns - k->asked_ns < RETRY_NS))
         return;
+    if (written && strcmp(v->facts.outcome, ACTION_JOB_REFUSAL) == 0) {
+        k->host = NULL;
+        d->outage.host = NULL;
+        return;
+    }
     if (!written || starts_with(v->facts.outcome, "refused")) {
         drill_interrupt(d, written ? TEXT("%s %s", h->name, v->facts.outcome)
                                    : TEXT("the request for a forced stop on %s was not written", h->name));
@@ -556,6 +570,11 @@ static bool follow_request(struct drill *d, const struct drill_view *v)
         utf8_copy(m->error, sizeof m->error, v->facts.outcome);
     if (same_epoch && d->now_ns - m->asked_ns < RETRY_NS)
         return true;
+    if (written && strcmp(v->facts.outcome, ACTION_JOB_REFUSAL) == 0) {
+        *m = (struct drill_move){0};
+        d->outage.host = NULL;
+        return false;
+    }
     /* A healthy leader would refuse again, perhaps after another stop (R18). */
     if (m->tries >= TRIES_MAX || (written && m->from_proven))
         give_up_move(d, v);
@@ -592,7 +611,7 @@ static bool try_move(struct drill *d, const struct drill_view *v, struct drill_h
     }
     m->ready_ns = d->now_ns;
     if (v->facts.busy || m->tries >= TRIES_MAX ||
-        !(holder_has_role(v, "leader") || holder_has_role(v, "promoting")))
+        !(holder_has_role(v, "leader") || holder_has_role(v, "promoting")) || await_job(d, v))
         return false;
     m->tries++;
     m->asked_ns = d->now_ns;
@@ -609,6 +628,7 @@ static bool observe_and_decide(struct drill *d, const struct drill_view *v)
     bool steady = track_renewals(d, v);
 
     utf8_copy(d->leader, sizeof d->leader, steady && is_up(v) ? v->row->holder : "");
+    d->awaited_job[0] = '\0';
     read_answer(d, v);
     collect_failures(d, v);
     yield_to_others(d, v);

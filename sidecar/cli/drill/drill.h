@@ -10,6 +10,7 @@
 #include "config/config.h"
 #include "database/facts/sync_summary.h"
 #include "database/sql/drill.h"
+#include "database/sql/timer.h"
 
 #define DRILL_TEXT_SIZE   640
 #define DRILL_OUTAGES_MAX (4 * LEASE_MEMBERS_MAX) /* per host: two tries, a return and a forced stop */
@@ -23,6 +24,7 @@ struct drill_view {
     size_t count;
     const struct table *failures; /* see drill_failures_statement() */
     struct drill_facts facts;
+    char job[TIMER_NAME_SIZE]; /* that a timer of the leader has started; empty: none runs */
 };
 
 enum drill_result { DRILL_UNTESTED, DRILL_PASSED, DRILL_FAILED, DRILL_SKIPPED };
@@ -104,6 +106,8 @@ struct drill {
     struct drill_outage outage; /* the one that has not ended */
     struct drill_outage outages[DRILL_OUTAGES_MAX];
     size_t outage_count;
+
+    char awaited_job[TIMER_NAME_SIZE]; /* the next request waits for its end; empty: none */
 
     bool returning; /* no further host is tested */
     bool ended;

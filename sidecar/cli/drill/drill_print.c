@@ -159,7 +159,9 @@ static void print_line(const struct drill *d, struct drill_progress *p, const ch
 void drill_print_progress(const struct drill *d, struct drill_progress *p)
 {
     char buf[DRILL_TEXT_SIZE];
-    const char *activity = describe_activity(d, buf);
+    const char *activity = d->awaited_job[0]
+                               ? format_text(buf, sizeof buf, "waiting for the job %s", d->awaited_job)
+                               : describe_activity(d, buf);
 
     if (p->began_ns == 0)
         p->began_ns = d->now_ns;

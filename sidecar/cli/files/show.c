@@ -13,6 +13,7 @@
 #include "report/view_json.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
+#include "report/findings.h"
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
@@ -294,7 +295,7 @@ static void print_member(const json_t *m)
         printf(" has had unstored changes for %s", format_seconds(number_of(m, "unstored_s"), age));
     printf("%s%s\n", problem[0] ? ": " : "", problem);
     if (remedy[0])
-        printf("      do: %s\n", remedy);
+        printf("      do: %s\n", REPORT_ATTRIBUTE(status_file_text(m, "member"), remedy));
 }
 
 static void print_cost(const json_t *overview)

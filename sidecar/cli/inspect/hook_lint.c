@@ -42,9 +42,10 @@ static void list_programs(const struct config *c, enum script_option hook, struc
                                                 [SCRIPT_FENCE] = c->fence};
     _cleanup_(globfree) glob_t parts = {0};
     char original[NAME_MAX + 1];
+    const struct hook_scripts commands = config_user_commands(c);
     struct stat st;
 
-    shell_line_parse(scripts_value(&c->scripts, hook), ret);
+    shell_line_parse(scripts_value(&commands, hook), ret);
     if (c->is_shipped[hook] || stat(paths[hook], &st) < 0 ||
         fsio_glob(paths[hook], S_ISDIR(st.st_mode) ? "/*" : "", 0, &parts) != 0)
         return;
@@ -75,7 +76,8 @@ static bool read_shell_script(const char *path, char ret[SCRIPT_SIZE])
 
 bool hook_lint_search(const struct config *c, enum script_option hook, hook_lint_text_fn fn, void *userdata)
 {
-    const char *command = scripts_value(&c->scripts, hook);
+    const struct hook_scripts commands = config_user_commands(c);
+    const char *command = scripts_value(&commands, hook);
     struct shell_line line;
     char text[SCRIPT_SIZE];
 
@@ -126,7 +128,8 @@ static bool has_syntax_error(const char *text, const char *path, void *userdata)
 
 static void lint_hook(const struct config *c, enum script_option hook, struct hook_lint *lint)
 {
-    struct syntax_check check = {script_options[hook].name};
+    const struct hook_scripts commands = config_user_commands(c);
+    struct syntax_check check = {scripts_name(&commands, hook)};
     char reason[PROBLEM_TEXT_SIZE];
     struct shell_line line;
 
@@ -134,7 +137,7 @@ static void lint_hook(const struct config *c, enum script_option hook, struct ho
         add_error(lint, &check.problem);
     list_programs(c, hook, &line);
     SHELL_LINE_FOREACH (p, &line)
-        if (!config_driver(c)->wraps_scripts && program_check(p->path, reason, sizeof reason) == 0 &&
+        if (!commands.promote_command[0] && program_check(p->path, reason, sizeof reason) == 0 &&
             program_check_interpreter(p->path, reason, sizeof reason) != 0 &&
             problem_set(&check.problem, "%s\ninstall that program, or correct the line", reason))
             add_error(lint, &check.problem);
@@ -184,7 +187,7 @@ struct escape_check {
 static bool hands_work_over(const char *text, const char *path, void *userdata)
 {
     const struct escape_check *check = userdata;
-    bool starts = strcmp(check->hook, "promote") == 0;
+    bool starts = strcmp(check->hook, "the fence") != 0;
     char unit[WORDLIST_WORD_SIZE];
     const char *tool = NULL;
 
@@ -209,11 +212,14 @@ static bool hands_work_over(const char *text, const char *path, void *userdata)
 
 void hook_lint_run(const struct config *c, struct hook_lint *ret)
 {
-    struct escape_check escape = {"promote", &ret->escape, c->controller_unit[0] != '\0'};
+    const struct hook_scripts commands = config_user_commands(c);
+    struct escape_check escape = {commands.is_command ? "controller_command" : "promote", &ret->escape,
+                                  c->controller_unit[0] != '\0'};
     struct problem problem = {0};
 
-    *ret = (struct hook_lint){0};
-    if (scripts_find_problem(&c->scripts, &problem))
+    *ret =
+        (struct hook_lint){.only_warns = commands.is_command && !scripts_find_problem(&c->scripts, &problem)};
+    if (scripts_find_problem(&commands, &problem))
         add_error(ret, &problem);
     for (enum script_option hook = 0; hook < SCRIPT_COMMANDS; hook++)
         lint_hook(c, hook, ret);

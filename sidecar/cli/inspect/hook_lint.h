@@ -1,5 +1,6 @@
 #pragma once
-/* Finds the mistakes in the user's hooks and scripts that show without a start of the controller (R32). */
+/* Finds the mistakes in the user's hooks, scripts and command that show without a start of the controller
+ * (R32). */
 #include "config/config.h"
 
 #define HOOK_LINT_MAX 8
@@ -8,6 +9,7 @@ struct hook_lint {
     size_t error_count;
     struct problem errors[HOOK_LINT_MAX]; /* a hook cannot work */
     struct problem escape;                /* another daemon seems to run the controller */
+    bool only_warns; /* they are in controller_command, where earlier releases have accepted them */
 };
 
 void hook_lint_run(const struct config *config, struct hook_lint *ret);

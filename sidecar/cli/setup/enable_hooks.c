@@ -9,6 +9,7 @@
 #include "cli/inspect/hook_lint.h"
 #include "cli/inspect/hook_probe.h"
 #include "cli/inspect/local_status.h"
+#include "cli/inspect/rival_units.h"
 #include "cli/setup/stray_command.h"
 #include "cli/terminal.h"
 #include "controller/command.h"
@@ -36,7 +37,7 @@
 
 /* ---------------------------------------------------------------- the scripts' output */
 
-/* What the user's scripts have printed. Only this host's journal has it, because it may hold secrets. */
+/* What the user's scripts have printed. Only this host has it, because it may hold secrets. */
 
 /* Undoes log_quote(), in place. */
 static const char *unquote(char *text)
@@ -67,38 +68,74 @@ static const char *extract_line(char *entry, enum hook_kind hook)
                                                                                                        : line;
 }
 
-static bool is_listed(const char *const lines[], size_t count, const char *line)
+struct last_lines {
+    size_t count;
+    const char *list[LINES_MAX]; /* the newest first */
+    char text[ENTRIES_MAX * ENTRY_SIZE];
+};
+
+/* Each retry repeats the lines. */
+static void add_line(struct last_lines *lines, const char *line)
 {
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(lines[i], line) == 0)
-            return true;
-    return false;
+    for (size_t i = 0; i < lines->count; i++)
+        if (strcmp(lines->list[i], line) == 0)
+            return;
+    if (lines->count < LINES_MAX)
+        lines->list[lines->count++] = line;
 }
 
-/* Prints on stderr the last lines of @hook and of the controller, from @since_ms of the wall clock on. */
-static void print_last_lines(const char *lease, enum hook_kind hook, uint64_t since_ms)
+/* The lines of @hook and of the controller, from @since_ms of the wall clock on. */
+static void read_journal(const char *lease, enum hook_kind hook, uint64_t since_ms, struct last_lines *ret)
 {
-    static char text[ENTRIES_MAX * ENTRY_SIZE];
-    const char *lines[LINES_MAX];
-    size_t count = 0;
-
-    subprocess_capture("journalctl --sync", TIMEOUT_MS, text, sizeof text);
+    subprocess_capture("journalctl --sync", TIMEOUT_MS, ret->text, sizeof ret->text);
     subprocess_capture(FORMAT(PATH_MAX,
                               "journalctl -q -o cat --reverse -n %d --since @%" PRIu64 ".%03" PRIu64
                               " _SYSTEMD_UNIT=galera-lease@%s.service GALERA_LEASE_EVENT=hook-output "
                               "GALERA_LEASE_EVENT=controller-output",
                               ENTRIES_MAX, since_ms / 1000, since_ms % 1000, lease),
-                       TIMEOUT_MS, text, sizeof text);
-    for (char *rest = text, *entry; count < LINES_MAX && (entry = strsep(&rest, "\n"));) {
+                       TIMEOUT_MS, ret->text, sizeof ret->text);
+    for (char *rest = ret->text, *entry; (entry = strsep(&rest, "\n"));) {
         const char *line = extract_line(entry, hook);
 
-        if (line && !is_listed(lines, count, line)) /* each retry repeats them */
-            lines[count++] = line;
+        if (line)
+            add_line(ret, line);
     }
-    fputs(count > 0 ? "      The script's last lines:\n" : "      No output of the script was found.\n",
-          stderr);
-    while (count > 0)
-        fprintf(stderr, "      | %s\n", lines[--count]);
+}
+
+static void read_log(const char *path, struct last_lines *ret)
+{
+    fsio_read_end(path, ret->text, (size_t)LINES_MAX * ENTRY_SIZE);
+    for (size_t end = strlen(ret->text); end > 0;) {
+        char *newline = memrchr(ret->text, '\n', end), *line = newline ? newline + 1 : ret->text;
+
+        ret->text[end] = '\0';
+        end = newline ? (size_t)(newline - ret->text) : 0;
+        utf8_sanitise(line);
+        if (line[0])
+            add_line(ret, line);
+    }
+}
+
+/* Prints on stderr. Returns where all output is, in @ret_log. */
+static void print_last_lines(const struct enable_hooks *h, enum hook_kind hook, char ret_log[PATH_MAX])
+{
+    static struct last_lines lines;
+    const char *source = "script";
+
+    if (h->config->driver == DRIVER_COMMAND && hook == HOOK_PROMOTE) {
+        source = "command";
+        command_read_log_path(h->config->run_dir, ret_log, PATH_MAX);
+        read_log(ret_log, &lines);
+    }
+    if (lines.count == 0) {
+        snprintf(ret_log, PATH_MAX, "journalctl -u galera-lease@%s", h->config->name);
+        read_journal(h->config->name, hook, h->began_ms, &lines);
+    }
+    fprintf(stderr,
+            lines.count > 0 ? "      The %s's last lines:\n" : "      No output of the %s was found.\n",
+            source);
+    while (lines.count > 0)
+        fprintf(stderr, "      | %s\n", lines.list[--lines.count]);
 }
 
 /* ---------------------------------------------------------------- the kind of controller */
@@ -127,16 +164,18 @@ static int refuse(const struct problem *problem, const char *more)
 /* ---------------------------------------------------------------- mistakes */
 
 /*
- * Refuses mistakes in scripts, and in hooks with run_as. For other hooks it only warns, because earlier
- * releases accepted them. It also only warns while the sidecar runs, so that a reload does not fail.
+ * Refuses mistakes in scripts, and in hooks with run_as. For other hooks and for a command it only warns,
+ * because earlier releases accepted them. It also only warns while the sidecar runs, so that a reload does
+ * not fail.
  */
 static int verify_mistakes(const struct enable_hooks *h)
 {
     const struct config *c = h->config;
-    bool refuses = !h->service->running && (uses_scripts(c) || c->scripts.run_as[0]);
     struct hook_lint lint;
 
     hook_lint_run(c, &lint);
+    bool refuses = !h->service->running && !lint.only_warns && (uses_scripts(c) || c->scripts.run_as[0]);
+
     if (lint.error_count > 0 && refuses)
         return refuse(&lint.errors[0], "");
     for (size_t i = 0; i < lint.error_count; i++)
@@ -253,7 +292,7 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
     _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
     const struct config *c = h->config;
 
-    if (h->service->running || !can_ask_check_hook(c))
+    if (h->service->running || !(can_ask_check_hook(c) || c->driver == DRIVER_COMMAND))
         return CLI_OK;
     int r =
         h->lease->exists ? session_read_members(db, false, c->name, &members.list, &members.count) : CLI_OK;
@@ -262,7 +301,7 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
     h->last_start_epoch = self ? self->detail.start.epoch : 0;
     if (r == CLI_OK && c->scripts.pid_file[0])
         r = read_pid_file(h, rows_controller_identity(members.list, members.count));
-    if (r != CLI_OK)
+    if (r != CLI_OK || !can_ask_check_hook(c))
         return r;
     if (c->scripts.check_command[0] && h->state == CONTROLLER_RUNNING)
         return compare_check_hook_with_pid_file(h);
@@ -385,6 +424,15 @@ int enable_hooks_confirm_stop(struct enable_hooks *h, struct blocking *db)
     return CLI_OK;
 }
 
+void enable_hooks_warn_about_rivals(const struct config *c)
+{
+    struct rival_units rivals;
+
+    rival_units_find(c, &rivals);
+    for (const struct rival_unit *r = rivals.list; r < rivals.list + rivals.count; r++)
+        output_error("warning: %s: %s\n      do: %s", r->name, r->problem.reason, r->problem.remedy);
+}
+
 void enable_hooks_warn_about_two(const struct enable_hooks *h)
 {
     if (h->state == CONTROLLER_RUNNING && membership_other_holds(h->lease, h->config) &&
@@ -431,18 +479,21 @@ static int print_failure(const struct enable_hooks *h, enum hook_kind hook, cons
 {
     const struct config *c = h->config;
     bool is_start = hook == HOOK_PROMOTE;
+    char log[PATH_MAX];
 
     output_error("%s: %s",
                  is_start ? "the controller's start has failed"
                           : "the restart has failed, because the stop is not confirmed",
                  cause);
-    print_last_lines(c->name, hook, h->began_ms);
+    print_last_lines(h, hook, log);
     fprintf(stderr,
-            "      do: %s. Its log has all output: journalctl -u galera-lease@%s\n"
+            "      do: %s. Its log has all output: %s\n"
             "          After a change of %s: systemctl restart galera-lease@%s\n",
             is_start ? "correct the start. The sidecar keeps trying"
                      : "correct the scripts, and stop the daemon by hand. The sidecar then starts it",
-            c->name, c->file, c->name);
+            log, c->file, c->name);
+    if (is_start && c->driver == DRIVER_COMMAND)
+        fputs("          The command starts in /, without the variables of your shell\n", stderr);
     if (is_start)
         print_way_back(h);
     return CLI_FAILED;
@@ -454,6 +505,9 @@ static int judge_start(const struct enable_hooks *h, const struct rows_member *s
 {
     const struct member_start *start = &self->detail.start;
 
+    if (rows_member_reason(self) == ROWS_REASON_CANNOT_START &&
+        member_detail_has(&self->detail, CONDITION_START_CHECK))
+        return print_failure(h, HOOK_PROMOTE, self->why_not);
     if (start->epoch <= h->last_start_epoch)
         return -1;
     if (start->result == START_FAILED)
@@ -464,7 +518,9 @@ static int judge_start(const struct enable_hooks *h, const struct rows_member *s
     }
     if (start->epoch != *good_epoch)
         return print_failure(h, HOOK_PROMOTE, "it ended just after its start");
-    if (h->state == CONTROLLER_RUNNING && clocks_boot_ns() < *good_ns + SETTLE_NS)
+    /* A command passes its check as soon as its process exists. */
+    if ((h->state == CONTROLLER_RUNNING || h->config->driver == DRIVER_COMMAND) &&
+        clocks_boot_ns() < *good_ns + SETTLE_NS)
         return -1;
     if (member_detail_has(&self->detail, CONDITION_DECLARATION) ||
         member_detail_has(&self->detail, CONDITION_PID_FILE))
@@ -521,7 +577,8 @@ void enable_hooks_plan_wait(struct plan *plan, struct enable_hooks *h)
 
     if (awaits_stop)
         plan_call_quietly(plan, old_daemon_name_leftovers, &h->old);
-    if (h->service->running || !(uses_scripts(h->config) || awaits_stop) || !will_lead(h) || can_adopt(h))
+    if (h->service->running || !(config_driver(h->config)->finds_copies || awaits_stop) || !will_lead(h) ||
+        can_adopt(h))
         return;
     plan_call(plan, await_first_start, h, "wait for the controller's start");
     plan_set_progress(plan, "starting the controller");

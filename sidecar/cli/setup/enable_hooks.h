@@ -47,5 +47,8 @@ int enable_hooks_confirm_stop(struct enable_hooks *hooks, struct blocking *db);
 void enable_hooks_plan_records(struct plan *plan, struct enable_hooks *hooks);
 void enable_hooks_plan_wait(struct plan *plan, struct enable_hooks *hooks);
 
+/* Call after the plan: by then the daemon may be known. Names the units that run it, too (R13.6). */
+void enable_hooks_warn_about_rivals(const struct config *config);
+
 /* Call after enable has failed. Warns if the controller runs here while another host holds the lease. */
 void enable_hooks_warn_about_two(const struct enable_hooks *hooks);

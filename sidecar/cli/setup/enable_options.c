@@ -112,6 +112,8 @@ int enable_options_verify_usage(const struct cli_options *o)
         problem = "--unit or --command: give one of them";
     else if (o->command && (o->excluded_units[0] || o->accept_risk))
         problem = "--exclude-unit and --accept-risk are for units, not for --command";
+    else if (o->recycles && o->scripts[SCRIPT_PROMOTE])
+        problem = "--recycles is for --unit and --command";
     else if (o->extra_hooks && o->extra_hooks[0] != '/')
         problem = "--extra-hooks needs an absolute path";
     else if (has_unfit_text(o, reason) || (o->extra_hooks && is_refused_hook(o->extra_hooks, reason)))
@@ -184,6 +186,8 @@ int enable_options_match_config(const struct cli_options *o, const struct config
                                         FORMAT(64, "set %s", script_options[i].name));
     if (o->untracked && !c->controller_untracked)
         return refuse_other_setting(c, "untracked", "set controller_untracked = true");
+    if (o->recycles && !c->controller_recycles)
+        return refuse_other_setting(c, "recycles", "set controller_recycles = true");
     WORDLIST_FOREACH (unit, o->units)
         if (!unit_set_find(&units->set, unit.word))
             return refuse_other_controller(c, "unit", c->controller_unit, "unit", unit.word);

@@ -17,6 +17,7 @@
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
+#include "controller/hook/pid_directory.h"
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/wait.h"
@@ -321,7 +322,11 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
                         .sync_exclude = &o->sync_exclude,
                         .scripts = o->scripts,
                         .untracked = o->untracked,
+                        .recycles = o->recycles,
+                        .has_timer = o->units[0] && unit_set_has_timer(&units->set),
                         .command = o->command};
+    pid_directory_choose_owner(o->scripts[SCRIPT_PID_FILE], o->scripts[SCRIPT_RUN_AS], s->pid_dir_owner,
+                               sizeof s->pid_dir_owner);
     int r = setup_probe(o, s, &f->db, ca, sizeof ca);
 
     if (r == CLI_OK)
@@ -367,6 +372,12 @@ static void add_controller(FILE *f, const struct setup *s)
     for (enum script_option o = 0; s->scripts && o < SCRIPT_OPTIONS; o++)
         if (s->scripts[o])
             config_edit_print_string(f, script_options[o].name, s->scripts[o]);
+    if (s->pid_dir_owner[0])
+        config_edit_print_string(f, "pid_dir_owner", s->pid_dir_owner);
+    if (s->recycles)
+        fprintf(f, "controller_recycles = true;\n");
+    if (s->has_timer)
+        fprintf(f, "timer_catch_up = true;\n");
     if (s->untracked)
         fprintf(f, "controller_untracked = true;\n");
     if (s->extra_hooks)

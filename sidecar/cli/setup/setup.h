@@ -27,7 +27,8 @@ struct setup {
     const char *excluded_units;        /* a list, like unit */
     const char *tracked_units;         /* the same; may be NULL */
     const char *const *scripts;        /* as in struct cli_options; may be NULL */
-    bool accept_risk, untracked, experimental_pxc;
+    char pid_dir_owner[64];            /* empty: not needed */
+    bool accept_risk, untracked, recycles, has_timer, experimental_pxc;
     const char *extra_hooks;                                                  /* may be NULL */
     const struct config_list *sync, *sync_exclude, *floating_ip, *neighbours; /* may be NULL */
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];

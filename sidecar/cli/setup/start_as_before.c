@@ -12,6 +12,7 @@
 #include "cli/inspect/hook_probe.h"
 #include "cli/membership.h"
 #include "cli/setup/start_context.h"
+#include "controller/hook/pid_directory.h"
 #include "controller/pid_file.h"
 #include "controller/proc/child.h"
 #include "controller/proc/user.h"
@@ -183,7 +184,7 @@ int start_as_before_run(void *config)
         printf("the old environment is not known, so the script gets that of a login%s\n",
                is_known ? "" : ", and your directory");
     fflush(stdout);
-    pid_file_make_directory(c->scripts.pid_file, c->scripts.run_as, c->run_dir, true);
+    pid_directory_provide(&c->scripts, c->state_dir, true);
     pid_t pid = fork();
 
     if (pid == 0)

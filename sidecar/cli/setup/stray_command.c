@@ -12,29 +12,26 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/unreadable.h"
-#include "util/wordlist.h"
 
 #define CMDLINE_MAX 4096
 #define SCRIPT_SIZE 65536
-/* Common tools that scripts call. Finding one of them running does not mean that the controller runs. */
-#define TOOLS "awk cat curl find grep logger mariadb mysql rsync sed sleep ssh systemctl tail tee xargs"
 
 struct stray {
     char program[SHELL_LINE_WORD_SIZE];
     int pid;
 };
 
-static bool names_program(const char *pid, const char *argument, const char *program)
+static bool names_program(const char *pid, const char *argument, bool is_script, const char *program)
 {
     char path[PATH_MAX], real[PATH_MAX], real_program[PATH_MAX];
 
     if (strcmp(basename(argument), basename(program)) != 0)
         return false;
-    if (wordlist_has(TOOLS, basename(program)))
+    if (shell_line_is_tool(program))
         return strcmp(argument, program) == 0;
-    if (strcmp(argument, program) == 0 || !strchr(argument, '/'))
-        return true;
     snprintf(path, sizeof path, "/proc/%.20s/cwd/%s", pid, argument);
+    if (strcmp(argument, program) == 0 || (!strchr(argument, '/') && !(is_script && access(path, F_OK) == 0)))
+        return true;
     return realpath(argument[0] == '/' ? argument : path, real) && realpath(program, real_program) &&
            strcmp(real, real_program) == 0;
 }
@@ -59,10 +56,10 @@ static bool process_runs_program(const char *pid, const char *program)
     while (second < end && second[0] == '-')
         second += strlen(second) + 1;
     if (second < end && shell_line_is_wrapper(arguments))
-        return names_program(pid, second, program);
+        return names_program(pid, second, true, program);
     if (!strpbrk(program, ": "))
         arguments[strcspn(arguments, ": ")] = '\0'; /* a title: "nginx: master process" */
-    return size > 0 && names_program(pid, arguments, program);
+    return size > 0 && names_program(pid, arguments, false, program);
 }
 
 static bool find_process(const char *program, struct stray *ret)
@@ -103,7 +100,7 @@ static int search_line(const struct shell_line *line, struct stray *ret)
     int searched = 0;
 
     SHELL_LINE_FOREACH (p, line) {
-        if (p->is_wrapper || (!p->always_runs && wordlist_has(TOOLS, basename(p->path))))
+        if (p->is_wrapper || (!p->always_runs && shell_line_is_tool(p->path)))
             continue;
         if (find_process(p->path, ret))
             return -1;
@@ -139,9 +136,6 @@ int stray_command_refuse(const char *command, bool *ret_unknown)
         stray.program, stray.pid);
 }
 
-/*
- * Does @text name a running program? In a script any absolute path counts: the daemon is often in a variable.
- */
 static bool names_running_program(const char *text, const char *path, void *userdata)
 {
     struct shell_line line;
@@ -150,13 +144,11 @@ static bool names_running_program(const char *text, const char *path, void *user
         shell_line_parse(text, &line);
         return search_line(&line, userdata) < 0;
     }
-    for (struct shell_token t = {.rest = text, .splits_quoted = true}; shell_token_next(&t);) {
-        const char *equals = strrchr(t.word, '='), *word = equals ? equals + 1 : t.word;
+    struct shell_token t = {.rest = text, .splits_quoted = true};
 
-        if (word[0] == '/' && !executable_find_problem(word) && !shell_line_is_wrapper(word) &&
-            !wordlist_has(TOOLS, basename(word)) && find_process(word, userdata))
+    for (const char *program; (program = shell_line_next_named_program(&t));)
+        if (find_process(program, userdata))
             return true;
-    }
     return false;
 }
 

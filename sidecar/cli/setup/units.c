@@ -207,7 +207,7 @@ void units_plan_enable(struct plan *plan, const struct units *units)
 
 static int stamp_timer(void *context)
 {
-    drop_in_stamp_timer(context);
+    drop_in_stamp_timer(context, clocks_wall_ms());
     return CLI_OK;
 }
 

@@ -111,9 +111,9 @@ static bool plan_spare(struct plan *plan, const char *unit, const char *text)
 
 static bool plan_gate_files(struct plan *plan, const struct config *c, const struct units *units)
 {
-    const struct drop_in_settings settings = {c->name, c->run_dir,
-                                              c->controller_accept_risk || units->legacy_risk_accepted,
-                                              c->sync.count > 0 ? config_libexec_dir(c) : NULL};
+    const struct drop_in_settings settings = {
+        c->name, c->run_dir, c->controller_accept_risk || units->legacy_risk_accepted,
+        c->sync.count > 0 ? config_libexec_dir(c) : NULL, c->controller_recycles};
     char path[PATH_MAX], text[DROP_IN_SIZE];
     bool reload = false;
 

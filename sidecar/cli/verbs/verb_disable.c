@@ -321,6 +321,18 @@ static enum liveness find_successor(struct disable *d)
     return membership_watch_successors(db, d->options, &d->config, &d->silent_members);
 }
 
+/* The removal of our package calls disable, and takes the verbs with it. */
+static const char *advise_start(const struct config *c)
+{
+    if (config_driver(c)->wraps_scripts && !getenv("DPKG_MAINTSCRIPT_NAME"))
+        return "\n      do: to start it again without the lease, add --start-as-before";
+    if (config_driver(c)->wraps_scripts)
+        return "\n      do: if no other host runs it, start it again with your start script";
+    return c->driver == DRIVER_COMMAND
+               ? "\n      do: to run it without the lease, give its command a systemd unit on one host"
+               : "";
+}
+
 /*
  * Only a controller made of systemd units keeps running after disable. Any other is stopped, even on the last
  * member. So this warns, and asks for a confirmation, if no other member is known to take over.
@@ -343,10 +355,7 @@ static int confirm_loss(struct disable *d)
         return CLI_OK;
     output_error("warning: %s no host %s %s afterwards%s",
                  d->ends_service ? "no other member can lead, so" : "if no other member can lead,",
-                 config_driver(c)->words->runs, config_driver(c)->words->subject,
-                 config_driver(c)->wraps_scripts
-                     ? "\n      do: to start it again without the lease, add --start-as-before"
-                     : "");
+                 config_driver(c)->words->runs, config_driver(c)->words->subject, advise_start(c));
     if (terminal_may_ask(d->options) && !terminal_confirm("End the service?"))
         return output_fail(CLI_FAILED, "not confirmed. Nothing was changed");
     return CLI_OK;

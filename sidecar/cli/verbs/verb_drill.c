@@ -10,6 +10,7 @@
 #include "database/blocking/report_read.h"
 #include "database/sql/verb_sql.h"
 #include "database/sql/version.h"
+#include "database/link/answer.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
@@ -85,6 +86,19 @@ static void apply_signals(struct drill *d)
     }
 }
 
+static int read_running_job(struct job *j)
+{
+    _cleanup_(table_freep) struct table *timers = NULL;
+    struct timer_row timer;
+    int r =
+        config_has_timer(&j->config)
+            ? blocking_query(j->db, false, FORMAT(1024, TIMER_READ_SQL, j->config.name), &timers, &j->error)
+            : BLOCKING_OK;
+
+    strcpy(j->view.job, timer_find_running(timers, j->row.version.epoch, &timer) ? timer.job : "");
+    return r != BLOCKING_OK && answer_absent(j->error.error) ? BLOCKING_OK : r;
+}
+
 /* Reads all but the row. Returns enum blocking_result, or -errno. */
 static int read_view(struct job *j, uint64_t first_epoch)
 {
@@ -97,6 +111,8 @@ static int read_view(struct job *j, uint64_t first_epoch)
     j->failures = table_free(j->failures);
     int r = blocking_read_members(j->db, false, lease, &j->members, &j->view.count, &j->error);
 
+    if (r == BLOCKING_OK)
+        r = read_running_job(j);
     if (r == BLOCKING_OK && (r = drill_failures_statement(sql, sizeof sql, lease, first_epoch)) > 0)
         r = blocking_query(j->db, false, sql, &j->failures, &j->error);
     if (r == BLOCKING_OK && (r = drill_facts_statement(sql, sizeof sql, lease, j->id, first_epoch)) > 0)

@@ -133,7 +133,7 @@ static int verify_other_leases(const struct cli_options *o, const struct units *
 static int choose_config(struct enable *e)
 {
     struct cli_options *o = &e->options;
-    char name[CONFIG_TEXT_MAX];
+    char name[CONFIG_TEXT_MAX], lease[CONFIG_PATH_MAX];
     int r = enable_options_verify_usage(o);
 
     if (r == CLI_OK && o->units[0])
@@ -148,6 +148,14 @@ static int choose_config(struct enable *e)
     e->is_first_host = !fsio_exists(o->config_path) && (cli_names_controller(o) || o->tracked_units[0]) &&
                        starts_with(o->config_path, SERVICE_CONFIG_DIR);
     r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
+    if (r == CLI_OK && !e->is_first_host && session_lease_is_new(o, lease))
+        return output_fail(
+            CLI_USAGE,
+            "%s: cannot be read: No such file or directory\n"
+            "      do: copy it from a host that has the lease %s. For a new lease, name its controller with "
+            "--unit, --command or --promote. A lease that only chooses a host needs --command 'sleep "
+            "infinity'",
+            o->config_path, lease);
     if (r == CLI_OK && e->is_first_host && o->units[0])
         r = units_expand_and_verify(o, &e->requested_units);
     return r == CLI_OK ? verify_other_leases(o, &e->requested_units) : r;
@@ -547,6 +555,7 @@ static void print_result(const struct enable *e, bool changed)
 
     if (!(e->is_first_host && e->options.dry_run))
         warn_about_stalls(&e->config);
+    enable_hooks_warn_about_rivals(&e->config);
     if (!changed)
         enable_result_print_unchanged(&e->config);
     enable_sync_print_note(&e->sync);

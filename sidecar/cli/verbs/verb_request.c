@@ -10,6 +10,7 @@
 #include "cli/cli.h"
 #include "cli/listing.h"
 #include "cli/outcome.h"
+#include "cli/running_job.h"
 #include "database/blocking/blocking.h"
 #include "database/blocking/report_read.h"
 #include "database/sql/verb_sql.h"
@@ -249,6 +250,10 @@ static int send_request_and_await(const struct cli_options *o, enum action actio
 {
     static struct config config;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
+    int r = session_load_config(o, false, &config);
+
+    if (r == CLI_OK && action_specs[action].stops_controller)
+        r = running_job_respect(o, &config);
     const uint64_t now = clocks_boot_ns();
     struct outcome_wait wait = {.options = o,
                                 .config = &config,
@@ -257,7 +262,6 @@ static int send_request_and_await(const struct cli_options *o, enum action actio
                                 /* Keep 10 % for a last read. */
                                 .until_ns = now + o->timeout_ns - o->timeout_ns / 10,
                                 .action = &action_specs[action]};
-    int r = session_load_config(o, false, &config);
 
     if (r == CLI_OK && action == ACTION_RELEASE)
         r = verify_release_timeout(o, &config.timing);

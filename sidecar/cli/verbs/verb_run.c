@@ -7,6 +7,7 @@
 #include "cli/inspect/hook_lint.h"
 #include "cli/inspect/local_status.h"
 #include "cli/print_config.h"
+#include "cli/run_once.h"
 #include "cli/sandbox.h"
 #include "config/running.h"
 #include "config/watchdog.h"
@@ -55,8 +56,8 @@ static void lint_hooks(const struct config *c, struct config_errors *errors)
 
     hook_lint_run(c, &lint);
     for (size_t i = 0; i < lint.error_count; i++)
-        config_errors_add(errors, CONFIG_NONFATAL, "%s: %s: %s", c->file, lint.errors[i].reason,
-                          lint.errors[i].remedy);
+        config_errors_add(errors, lint.only_warns ? CONFIG_WARNING : CONFIG_NONFATAL, "%s: %s%s: %s", c->file,
+                          lint.only_warns ? "warning: " : "", lint.errors[i].reason, lint.errors[i].remedy);
     if (lint.escape.reason[0] && !c->controller_untracked && !c->controller_accept_risk)
         config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s: %s", c->file, lint.escape.reason,
                           lint.escape.remedy);
@@ -178,6 +179,8 @@ int verb_run(const struct cli_options *o)
 {
     static struct config config;
 
+    if (o->has_command)
+        return run_once(o);
     if (o->json && !o->print_config && !o->check_config)
         return output_verb_fail(CLI_USAGE, "run", "--json is for --print-config and --check-config");
     if (o->print_config && o->check_config)

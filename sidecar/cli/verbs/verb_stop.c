@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/running_job.h"
 #include "cli/lease_rows.h"
 #include "cli/outcome.h"
 #include "database/sql/sync_sql.h"
@@ -296,7 +297,7 @@ int verb_stop(const struct cli_options *o)
         return output_verb_fail(CLI_USAGE, "stop",
                                 "give --reason TEXT: the controller stops on all hosts, and {list} shows "
                                 "why. To move it to another host, use step-down");
-    int r = session_load_config(o, false, &config);
+    int r = session_load_config(o, false, &config) ?: running_job_respect(o, &config);
 
     job.until_ns = clocks_boot_ns() + o->timeout_ns + (o->timeout_given ? 0 : session_stop_time_ns(&config));
     if (r == CLI_OK)

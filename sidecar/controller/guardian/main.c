@@ -34,11 +34,13 @@
 #include "controller/guardian/watchdog.h"
 #include "controller/hook/hook.h"
 #include "controller/proc/cgroup.h"
+#include "controller/proc/pidref.h"
 #include "controller/proc/priority.h"
 #include "controller/unit.h"
 #include "optional/address/owned.h"
 #include "util/clocks.h"
 #include "util/compat.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/macro.h"
@@ -70,11 +72,30 @@ static bool sidecar_has_died(const struct guardian *g)
     return g->parent_dead || poll(&(struct pollfd){.fd = g->parent_fd, .events = POLLIN}, 1, 0) > 0;
 }
 
+/*
+ * R5.16: a service manager that stops a plain unit signals all its processes. So the sidecar has got the
+ * signal, too, and stops the controller in order. If it hangs, the deadline still holds.
+ */
+static bool is_sent_by_manager(const struct guardian *g, pid_t sender)
+{
+    struct pidref_stat sidecar;
+    char name[32];
+
+    if (sender == 0 || sidecar_has_died(g) ||
+        fsio_read(FORMAT(64, "/proc/%d/comm", (int)sender), name, sizeof name, NULL) < 0 ||
+        strcmp(name, "systemd\n") != 0)
+        return false;
+    for (pid_t at = getppid(); at > 1 && pidref_read_stat(at, &sidecar) == 0; at = sidecar.parent)
+        if (sidecar.parent == sender)
+            return true;
+    return false;
+}
+
 static void read_signal(struct guardian *g)
 {
     struct signalfd_siginfo si;
 
-    if (read(g->signal_fd, &si, sizeof si) == (ssize_t)sizeof si)
+    if (read(g->signal_fd, &si, sizeof si) == (ssize_t)sizeof si && !is_sent_by_manager(g, (pid_t)si.ssi_pid))
         g->got_stop_signal = true;
 }
 

@@ -85,6 +85,8 @@ static void hook_environment_fill(struct hook_run *run, const struct hook_spec *
     }
     if (f->command && f->command[0])
         add_variable(run, "GALERA_LEASE_COMMAND", f->command);
+    if (f->recycles)
+        add_variable(run, "GALERA_LEASE_RECYCLES", "1");
     if (f->address && f->address[0])
         add_variable(run, "GALERA_LEASE_ADDRESS", f->address);
     for (enum script_option o = 0; f->scripts && o < SCRIPT_OPTIONS; o++)

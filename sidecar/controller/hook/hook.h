@@ -67,6 +67,7 @@ struct hook_facts {
     const char *promote_cgroup;         /* where the controller lives; "" without cgroups */
     const char *unit;                   /* the controller's systemd unit; NULL or "": none was given */
     const char *command;                /* promote only: the controller's command; NULL or "": none */
+    bool recycles;                      /* promote only: the option controller_recycles */
     const char *address;                /* promote only: the option of that name */
     const struct hook_scripts *scripts; /* may be NULL */
     uint64_t epoch;

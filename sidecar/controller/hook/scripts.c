@@ -22,10 +22,12 @@ const struct script_option_row script_options[SCRIPT_OPTIONS] = {
     [SCRIPT_FENCE] = {"fence_command", "fence", "GALERA_LEASE_FENCE_COMMAND", FIELD(fence_command)},
     [SCRIPT_PID_FILE] = {"pid_file", "pid-file", "GALERA_LEASE_PID_FILE", FIELD(pid_file)},
     [SCRIPT_RUN_AS] = {"run_as", "run-as", "GALERA_LEASE_RUN_AS", FIELD(run_as)},
+    [SCRIPT_PID_DIR_OWNER] = {"pid_dir_owner", NULL, "GALERA_LEASE_PID_DIR_OWNER", FIELD(pid_dir_owner)},
 };
 
 void scripts_take_from_environment(struct hook_scripts *ret)
 {
+    ret->is_command = false;
     for (const struct script_option_row *o = script_options; o < script_options + SCRIPT_OPTIONS; o++) {
         snprintf((char *)ret + o->offset, o->size, "%s", getenv_or_empty(o->variable));
         unsetenv(o->variable);
@@ -43,10 +45,11 @@ bool scripts_command_is_unsafe(const struct hook_scripts *s, enum script_option 
             hook_verify_owner(p->path, reason, sizeof reason) != HOOK_VERDICT_GOOD)
             return problem_set(
                 ret,
-                "root does not run %s, because another user can change it: %s\n"
+                "root %s %s, %s another user can change it: %s\n"
                 "name the controller's user with --run-as (the option run_as), or let only root "
                 "write there",
-                script_options[command].name, reason);
+                s->is_command ? "runs" : "does not run", scripts_name(s, command),
+                s->is_command ? "although" : "because", reason);
     return false;
 }
 
@@ -54,7 +57,7 @@ bool scripts_command_is_unsafe(const struct hook_scripts *s, enum script_option 
 static bool command_cannot_start(const struct hook_scripts *s, enum script_option command,
                                  struct problem *ret)
 {
-    const char *name = script_options[command].name;
+    const char *name = scripts_name(s, command);
     char reason[PROBLEM_TEXT_SIZE];
     struct shell_line line;
 

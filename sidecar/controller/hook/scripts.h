@@ -20,6 +20,8 @@ struct hook_scripts {
     char check_command[HOOK_COMMAND_SIZE], fence_command[HOOK_COMMAND_SIZE];
     char pid_file[256];
     char run_as[64]; /* also for hooks/process */
+    char pid_dir_owner[64];
+    bool is_command; /* promote_command is a copy of the option controller_command */
 };
 
 enum script_option {
@@ -30,17 +32,25 @@ enum script_option {
     SCRIPT_COMMANDS,
     SCRIPT_PID_FILE = SCRIPT_COMMANDS,
     SCRIPT_RUN_AS,
+    SCRIPT_PID_DIR_OWNER,
     SCRIPT_OPTIONS
 };
 
 extern const struct script_option_row {
-    const char *name, *flag, *variable;
+    const char *name, *flag /* of enable; NULL: none */, *variable;
     size_t offset, size;
 } script_options[SCRIPT_OPTIONS];
 
 static inline const char *scripts_value(const struct hook_scripts *scripts, enum script_option option)
 {
     return (const char *)scripts + script_options[option].offset;
+}
+
+/* The name of @option in the configuration. */
+static inline const char *scripts_name(const struct hook_scripts *scripts, enum script_option option)
+{
+    return scripts->is_command && option == SCRIPT_PROMOTE ? "controller_command"
+                                                           : script_options[option].name;
 }
 
 /* Removes the variables, so that the controller does not inherit them. */

@@ -16,6 +16,7 @@
     "chpst chrt daemon daemonize doas env flock gosu ionice nice nohup numactl prlimit runuser "             \
     "setpriv setsid setuidgid start-stop-daemon stdbuf su sudo taskset timeout unshare"
 #define INTERPRETERS "ash bash dash java ksh lua node nodejs perl php python ruby sh zsh"
+#define TOOLS        "awk cat curl find grep logger mariadb mysql rsync sed sleep ssh systemctl tail tee xargs"
 #define USER_FLAGS   "-u -g --user --group --reuid --regid --chuid --name"
 #define DEPTH_MAX    3 /* of sh -c within sh -c */
 
@@ -42,6 +43,23 @@ static bool is_interpreter(const char *path)
 bool shell_line_is_wrapper(const char *path)
 {
     return wordlist_has(WRAPPERS, basename(path)) || is_interpreter(path);
+}
+
+bool shell_line_is_tool(const char *path)
+{
+    return wordlist_has(TOOLS, basename(path));
+}
+
+const char *shell_line_next_named_program(struct shell_token *t)
+{
+    while (shell_token_next(t)) {
+        const char *equals = strrchr(t->word, '='), *word = equals ? equals + 1 : t->word;
+
+        if (word[0] == '/' && !executable_find_problem(word) && !shell_line_is_wrapper(word) &&
+            !shell_line_is_tool(word))
+            return word;
+    }
+    return NULL;
 }
 
 static void make_absolute(const struct parser *p, const char *word, char ret[SHELL_LINE_WORD_SIZE])

@@ -31,3 +31,12 @@ void shell_line_parse(const char *text, struct shell_line *ret);
 
 /* Is @path a wrapper or an interpreter? */
 bool shell_line_is_wrapper(const char *path);
+
+/* Is @path a common tool that scripts call? If one of those runs, that does not show the controller. */
+bool shell_line_is_tool(const char *path);
+
+/*
+ * The next program that a script names by an absolute path, in any place: the daemon is often in a variable.
+ * Skips wrappers and tools. NULL: there is no more.
+ */
+const char *shell_line_next_named_program(struct shell_token *script);

@@ -6,6 +6,21 @@
 /* Starts the shell command @line, with its output appended to @log. Returns the hook's exit code. */
 int process_hook_promote(const struct command *command, const char *line, const char *log, const char *user);
 
+/* The same for the command of `galera-lease run -- COMMAND`. */
+int process_hook_once(const struct command *command);
+
+/* For those two: forks and records the main process, which calls @run. That must not return. */
+int process_hook_start(const struct command *command, const char *log, void (*run)(void *userdata),
+                       void *userdata);
+
+#define PROCESS_HOOK_LINE_VARIABLE "GALERA_LEASE_LINE"
+
+/* Runs the shell command @line as @user, in this process. */
+_Noreturn void process_hook_exec(const struct command *command, const char *line, const char *user);
+
+/* Runs @line again and again, until it fails or we get SIGTERM. Returns the exit code. */
+int process_hook_recycle(const struct command *command, const char *line, const char *user);
+
 /* For a start script: records our tree as the command's. False: nothing may start. */
 bool process_hook_begin_start(const struct command *command);
 

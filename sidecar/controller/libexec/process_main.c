@@ -3,36 +3,30 @@
  *
  *     galera-lease-process promote COMMAND LOG
  *     galera-lease-process demote | fence | check
+ *     galera-lease-process promote                    (for hooks/once)
  *     galera-lease-process scripts                    (for hooks/scripts)
+ *     galera-lease-process recycle                    (for its own promote)
  *
  * The rest comes from the variables of the hook contract. Users copy the hook, so these arguments must stay.
  */
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "controller/controller.h"
 #include "controller/hook/hook.h"
 #include "controller/libexec/process_hook.h"
 #include "controller/process.h"
-#include "util/cleanup.h"
 #include "util/format.h"
+#include "util/fsio.h"
 #include "util/macro.h"
 #include "util/parse.h"
 
 static void print_last_line(const char *log)
 {
     char text[4096];
-    struct stat st;
-
-    if (stat(log, &st) < 0 || !S_ISREG(st.st_mode))
-        return;
-    _cleanup_(closep) int fd = open(log, O_RDONLY | O_CLOEXEC);
-    off_t from = st.st_size - (off_t)(sizeof text - 1);
-    ssize_t n = fd < 0 ? -1 : pread(fd, text, sizeof text - 1, from > 0 ? from : 0);
+    ssize_t n = fsio_read_end(log, text, sizeof text);
 
     if (n < 0)
         return;
@@ -115,6 +109,10 @@ int main(int argc, char *argv[])
         c.scan_rogue = false; /* the launcher has just searched, and has found none */
     if (strcmp(hook, "promote") == 0 && argc == 4)
         return process_hook_promote(&c, argv[2], argv[3], scripts.run_as);
+    if (strcmp(hook, "promote") == 0 && argc == 2)
+        return process_hook_once(&c);
+    if (strcmp(hook, "recycle") == 0)
+        return process_hook_recycle(&c, getenv_or_empty(PROCESS_HOOK_LINE_VARIABLE), scripts.run_as);
     if (strcmp(hook, "check") == 0)
         return check(&c);
     if (strcmp(hook, "demote") != 0 && strcmp(hook, "fence") != 0 && strcmp(hook, "scripts") != 0) {

@@ -16,6 +16,7 @@
 #include "controller/escaped.h"
 #include "controller/hook/hook.h"
 #include "controller/hook/shell_line.h"
+#include "controller/hook/pid_directory.h"
 #include "controller/libexec/process_hook.h"
 #include "controller/pid_file.h"
 #include "controller/proc/pidref.h"
@@ -334,7 +335,7 @@ static int promote(struct scripts *s)
         return report_unproved(s, &f);
     if (!process_hook_begin_start(s->command))
         return EXIT_FAILURE;
-    pid_file_make_directory(s->options->pid_file, s->options->run_as, s->command->run_dir, true);
+    pid_directory_provide(s->options, s->command->state_dir, true);
     remove_if_stale(s);
     int code = run(s, SCRIPT_PROMOTE);
 

@@ -2,6 +2,7 @@
 /* galera-lease-unit: the hooks for a set of systemd units. hooks/systemd runs it. Each returns its exit code.
  */
 #include "controller/systemd/health.h"
+#include "controller/systemd/timer_run.h"
 
 struct unit_hook {
     const char *unit_names, *run_dir, *role, *reason;
@@ -11,6 +12,7 @@ struct unit_hook {
     struct unit_set set;
     struct health health;
     uint64_t cancelled_starts; /* promote: one bit for each unit whose start job was replaced */
+    struct timer_runs timers;  /* demote and fence */
 };
 
 int unit_hook_promote(struct unit_hook *hook);
@@ -32,3 +34,13 @@ int unit_hook_report_unknown(const struct unit_hook *hook);
 
 /* Stops all units, and waits for systemd until the manager's deadline. */
 void unit_hook_stop_units(struct unit_hook *hook);
+
+/* Before a start: decides which past times of the timers run. 0, or a negative errno and manager.error. */
+int unit_hook_stamp_timers(struct unit_hook *hook);
+
+/*
+ * In a stop, each after a refresh: the first once no further job can start, and the second once the gate is
+ * closed. A job that still runs then counts as killed.
+ */
+void unit_hook_note_triggers(struct unit_hook *hook, bool may_read_disk);
+void unit_hook_record_runs(struct unit_hook *hook);

@@ -57,13 +57,6 @@ static int reset_units(struct unit_hook *h)
 
 static int write_files_and_open_gate(struct unit_hook *h)
 {
-    UNIT_SET_FOREACH (u, &h->set) {
-        int r = u->persistent ? drop_in_stamp_timer(u) : 0;
-
-        if (r < 0)
-            return manager_set_error(&h->manager, r, TIMER_STAMP_DIRECTORY " cannot be written: %s",
-                                     strerror(-r));
-    }
     int r = fsio_replace_printf(FSIO_PATH(h->run_dir, UNIT_ENV_FILE), 0600,
                                 "GALERA_LEASE_NAME=%s\nGALERA_LEASE_MEMBER=%s\nGALERA_LEASE_EPOCH=%" PRIu64
                                 "\nGALERA_LEASE_NONCE=%s\n",
@@ -223,6 +216,8 @@ int unit_hook_promote(struct unit_hook *h)
     h->manager.deadline_ns = h->started_ns + h->budget_ns + STALL_MAX_NS;
     if (r == 0)
         r = reset_units(h);
+    if (r == 0)
+        r = unit_hook_stamp_timers(h);
     if (r == 0)
         r = write_files_and_open_gate(h);
     if (r == 0)

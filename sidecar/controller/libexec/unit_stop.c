@@ -11,6 +11,7 @@
 #include "util/clocks.h"
 #include "util/format.h"
 #include "util/macro.h"
+#include "util/strbuf.h"
 #include "util/wordlist.h"
 
 #define KILL_PHASE_NS UINT64_C(2000000000) /* the end of a long budget is for SIGKILL ... */
@@ -94,19 +95,26 @@ static bool job_runs(struct unit_hook *h, const struct unit_info *job)
 
 /*
  * Lets running jobs (UNIT_JOB) finish, and forbids new runs. The gate must stay open meanwhile, because each
- * further command of a job reads it.
+ * further command of a job reads it. Adds to @unfinished those that have not ended in time.
  */
-static void await_jobs(struct unit_hook *h)
+static void await_jobs(struct unit_hook *h, char unfinished[UNIT_SET_NAMES_SIZE])
 {
     UNIT_SET_FOREACH (u, &h->set)
         if (unit_set_role(&h->set, u) == UNIT_JOB)
             unit_gate_record_started(h->run_dir, u->id);
-    UNIT_SET_FOREACH (u, &h->set) {
-        if (unit_set_role(&h->set, u) != UNIT_JOB || !unit_name_has_type(u->id, "service") || !job_runs(h, u))
+    if (unit_set_has_timer(&h->set) && unit_hook_refresh(h) == 0)
+        unit_hook_note_triggers(h, true);
+    for (size_t i = 0; i < h->set.count; i++) {
+        const struct unit_info *u = &h->set.units[i];
+
+        if (unit_set_role(&h->set, u) != UNIT_JOB || !unit_name_has_type(u->id, "service"))
             continue;
-        printf("waiting for the job %s\n", u->id);
+        if (job_runs(h, u))
+            printf("waiting for the job %s\n", u->id);
         while (job_runs(h, u) && manager_await_change(&h->manager))
             unit_track_escaped(h->run_dir);
+        if (clocks_boot_ns() >= h->manager.deadline_ns && cgroup_populated(h->health.entries[i].cgroup))
+            strbuf_append_item(unfinished, UNIT_SET_NAMES_SIZE, u->id);
     }
 }
 
@@ -126,20 +134,20 @@ static void await_restarts(struct unit_hook *h)
 
 /*
  * Waits for the processes that outlive their unit's stop. cron and atd use KillMode=process so that their
- * jobs can finish. A main process that is left gets SIGTERM first.
+ * jobs can finish. A main process that is left gets SIGTERM first. False: the time was too short.
  */
-static void await_leftover_children(const struct unit_hook *h, uint64_t deadline_ns)
+static bool await_leftover_children(const struct unit_hook *h, uint64_t deadline_ns)
 {
     bool keeps_children = false;
 
     UNIT_SET_FOREACH (u, &h->set)
         keeps_children = keeps_children || wordlist_has("process none", u->kill_mode);
     if (!keeps_children || unit_probe(h->run_dir) != CONTROLLER_RUNNING)
-        return;
+        return true;
     for (size_t i = 0; i < h->health.count; i++)
         pidref_kill(h->health.entries[i].main, SIGTERM);
     printf("waiting for the jobs that %s has left running\n", h->unit_names);
-    await_empty(h, deadline_ns, unit_track_escaped);
+    return await_empty(h, deadline_ns, unit_track_escaped);
 }
 
 static int kill_rest(struct unit_hook *h)
@@ -167,26 +175,9 @@ static void record_timeouts(struct unit_hook *h)
             controller_record_force(h->run_dir, FORMAT(512, "%s exceeded its TimeoutStopSec=", u->id));
 }
 
-int unit_hook_demote(struct unit_hook *h)
+/* Ends what is left after the units' stop: first by SIGTERM, and from @kill_ns on by SIGKILL. */
+static int end_processes(struct unit_hook *h, bool planned, uint64_t kill_ns)
 {
-    uint64_t kill_ns = h->started_ns + h->budget_ns - min_u64(h->budget_ns / 10 * 3, KILL_PHASE_NS);
-    uint64_t term_ns = kill_ns - min_u64(h->budget_ns / 10, TERM_PHASE_NS);
-    bool planned = wordlist_has("shutdown step-down switchover restart address tracked-unit", h->reason);
-
-    if (!planned)
-        unit_gate_close(h->run_dir);
-    h->manager.deadline_ns = term_ns;
-    unit_hook_refresh(h);
-    if (strcmp(h->reason, "restart") == 0)
-        await_restarts(h);
-    if (planned)
-        await_jobs(h);
-    unit_gate_close(h->run_dir);
-    unit_track_escaped(h->run_dir);
-    h->manager.deadline_ns = kill_ns;
-    stop_units(h, strcmp(h->reason, "restart") == 0);
-    if (planned && clocks_boot_ns() < term_ns)
-        await_leftover_children(h, term_ns);
     unit_terminate(h->run_dir);
     if (await_empty(h, kill_ns, NULL)) {
         if (planned)
@@ -201,12 +192,46 @@ int unit_hook_demote(struct unit_hook *h)
     return code;
 }
 
+int unit_hook_demote(struct unit_hook *h)
+{
+    uint64_t kill_ns = h->started_ns + h->budget_ns - min_u64(h->budget_ns / 10 * 3, KILL_PHASE_NS);
+    uint64_t term_ns = kill_ns - min_u64(h->budget_ns / 10, TERM_PHASE_NS);
+    bool planned = wordlist_has("shutdown step-down switchover restart address tracked-unit", h->reason);
+    char unfinished[UNIT_SET_NAMES_SIZE] = "";
+
+    if (!planned)
+        unit_gate_close(h->run_dir);
+    h->manager.deadline_ns = term_ns;
+    if (unit_hook_refresh(h) == 0 && !planned)
+        unit_hook_note_triggers(h, false);
+    if (strcmp(h->reason, "restart") == 0)
+        await_restarts(h);
+    if (planned)
+        await_jobs(h, unfinished);
+    unit_gate_close(h->run_dir);
+    unit_track_escaped(h->run_dir);
+    h->manager.deadline_ns = kill_ns;
+    if (!planned || (h->timers.count > 0 && unit_hook_refresh(h) == 0))
+        unit_hook_record_runs(h);
+    stop_units(h, strcmp(h->reason, "restart") == 0);
+    if (planned && clocks_boot_ns() < term_ns && !await_leftover_children(h, term_ns))
+        strbuf_append_item(unfinished, sizeof unfinished, "what its daemon had left running");
+    int code = end_processes(h, planned, kill_ns);
+
+    if (unfinished[0])
+        controller_record_force(h->run_dir, FORMAT(256, "a job was killed after %.1f s: %s",
+                                                   (double)(term_ns - h->started_ns) / NS_PER_S, unfinished));
+    return code;
+}
+
 /* After the kill, systemd gets a moment to close sockets and to run the units' own stop commands. */
 int unit_hook_fence(struct unit_hook *h)
 {
     unit_kill(h->run_dir);
     h->manager.deadline_ns = h->started_ns + h->budget_ns / 2;
-    unit_hook_refresh(h);
+    if (unit_hook_refresh(h) == 0)
+        unit_hook_note_triggers(h, false);
+    unit_hook_record_runs(h);
     unit_hook_stop_units(h);
     return kill_rest(h);
 }

@@ -10,6 +10,8 @@
 #include "controller/systemd/environment.h"
 #include "controller/unit.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
@@ -56,7 +58,12 @@ static void print_service_settings(FILE *f, const struct drop_in_settings *s, en
             "# Each new process reads the gate again, so a pending start fails once the gate is closed.\n"
             "LoadCredential=galera-lease:%s/" UNIT_GATE "\n",
             s->lease, s->run_dir, s->run_dir);
-    if (role == UNIT_DAEMON)
+    if (role == UNIT_DAEMON && s->recycles)
+        fputs("# After a clean exit it starts again, in the same epoch.\n"
+              "Environment=" UNIT_RECYCLES_VARIABLE "\n"
+              "Restart=on-success\n",
+              f);
+    else if (role == UNIT_DAEMON)
         fputs("# Each start has an epoch of its own.\n"
               "Restart=no\n",
               f);
@@ -95,7 +102,7 @@ void drop_in_format_gate(const struct drop_in_settings *s, const struct unit_set
                         "%s",
             s->lease, s->run_dir, s->run_dir, s->accept_risk ? ACCEPT_RISK_LINE : "");
     if (unit_name_has_type(u->id, "service")) {
-        print_service_settings(f, s, unit_set_role(set, u));
+        print_service_settings(f, s, unit_set_own_role(set, u));
         print_hold(f, s, u, unit_set_role(set, u));
     }
     if (u->timers_calendar[0])
@@ -236,7 +243,7 @@ const char *drop_in_find_override(const struct unit_set *set, const struct unit_
     WORDLIST_FOREACH (path, u->drop_in_paths) {
         if (strcmp(basename(path.word), DROP_IN_NAME) <= 0)
             continue;
-        const char *setting = find_overriding_setting(path.word, unit_set_role(set, u) == UNIT_DAEMON);
+        const char *setting = find_overriding_setting(path.word, unit_set_own_role(set, u) == UNIT_DAEMON);
 
         snprintf(ret_path, size, "%s", path.word);
         if (setting)
@@ -268,27 +275,32 @@ void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE])
     list_units_in(SPARE_UNIT_DIRECTORY, lease, names);
 }
 
-int drop_in_stamp_timer(const struct unit_info *timer)
+#define STAMP_PATH(timer) FORMAT(PATH_MAX, TIMER_STAMP_DIRECTORY "/stamp-%s", (timer)->id)
+
+int drop_in_stamp_timer(const struct unit_info *timer, uint64_t at_ms)
 {
-    char path[PATH_MAX];
-    struct timespec now[2];
+    const struct timespec at = clocks_timespec(at_ms * NS_PER_MS);
 
-    snprintf(path, sizeof path, TIMER_STAMP_DIRECTORY "/stamp-%s", timer->id);
     if (!timer->timers_calendar[0])
-        return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
+        return unlink(STAMP_PATH(timer)) < 0 && errno != ENOENT ? -errno : 0;
     mkdir(TIMER_STAMP_DIRECTORY, 0755);
-    _cleanup_(closep) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    _cleanup_(closep) int fd = open(STAMP_PATH(timer), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
 
-    /* An explicit time: the file system's own time stamps lag behind this clock. */
-    clock_gettime(CLOCK_REALTIME, &now[0]);
-    now[1] = now[0];
-    return fd < 0 || futimens(fd, now) < 0 ? -errno : 0;
+    return fd < 0 || futimens(fd, (struct timespec[]){at, at}) < 0 ? -errno : 0;
+}
+
+uint64_t drop_in_read_stamp_ms(const struct unit_info *timer)
+{
+    struct stat st;
+
+    if (stat(STAMP_PATH(timer), &st) < 0)
+        return 0;
+    return (uint64_t)st.st_mtim.tv_sec * 1000 + (uint64_t)st.st_mtim.tv_nsec / NS_PER_MS;
 }
 
 int drop_in_check_stamp(const struct unit_info *timer)
 {
-    char path[PATH_MAX];
+    const char *path = STAMP_PATH(timer);
 
-    snprintf(path, sizeof path, TIMER_STAMP_DIRECTORY "/stamp-%s", timer->id);
     return timer->timers_calendar[0] || fsio_exists(path) ? fsio_check_writable(path) : 0;
 }

@@ -32,6 +32,7 @@ struct drop_in_settings {
      * For the ExecStopPost= that stores the synced files before an upgrade (R25). NULL: no files are synced.
      */
     const char *libexec_dir;
+    bool recycles; /* the option controller_recycles */
 };
 
 void drop_in_format_path(const char *unit, char ret[PATH_MAX]);
@@ -79,12 +80,13 @@ const char *drop_in_find_override(const struct unit_set *set, const struct unit_
 void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE]);
 
 /*
- * Sets the stamp file, in which systemd keeps a persistent timer's last run, to now. Otherwise the timer
- * would catch up on runs that the previous leader may have done. For a timer without OnCalendar= it removes
- * the stamp, which would make systemd skip OnBootSec=. Call this before the start. 0 or a negative errno.
+ * Sets the stamp file, in which systemd keeps a persistent timer's last run (timer_gap.h), to the wall time
+ * @at_ms. For a timer without OnCalendar= it removes the stamp, which would make systemd skip OnBootSec=.
+ * Call this before the start. 0 or a negative errno.
  */
-int drop_in_stamp_timer(const struct unit_info *timer);
-int drop_in_check_stamp(const struct unit_info *timer); /* would that succeed? Changes nothing */
+int drop_in_stamp_timer(const struct unit_info *timer, uint64_t at_ms);
+uint64_t drop_in_read_stamp_ms(const struct unit_info *timer); /* 0: there is none */
+int drop_in_check_stamp(const struct unit_info *timer);        /* could it be set? Changes nothing */
 
 /*
  * True if the drop-in has our ExecStopPost=, which runs as root, and the unit's settings have since made that

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "controller/controller.h"
 #include "controller/proc/pidref.h"
 #include "controller/proc/pids.h"
 #include "controller/systemd/command_line.h"
@@ -16,6 +17,8 @@
 #include "controller/unit.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/macro.h"
+#include "util/wordlist.h"
 
 #define EXIT_PENDING_WAIT_NS UINT64_C(200000000)
 
@@ -164,9 +167,29 @@ static bool worker_may_idle(const struct unit_set *set, const struct unit_info *
     return false;
 }
 
+/*
+ * R9.4: has a daemon that recycles ended in another way than by an exit after its least time? We may look
+ * only when systemd has started it again. The start of its @last main process then shows how long that ran.
+ */
+static bool ended_unlike_recycling(const struct unit_info *u, uint64_t last)
+{
+    uint64_t main = pidref_from_pid((pid_t)u->main_pid);
+
+    if (u->main_pid == 0)
+        return starts_with(u->sub_state, "auto-restart") &&
+               (u->exec_main_code != CLD_EXITED ||
+                u->exec_main_exit_us - u->exec_main_start_us < CONTROLLER_RECYCLE_MIN_S * NS_PER_S / 1000);
+    return u->n_restarts > 0 && last != 0 && main != 0 && main != last && !pidref_alive(last) &&
+           strcmp(u->type, "forking") != 0 &&
+           pidref_start_ticks(main) - pidref_start_ticks(last) <
+               CONTROLLER_RECYCLE_MIN_S * (uint64_t)sysconf(_SC_CLK_TCK);
+}
+
 static enum health_state assess_service(const struct unit_set *set, const struct unit_info *u,
                                         struct record_entry *e)
 {
+    if (unit_set_role(set, u) != unit_set_own_role(set, u) && ended_unlike_recycling(u, e->main))
+        return HEALTH_DEAD;
     if (u->main_pid != 0) {
         uint64_t main = pidref_from_pid((pid_t)u->main_pid);
 
@@ -262,6 +285,8 @@ static void describe_end(const struct unit_info *u, const struct record_entry *e
                  u->exec_main_code == CLD_EXITED ? "exit status" : "killed by signal", u->exec_main_status);
     else if (unit_info_has_failed(u))
         snprintf(how, sizeof how, "failed with result %s", u->result);
+    else if (wordlist_has(u->environment, UNIT_RECYCLES_VARIABLE) && ended_unlike_recycling(u, e->main))
+        snprintf(how, sizeof how, "ended by a signal, or within %d s", CONTROLLER_RECYCLE_MIN_S);
     else if (unit_info_active(u))
         strcpy(how, e->kind == RECORD_EXTERNAL ? "active without a process" : "its main process has ended");
     else

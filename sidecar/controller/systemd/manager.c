@@ -7,6 +7,7 @@
 #include <string.h>
 #include <systemd/sd-bus.h>
 
+#include "controller/systemd/unit_name.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
@@ -17,7 +18,7 @@
 #define POLL_US    50000
 #define RETRY_MS   10
 
-/* A method with one or two strings as its arguments. */
+/* A method with up to two strings as its arguments. */
 struct call {
     const char *object, *interface, *method, *first_argument, *second_argument;
 };
@@ -92,7 +93,7 @@ static int call_once(struct manager *m, const struct call *c, sd_bus_message **r
 
     if (r >= 0)
         r = sd_bus_message_new_method_call(m->bus, &request, SERVICE, c->object, c->interface, c->method);
-    if (r >= 0)
+    if (r >= 0 && c->first_argument)
         r = sd_bus_message_append(request, c->second_argument ? "ss" : "s", c->first_argument,
                                   c->second_argument);
     if (r >= 0)
@@ -178,6 +179,34 @@ int manager_has_timed_out(struct manager *m, const char *service)
     if (r >= 0)
         r = sd_bus_message_read(reply, "v", "s", &result);
     return r < 0 ? r : strcmp(result, "timeout") == 0;
+}
+
+int manager_get_last_trigger(struct manager *m, const char *timer, uint64_t *ret_us)
+{
+    _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+    _cleanup_(freep) char *object = NULL;
+    int r = sd_bus_path_encode(OBJECT "/unit", timer, &object);
+
+    if (r >= 0)
+        r = call(m, &(struct call){object, PROPERTIES, "Get", SERVICE ".Timer", "LastTriggerUSec"}, &reply);
+    if (r >= 0)
+        r = sd_bus_message_read(reply, "v", "t", ret_us);
+    return r < 0 ? r : 0;
+}
+
+int manager_list_services(struct manager *m, void (*fn)(const char *name, void *userdata), void *userdata)
+{
+    _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+    const char *name;
+    int r = call(m, &(struct call){OBJECT, SERVICE ".Manager", "ListUnits"}, &reply);
+
+    if (r >= 0)
+        r = sd_bus_message_enter_container(reply, 'a', "(ssssssouso)");
+    while (r >= 0 && (r = sd_bus_message_read(reply, "(ssssssouso)", &name, NULL, NULL, NULL, NULL, NULL,
+                                              NULL, NULL, NULL, NULL)) > 0)
+        if (unit_name_has_type(name, "service"))
+            fn(name, userdata);
+    return r;
 }
 
 int manager_has_frozen(struct manager *m, const char *unit)

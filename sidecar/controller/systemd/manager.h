@@ -52,6 +52,13 @@ int manager_has_frozen(struct manager *manager, const char *unit);
 /* 1: the last start or stop of @service has run out of its time. */
 int manager_has_timed_out(struct manager *manager, const char *service);
 
+/* The wall time at which @timer has last triggered; 0: never. */
+int manager_get_last_trigger(struct manager *manager, const char *timer, uint64_t *ret_us);
+
+/* Calls @fn with each service that systemd has loaded. That includes all enabled and all active ones. */
+int manager_list_services(struct manager *manager, void (*fn)(const char *name, void *userdata),
+                          void *userdata);
+
 /* 1: a job of @unit is queued or runs. */
 int manager_has_job(struct manager *manager, const char *unit);
 

@@ -125,7 +125,7 @@ static bool is_grouping_service(const struct unit_set *set, const struct unit_in
     return false;
 }
 
-enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info *u)
+enum unit_role unit_set_own_role(const struct unit_set *set, const struct unit_info *u)
 {
     if (unit_name_has_type(u->id, "timer socket path"))
         return UNIT_TRIGGER;
@@ -140,6 +140,21 @@ enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info 
         unit_set_find(set, u->binds_to))
         return UNIT_WORKER;
     return UNIT_DAEMON;
+}
+
+enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info *u)
+{
+    enum unit_role role = unit_set_own_role(set, u);
+
+    return role == UNIT_DAEMON && wordlist_has(u->environment, UNIT_RECYCLES_VARIABLE) ? UNIT_WORKER : role;
+}
+
+bool unit_set_has_timer(const struct unit_set *set)
+{
+    UNIT_SET_FOREACH (u, set)
+        if (unit_name_has_type(u->id, "timer"))
+            return true;
+    return false;
 }
 
 bool unit_set_has_role(const struct unit_set *set, enum unit_role role)

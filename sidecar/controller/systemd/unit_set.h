@@ -7,6 +7,8 @@
 #define UNIT_SET_MAX        64
 #define UNIT_SET_NAMES_SIZE 4096
 
+#define UNIT_RECYCLES_VARIABLE "GALERA_LEASE_RECYCLES=1"
+
 enum unit_role {
     UNIT_DAEMON,  /* starts once in an epoch; its end is the controller's end */
     UNIT_WORKER,  /* a part of another unit, or a socket's service: may exit and start again */
@@ -51,7 +53,10 @@ void unit_set_list_missing(const struct unit_set *set, const struct unit_info *u
 /* Writes the list of the set's units. False: it does not fit. */
 bool unit_set_list_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE]);
 
+/* Our drop-in can make a daemon a worker (R9.4). unit_set_own_role() is the role without that. */
 enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info *unit);
+enum unit_role unit_set_own_role(const struct unit_set *set, const struct unit_info *unit);
+bool unit_set_has_timer(const struct unit_set *set);
 bool unit_set_has_role(const struct unit_set *set, enum unit_role role);
 
 /* The unit of one of @types that triggers @unit; NULL: none. */

@@ -25,6 +25,7 @@
 #define SESSIONS_DIRECTORY "/run/systemd/sessions"
 
 struct watch {
+    const struct watch_spec *spec;
     const char *names, *run_dir;
     int cancel_fd, sessions_fd;
     struct manager manager;
@@ -60,6 +61,7 @@ static bool has_ended(const struct record_entry *e)
 static bool may_have_changed(struct watch *w, const struct unit_info *u, const struct record_entry *e)
 {
     char state[MANAGER_STATE_SIZE];
+    uint64_t trigger_us;
 
     if (has_ended(e))
         return true;
@@ -69,8 +71,13 @@ static bool may_have_changed(struct watch *w, const struct unit_info *u, const s
         return w->idle_ticks < GUESS_MAIN_TICKS;
     if (e->cgroup[0] && cgroup_populated(e->cgroup) && w->idle_ticks < GUESS_MAIN_TICKS)
         return true;
-    if (unit_set_role(&w->set, u) == UNIT_JOB)
-        return false;
+    if (unit_set_role(&w->set, u) == UNIT_JOB && !timer_job_runs(u))
+        return unit_set_trigger_of(&w->set, u, "timer") && cgroup_populated(e->cgroup) &&
+               unit_info_inactive(u);
+    if (unit_name_has_type(u->id, "timer") &&
+        (manager_get_last_trigger(&w->manager, u->id, &trigger_us) < 0 ||
+         trigger_us != u->last_trigger_timestamp))
+        return true;
     return u->job != 0 || manager_get_active_state(&w->manager, u->id, state) < 0 ||
            strcmp(state, u->active_state) != 0;
 }
@@ -109,6 +116,20 @@ static void forget_ended_jobs(struct watch *w)
     }
 }
 
+/* Behind a closed gate a trigger starts no job. The hook that stops the units records the last runs then. */
+static void report_timers(const struct watch *w)
+{
+    struct timer_run run;
+
+    UNIT_SET_FOREACH (u, &w->set) {
+        if (!w->spec->on_timer || !unit_name_has_type(u->id, "timer") || !unit_gate_is_open(w->run_dir))
+            continue;
+        timer_run_observe(&w->set, u, &run);
+        run.persistent = timer_is_persistent(u);
+        w->spec->on_timer(w->spec, &run);
+    }
+}
+
 static bool detect_death(struct watch *w)
 {
     bool stale = !w->read_ok || ++w->idle_ticks % REFRESH_TICKS == 0 || w->jobs.had_job != 0;
@@ -127,6 +148,7 @@ static bool detect_death(struct watch *w)
     w->read_ok = health_read(&w->manager, w->names, w->run_dir, &w->set, w->health) == 0;
     if (!w->read_ok)
         return detect_death_without_systemd(w);
+    report_timers(w);
     if (w->health->state != HEALTH_RUNNING)
         return true;
     job_watch_open(&w->jobs, &w->set);
@@ -239,7 +261,8 @@ enum watch_result watch_units(const struct watch_spec *spec, struct health *ret)
 {
     if (!unit_has_record(spec->run_dir))
         return watch_legacy_record(spec->run_dir, spec->cancel_fd);
-    _cleanup_(watch_deinit) struct watch w = {.names = spec->names,
+    _cleanup_(watch_deinit) struct watch w = {.spec = spec,
+                                              .names = spec->names,
                                               .run_dir = spec->run_dir,
                                               .cancel_fd = spec->cancel_fd,
                                               .sessions_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC),

@@ -7,6 +7,7 @@
  */
 #include "controller/systemd/health.h"
 #include "controller/systemd/job_watch.h"
+#include "controller/systemd/timer_run.h"
 
 enum watch_result {
     WATCH_CANCELLED,
@@ -30,6 +31,8 @@ struct watch_spec {
      * an attempt to start them. The caller may only pass it to job_watch_close().
      */
     struct job_watch *ret_references;
+    /* Called for each timer whenever its last run may have changed. May be NULL. */
+    void (*on_timer)(const struct watch_spec *spec, const struct timer_run *run);
 };
 
 /* Blocks until the units end, or cancel_fd is readable or hung up. */

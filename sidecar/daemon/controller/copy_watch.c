@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "controller/copies.h"
+#include "controller/hook/pid_directory.h"
 #include "controller/pid_file.h"
 #include "controller/proc/pidref.h"
 #include "daemon/controller/escapes.h"
@@ -13,6 +14,7 @@
 #include "daemon/sidecar.h"
 #include "daemon/status/condition.h"
 #include "util/advice.h"
+#include "util/cleanup.h"
 #include "util/format.h"
 #include "util/thread.h"
 
@@ -25,10 +27,29 @@
  */
 #define REPORT_AGE_MS 3000
 
+struct origins {
+    size_t count;
+    uint64_t list[COPIES_MAX];
+};
+
+/*
+ * A copy whose alarm may be open. An acknowledgement accepts the copy only if it comes while that still runs.
+ * After its end it only says that the operator has seen the alarm.
+ */
+struct suspect {
+    struct sidecar *sidecar;
+    uint64_t origin; /* 0: this entry is free */
+    int fd; /* its pidfd; -1: it has ended, and the next read of the alarms is the last that counts */
+    bool alarm_seen;
+};
+
 struct copy_watch {
-    /* The thread owns `search` and `error` while `busy` is set. */
+    /* The thread owns these while `busy` is set. */
     struct copy_search search;
+    const struct hook_scripts *scripts;
+    struct origins to_store;
     int error;
+    bool lacks_pid_directory;
     atomic_bool busy;
 
     unsigned ticks; /* seconds since the last search began */
@@ -36,7 +57,74 @@ struct copy_watch {
     bool has_result;
     pid_t alarmed_pid;
     struct copies reported;
+    struct suspect suspects[COPIES_MAX];
+    struct origins acknowledged; /* the next search stores them */
 };
+
+/* ---------------------------------------------------------------- acknowledgements */
+
+static void unwatch(struct suspect *s)
+{
+    if (s->fd >= 0)
+        loop_unwatch(s->sidecar->loop, s->fd);
+    closep(&s->fd);
+    s->fd = -1;
+}
+
+static void on_suspect_end(void *userdata)
+{
+    struct suspect *s = userdata;
+
+    unwatch(s);
+    if (!s->alarm_seen || client_read_alarms(s->sidecar->client) < 0)
+        s->origin = 0;
+}
+
+static void watch_suspect(struct sidecar *sc, const struct copy *c)
+{
+    struct suspect *s = sc->copy_watch->suspects, *last = s + COPIES_MAX - 1;
+
+    while (s < last && s->origin != 0)
+        s++;
+    if (s->origin != 0 || c->origin == 0)
+        return;
+    *s = (struct suspect){sc, .fd = pidref_open(c->process)};
+    if (s->fd >= 0 && loop_watch(sc->loop, s->fd, on_suspect_end, s) >= 0)
+        s->origin = c->origin;
+    else
+        closep(&s->fd);
+}
+
+void copy_watch_observe_alarms(struct sidecar *sc, const struct open_alarms *alarms)
+{
+    struct copy_watch *w = sc->copy_watch;
+
+    for (size_t i = 0; w && i < COPIES_MAX; i++) {
+        struct suspect *s = &w->suspects[i];
+        bool is_open = alarms && open_alarms_have(alarms, "rogue");
+        bool is_accepted = alarms && s->alarm_seen && !is_open;
+
+        if (s->origin == 0)
+            continue;
+        s->alarm_seen = s->alarm_seen || is_open;
+        if (is_accepted && w->acknowledged.count < COPIES_MAX)
+            w->acknowledged.list[w->acknowledged.count++] = s->origin;
+        if (is_accepted || s->fd < 0) {
+            unwatch(s);
+            s->origin = 0;
+        }
+    }
+}
+
+static bool is_acknowledged(const struct copy_watch *w, const struct copy *c)
+{
+    for (size_t i = 0; i < w->acknowledged.count; i++)
+        if (w->acknowledged.list[i] == c->origin)
+            return true;
+    return c->is_acknowledged;
+}
+
+/* ---------------------------------------------------------------- the search */
 
 /*
  * copies_search() needs the newest pid, to examine only recent processes. This thread was just created, so
@@ -46,7 +134,9 @@ static void *search_thread(void *userdata)
 {
     struct copy_watch *w = userdata;
 
-    pid_file_make_directory(w->search.pid_file, w->search.run_as, w->search.run_dir, false);
+    w->lacks_pid_directory = !pid_directory_provide(w->scripts, w->search.state_dir, false);
+    while (w->to_store.count > 0)
+        copies_acknowledge(w->search.state_dir, w->to_store.list[--w->to_store.count]);
     w->error = copies_search(&w->search, gettid());
     w->busy = false;
     return NULL;
@@ -63,6 +153,8 @@ static void start_pass(struct sidecar *sc)
 
     w->ticks = 0;
     w->search.may_be_untracked = may_be_untracked(sc);
+    w->to_store = w->acknowledged;
+    w->acknowledged.count = 0;
     w->has_result = true;
     w->busy = true;
     int r = thread_start_detached(search_thread, w, STACK_SIZE);
@@ -82,9 +174,12 @@ static void report_copies(struct sidecar *sc)
     for (const struct copy *c = found->list; c < found->list + found->count; c++) {
         if (pidref_age_ms(c->process) < REPORT_AGE_MS)
             continue;
-        if (!copies_contain(&w->reported, c->process) && pidref_pid(c->process) != w->alarmed_pid)
-            escapes_report_copy(sc, c->text);
         now.list[now.count++] = *c;
+        if (copies_contain(&w->reported, c->process) || pidref_pid(c->process) == w->alarmed_pid ||
+            is_acknowledged(w, c))
+            continue;
+        escapes_report_copy(sc, c->text);
+        watch_suspect(sc, c);
     }
     w->reported = now;
     if (now.count == 0)
@@ -109,6 +204,13 @@ static void take_result(struct sidecar *sc)
         w->search.known_digest = 0;
     }
     report_copies(sc);
+    if (w->lacks_pid_directory)
+        condition_set(
+            sc, CONDITION_PID_DIRECTORY, PID_FILE_DIRECTORY(w->search.pid_file),
+            "name that user in the option pid_dir_owner, and restart the sidecar. Or make the directory "
+            "once: the sidecar then remembers its owner");
+    else
+        condition_clear(sc, CONDITION_PID_DIRECTORY);
     if (w->error < 0)
         condition_set(sc, CONDITION_COPY_SEARCH, strerror(-w->error),
                       "check the memory and the limits of its sidecar");
@@ -153,12 +255,14 @@ int copy_watch_init(struct sidecar *sc, bool adopts)
 {
     const struct config *c = sc->config;
 
-    if (!config_driver(c)->wraps_scripts)
+    if (!config_driver(c)->finds_copies)
         return 0;
     sc->copy_watch = calloc(1, sizeof *sc->copy_watch); /* never freed: a thread may hang */
     if (!sc->copy_watch)
         return -ENOMEM;
-    sc->copy_watch->search = (struct copy_search){c->run_dir, c->scripts.pid_file, c->scripts.run_as};
+    sc->copy_watch->search =
+        (struct copy_search){c->run_dir, c->scripts.pid_file, c->scripts.run_as, c->state_dir};
+    sc->copy_watch->scripts = &c->scripts;
     sc->copy_watch->adopts = adopts;
     start_pass(sc);
     return 0;

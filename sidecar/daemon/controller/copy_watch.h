@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Searches this host for copies of the controller's daemon that run outside the lease (controller/copies.h),
- * and reports them (R13.5). It applies only to a controller that the user's scripts start and stop. It also
+ * and reports them (R13.5). It applies only to a command, and to the user's scripts. It also
  * makes the pid file's directory, so that a copy can write its pid there and be found. The lease state
  * machine is not told, so the search blocks no stop and no election.
  *
@@ -9,11 +9,12 @@
  */
 #include <stdbool.h>
 
+struct open_alarms;
 struct sidecar;
 struct copy_watch;
 
 /*
- * Does nothing unless the controller uses scripts. @adopts: this sidecar was asked to take over a daemon that
+ * Does nothing for other controllers. @adopts: this sidecar was asked to take over a daemon that
  * already runs (R14).
  */
 int copy_watch_init(struct sidecar *sidecar, bool adopts);
@@ -26,6 +27,9 @@ void copy_watch_tick(struct sidecar *sidecar);
  * arguments of its daemon (R32.10).
  */
 void copy_watch_search_now(struct sidecar *sidecar);
+
+/* Call with the result of each read of the open alarms; NULL: it has failed. */
+void copy_watch_observe_alarms(struct sidecar *sidecar, const struct open_alarms *alarms);
 
 /* Remembers the process named in the @text of the alarm named "rogue", so that it gets no second alarm. */
 void copy_watch_note_alarm(struct sidecar *sidecar, const char *text);

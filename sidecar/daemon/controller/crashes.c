@@ -35,9 +35,9 @@ static void report_crash(struct sidecar *sc, uint64_t at_ms)
     snprintf(reason, sizeof reason, "%s%s%s", cause, status[0] ? ": " : "", status);
     utf8_sanitise(reason); /* a character may have been cut */
     log_warning("crashed", "The controller ended by itself, failed its checks or did not start",
-                "Read the controller's log", "lease=%s member=%s reason=%s epoch=%" PRIu64 " exit=%s",
-                sc->config->name, sc->config->member, cause, event.epoch,
-                LOG_QUOTE(status[0] ? status : "unknown"));
+                crash_loop_is_clean_exit(status) ? CRASH_LOOP_RECYCLES_HINT : "Read the controller's log",
+                "lease=%s member=%s reason=%s epoch=%" PRIu64 " exit=%s", sc->config->name,
+                sc->config->member, cause, event.epoch, LOG_QUOTE(status[0] ? status : "unknown"));
     history_add(sc, &event);
 }
 

@@ -174,7 +174,7 @@ bool escapes_observe_members(struct sidecar *sc)
     const struct rows_member *members = client_members(sc->client, &count);
     const char *identity = rows_controller_identity(members, count);
 
-    if (!config_driver(sc->config)->wraps_scripts || !identity[0] || strlen(identity) >= IDENTITY_TEXT_SIZE ||
+    if (!config_driver(sc->config)->finds_copies || !identity[0] || strlen(identity) >= IDENTITY_TEXT_SIZE ||
         strcmp(identity, sc->escapes.holder_identity) == 0 ||
         fsio_replace_printf(FSIO_PATH(sc->config->run_dir, IDENTITY_HOLDER_FILE), 0644, "%s", identity) < 0)
         return false;

@@ -18,6 +18,7 @@
 #include "daemon/controller/guardian.h"
 #include "daemon/controller/starts.h"
 #include "daemon/controller/stops.h"
+#include "daemon/controller/timers.h"
 #include "daemon/controller/unit_watch.h"
 #include "daemon/event_queue.h"
 #include "daemon/requests.h"
@@ -95,6 +96,7 @@ static void prepare_promote(struct sidecar *sc)
     controller_watch_reset(sc);
     page_clear_supervisors(guardian_page(&sc->guardian));
     crash_cleanup_begin_promote(sc);
+    timers_write_order(sc);
 }
 
 static void unwatch_hook(struct sidecar *sc)
@@ -306,6 +308,7 @@ static void run_hook_command(struct sidecar *sc, const struct lease_command *c)
     facts.reason = lease_reason_name(c->hook.reason);
     facts.previous = c->hook.previous;
     facts.command = promote ? sc->config->controller_command : NULL;
+    facts.recycles = promote && sc->config->controller_recycles;
     facts.epoch = c->hook.epoch;
     facts.nonce = c->hook.nonce.bytes;
     if (!check)
@@ -363,13 +366,18 @@ static void run_deferred_command(struct sidecar *sc)
     run_hook_command(sc, &c);
 }
 
+static bool start_awaits_database(const struct sidecar *sc)
+{
+    return requests_delay_start(sc) || timers_delay_start(sc);
+}
+
 void hooks_continue(struct sidecar *sc)
 {
     const struct problem *problem = &floating_ips_report(&sc->floating_ips)->problem;
 
     if (sc->hooks.waiting_stop_id != 0)
         queue_result(sc, sc->hooks.waiting_stop_id, HOOK_STOPPED);
-    if (!sc->hooks.start_waits || requests_delay_start(sc) || floating_ips_add(sc) == FLOATING_IPS_PENDING)
+    if (!sc->hooks.start_waits || start_awaits_database(sc) || floating_ips_add(sc) == FLOATING_IPS_PENDING)
         return;
     sc->hooks.start_waits = false;
     sc->hooks.id = 0;
@@ -406,7 +414,7 @@ void hooks_start(struct sidecar *sc, const struct lease_command *c)
             quick_check_start(&sc->hooks.quick_check, c->hook.id, expected, scan_rogue);
     }
     sc->hooks.start_waits = c->hook.hook == LEASE_HOOK_PROMOTE &&
-                            (floating_ips_add(sc) != FLOATING_IPS_DONE || requests_delay_start(sc));
+                            (floating_ips_add(sc) != FLOATING_IPS_DONE || start_awaits_database(sc));
     if (!is_deferred(sc)) {
         run_hook_command(sc, c);
         return;

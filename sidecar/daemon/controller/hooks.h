@@ -45,8 +45,8 @@ void hooks_reload(struct sidecar *sidecar);
 void hooks_start(struct sidecar *sidecar, const struct lease_command *command);
 void hooks_kill(struct sidecar *sidecar, uint32_t id);
 /*
- * Continues a start or a stop that waits for the floating IPs, or a start that waits because an operator may
- * have asked for a longer lease (R12.2).
+ * Continues a start or a stop that waits for the floating IPs, or a start that waits for a read of the
+ * requests (R12.2) or of the timers (R37.2).
  */
 void hooks_continue(struct sidecar *sidecar);
 

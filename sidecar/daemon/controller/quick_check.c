@@ -31,10 +31,13 @@ static bool is_as_expected(const struct quick_check *q)
     case DRIVER_ADDRESS_ONLY: return unit_gate_is_open(c->run_dir) == (q->outcome == HOOK_OK);
     case DRIVER_UNIT:
         return q->outcome == HOOK_OK ? unit_known_running(c->run_dir) : unit_known_stopped(c->run_dir);
+    case DRIVER_ONCE:
     case DRIVER_COMMAND:
     case DRIVER_SCRIPTS:
         if (q->driver == DRIVER_SCRIPTS && !pid_file_agrees(q))
             return false;
+        if (q->driver == DRIVER_COMMAND && q->outcome == HOOK_OK)
+            identity_learn_command(c->run_dir);
         return q->outcome == HOOK_OK ? command_known_running(c) : command_known_stopped(c);
     case DRIVER_HOOKS:
     case DRIVERS: break;

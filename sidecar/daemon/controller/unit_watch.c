@@ -11,6 +11,7 @@
 #include "controller/systemd/watch.h"
 #include "controller/unit.h"
 #include "daemon/controller/packages.h"
+#include "daemon/controller/timers.h"
 #include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
 #include "util/advice.h"
@@ -38,7 +39,15 @@ struct watch_report {
     enum watch_result result; /* WATCH_CANCELLED: the units still run */
     bool stopping, stopped_cleanly;
     char text[HEALTH_TEXT_SIZE];
+    struct timer_run timer; /* if it has a name, the report says nothing else */
 };
+
+static void report_timer(const struct watch_spec *spec, const struct timer_run *run)
+{
+    struct watch_report m = {.result = WATCH_CANCELLED, .timer = *run};
+
+    send(spec->cancel_fd, &m, sizeof m, MSG_NOSIGNAL);
+}
 
 static void report_stopping(const struct watch_spec *spec, bool stopping)
 {
@@ -53,8 +62,8 @@ static void *watch_thread(void *userdata)
     _cleanup_(closep) int fd = t->fd;
     struct pollfd closed = {.fd = fd, .events = POLLIN};
     _cleanup_(job_watch_close) struct job_watch references = {0};
-    const struct watch_spec spec = {t->unit_names,   t->run_dir, t->sidecar_unit, fd,
-                                    report_stopping, &references};
+    const struct watch_spec spec = {t->unit_names,   t->run_dir,  t->sidecar_unit, fd,
+                                    report_stopping, &references, report_timer};
     enum watch_result result;
 
     /* The loop closes the socket when this member stops leading. */
@@ -127,6 +136,10 @@ static void on_watch_report(void *userdata)
         loop_unwatch(sc->loop, w->fd);
     if (size != (ssize_t)sizeof m)
         return;
+    if (m.timer.name[0]) {
+        timers_observe(sc, &m.timer);
+        return;
+    }
     w->stopping = m.stopping;
     if (m.result == WATCH_CANCELLED)
         return;

@@ -64,16 +64,33 @@ static void describe_controller(const struct config *c, struct member_setting *r
         member_setting_set(ret, units, count);
     else if (c->controller_command[0])
         describe_command(c->controller_command, ret);
+    else if (config_driver(c)->starts_once)
+        set_text(ret, CONFIG_ONCE_VERSION);
     else if (!config_driver(c)->has_conf_file)
         set_text(ret, "its own hooks");
 }
 
-static void describe_scripts(const struct sidecar *sc, struct member_setting *ret)
+static const char *find_identity(const struct sidecar *sc, char own[IDENTITY_TEXT_SIZE])
+{
+    bool has_own =
+        fsio_read(FSIO_PATH(sc->config->run_dir, IDENTITY_OWN_FILE), own, IDENTITY_TEXT_SIZE, NULL) == 0;
+
+    return has_own ? own : escapes_holder_identity(&sc->escapes);
+}
+
+/* Released members compare SETTING_CONTROLLER of a command as a whole. So its identity has its own column. */
+static void describe_daemon(const struct sidecar *sc, const struct rows_member *stored,
+                            struct member_detail *d)
 {
     char own[IDENTITY_TEXT_SIZE];
-    bool has_own = fsio_read(FSIO_PATH(sc->config->run_dir, IDENTITY_OWN_FILE), own, sizeof own, NULL) == 0;
 
-    member_setting_set_scripts(ret, has_own ? own : escapes_holder_identity(&sc->escapes));
+    if (config_driver(sc->config)->wraps_scripts)
+        member_setting_set_scripts(&d->settings[SETTING_CONTROLLER], find_identity(sc, own));
+    else
+        describe_controller(sc->config, &d->settings[SETTING_CONTROLLER]);
+    d->has_identity_column = stored && stored->detail.has_identity_column;
+    if (d->has_identity_column)
+        strcpy(d->command_identity, find_identity(sc, own));
 }
 
 /* Lists the floating IPs without their interfaces, whose names may differ by host. */
@@ -245,7 +262,7 @@ static uint64_t digest_of(const struct member_detail *d, uint64_t down_since_ns)
     hash = add_text(hash + d->files.edited_digest, d->files.edited);
     hash = add_text(hash + d->files.suspects_since, d->files.suspects);
     hash = add_text(hash, d->files.access);
-    hash = add_text(hash, d->old_program);
+    hash = add_text(add_text(hash, d->old_program), d->command_identity);
     hash = add_text(hash, d->conditions);
     hash = add_text(hash + d->pending.step, d->pending.what);
     hash = add_text(hash + d->network.answered, d->network.neighbours);
@@ -266,10 +283,7 @@ void detail_publish(struct sidecar *sc)
     if (sc->lease.name.state !=
         LEASE_NAME_OURS) /* R10: the row may belong to another sidecar with our name */
         return;
-    if (config_driver(c)->wraps_scripts)
-        describe_scripts(sc, &d.settings[SETTING_CONTROLLER]);
-    else
-        describe_controller(c, &d.settings[SETTING_CONTROLLER]);
+    describe_daemon(sc, stored, &d);
     describe_addresses(sc, &d.settings[SETTING_ADDRESSES]);
     describe_sync(c, &d.settings[SETTING_SYNC]);
     describe_sync_state(sc, &d.files);

@@ -1,5 +1,6 @@
 #include "daemon/status/lease_facts.h"
 
+#include "daemon/controller/copy_watch.h"
 #include "daemon/sidecar.h"
 #include "daemon/status/status.h"
 #include "report/lease_report.h"
@@ -68,6 +69,8 @@ void lease_facts_record_answer(struct sidecar *sc, const struct client_answer *a
             k->known_epoch = k->queried_epoch;
         k->answered_epoch = k->queried_epoch;
     }
+    if (a->kind == CLIENT_ALARMS)
+        copy_watch_observe_alarms(sc, table ? &k->summary.alarms : NULL);
 }
 
 /*

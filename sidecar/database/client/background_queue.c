@@ -55,7 +55,8 @@ static void insert(struct background_queue *queue, const struct background_queue
 static bool is_read(enum client_kind kind)
 {
     return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_UNFINISHED_REQUESTS ||
-           kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS || kind == CLIENT_FAILBACK_FACTS;
+           kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS || kind == CLIENT_FAILBACK_FACTS ||
+           kind == CLIENT_TIMERS;
 }
 
 static bool is_queued_only_once(enum client_kind kind)
@@ -88,7 +89,7 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
         .causal = causal,
         .deferred = queue->deferred,
         .low_priority = kind == CLIENT_EVENT || kind == CLIENT_PRUNE || kind == CLIENT_ABANDON_REQUESTS ||
-                        kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS};
+                        kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS || kind == CLIENT_WRITE_TIMER};
 
     for (size_t i = 0; is_queued_only_once(kind) && i < queue->count; i++) {
         if (queue->entries[i].kind != kind)
@@ -107,7 +108,8 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
      * are queued while we hold the queue back (client_defer_background()) get normal priority, and are stored
      * before that outcome.
      */
-    if (queue->deferred && kind == CLIENT_EVENT && !queue->low_priority_paused)
+    if (queue->deferred && (kind == CLIENT_EVENT || kind == CLIENT_WRITE_TIMER) &&
+        !queue->low_priority_paused)
         entry.low_priority = false;
     entry.sql = strdup(sql);
     if (!entry.sql)

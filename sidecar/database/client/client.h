@@ -35,6 +35,7 @@
 #include "database/sql/pulse.h"
 #include "database/sql/rows.h"
 #include "database/sql/statement.h"
+#include "database/sql/timer.h"
 #include "lease/core/lease.h"
 
 /* An idle spare connection is pinged this often. If it died unnoticed, a move to it would cost a timeout. */
@@ -53,7 +54,8 @@ struct client_config {
     size_t endpoint_count; /* at least 1 */
     bool standalone;       /* the one endpoint need not be a Galera node */
     bool experimental_pxc;
-    size_t controller; /* index of the endpoint that the controller uses */
+    bool reads_identity; /* of the members' commands */
+    size_t controller;   /* index of the endpoint that the controller uses */
     char user[ENDPOINT_USER_MAX + 1];
     char password_file[ENDPOINT_PATH_MAX]; /* read at each connect; empty: none */
     struct endpoint_tls tls;
@@ -88,6 +90,8 @@ enum client_kind {
     CLIENT_ALARMS,
     CLIENT_FAILBACK_FACTS,
     CLIENT_FAILBACK_REQUEST,
+    CLIENT_TIMERS,
+    CLIENT_WRITE_TIMER,
     CLIENT_PROBE,
 };
 
@@ -260,6 +264,10 @@ int client_read_crash_loop(struct client *client, struct crash_loop_window windo
 int client_read_alarms(struct client *client);         /* for open_alarms_decode() */
 int client_read_failback_facts(struct client *client); /* may we ask the leader for the lease? (R20) */
 int client_request_failback(struct client *client, bool has_procedure);
+int client_read_timers(struct client *client); /* waits for all earlier commits */
+/* These are stored after the events that are queued already. The answer's `request` is @tag. No retry. */
+int client_write_timer(struct client *client, uint64_t tag, const struct timer_row *row);
+int client_delete_timer(struct client *client, uint64_t tag, const char *name);
 
 /* Starts the reads CLIENT_HANDOVERS and CLIENT_HISTORY. Either may be skipped, and then has no callback. */
 void client_read_for_dashboard(struct client *client);

@@ -70,6 +70,7 @@ int client_read_members(struct client *client, bool causal)
                       (queue->has_ready_column ? STATEMENT_HAS_READY : 0) |
                       (queue->has_details ? STATEMENT_HAS_DETAILS : 0) |
                       (queue->has_conditions ? STATEMENT_HAS_CONDITIONS : 0) |
+                      (client->config.reads_identity ? STATEMENT_READ_IDENTITY : 0) |
                       (queue->has_event_codes ? 0 : STATEMENT_FIND_EVENT_CODES);
     char sql[WORKER_SQL_MAX];
     int r = statement_read_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX, schema);
@@ -164,6 +165,27 @@ int client_request_failback(struct client *client, bool has_procedure)
     int r = failback_request_statement(sql, sizeof(sql), client->config.lease, client->config.member,
                                        has_procedure);
     return r < 0 ? r : enqueue(client, CLIENT_FAILBACK_REQUEST, 0, false, sql);
+}
+
+int client_read_timers(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_format(sql, sizeof(sql), TIMER_READ_SQL, client->config.lease);
+    return r < 0 ? r : enqueue(client, CLIENT_TIMERS, 0, true, sql);
+}
+
+int client_write_timer(struct client *client, uint64_t tag, const struct timer_row *row)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = timer_write_statement(sql, sizeof(sql), client->config.lease, row);
+    return r < 0 ? r : enqueue(client, CLIENT_WRITE_TIMER, tag, false, sql);
+}
+
+int client_delete_timer(struct client *client, uint64_t tag, const char *name)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = timer_delete_statement(sql, sizeof(sql), client->config.lease, name);
+    return r < 0 ? r : enqueue(client, CLIENT_WRITE_TIMER, tag, false, sql);
 }
 
 const struct rows_member *client_member_info(const struct client *client, const char *member)

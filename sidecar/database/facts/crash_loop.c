@@ -97,6 +97,13 @@ void crash_loop_decode(const struct table *table, struct crash_loop_window windo
     utf8_copy(ret->reason, sizeof ret->reason, table_text(table, 0, COLUMN_REASON));
 }
 
+bool crash_loop_is_clean_exit(const char *reason)
+{
+    static const char end[] = "exit status 0";
+
+    return strlen(reason) >= strlen(end) && strcmp(reason + strlen(reason) - strlen(end), end) == 0;
+}
+
 void crash_loop_describe(const struct crash_loop *loop, char *buffer, size_t size)
 {
     snprintf(buffer, size,

@@ -2,6 +2,14 @@
 
 #include "util/utf8.h"
 
+bool open_alarms_have(const struct open_alarms *alarms, const char *what)
+{
+    for (size_t i = 0; i < alarms->kind_count; i++)
+        if (strcmp(alarms->kinds[i].what, what) == 0)
+            return true;
+    return false;
+}
+
 void open_alarms_decode(const struct table *table, struct open_alarms *ret)
 {
     *ret = (struct open_alarms){0};

@@ -29,3 +29,4 @@ struct lease_summary {
     "GROUP BY what ORDER BY what LIMIT 100"
 
 void open_alarms_decode(const struct table *table, struct open_alarms *ret);
+bool open_alarms_have(const struct open_alarms *alarms, const char *what);

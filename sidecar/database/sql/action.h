@@ -103,6 +103,7 @@ static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop"
     "THEN 'failback' ELSE 'operator' END"
 
 /* Phrases in the outcome of a handover request. */
+#define ACTION_JOB_REFUSAL      "refused: a job of a timer runs"
 #define ACTION_UNSTORED_TEXT    "files are not stored"
 #define ACTION_UNREHEARSED_TEXT "has failed to rehearse its claim on all its nodes"
 

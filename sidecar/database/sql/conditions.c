@@ -60,6 +60,8 @@ static const struct condition_kind kinds[CONDITION_CODES] = {
     [CONDITION_ROGUE] = {"rogue", EFFECT_WARNS, "A copy of the controller runs on it outside the lease: "},
     [CONDITION_COPY_SEARCH] = {"copy-search", EFFECT_WARNS,
                                "It cannot search for copies of the controller: "},
+    [CONDITION_PID_DIRECTORY] = {"pid-directory", EFFECT_WARNS, "It does not know who must own ",
+                                 ", which is missing. A start would make it for root"},
 
     [CONDITION_CANNOT_CLAIM] = {"cannot-claim", EFFECT_WARNS | EFFECT_RANKS_LAST,
                                 "It could not claim the lease: a rehearsal failed on ", NULL, &rehearsal},

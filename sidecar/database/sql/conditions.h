@@ -41,8 +41,9 @@ enum condition_code {
      */
     CONDITION_OTHER_LEASE,
 
-    CONDITION_ROGUE,       /* a copy of the controller runs outside the lease (R13.5) */
-    CONDITION_COPY_SEARCH, /* ... or the search for one has failed */
+    CONDITION_ROGUE,         /* a copy of the controller runs outside the lease (R13.5) */
+    CONDITION_COPY_SEARCH,   /* ... or the search for one has failed */
+    CONDITION_PID_DIRECTORY, /* the pid file's directory is missing, and its owner is not known (R32.12) */
 
     CONDITION_CANNOT_CLAIM, /* the rehearsal has failed on all database nodes (R36) */
     CONDITION_REHEARSAL,    /* ... on some */

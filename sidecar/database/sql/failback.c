@@ -53,8 +53,8 @@
 
 #define FAILURES_SQL                                                                                         \
     "(SELECT COUNT(*) FROM galera_lease.request r WHERE lease = l.name AND asked_at > " LAST_DAY             \
-    " AND target = '%s' AND " ACTION_ORIGIN_SQL                                                              \
-    " = 'failback' AND epoch >= (SELECT COALESCE(MAX(epoch), 0) "                                            \
+    " AND target = '%s' AND " ACTION_ORIGIN_SQL " = 'failback' AND outcome <> '" ACTION_JOB_REFUSAL          \
+    "' AND epoch >= (SELECT COALESCE(MAX(epoch), 0) "                                                        \
     "FROM galera_lease.event WHERE lease = '%s' AND at > " LAST_DAY " AND member = '%s' "                    \
     "AND what = 'released' AND SUBSTRING_INDEX(reason, ',', 1) IN ('shutdown', 'step-down', 'switchover')))"
 

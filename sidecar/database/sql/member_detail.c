@@ -19,7 +19,17 @@
 
 enum { DIGEST, SETTING, RESULT = SETTING + SETTINGS, EPOCH, AT, CAUSE, LOG, REPEATED, ACKNOWLEDGED, DOWN };
 enum { EDITED = DOWN + 1, SUSPECTS_SINCE, SUSPECTS, SUSPECT_PATHS, ACCESS };
-enum { OLD_PROGRAM = ACCESS + 1, STEP, STEP_FOR, ANSWERED, SILENT, NEIGHBOURS, CONFLICT, CONDITIONS };
+enum {
+    OLD_PROGRAM = ACCESS + 1,
+    STEP,
+    STEP_FOR,
+    ANSWERED,
+    SILENT,
+    NEIGHBOURS,
+    CONFLICT,
+    CONDITIONS,
+    IDENTITY
+};
 
 const char *setting_name(enum setting setting)
 {
@@ -77,8 +87,11 @@ void member_detail_decode(const struct table *t, size_t row, size_t first, uint6
     utf8_copy(ret->old_program, DETAIL_TEXT_SIZE, table_text(t, row, first + OLD_PROGRAM));
     ret->pending.step = condition_code_of(table_text(t, row, first + STEP));
     ret->has_conditions_column = table_cell(t, row, first + CONDITIONS) != NULL;
-    if (ret->known)
+    ret->has_identity_column = table_cell(t, row, first + IDENTITY) != NULL;
+    if (ret->known) {
         utf8_copy(ret->conditions, sizeof ret->conditions, table_text(t, row, first + CONDITIONS));
+        utf8_copy(ret->command_identity, DETAIL_TEXT_SIZE, table_text(t, row, first + IDENTITY));
+    }
     utf8_copy(ret->pending.what, DETAIL_TEXT_SIZE, table_text(t, row, first + STEP_FOR));
     table_u64(t, row, first + ANSWERED, &ret->network.answered);
     table_u64(t, row, first + SILENT, &ret->network.silent);
@@ -161,11 +174,17 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
         strbuf_add(&s, ", conditions = ");
         statement_add_quoted(&s, d->conditions, sizeof d->conditions - 1);
     }
+    if (d->has_identity_column) {
+        strbuf_add(&s, ", command_identity = ");
+        statement_add_quoted(&s, d->command_identity, DETAIL_TEXT_SIZE - 1);
+    }
     for (size_t i = 0; i < count; i++)
         strbuf_add(&s, "%s %s = VALUES(%s)", i == 0 ? " ON DUPLICATE KEY UPDATE" : ",", all[i].column,
                    all[i].column);
     if (d->has_conditions_column)
         strbuf_add(&s, ", conditions = VALUES(conditions)");
+    if (d->has_identity_column)
+        strbuf_add(&s, ", command_identity = VALUES(command_identity)");
     return statement_end(&s);
 }
 

@@ -71,6 +71,8 @@ struct member_detail {
     struct member_pending pending;
     bool has_conditions_column;
     char conditions[CONDITIONS_JSON_SIZE]; /* read them with member_detail_conditions() */
+    bool has_identity_column;
+    char command_identity[DETAIL_TEXT_SIZE]; /* controller/identity.h, for controller_command */
     struct member_network network;
     char old_program[DETAIL_TEXT_SIZE]; /* a program that was replaced on disk, and still runs (R25) */
     uint64_t down_ms; /* how long no controller has worked, if this member's host is the cause; else 0 */
@@ -91,10 +93,13 @@ struct member_detail {
     "d.suspect_paths, d.access_warning, d.old_program, d.pending_step, d.pending_for, d.answered_ips, "      \
     "d.silent_ips, d.neighbours, d.ip_conflict "
 
-/* The column that follows MEMBER_DETAIL_COLUMNS_SQL. NULL: the schema lacks it, or the member has no row. */
-#define MEMBER_DETAIL_CONDITIONS_SQL                                                                         \
-    "(SELECT (SELECT conditions FROM galera_lease.member_detail p WHERE p.lease = m.lease AND "              \
-    "p.member = m.name) FROM (SELECT NULL AS conditions) absent)"
+/*
+ * The columns that may follow MEMBER_DETAIL_COLUMNS_SQL: conditions, and then command_identity. NULL: the
+ * schema lacks it, or the member has no row.
+ */
+#define MEMBER_DETAIL_OPTIONAL_SQL(column)                                                                   \
+    "(SELECT (SELECT " column " FROM galera_lease.member_detail p WHERE p.lease = m.lease AND "              \
+    "p.member = m.name) FROM (SELECT NULL AS " column ") absent)"
 
 /* Does the table exist? Also false while our account has no privilege on it. */
 #define MEMBER_DETAIL_EXISTS_SQL                                                                             \

@@ -348,9 +348,10 @@ const char *rows_controller_identity(const struct rows_member *members, size_t c
     const char *found = "";
 
     for (size_t i = 0; i < count; i++) {
-        const char *identity = member_setting_identity(&members[i].detail.settings[SETTING_CONTROLLER]);
+        const char *identity = member_setting_identity(&members[i].detail.settings[SETTING_CONTROLLER])
+                                   ?: members[i].detail.command_identity;
 
-        if (identity && identity[0] && (members[i].held_last || !found[0]))
+        if (identity[0] && (members[i].held_last || !found[0]))
             found = identity;
     }
     return found;

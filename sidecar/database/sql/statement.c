@@ -272,7 +272,10 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
                            : MEMBER_DETAIL_EXISTS_SQL);
     if (has_details)
         strbuf_add(&s, ", %s ",
-                   schema & STATEMENT_HAS_CONDITIONS ? "d.conditions" : MEMBER_DETAIL_CONDITIONS_SQL);
+                   schema & STATEMENT_HAS_CONDITIONS ? "d.conditions"
+                                                     : MEMBER_DETAIL_OPTIONAL_SQL("conditions"));
+    if (has_details && (schema & STATEMENT_READ_IDENTITY))
+        strbuf_add(&s, ", " MEMBER_DETAIL_OPTIONAL_SQL("command_identity") " ");
     strbuf_add(&s,
                "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
                "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "

@@ -113,6 +113,12 @@ const char *lease_status_text(enum lease_status status);
  */
 bool lease_waits_for_holder(const struct lease *lease, uint64_t *ret_unchanged_ns, uint64_t *ret_left_ns);
 
+/*
+ * For a member that has just begun its claim: for how long no earlier holder can have acted, on the slow
+ * clock. That allows for holds, pulses and lost commits (R4, R15).
+ */
+uint64_t lease_vacant_ns(const struct lease *lease);
+
 /* Has the heartbeat of @peer changed recently, on our own clock? */
 bool lease_peer_alive(const struct lease *lease, const struct lease_peer *peer);
 

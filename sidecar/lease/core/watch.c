@@ -314,6 +314,11 @@ uint64_t watch_expiry_slow_ns(const struct lease *l)
     return max_u64(watch_takeable_slow_ns(l), pulse_expiry_slow_ns(l));
 }
 
+uint64_t lease_vacant_ns(const struct lease *l)
+{
+    return sub_ns(l->now.slow_ns, watch_expiry_slow_ns(l));
+}
+
 /*
  * Does the last read prove that no pulse has extended the lease beyond @ended_slow_ns? Our compare-and-set
  * would not notice a new pulse. So the read must have been sent after both the lease and the last pulse had

@@ -240,7 +240,7 @@ function lossText(f) {
 const costText = (f) => Number.isInteger(f?.bytes_per_day) &&
   `${sizeText(f.bytes_per_day)} a day`;
 
-const syncText = (f) => f && f.state + (f.problem && `: ${f.problem}`) + (f.remedy && `. Do: ${f.remedy}`);
+const syncText = (f) => f && f.state + (f.problem && `: ${f.problem}`) + (f.remedy && `. The member advises: ${f.remedy}`);
 
 function showSidecar(s) {
   const t = s.status, rows = [];

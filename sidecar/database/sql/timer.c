@@ -1,0 +1,95 @@
+#include "database/sql/timer.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "database/sql/rows.h"
+#include "database/sql/statement.h"
+#include "util/format.h"
+#include "util/macro.h"
+#include "util/utf8.h"
+
+enum { NAME, JOB, OUTCOME, EPOCH, STARTED, ENDED, COVERED, STOPPED };
+
+static const char *const outcomes[] = {"none", "running", "ended", "killed", "unknown"};
+
+bool timer_decode(const struct table *t, size_t row, struct timer_row *ret)
+{
+    *ret = (struct timer_row){0};
+    utf8_copy(ret->name, sizeof ret->name, table_text(t, row, NAME));
+    utf8_copy(ret->job, sizeof ret->job, table_text(t, row, JOB));
+    for (size_t i = 0; i < ARRAY_SIZE(outcomes); i++)
+        if (table_equals(t, row, OUTCOME, outcomes[i]))
+            ret->outcome = (enum timer_outcome)i;
+    table_u64(t, row, STARTED, &ret->started_ms);
+    table_u64(t, row, ENDED, &ret->ended_ms);
+    table_u64(t, row, STOPPED, &ret->stopped_ms);
+    return table_u64(t, row, EPOCH, &ret->epoch) && table_u64(t, row, COVERED, &ret->covered_ms);
+}
+
+bool timer_find_running(const struct table *t, uint64_t epoch, struct timer_row *ret)
+{
+    for (size_t i = 0; t && i < t->rows; i++)
+        if (timer_decode(t, i, ret) && ret->epoch == epoch && ret->outcome == TIMER_RUNNING)
+            return true;
+    return false;
+}
+
+static void add_time(struct strbuf *s, uint64_t ms)
+{
+    char text[FORMAT_TIME_SIZE];
+
+    strbuf_add(s, ", %s", ms == 0 ? "NULL" : FORMAT(40, "'%s'", format_utc_ms(ms, ' ', text)));
+}
+
+int timer_write_statement(char *buffer, size_t size, const char *lease, const struct timer_row *row)
+{
+    /* epoch is last: assignments run left to right, and the others test its old value. */
+    static const char *const columns[] = {"job",           "outcome",    "started_at", "ended_at",
+                                          "covered_until", "stopped_at", "epoch"};
+    struct strbuf s;
+
+    if (!rows_name_ok(lease))
+        return -EINVAL;
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s, "INSERT INTO galera_lease.timer (lease, name");
+    for (size_t i = 0; i < ARRAY_SIZE(columns); i++)
+        strbuf_add(&s, ", %s", columns[i]);
+    strbuf_add(&s, ") VALUES ('%s', ", lease);
+    statement_add_quoted(&s, row->name, TIMER_NAME_SIZE - 1);
+    strbuf_add(&s, ", ");
+    statement_add_quoted(&s, row->job, TIMER_NAME_SIZE - 1);
+    strbuf_add(&s, ", '%s'", outcomes[row->outcome]);
+    add_time(&s, row->started_ms);
+    add_time(&s, row->ended_ms);
+    add_time(&s, row->covered_ms);
+    add_time(&s, row->stopped_ms);
+    strbuf_add(&s, ", %" PRIu64 ") ON DUPLICATE KEY UPDATE ", row->epoch);
+    for (size_t i = 0; i < ARRAY_SIZE(columns); i++)
+        strbuf_add(&s, "%s%s = IF(epoch <= VALUES(epoch), VALUES(%s), %s)", i > 0 ? ", " : "", columns[i],
+                   columns[i], columns[i]);
+    return statement_end(&s);
+}
+
+int timer_delete_statement(char *buffer, size_t size, const char *lease, const char *name)
+{
+    struct strbuf s;
+
+    if (!rows_name_ok(lease))
+        return -EINVAL;
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s, "DELETE FROM galera_lease.timer WHERE lease = '%s' AND name = ", lease);
+    statement_add_quoted(&s, name, TIMER_NAME_SIZE - 1);
+    return statement_end(&s);
+}
+
+/*
+ * A confirmed stop proves more than the end of the lease does, but only if no other start has followed it.
+ * Such a start may have left no row: its leader was lost at once, or is older, or its commits were lost.
+ */
+uint64_t timer_quiet_since_ms(const struct timer_row *row, const struct timer_claim *claim)
+{
+    bool was_last = row->epoch + 1 == claim->epoch && row->stopped_ms > claim->doubt_ms;
+
+    return was_last ? row->covered_ms : max_u64(row->covered_ms, claim->vacant_ms);
+}

@@ -1,0 +1,213 @@
+"""`galera-lease run -- COMMAND` (R38)."""
+
+import os
+import pathlib
+import pty
+import signal
+import subprocess
+import time
+
+import pytest
+from members.sidecars import BINARY, TICKER, wait_for
+from observers.observer import spans
+
+pytestmark = pytest.mark.ci
+LOST, NOT_STARTED = 124, 125
+STARTED = []  # the fixture ends them
+NOBODY = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"]
+
+
+@pytest.fixture
+def hosts(group):
+    """Two configurations without a controller."""
+    for index in (1, 2):
+        member = group.add(index)
+        member.hook = {}
+        member.write_config()
+    group.init()
+    yield group.members
+    for process in STARTED:
+        process.terminate()
+        process.wait(30)
+    STARTED.clear()
+
+
+def arguments(member, *command):
+    inside = ["nsenter", f"--net=/run/netns/{member.node.ns}"]
+    return [*inside, *member.prefix, str(BINARY), "run", "--config", str(member.config), "--", *map(str, command)]
+
+
+def start(member, *command, **options):
+    options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | options
+    STARTED.append(subprocess.Popen(arguments(member, *command), text=True, **options))
+    return STARTED[-1]
+
+
+def finish(process, typed=None):
+    output, errors = process.communicate(typed, timeout=60)
+    return process.returncode, output, errors
+
+
+def start_ticker(member, **options):
+    count = len(spans(member.group))
+    process = start(member, TICKER, member.ticks, **options)
+    wait_for("the command", lambda: len(spans(member.group)) > count, 15)
+    return process
+
+
+def rows(member, sql):
+    return member.node.causal(sql, (member.group.lease,))
+
+
+def events(member):
+    return {row[0] for row in rows(member, "SELECT what FROM galera_lease.event WHERE lease = %s")}
+
+
+def wait_member(member):
+    listed = "SELECT name FROM galera_lease.member WHERE lease = %s"
+    wait_for("its row", lambda: (member.name,) in rows(member, listed), 10)
+
+
+def sidecar_of(process):
+    return int(pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()[0])
+
+
+def test_command_runs_as_without_us(hosts, tmp_path):
+    one, two = hosts
+    script = 'read line; echo "$line $1 $OWN $GALERA_LEASE_EPOCH $(pwd) $(umask)"; echo error >&2; exit 7'
+    options = {"cwd": tmp_path, "env": os.environ | {"OWN": "mine"}, "umask": 0o27, "stdin": subprocess.PIPE}
+    done = finish(start(one, "sh", "-c", script, "sh", "two  words", **options), "typed\n")
+    assert done == (7, f"typed two  words mine 1 {tmp_path} 0027\n", "error\n")
+    assert finish(start(two, "printenv", "GALERA_LEASE_EPOCH")) == (0, "2\n", "")
+    assert finish(start(one, "sh", "-c", "kill -USR1 $$"))[0] == 128 + signal.SIGUSR1
+    assert finish(start(one, "no-such-program"))[0] == 127
+    assert finish(start(one, tmp_path))[0] == 126
+    assert rows(one, "SELECT state, epoch FROM galera_lease.lease WHERE name = %s")[0] == ("free", 5)
+    assert not rows(one, "SELECT name FROM galera_lease.member WHERE lease = %s")
+    assert "crashed" not in events(one)
+
+
+def test_commands_take_turns_here_and_on_other_hosts(hosts, tmp_path):
+    """Each leaves a process behind, which must end before the next one begins."""
+    script = f"mkdir {tmp_path}/busy || exit 9; {TICKER} $0 & sleep 0.5; rmdir {tmp_path}/busy"
+    processes = [start(member, "sh", "-c", script, member.ticks) for member in hosts * 2]
+    assert [finish(process) for process in processes] == [(0, "", "")] * 4
+    assert len(spans(hosts[0].group)) == 4
+
+
+def test_signals_reach_the_command_or_end_the_wait(hosts):
+    one, two = hosts
+    script = "trap 'echo hup' HUP; trap 'exit 3' TERM; echo up; while :; do sleep 0.1; done"
+    running = start(one, "sh", "-c", script)
+    assert running.stdout.readline() == "up\n"
+    for waiting in [start(member, "echo", "started") for member in hosts]:
+        wait_member(two)
+        waiting.terminate()
+        assert finish(waiting)[:2] == (128 + signal.SIGTERM, "")
+    running.send_signal(signal.SIGHUP)
+    assert running.stdout.readline() == "hup\n"
+    running.terminate()
+    assert finish(running)[0] == 3
+
+
+def test_ctrl_z_stops_nothing_and_ctrl_c_ends_it(hosts):
+    one = hosts[0]
+    keyboard, terminal = pty.openpty()
+    shell = ["setsid", "--ctty", "bash", "--norc", "-mc", '"$@"; echo "code $?"', "bash"]
+    STARTED.append(subprocess.Popen([*shell, *arguments(one, "sh", "-c", f"{TICKER} {one.ticks}; true")], stdin=terminal, stdout=subprocess.PIPE, stderr=terminal))
+    wait_for("the command", lambda: spans(one.group), 15)
+    os.write(keyboard, b"\x1a")
+    time.sleep(7)  # more than a ttl
+    assert STARTED[-1].poll() is None and "demoting" not in events(one)
+    assert time.clock_gettime_ns(time.CLOCK_BOOTTIME) - one.starts()[0][3] < 1e9
+    os.write(keyboard, b"\x03")
+    assert STARTED[-1].stdout.read() == b"code 130\n"
+
+
+def test_it_works_as_process_1_and_without_root(hosts, tmp_path):
+    one = hosts[0]
+    subprocess.run(["chown", "-R", "nobody", one.dir, one.group.dir / "password"], check=True)
+    one.prefix = ["unshare", "--pid", "--fork", "--mount-proc", *NOBODY]
+    script = "trap 'exit 5' TERM; (sleep 0.1 &); sleep 1; id -un; ps -e -o stat= | grep -c Z; sleep 60 & wait"
+    process = start(one, "sh", "-c", script)
+    assert [process.stdout.readline() for _ in range(2)] == ["nobody\n", "0\n"]
+    os.kill(sidecar_of(process), signal.SIGTERM)  # the child of unshare
+    assert finish(process) == (5, "", "")
+    assert "released" in events(one)
+
+
+@pytest.mark.parametrize("fault", ["step-down", "frozen-sidecar", "killed-sidecar", "killed-guardian-too"])
+def test_lost_lease_ends_the_command_for_good(hosts, fault):
+    one, two = hosts
+    process, waiting = start_ticker(one), start(two, TICKER, two.ticks)
+    wait_member(two)
+    sidecar = sidecar_of(process)
+    if fault == "step-down":
+        refused = one.cli("restart")
+        assert refused.returncode == 1 and "runs a command once" in refused.stdout + refused.stderr
+        one.cli("step-down")
+    elif fault == "frozen-sidecar":
+        os.kill(sidecar, signal.SIGSTOP)
+        wait_for("the other command", two.starts, 15)
+        os.kill(sidecar, signal.SIGCONT)
+    else:
+        os.kill(sidecar, signal.SIGSTOP)
+        if fault == "killed-guardian-too":
+            os.kill(int((one.run / "guardian").read_text().split()[1]) % (1 << 22), signal.SIGKILL)
+        os.kill(sidecar, signal.SIGKILL)
+    code, _, errors = finish(process)
+    assert code == LOST and "It is not started again" in errors
+    wait_for("the other command", two.starts, 15)
+    waiting.terminate()
+    finish(waiting)
+    assert len(one.starts()) == 1
+
+
+def test_killed_front_takes_the_command_with_it(hosts):
+    one = hosts[0]
+    start_ticker(one).kill()
+    assert finish(start(one, "echo", "next")) == (0, "next\n", "")
+    assert "released" in events(one)
+
+
+def test_next_run_resumes_no_earlier_command(hosts):
+    """All that would stop the command is killed, so it outlives its run."""
+    one = hosts[0]
+    process = start_ticker(one)
+    wait_for("its saved state", lambda: "leading" in events(one), 10)
+    pids = [process.pid, sidecar_of(process), int((one.run / "guardian").read_text().split()[1]) % (1 << 22)]
+    for number in signal.SIGSTOP, signal.SIGKILL:
+        for pid in reversed(pids):
+            os.kill(pid, number)
+    assert finish(start(one, "printenv", "GALERA_LEASE_EPOCH"))[:2] == (0, "2\n")
+
+
+def test_lease_of_a_controller_is_refused(hosts, tmp_path):
+    one, two = hosts
+    running = start_ticker(one)
+    waiting = start(two, "touch", tmp_path / "ran")
+    wait_member(two)
+    controller = one.group.add(3).start()
+    code, _, errors = finish(waiting)
+    assert code == NOT_STARTED and "other-controller" in errors
+    running.terminate()
+    finish(running)
+    one.group.wait_leader(15)
+    assert controller.terminate() == 0
+    for member, words in (two, f"belongs to a controller on {controller.name}"), (controller, "a controller,"):
+        code, _, errors = finish(start(member, "touch", tmp_path / "ran"))
+        assert code == NOT_STARTED and words in errors
+    assert not (tmp_path / "ran").exists()
+
+
+def test_mistakes(hosts):
+    one = hosts[0]
+    for words, said in (["--", "true"], "--lease NAME"), (["--config", one.config, "--"], "COMMAND"):
+        done = subprocess.run([BINARY, "run", *words], capture_output=True, text=True)
+        assert done.returncode == NOT_STARTED and said in done.stderr
+    done = one.cli("run")
+    assert done.returncode == 2 and "promote: is missing" in done.stderr and "-- COMMAND" in done.stderr
+    one.options["name"] = "never-made"
+    one.write_config()
+    code, _, errors = finish(start(one, "true"))
+    assert code == NOT_STARTED and "galera-lease init" in errors

@@ -1,0 +1,113 @@
+/* Which past times of a timer are missed, which are unknown, and which systemd may run (R37.3, R37.4). */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "controller/systemd/timer_gap.h"
+#include "database/sql/timer.h"
+
+static uint64_t each_100(const void *calendar, uint64_t after_ms)
+{
+    (void)calendar;
+    return after_ms / 100 * 100 + 100;
+}
+
+static uint64_t unreadable(const void *calendar, uint64_t after_ms)
+{
+    (void)calendar;
+    (void)after_ms;
+    return 0;
+}
+
+static struct timer_run close_gap(uint64_t covered_ms, uint64_t quiet_ms, uint64_t now_ms, timer_next_fn next)
+{
+    struct timer_run run = {
+        .covered_ms = covered_ms, .quiet_ms = quiet_ms, .persistent = true, .makes_up = true};
+
+    timer_gap_close(&run, now_ms, next, NULL);
+    return run;
+}
+
+/* systemd runs the job at its start if a time lies between the stamp and now. */
+static void test_only_a_time_after_the_last_holder_is_made_up(void **state)
+{
+    (void)state;
+    for (uint64_t covered = 100; covered < 500; covered += 25)
+        for (uint64_t quiet = covered; quiet < 500; quiet += 25)
+            for (uint64_t now = quiet; now < 500; now += 25) {
+                const struct timer_run run = close_gap(covered, quiet, now, each_100);
+                bool is_missed = quiet / 100 < now / 100, is_unknown = covered / 100 < quiet / 100;
+
+                assert_int_equal(each_100(NULL, run.covered_ms) <= now, is_missed);
+                assert_true(each_100(NULL, run.covered_ms) > quiet);
+                assert_int_equal(run.missed.first_ms, is_missed ? each_100(NULL, quiet) : 0);
+                assert_int_equal(run.unknown.first_ms, is_unknown ? each_100(NULL, covered) : 0);
+            }
+}
+
+static void test_make_up_needs_the_option_and_a_persistent_timer(void **state)
+{
+    (void)state;
+    for (int option = 0; option < 2; option++) {
+        struct timer_run run = {
+            .covered_ms = 110, .quiet_ms = 110, .persistent = !option, .makes_up = option};
+
+        timer_gap_close(&run, 250, each_100, NULL);
+        assert_int_equal(run.missed.first_ms, 200);
+        assert_int_equal(run.covered_ms, 250);
+    }
+}
+
+static void test_unreadable_calendar_repeats_nothing(void **state)
+{
+    const struct timer_run run = close_gap(110, 250, 260, unreadable);
+
+    (void)state;
+    assert_int_equal(run.covered_ms, 250);
+    assert_int_not_equal(run.unknown.first_ms, 0);
+    assert_int_equal(close_gap(900, 0, 260, each_100).covered_ms, 260); /* systemd ignores the future */
+}
+
+static void test_calendar_is_that_of_systemd(void **state)
+{
+    const char *calendar = "OnCalendar *-*-* 03:00:00 UTC\nOnCalendar *-*-* 01:00:00 UTC";
+
+    (void)state;
+    assert_int_equal(timer_gap_ask_systemd(calendar, 1000), 3600 * 1000);
+    assert_int_equal(timer_gap_ask_systemd(calendar, 3600 * UINT64_C(1000)), 3 * 3600 * 1000);
+    assert_true(timer_gap_ask_systemd("OnCalendar 2001-01-01", 1500000000 * UINT64_C(1000)) == TIMER_NEVER);
+    assert_int_equal(timer_gap_ask_systemd("OnCalendar nonsense", 1000), 0);
+}
+
+static uint64_t quiet_since(uint64_t row_epoch, uint64_t stopped_ms, uint64_t doubt_ms)
+{
+    return timer_quiet_since_ms(
+        &(struct timer_row){.epoch = row_epoch, .covered_ms = 100, .stopped_ms = stopped_ms},
+        &(struct timer_claim){.epoch = 8, .vacant_ms = 500, .doubt_ms = doubt_ms});
+}
+
+static void test_only_the_last_stop_proves_more_than_the_deadline(void **state)
+{
+    (void)state;
+    assert_int_equal(quiet_since(7, 150, 0), 100);
+    assert_int_equal(quiet_since(7, 150, 120), 100);
+    assert_int_equal(quiet_since(7, 0, 0), 500);     /* its leader was lost */
+    assert_int_equal(quiet_since(6, 150, 0), 500);   /* another leader has left no row */
+    assert_int_equal(quiet_since(7, 150, 200), 500); /* the commits of another one may be lost */
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_a_time_after_the_last_holder_is_made_up),
+        cmocka_unit_test(test_make_up_needs_the_option_and_a_persistent_timer),
+        cmocka_unit_test(test_unreadable_calendar_repeats_nothing),
+        cmocka_unit_test(test_calendar_is_that_of_systemd),
+        cmocka_unit_test(test_only_the_last_stop_proves_more_than_the_deadline),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
