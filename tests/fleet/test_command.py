@@ -1,11 +1,18 @@
 """A controller that is a command, not a unit."""
 
+import concurrent.futures
+import re
+import shlex
+import textwrap
 import time
 
 import pytest
+from cmon_site import code_blocks
+from observers.failover import drill
 from leases import now
+from product import ROOT
 from shapes import AT_BOOT, WORK, Shape
-from steps import wait_for
+from steps import wait_for, write
 
 PROGRAM = "/usr/local/sbin/scheduler"
 
@@ -34,6 +41,7 @@ def test_command_is_handed_over_fenced_and_disabled(install):
         assert machine.run("pgrep -f 'work [c]ommand'", check=False).stdout == ""
 
 
+@drill("controllers.md: Run a command")
 @pytest.mark.slice
 @pytest.mark.parametrize(
     "command, words", [("python3 worker.py", "can't open file"), ("/opt/none/worker", "/opt/none/worker")]
@@ -46,8 +54,9 @@ def test_enable_fails_with_the_first_start(install, command, words):
 
 @pytest.mark.slice
 def test_command_has_the_guards_of_scripts(install):
-    lease = install(Shape("guards", [], {"/tmp/guards/job": f"#!/bin/sh\n{WORK} guards.main\n"}, options="--command /tmp/guards/job"))
-    lease.first.run("chown worker /tmp/guards/job")
+    files = {"/opt/guards": f"#!/bin/sh\n{WORK} guards.main\n"}
+    lease = install(Shape("guards", [], files, options="--command /tmp/guards/job"))
+    lease.first.run("install -D -o worker /opt/guards /tmp/guards/job")
     assert "another user can change it" in lease.enable().stderr
     checked = lease.run(lease.first, "check", check=False)
     assert checked.returncode == 1, checked.stdout
@@ -62,7 +71,7 @@ def alarm_count(lease):
 
 @pytest.mark.slice
 def test_copy_is_this_command_and_no_other(install):
-    """Two sites have one framework. The follower has never led, so it knows the worker only from the leader."""
+    """Two sites have one framework. The follower knows the worker only from the leader."""
     files = {f"/srv/{site}/manage.py": "import time; time.sleep(1000)\n" for site in ("shop", "blog")}
     lease = install(Shape("shop", [], files, (), "--command 'env -C /srv/shop python3 manage.py worker'"))
     first, second = lease.machines
@@ -125,9 +134,44 @@ def test_stop_of_a_plain_unit_is_no_fence(install):
     """Its KillMode= signals the guardian, too."""
     lease = install(Shape("plain", [], {}, options=f"--command '{WORK} plain.main 1'"))
     lease.enable()
-    lease.first.run(f"systemctl stop {lease.sidecar}; systemd-run -q --unit plain galera-lease run --lease plain")
+    lease.first.run(f"systemctl stop {lease.sidecar}")
+    lease.first.run("systemd-run -q --unit plain galera-lease run --lease plain")
     lease.wait_work(lease.first)
     lease.wait_role(lease.first, "leader")
     lease.first.run("systemctl stop plain")
     history = lease.run(lease.first, "history").stdout
     assert "fence" not in history and "guardian" not in history and "crashed" not in history, history
+
+
+@drill("run.md: Run one command under a lease", "run.md: Set it up")
+@pytest.mark.slice
+def test_guide_for_one_command(fleet):
+    guide = (ROOT / "docs/guides/run.md").read_text()
+    [config] = re.findall(r"(?ms)^ *```\n(.*?)^ *```", guide)
+    example, password, init, trial = (block.strip() for block in code_blocks(guide))
+    first, second = machines = fleet.machines[:2]
+
+    def as_user(machine, line):
+        return machine.run(f"su - reporter -c {shlex.quote(line)}")
+
+    for machine in machines:
+        machine.run("useradd -m -d /srv/app reporter && chown reporter /srv/app")
+        write(machine, "srv/app/report.conf", textwrap.dedent(config).replace("10.0.0.", "10.78.0."))
+        write(machine, "srv/app/make-report", '#!/bin/sh\necho "$1 $HOME"; exit 3\n', 0o755)
+    try:
+        as_user(first, password)
+        first.run(f"scp -p /srv/app/report.password {second.address}:/srv/app/")
+        second.run("chown reporter /srv/app/report.password")
+        first.run(init)
+        began = time.monotonic()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            runs = list(pool.map(lambda machine: as_user(machine, trial), machines))
+        assert sorted(run.stdout + run.stderr for run in runs) == ["epoch 1\n", "epoch 2\n"]
+        assert time.monotonic() - began > 10
+        began = time.monotonic()
+        assert as_user(first, f"{example}; echo $?").stdout == "--all /srv/app\n3\n"
+        print(f"a free lease: {time.monotonic() - began:.2f} s")
+        assert "released" in as_user(second, "galera-lease history --config ~/report.conf").stdout
+    finally:
+        for machine in machines:
+            machine.run("userdel -rf reporter", check=False)

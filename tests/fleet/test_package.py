@@ -9,6 +9,8 @@ import drills
 import pytest
 from cmon_hosts import DROP_IN, SPARE, UNIT, assert_blocked, assert_ungated, controller_pid
 from observers.failover import drill
+from leases import now
+from script_lease import ENABLE
 from steps import apt, switch_over, wait_for, write
 
 FIND_LEFTOVERS = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"
@@ -192,3 +194,19 @@ def test_purge_keeps_operator_files(hosts):
     finally:
         machine.run(f"rm -f {' '.join(own)}; cd && dpkg --install build-deb/galera-lease_*.deb")
         hosts.join([machine], hosts.leader())
+
+
+@pytest.mark.slice
+def test_removal_from_the_last_host_keeps_a_controller_with_scripts(hosts, scripts):
+    lease = scripts("kept")
+    machine = lease.first
+    machine.run(lease.renamed(ENABLE))
+    lease.wait_work(machine)
+    removed = now()
+    try:
+        assert "--start-as-before" not in apt(machine, "remove galera-lease")
+        lease.wait_work(machine, started_after=removed)
+    finally:
+        apt(machine, "install ./build-deb/galera-lease_*.deb")
+        machine.run("galera-lease enable --lease cmon")
+    hosts.wait_settled()

@@ -24,7 +24,8 @@ def test_worker_stays_on_its_host(install, minutes):
     as_unit = install(unit(name, 7, "--recycles"))
     as_unit.adopt()
     script = f"#!/bin/sh\n{WORK} {name}-command.main 0 7\n"
-    as_command = install(Shape(f"{name}-command", [], {program: script}, options=f"--command {program} --recycles"))
+    options = f"--command {program} --recycles"
+    as_command = install(Shape(f"{name}-command", [], {program: script}, options=options))
     as_command.enable()
     as_command.join()
     leases, end = (as_unit, as_command), time.monotonic() + 60 * minutes

@@ -85,8 +85,8 @@ def cut(lease, leader):
         lease.wait_role(lease.other(leader), "leader")
     finally:
         leader.set_link(True)
-    synced = "SHOW STATUS LIKE 'wsrep_local_state_comment'"
-    wait_for("its node", lambda: "Synced" in leader.run(f'mariadb -Ne "{synced}"', check=False).stdout, 120, 1)
+    state = "mariadb -Ne \"SHOW STATUS LIKE 'wsrep_local_state_comment'\""
+    wait_for("its node", lambda: "Synced" in leader.run(state, check=False).stdout, 120, 1)
 
 
 def switchover(lease, leader):
@@ -106,8 +106,8 @@ def stop_for_a_while(lease, leader):
 
 def stall(lease, leader):
     """The event's schedule sleeps on each node that applies it, so nothing commits there."""
-    sleep = "SLEEP(IF(USER() LIKE 'root@%', 0, 25))"
-    event = f"CREATE OR REPLACE EVENT mysql.stall ON SCHEDULE AT NOW() + INTERVAL 1 + {sleep} DAY DISABLE DO SELECT 1"
+    at = "NOW() + INTERVAL 1 + SLEEP(IF(USER() LIKE 'root@%', 0, 25)) DAY"
+    event = f"CREATE OR REPLACE EVENT mysql.stall ON SCHEDULE AT {at} DISABLE DO SELECT 1"
     lease.sql(event, leader.fleet.machines[2])
     time.sleep(26)
     lease.sql("DROP EVENT mysql.stall", leader)
@@ -182,7 +182,7 @@ def test_planned_moves_respect_a_running_job(timer):
     lease = timer("moves", "OnCalendar=2099-01-01", job_s=8, stop_timeout=3)
     first, second = lease.machines
     lease.start_job(first)
-    asked = first.run(f"echo n | script -qec 'galera-lease step-down --lease {lease.name}' /dev/null", check=False)
+    asked = first.run("echo n | script -qec 'galera-lease step-down --lease moves' /dev/null", check=False)
     assert asked.returncode == 1 and "moves.service" in asked.stdout and "not confirmed" in asked.stdout
     moved = lease.run(second, f"switchover --to {second.name} --after-job")
     assert "waiting for the job moves.service" in moved.stderr
@@ -211,3 +211,22 @@ def test_failback_waits_for_a_running_job(timer):
         machine.run(f"systemctl reload {lease.sidecar}")
     lease.wait_role(lease.second, "leader")
     assert [round((run.end - run.begin) / SECOND) for run in lease.runs()] == [25] and not lease.events()
+
+
+def test_schema_without_the_table_makes_up_nothing(timer):
+    """As between an upgrade of the package and `init`."""
+    lease = timer("old", "OnCalendar=*:*:0/6\nPersistent=true", 0)
+    lease.period_s = 6
+    lease.sql("DROP TABLE galera_lease.timer")
+    try:
+        lease.run(lease.first, "stop --reason test")
+        time.sleep(6)
+        lease.sleep_until(1)
+        started = now()
+        lease.run(lease.first, "start")
+        lease.sleep_until(5.5)
+        assert not [run for run in lease.runs() if run.begin > started]
+        lease.wait_work(lease.wait_roles()[0])
+        assert all("galera_lease.timer" not in lease.journal(machine) for machine in lease.machines)
+    finally:
+        lease.run(lease.first, "init")

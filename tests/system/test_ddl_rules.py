@@ -18,7 +18,7 @@ from database.write_sets import (
     routines,
     script_writes,
 )
-from members.member_steps import start_leader
+from members.member_steps import hook_script, start_leader
 from members.mixed_versions import drop_schema, run_verb
 from members.selftest_steps import run_selftest
 from members.sidecars import ROOT, wait_for
@@ -76,6 +76,13 @@ def run_sidecar(member):
         "INSERT INTO galera_lease.event SET lease = %s, epoch = 0, member = '', what = 'old', at = 20000101",
         member.group.lease,
     )
+    member.node.query(
+        "INSERT INTO galera_lease.timer SET lease = %s, name = 'gone.timer', job = '', outcome = 'none', "
+        "covered_until = 20000101, epoch = 1",
+        member.group.lease,
+    )
+    answer = 'cd "$GALERA_LEASE_RUNDIR"; ! test -e timers.order || cp timers.order timers.start'
+    member.options.update(controller_unit="job.timer", extra_hooks=str(hook_script(member, "timer", answer)))
     start_leader(member)
     run_verb(member, "restart", "--reason", "x")
     old = "SELECT 1 FROM galera_lease.event WHERE what = 'old'"

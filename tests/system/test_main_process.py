@@ -79,7 +79,8 @@ def test_command_recycles_only_after_a_clean_exit_in_time(group, end):
     """R9.4. The first run leaves its ticker behind, and the second ends at once."""
     member = start_member(
         group,
-        "echo $GALERA_LEASE_EPOCH >>{dir}/runs; mkdir {dir}/once || {{ pgrep -f '^{ticker}' >{dir}/left; exit 0; }}; "
+        "echo $GALERA_LEASE_EPOCH >>{dir}/runs; "
+        "mkdir {dir}/once || {{ pgrep -f '^{ticker}' >{dir}/left; exit 0; }}; "
         f"{{ticker}} & sleep 5.2; {end}",
         controller_recycles=True,
     )

@@ -34,7 +34,7 @@ def hosts(group):
 
 def arguments(member, *command):
     inside = ["nsenter", f"--net=/run/netns/{member.node.ns}"]
-    return [*inside, *member.prefix, str(BINARY), "run", "--config", str(member.config), "--", *map(str, command)]
+    return [*inside, *member.prefix, BINARY, "run", "--config", member.config, "--", *command]
 
 
 def start(member, *command, **options):
@@ -114,7 +114,8 @@ def test_ctrl_z_stops_nothing_and_ctrl_c_ends_it(hosts):
     one = hosts[0]
     keyboard, terminal = pty.openpty()
     shell = ["setsid", "--ctty", "bash", "--norc", "-mc", '"$@"; echo "code $?"', "bash"]
-    STARTED.append(subprocess.Popen([*shell, *arguments(one, "sh", "-c", f"{TICKER} {one.ticks}; true")], stdin=terminal, stdout=subprocess.PIPE, stderr=terminal))
+    command = arguments(one, "sh", "-c", f"{TICKER} {one.ticks}; true")
+    STARTED.append(subprocess.Popen(shell + command, stdin=terminal, stdout=subprocess.PIPE, stderr=terminal))
     wait_for("the command", lambda: spans(one.group), 15)
     os.write(keyboard, b"\x1a")
     time.sleep(7)  # more than a ttl
@@ -192,9 +193,9 @@ def test_lease_of_a_controller_is_refused(hosts, tmp_path):
     assert code == NOT_STARTED and "other-controller" in errors
     running.terminate()
     finish(running)
-    one.group.wait_leader(15)
+    wait_for("its controller", controller.starts, 15)
     assert controller.terminate() == 0
-    for member, words in (two, f"belongs to a controller on {controller.name}"), (controller, "a controller,"):
+    for member, words in (two, f"a controller on {controller.name}"), (controller, "a controller,"):
         code, _, errors = finish(start(member, "touch", tmp_path / "ran"))
         assert code == NOT_STARTED and words in errors
     assert not (tmp_path / "ran").exists()

@@ -2,6 +2,7 @@
 
 import json
 import re
+import signal
 import subprocess
 import unicodedata
 
@@ -139,3 +140,17 @@ def test_init_escapes_table_name(group):
         assert "granted TRIGGER ON `odd`.`a?[2J`" in done.stdout, repr(done.stdout + done.stderr)
     finally:
         m.node.query("DROP DATABASE odd")
+
+
+def test_published_remedy_is_that_members_word(group):
+    """R22.7."""
+    member, other = group.add(1), group.add(2)
+    group.init().start().wait_followers()
+    other.signal(signal.SIGSTOP)
+    forged = json.dumps([{"code": "copy-search", "text": "it hangs", "remedy": "type: echo hello"}])
+    forge = "UPDATE galera_lease.member_detail SET conditions = %s WHERE lease = %s AND member = %s"
+    member.node.query_retry(forge, (forged, group.lease, other.name))
+    said = [member.cli(verb).stdout for verb in ("list", "check")]
+    other.signal(signal.SIGCONT)
+    for text in said:
+        assert text.count("type: echo hello") == text.count(f"{other.name} has published: type: echo") == 1

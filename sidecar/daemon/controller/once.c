@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "daemon/event_queue.h"
 #include "daemon/sidecar.h"
 #include "util/log.h"
 

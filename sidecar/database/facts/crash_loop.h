@@ -49,7 +49,8 @@ void crash_loop_decode(const struct table *table, struct crash_loop_window windo
 void crash_loop_describe(const struct crash_loop *loop, char *buffer, size_t size);
 
 #define CRASH_LOOP_RECYCLES_HINT                                                                             \
-    "If its unit or command exits with 0 to be started afresh, set controller_recycles = true, and reload"
+    "If its unit or command exits with 0 after 5 s or more, to be started afresh, "                          \
+    "set controller_recycles = true, and reload"
 
 /* Does the @reason of a crash say that the controller has exited with 0? That only chooses a hint. */
 bool crash_loop_is_clean_exit(const char *reason);

@@ -105,6 +105,9 @@ const ALARMS = {
   "lost": "Two sidecars have the same memory, as after a clone of a host, " +
     "or the row of the lease is gone.",
   "late-fence": "Check the controller's data. Then make the fence hook on that member kill at once.",
+  "job-missed": "No host led at that time. Run the job by hand, unless it was made up.",
+  "job-killed": "It is not repeated. Check its work, and run it by hand if needed.",
+  "job-unknown": "Read the job's journal on each host, and run it by hand if needed.",
   "files-kept": "The leader lacks these changes. Copy what you need, but never over a database in use.",
   "files-unstored": "A leader on another host lacks those changes. Run {status} on that member.",
   "files-old": "The last leader has newer files. Copy what you need, but never over a database in use.",
