@@ -127,7 +127,7 @@ FAULTS = [
     *[(cut, s) for s in (-13, -11, -10, -9, -8, -7, -5, -1, 0, 1, 2.5, 4)],
     *[(switchover, s) for s in (-0.4, -0.25, -0.15, -0.05, 0, 1, 2.8, 5)],
     *[(kill_sidecar, s) for s in (-0.5, 0, 1)],
-    *[(stop_for_a_while, s) for s in (-3, 1)],
+    *[(stop_for_a_while, s) for s in (-4, -3)],
     *[(stall, s) for s in (-3, 1)],
     *[(cut_in_a_hold, s) for s in (-3, 1)],
     (cut, -10.5),

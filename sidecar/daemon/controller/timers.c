@@ -288,7 +288,7 @@ static bool take_gaps(struct sidecar *sc)
         if (t->row.outcome == TIMER_RUNNING)
             report_run(sc, t, TIMER_UNKNOWN);
         report_span(sc, t, "job-unknown", start->unknown,
-                    "may have been skipped: no leader has recorded it. It is not made up");
+                    "may or may not have taken place: no leader has recorded it. It is not made up");
         report_span(sc, t, "job-missed", start->missed, describe_miss(start));
         strcpy(t->row.job, start->job);
         t->row.covered_ms = start->covered_ms;

@@ -57,6 +57,8 @@ CALLS = (
     "CALL stop('a', 'x')",
     "CALL start('a')",
     "CALL retire('a', 'm1')",
+    "INSERT INTO timer SET lease = 'a', name = 't', job = '', outcome = 'none', covered_until = NOW(), "
+    "epoch = 1",
     "CALL revive('a', NULL)",
     "CALL retire('a', 'm1')",
     "CALL revive('a', 'm1')",
