@@ -399,6 +399,7 @@ static bool refuse_if_none_can_claim(struct sidecar *sc)
     return eligible && refuse_if_cannot_claim(sc, sc->config->member);
 }
 
+/* R38.3. */
 #define ONCE_REFUSAL "refused: the leader runs a command once, and would not start it again"
 
 /* Refuses a restart if the controller could not start here again after its stop. */

@@ -108,6 +108,8 @@ static void run_steps(void *userdata)
         schedule_wake(sc);
     }
     notes_raise_rogue_if_due(sc);
+    for (const struct statement_event *alarm; (alarm = timers_take_alarm(sc));)
+        notifications_queue_alarm(sc, alarm);
     if (sc->heartbeat_due)
         members_send_heartbeat(sc);
     if (sc->status_due)

@@ -6,7 +6,6 @@
 
 #include "daemon/history.h"
 #include "daemon/sidecar.h"
-#include "daemon/web/notifications.h"
 #include "database/link/answer.h"
 #include "util/format.h"
 #include "util/log.h"
@@ -16,6 +15,7 @@
 
 #define READ_AGAIN_NS  (50 * NS_PER_MS)
 #define STOP_RECORD_NS NS_PER_S /* a release may overtake the last leader's rows by this much */
+#define NOTICES_MAX    16       /* of one step; the history has all */
 #define TAG_DELETE     UINT64_MAX
 
 #define UTC_TEXT(ms) format_utc((time_t)((ms) / 1000), "%Y-%m-%d %H:%M:%S", (char[FORMAT_TIME_SIZE]){""})
@@ -36,6 +36,11 @@ enum phase {
     PHASE_RECORDING, /* the rows are this epoch's */
 };
 
+struct notice_to_send {
+    struct statement_event event;
+    char reason[ROWS_TEXT_MAX + 1];
+};
+
 struct timers {
     enum phase phase;
     struct timer_claim claim;
@@ -46,6 +51,8 @@ struct timers {
     struct timer_runs file;
     size_t count;
     struct timer list[UNIT_SET_MAX];
+    size_t notice_count;
+    struct notice_to_send notices[NOTICES_MAX];
 };
 
 // NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @t
@@ -75,8 +82,19 @@ static void report(struct sidecar *sc, const struct timer *t, const char *what, 
                 "journalctl -u with the job's name, on each host, shows what has run",
                 "lease=%s timer=%s why=%s", sc->config->name, t->row.name, LOG_QUOTE(text));
     history_add(sc, &event);
-    if (event.alarm)
-        notifications_queue_alarm(sc, &event);
+    if (!event.alarm || sc->timers->notice_count == NOTICES_MAX)
+        return;
+    struct notice_to_send *notice = &sc->timers->notices[sc->timers->notice_count++];
+
+    notice->event = event;
+    notice->event.reason = strcpy(notice->reason, reason);
+}
+
+const struct statement_event *timers_take_alarm(struct sidecar *sc)
+{
+    struct timers *all = sc->timers;
+
+    return all && all->notice_count > 0 ? &all->notices[--all->notice_count].event : NULL;
 }
 
 static void report_span(struct sidecar *sc, const struct timer *t, const char *what, struct timer_span span,

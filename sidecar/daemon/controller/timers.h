@@ -27,6 +27,9 @@ void timers_write_order(struct sidecar *sidecar);
 
 void timers_observe(struct sidecar *sidecar, const struct timer_run *run);
 
+/* An alarm that the history has, and the webhooks still lack; NULL: none. Valid until the next call here. */
+const struct statement_event *timers_take_alarm(struct sidecar *sidecar);
+
 /* For CLIENT_TIMERS and CLIENT_WRITE_TIMER. */
 void timers_take_answer(struct sidecar *sidecar, const struct client_answer *answer);
 
