@@ -8,7 +8,6 @@ import time
 
 import pytest
 from cmon_site import code_blocks
-from observers.failover import drill
 from leases import now
 from product import ROOT
 from shapes import AT_BOOT, WORK, Shape
@@ -41,7 +40,6 @@ def test_command_is_handed_over_fenced_and_disabled(install):
         assert machine.run("pgrep -f 'work [c]ommand'", check=False).stdout == ""
 
 
-@drill("controllers.md: Run a command")
 @pytest.mark.slice
 @pytest.mark.parametrize(
     "command, words", [("python3 worker.py", "can't open file"), ("/opt/none/worker", "/opt/none/worker")]
@@ -143,7 +141,6 @@ def test_stop_of_a_plain_unit_is_no_fence(install):
     assert "fence" not in history and "guardian" not in history and "crashed" not in history, history
 
 
-@drill("run.md: Run one command under a lease", "run.md: Set it up")
 @pytest.mark.slice
 def test_guide_for_one_command(fleet):
     guide = (ROOT / "docs/guides/run.md").read_text()

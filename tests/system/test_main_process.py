@@ -74,7 +74,7 @@ def test_immediate_exit_is_recorded(group, status):
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("end", ["exit 0", "exit 4", "kill -KILL $$"])
+@pytest.mark.parametrize("end", ["exit 0", "exit 4", "kill -KILL $$"], ids=["clean", "failed", "killed"])
 def test_command_recycles_only_after_a_clean_exit_in_time(group, end):
     """R9.4. The first run leaves its ticker behind, and the second ends at once."""
     member = start_member(
