@@ -159,7 +159,8 @@ def test_guide_for_one_command(fleet):
         as_user(first, password)
         first.run(f"scp -p /srv/app/report.password {second.address}:/srv/app/")
         second.run("chown reporter /srv/app/report.password")
-        first.run(init)
+        as_user(first, init)
+        first.run("cd /srv/app && sed \"s/<password>/'$(cat report.password)'/\" report.sql | mariadb")
         began = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor() as pool:
             runs = list(pool.map(lambda machine: as_user(machine, trial), machines))

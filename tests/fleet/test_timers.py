@@ -220,6 +220,7 @@ def test_schema_without_the_table_makes_up_nothing(timer):
     lease.sql("DROP TABLE galera_lease.timer")
     try:
         lease.run(lease.first, "stop --reason test")
+        lease.first.run(f"systemctl restart {lease.sidecar}")  # it would remember its own last run
         time.sleep(6)
         lease.sleep_until(1)
         started = now()

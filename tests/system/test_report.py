@@ -163,7 +163,7 @@ class State:
 
 FAILED_STANDBY = {
     "warnings": "start-failed:m2 no-failover",
-    "words": ("m2/extra/10-mount failed with exit status 7", "read the log (", "alarm ack"),
+    "words": ("m2/extra/10-mount failed with exit status 7", "names its log: ", "alarm ack"),
     "alerts": "StandbyNotReady NoFailover",
     "last_start": ("good", "failed"),
 }

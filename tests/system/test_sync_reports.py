@@ -81,7 +81,7 @@ def test_every_host_shows_the_snapshot_and_why_a_push_fails(pair):
         for read in (listed, read_dashboard):
             w = wait_for("the warning", lambda m=m, read=read: warning(read(m), "files-unstored"), 10)
             assert w["text"].startswith("m1 has not stored") and "etc/huge" in w["text"]
-            assert w["action"] == remedy
+            assert w["action"] == f"verify, and then follow what m1 has published: {remedy}"
     assert len(assert_finding(second, "WARN", "sync", "etc/huge", fix=remedy).problems()) == 1
     assert all(words in first.cli("status").stdout for words in ("NOT STORED", "etc/huge", remedy))
     values = metrics(first)
