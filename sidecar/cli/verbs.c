@@ -105,11 +105,11 @@ static const struct cli_verb verbs[] = {
     {"forget", QUERY_FLAGS | FLAG_MEMBER | FLAG_REASON, 40, verb_forget,
      "remove a member that will not come back from the list", .example = "--member node3"},
     {"run", CONFIG_FLAGS | FLAG_TRACE | FLAG_CHECK_CONFIG | FLAG_PRINT_CONFIG | FLAG_JSON, 0, verb_run,
-     "run the sidecar until SIGTERM, or run -- COMMAND once under the lease", .group = "Other verbs",
+     "run the sidecar until SIGTERM; with -- COMMAND: run that once", .group = "Other verbs",
      .takes_command = true,
      .exit_codes_help = "0 ended as told, 1 failed, 2 usage or configuration, 6 the name is in use\n"
                         "      with a COMMAND: its own code, 124 the lease was lost, 125 it was not started",
-     .example = "--config ~/reports.conf -- ./make-report --all"},
+     .example = "--check-config"},
     {"replay", FLAG_SCENARIO | FLAG_JSON, 0, verb_replay,
      "replay a trace through the core, and compare the results", "FILE", .example = "/var/tmp/app.trace"},
     {"version", FLAG_JSON, 0, verb_version, "the version of this program", .example = "--json"},

@@ -135,7 +135,6 @@ int process_hook_once(const struct command *c)
 
     if (error == 0)
         return process_hook_start(c, "", run, &r);
-    printf("no `galera-lease run -- COMMAND` waits for its start: %s. Nothing is started\n",
-           strerror(-error));
+    printf("no command of run -- waits for its start: %s. Nothing is started\n", strerror(-error));
     return EXIT_FAILURE;
 }
