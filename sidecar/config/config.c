@@ -6,7 +6,6 @@
 #include "config/reader.h"
 #include "controller/systemd/unit_name.h"
 #include "database/blocking/blocking.h"
-#include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/hash.h"
 #include "util/macro.h"
@@ -139,10 +138,14 @@ int config_load_any(const char *path, config_verify_hook_fn verify, struct confi
 
 bool config_is_for_run(const char *path)
 {
-    _cleanup_(freep) struct config *c = calloc(1, sizeof *c);
-    _cleanup_(freep) struct config_errors *errors = calloc(1, sizeof *errors);
+    struct config *c = calloc(1, sizeof *c);
+    struct config_errors *errors = calloc(1, sizeof *errors);
+    bool is_for_run =
+        c && errors && config_load_any(path, NULL, c, errors) == 0 && config_driver(c)->starts_once;
 
-    return c && errors && config_load_any(path, NULL, c, errors) == 0 && config_driver(c)->starts_once;
+    free(errors);
+    free(c);
+    return is_for_run;
 }
 
 uint32_t config_listed_priority(const struct config_list *prefer, const char *member)

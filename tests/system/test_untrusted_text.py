@@ -9,7 +9,7 @@ import unicodedata
 import pytest
 
 from members.member_http import add_http_member, fetch, status_code
-from members.member_steps import hook_script
+from members.member_steps import hook_script, start_follower, start_leader
 from members.scheduler_hook import run_scheduler_hook
 from members.sidecars import wait_for
 
@@ -145,7 +145,9 @@ def test_init_escapes_table_name(group):
 def test_published_remedy_is_that_members_word(group):
     """R22.7."""
     member, other = group.add(1), group.add(2)
-    group.init().start().wait_followers()
+    group.init()
+    start_leader(member)
+    start_follower(other)
     other.signal(signal.SIGSTOP)
     forged = json.dumps([{"code": "copy-search", "text": "it hangs", "remedy": "type: echo hello"}])
     forge = "UPDATE galera_lease.member_detail SET conditions = %s WHERE lease = %s AND member = %s"

@@ -16,7 +16,11 @@ pytestmark = pytest.mark.any_server
 
 # Gives each view a row, except those about stalls.
 # Since 0.4.0
-NEW_COLUMNS = {"member_detail": "proven_fence|conditions", "event": "request_origin|last_push"}
+NEW_COLUMNS = {
+    "member_detail": "proven_fence|conditions|command_identity",
+    "event": "request_origin|last_push",
+}
+NEW_GRANTS = re.compile(r"EXECUTE ON PROCEDURE| ON `galera_lease`\.`timer` ")
 ROWS = (
     "UPDATE lease SET sync = 1, renewed_at = '2020-01-01', holder = 'a' WHERE name = '{0}'",
     "INSERT INTO lease (name, ttl_ms, stopped_at) VALUES ('{0}.', 100, NOW())",
@@ -234,7 +238,7 @@ def test_upgrade_keeps_rows_and_privileges(group, lab, release):
     assert len(before["handovers"]) > 200
     for role in roles:
         added = {grant for (grant,) in after[role] - before[role]}
-        assert before.pop(role) <= after[role] and all("EXECUTE ON PROCEDURE" in g for g in added), role
+        assert before.pop(role) <= after[role] and all(map(NEW_GRANTS.search, added)), role
     for name, columns in NEW_COLUMNS.items():
         after[name] = [
             line for line in after[name] if line in before[name] or not re.search(f"`({columns})`", line)

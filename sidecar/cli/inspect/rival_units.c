@@ -38,8 +38,7 @@ static bool is_same_file(const char *path, const struct candidate *c)
     return realpath(path, real) && strcmp(real, c->path) == 0;
 }
 
-/* The plain word after @program. One program is often several daemons: "manage.py worker", "manage.py serve".
- */
+/* The plain word after @program. One program may be several daemons: "manage.py worker", "manage.py web". */
 static const char *find_verb(const char *line, const char *program, char ret[SHELL_TOKEN_SIZE])
 {
     struct shell_token t = {.rest = line};
@@ -74,8 +73,7 @@ static bool script_names(const char *text, const char *path, void *userdata)
     return false;
 }
 
-/* A start script also names programs that are not its daemon. So its text counts only while that is unknown.
- */
+/* A start script also names other programs. So its text counts only while the daemon is unknown. */
 static bool is_daemon(const struct search *s, struct candidate *c)
 {
     bool is_known = false;
@@ -103,7 +101,7 @@ static bool runs_controller(const struct search *s, const struct unit_info *u, s
     const char *directory = strchr(u->working_directory, '/') ?: "/";
     struct shell_line line;
 
-    shell_line_parse(FORMAT(2 * PATH_MAX, "cd %s\n%s", directory, u->exec_start), &line);
+    shell_line_parse(FORMAT(2 * (size_t)PATH_MAX, "cd %s\n%s", directory, u->exec_start), &line);
     SHELL_LINE_FOREACH (p, &line) {
         if (p->is_wrapper || !realpath(p->path, ret->path))
             continue;

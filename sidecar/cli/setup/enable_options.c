@@ -175,8 +175,7 @@ static bool has_endpoint(const struct config *c, const char *text)
     return c->own_node_first && !given.socket[0] && address_is_local(given.host);
 }
 
-int enable_options_match_config(const struct cli_options *o, const struct config *c,
-                                const struct units *units)
+static int match_controller(const struct cli_options *o, const struct config *c, const struct units *units)
 {
     if (o->command && strcmp(o->command, c->controller_command) != 0)
         return refuse_other_controller(c, "command", c->controller_command, "command", o->command);
@@ -199,6 +198,11 @@ int enable_options_match_config(const struct cli_options *o, const struct config
             return refuse_other_setting(c, "track-unit", "add that unit to track_unit");
     if (o->accept_risk && !c->controller_accept_risk)
         return refuse_other_setting(c, "accept-risk", "set controller_accept_risk = true");
+    return CLI_OK;
+}
+
+static int match_database(const struct cli_options *o, const struct config *c)
+{
     for (size_t i = 0; i < o->endpoints.count; i++)
         if (!has_endpoint(c, o->endpoints.text[i]))
             return refuse_other_setting(
@@ -212,6 +216,14 @@ int enable_options_match_config(const struct cli_options *o, const struct config
     if (o->tls_ca && !(c->tls && ca_file_same(o->tls_ca, c->tls_ca)))
         return refuse_other_setting(c, "tls-ca", "set tls_ca to a file with these certificates");
     return CLI_OK;
+}
+
+int enable_options_match_config(const struct cli_options *o, const struct config *c,
+                                const struct units *units)
+{
+    int r = match_controller(o, c, units);
+
+    return r != CLI_OK ? r : match_database(o, c);
 }
 
 static int run_init(void *context)

@@ -10,6 +10,7 @@
 
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/unreadable.h"
 
 #define ENTRY_SIZE 4096
 
@@ -76,6 +77,8 @@ void user_format(uid_t uid, char *ret, size_t size)
     char buffer[ENTRY_SIZE];
     struct passwd entry, *found;
 
+    if (!f)
+        unreadable_note("/etc/passwd", errno);
     snprintf(ret, size, "%u", (unsigned)uid);
     while (f && fgetpwent_r(f, &entry, buffer, sizeof buffer, &found) == 0)
         if (entry.pw_uid == uid) {

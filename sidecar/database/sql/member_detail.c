@@ -118,6 +118,32 @@ struct assignment {
     const char *column, *value; /* value NULL: SQL NULL */
 };
 
+/* Ends an INSERT with these columns, and with those that only a newer schema has. */
+static void add_assignments(struct strbuf *s, const struct assignment all[], size_t count,
+                            const struct member_detail *d)
+{
+    for (size_t i = 0; i < count; i++) {
+        strbuf_add(s, ", %s = %s", all[i].column, all[i].value ? "" : "NULL");
+        if (all[i].value)
+            statement_add_quoted(s, all[i].value, DETAIL_TEXT_SIZE - 1);
+    }
+    if (d->has_conditions_column) {
+        strbuf_add(s, ", conditions = ");
+        statement_add_quoted(s, d->conditions, sizeof d->conditions - 1);
+    }
+    if (d->has_identity_column) {
+        strbuf_add(s, ", command_identity = ");
+        statement_add_quoted(s, d->command_identity, DETAIL_TEXT_SIZE - 1);
+    }
+    for (size_t i = 0; i < count; i++)
+        strbuf_add(s, "%s %s = VALUES(%s)", i == 0 ? " ON DUPLICATE KEY UPDATE" : ",", all[i].column,
+                   all[i].column);
+    if (d->has_conditions_column)
+        strbuf_add(s, ", conditions = VALUES(conditions)");
+    if (d->has_identity_column)
+        strbuf_add(s, ", command_identity = VALUES(command_identity)");
+}
+
 int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
                             const char *sidecar, const struct member_detail *d, uint64_t shared_ms)
 {
@@ -165,26 +191,7 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
     count -= d->start.result == START_NEVER && d->down_ms == 0; /* keep the stored down_since, too */
     strbuf_init(&s, buffer, size);
     strbuf_add(&s, "INSERT INTO galera_lease.member_detail SET lease = '%s', member = '%s'", lease, member);
-    for (size_t i = 0; i < count; i++) {
-        strbuf_add(&s, ", %s = %s", all[i].column, all[i].value ? "" : "NULL");
-        if (all[i].value)
-            statement_add_quoted(&s, all[i].value, DETAIL_TEXT_SIZE - 1);
-    }
-    if (d->has_conditions_column) {
-        strbuf_add(&s, ", conditions = ");
-        statement_add_quoted(&s, d->conditions, sizeof d->conditions - 1);
-    }
-    if (d->has_identity_column) {
-        strbuf_add(&s, ", command_identity = ");
-        statement_add_quoted(&s, d->command_identity, DETAIL_TEXT_SIZE - 1);
-    }
-    for (size_t i = 0; i < count; i++)
-        strbuf_add(&s, "%s %s = VALUES(%s)", i == 0 ? " ON DUPLICATE KEY UPDATE" : ",", all[i].column,
-                   all[i].column);
-    if (d->has_conditions_column)
-        strbuf_add(&s, ", conditions = VALUES(conditions)");
-    if (d->has_identity_column)
-        strbuf_add(&s, ", command_identity = VALUES(command_identity)");
+    add_assignments(&s, all, count, d);
     return statement_end(&s);
 }
 
