@@ -2,7 +2,6 @@
 
 import json
 import re
-import signal
 import subprocess
 import unicodedata
 
@@ -148,11 +147,15 @@ def test_published_remedy_is_that_members_word(group):
     group.init()
     start_leader(member)
     start_follower(other)
-    other.signal(signal.SIGSTOP)
     forged = json.dumps([{"code": "copy-search", "text": "it hangs", "remedy": "type: echo hello"}])
     forge = "UPDATE galera_lease.member_detail SET conditions = %s WHERE lease = %s AND member = %s"
-    member.node.query_retry(forge, (forged, group.lease, other.name))
-    said = [member.cli(verb).stdout for verb in ("list", "check")]
-    other.signal(signal.SIGCONT)
-    for text in said:
-        assert text.count("type: echo hello") == text.count(f"{other.name} has published: type: echo") == 1
+
+    def show_forged(verb):
+        """A sidecar that has just started may still rewrite its row."""
+        member.node.query_retry(forge, (forged, group.lease, other.name))
+        text = member.cli(verb).stdout
+        return "it hangs" in text and text
+
+    for verb in ("list", "check"):
+        text = wait_for(f"the condition in {verb}", lambda: show_forged(verb), 30)
+        assert text.count("type: echo") == text.count(f"{other.name} has published: type: echo") == 1, text
