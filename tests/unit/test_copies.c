@@ -256,6 +256,7 @@ static void test_only_this_host_names_the_owner_of_the_directory(void **state)
     assert_int_equal(owner_after_making(directory, "bin", dir, false), 2);
     assert_int_equal(owner_after_making(directory, "root", "/nonexistent", false), -1);
     assert_int_equal(owner_after_making(directory, "root", "/nonexistent", true), 0);
+    assert_int_equal(owner_after_making(directory, "root", "/dev/null", true), -1); /* a failed read */
     assert_int_equal(owner_after_making(FSIO_PATH(dir, "run"), "bin", dir, true), -1);
     assert_int_equal(mkdir(directory, 0755), 0);
     assert_int_equal(owner_after_making(FSIO_PATH(directory, "below"), "bin", dir, true), -1);

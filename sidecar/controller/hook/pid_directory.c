@@ -43,7 +43,7 @@ static void keep_owner(const char *state_dir, const char *directory, const struc
         fsio_replace(path, text, strlen(text), 0600, true); /* after a failure, the next call tries again */
 }
 
-/* -ENODATA: nothing names the owner. */
+/* -ENODATA: nothing names the owner. After another error there may be one, so root must not replace it. */
 static int find_owner(const struct hook_scripts *s, const char *state_dir, const char *directory,
                       struct user *ret)
 {
@@ -55,8 +55,11 @@ static int find_owner(const struct hook_scripts *s, const char *state_dir, const
 
     if (name[0])
         return sscanf(name, "%u%c", &ret->uid, &(char){0}) == 1 ? 0 : user_find(name, ret);
-    if (fsio_read(FSIO_PATH(state_dir, OWNER_FILE), kept, sizeof kept, NULL) < 0 ||
-        sscanf(kept, "%u %u %n", &uid, &gid, &length) != 2 || strcmp(kept + length, directory) != 0)
+    int r = fsio_read(FSIO_PATH(state_dir, OWNER_FILE), kept, sizeof kept, NULL);
+
+    if (r < 0)
+        return r == -ENOENT ? -ENODATA : r;
+    if (sscanf(kept, "%u %u %n", &uid, &gid, &length) != 2 || strcmp(kept + length, directory) != 0)
         return -ENODATA;
     ret->uid = uid;
     ret->gid = gid;
@@ -81,7 +84,7 @@ bool pid_directory_provide(const struct hook_scripts *s, const char *state_dir, 
     if ((r == 0 || (r == -ENODATA && start)) && mkdir(directory, 0755) == 0 &&
         (chmod(directory, 0755) < 0 || lchown(directory, user.uid, user.gid) < 0))
         rmdir(directory);
-    return r != -ENODATA && r != -ESRCH;
+    return r == 0;
 }
 
 void pid_directory_choose_owner(const char *pid_file, const char *run_as, char *ret, size_t size)

@@ -13,7 +13,7 @@
 
 /*
  * Makes the directory if it is missing. If it exists, keeps its owner in @state_dir. False: it is missing,
- * and its owner is not known. With @start it then belongs to root.
+ * and its owner is not known. With @start it belongs to root if nothing names an owner.
  */
 bool pid_directory_provide(const struct hook_scripts *scripts, const char *state_dir, bool start);
 
