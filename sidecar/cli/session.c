@@ -92,7 +92,7 @@ int session_load_config_with_errors(const struct cli_options *o, bool verify_hoo
          i++)
         fprintf(stderr, "%s\n", errors->warnings[i]);
     if (r != 0 && config_is_for_run(o->config_path) && !o->has_command)
-        output_error("without a controller, this file serves only for galera-lease run -- COMMAND");
+        output_error("without a controller, this file serves only for: {run} -- COMMAND");
     return r == 0 ? CLI_OK : CLI_USAGE;
 }
 

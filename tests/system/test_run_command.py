@@ -110,6 +110,7 @@ def test_signals_reach_the_command_or_end_the_wait(hosts):
     assert finish(running)[0] == 3
 
 
+@pytest.mark.slice
 def test_ctrl_z_stops_nothing_and_ctrl_c_ends_it(hosts):
     one = hosts[0]
     keyboard, terminal = pty.openpty()
@@ -137,7 +138,10 @@ def test_it_works_as_process_1_and_without_root(hosts, tmp_path):
     assert "released" in events(one)
 
 
-@pytest.mark.parametrize("fault", ["step-down", "frozen-sidecar", "killed-sidecar", "killed-guardian-too"])
+SLOW_FAULTS = [pytest.param(f, marks=pytest.mark.slice) for f in ("killed-sidecar", "killed-guardian-too")]
+
+
+@pytest.mark.parametrize("fault", ["step-down", "frozen-sidecar", *SLOW_FAULTS])
 def test_lost_lease_ends_the_command_for_good(hosts, fault):
     one, two = hosts
     process, waiting = start_ticker(one), start(two, TICKER, two.ticks)
@@ -171,6 +175,7 @@ def test_killed_front_takes_the_command_with_it(hosts):
     assert "released" in events(one)
 
 
+@pytest.mark.slice
 def test_next_run_resumes_no_earlier_command(hosts):
     """All that would stop the command is killed, so it outlives its run."""
     one = hosts[0]
@@ -207,7 +212,8 @@ def test_mistakes(hosts):
         done = subprocess.run([BINARY, "run", *words], capture_output=True, text=True)
         assert done.returncode == NOT_STARTED and said in done.stderr
     done = one.cli("run")
-    assert done.returncode == 2 and "promote: is missing" in done.stderr and "-- COMMAND" in done.stderr
+    assert done.returncode == 2 and "promote: is missing" in done.stderr
+    assert f"galera-lease run --config {one.config} -- COMMAND" in done.stderr
     one.options["name"] = "never-made"
     one.write_config()
     code, _, errors = finish(start(one, "true"))

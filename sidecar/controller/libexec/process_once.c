@@ -135,6 +135,6 @@ int process_hook_once(const struct command *c)
 
     if (error == 0)
         return process_hook_start(c, "", run, &r);
-    printf("no command of run -- waits for its start: %s. Nothing is started\n", strerror(-error));
+    printf("nothing is started, because this lease's command cannot be fetched: %s\n", strerror(-error));
     return EXIT_FAILURE;
 }
