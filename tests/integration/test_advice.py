@@ -46,7 +46,7 @@ def arguments(verb, rest):
     words = re.split(r"""["`,;:)]|'[.;, )]|\\n|(?<!\.)\.(?: |$)""", rest)[0].split()
     while words:
         word = words.pop(0)
-        if word.startswith("--"):
+        if word.startswith("--") and word != "--":  # after that comes the user's own command
             flag = word.replace("%s", "")
             value = words.pop(0) if flag in ARGUMENT_OF and words else "%s"
             if "%s" in value or value in ("PATH", "ADDRESS"):
