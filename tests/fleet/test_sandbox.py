@@ -3,6 +3,7 @@
 import re
 
 import pytest
+from shapes import daemon
 from steps import wait_for
 
 SERVICE = "galera-lease@cmon"
@@ -81,3 +82,20 @@ def test_edit_outside_sandbox_needs_another_enable(hosts, edit):
     finally:
         (follower.root / CONFIG).write_text(good)
         follower.run(f"galera-lease enable && systemctl restart {SERVICE}")
+
+
+@pytest.mark.slice
+def test_lost_mount_is_noticed_although_the_sandbox_keeps_it(install):
+    """ReadWritePaths= binds a directory of that disk, so the sidecar's namespace cannot unmount it."""
+    mount = "mount --bind /disk2 /usr/local/app"
+    prepare = f"mkdir -p /disk2/var/data /usr/local/app && {mount} && echo 1 >/disk2/var/data/state"
+    lease = install(daemon("disk", synced=("/usr/local/app/var/data",), prepare=prepare)).set_up()
+    try:
+        lease.second.run("umount /usr/local/app")
+        assert "only the sidecar's sandbox" in lease.wait_warning(lease.first, "not-elected", 30)["text"]
+        assert lease.run(lease.first, "switchover --to h2", check=False).returncode == 1
+        lease.second.run(mount)
+        lease.move_to(lease.second)
+    finally:
+        for machine in lease.machines:
+            machine.run(f"systemctl stop {lease.sidecar}; umount /usr/local/app; rm -r /disk2", check=False)

@@ -314,6 +314,7 @@ static enum sync_result load_setup(struct sync_worker *w, struct seal_key *key, 
     w->setup_ns = clocks_boot_ns();
     w->options.disk.without_enable =
         geteuid() != 0 || !fsio_exists(FORMAT(PATH_MAX, SANDBOX_MOUNTS_PATH, w->config.name));
+    w->options.disk.in_service = !w->options.disk.without_enable;
     if (r == SYNC_OK)
         r = local_load_key(w->options.key_file, w->config.name, key, problem);
     return r == SYNC_OK ? disk_new(&w->options.disk, disk, problem) : r;

@@ -93,6 +93,11 @@ struct sync_record {
     bool withheld;
     bool captured; /* only while `withheld` is set: the head has the final files of the stopped controller */
     enum sync_end end;
+    /*
+     * Synced files have vanished with their file system, so this host has no files of its own (R18.2). It is
+     * not encoded: disk/mounts.c keeps it.
+     */
+    bool emptied;
 };
 
 /* A *seed*: an operator's request to store this host's files as the source for all other hosts. */

@@ -20,7 +20,7 @@ enum sync_plan protocol_plan(const struct sync_record *r, const struct sync_seed
 {
     struct sync_position ours = sync_lineage_end(&r->stored);
     bool valid = s->state == SYNC_HEAD_VALID;
-    bool went_back = sync_position_before(sync_lineage_end(&s->head.lineage), ours);
+    bool went_back = !r->emptied && sync_position_before(sync_lineage_end(&s->head.lineage), ours);
 
     if (r->applying) /* half-applied files must not be used or stored */
         return valid && !went_back ? SYNC_PLAN_APPLY : SYNC_PLAN_REFUSE;
@@ -39,7 +39,7 @@ enum sync_plan protocol_plan(const struct sync_record *r, const struct sync_seed
                                                                                     : SYNC_PLAN_REFUSE;
     if (went_back)
         return SYNC_PLAN_RESEED;
-    return sync_record_owns(r, s) ? SYNC_PLAN_KEEP : SYNC_PLAN_APPLY;
+    return sync_record_owns(r, s) && !r->emptied ? SYNC_PLAN_KEEP : SYNC_PLAN_APPLY;
 }
 
 void protocol_amend_saved_state(const struct sync_record *r, struct lease_saved_state *saved)
@@ -80,8 +80,9 @@ struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_p
     /*
      * If our record is ahead of the head, continue the record's lineage. Not even a seed begins a new
      * lineage: the other hosts would not find their own positions in it, and would back up all their files.
+     * That does not apply if we have taken the head's files.
      */
-    if (sync_position_before(head_position(p), sync_lineage_end(&r->stored)))
+    if (plan != SYNC_PLAN_APPLY && sync_position_before(head_position(p), sync_lineage_end(&r->stored)))
         step.head.lineage = r->stored;
     if (snapshot) {
         position.number =

@@ -85,6 +85,7 @@ struct sync_outcome {
      * here.
      */
     struct problem problem;
+    bool emptied;              /* the step has not run: sync_record.emptied must be set first */
     struct sync_stored stored; /* READ */
     bool changes;              /* STAGE: the disk differs from the snapshot, so an APPLY must follow */
     struct sync_id root;       /* SCAN */

@@ -39,7 +39,8 @@ static bool only_failed_starts_followed(const struct sync_protocol *p)
     const struct sync_stored *s = &p->stored;
     struct sync_position ours = sync_lineage_end(&p->record.stored);
 
-    if (ours.epoch == 0 || ours.writer != sync_writer_of(p->record.host) || p->record.applying)
+    if (ours.epoch == 0 || ours.writer != sync_writer_of(p->record.host) || p->record.applying ||
+        p->record.emptied)
         return false;
     return s->starts.by_all && s->starts.last.epoch <= ours.epoch && ours.number == head_position(p).number &&
            sync_lineage_contains(&s->head.lineage, ours);

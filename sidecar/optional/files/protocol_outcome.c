@@ -324,6 +324,7 @@ static void apply_commit(struct sync_protocol *p, const struct sync_step *step, 
     if (preparing(p))
         p->scan.change_ns = 0;
     p->record.keeps = p->record.keeps || step->snapshot;
+    p->record.emptied = false;
     if (step->seeds)
         p->notes |= 1u << SYNC_NOTE_SEEDED;
     if (preparing(p) && p->start.storing_rest) {
@@ -469,7 +470,10 @@ void protocol_done(struct sync_protocol *p, const struct sync_step *step, const 
      */
     if (o->result != SYNC_OK)
         p->scan.first_ns = 0;
-    if (o->result == SYNC_OK) {
+    if (o->emptied) {
+        p->record.emptied = true;
+        start_over(p);
+    } else if (o->result == SYNC_OK) {
         apply_success(p, step, o, began_ns);
     } else if (o->result == SYNC_RETRY || step->kind == SYNC_READ) {
         p->store_problem = o->problem;

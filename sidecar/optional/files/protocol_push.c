@@ -20,6 +20,9 @@
 static const struct problem foreign_files = {
     "The controller runs here on files that differ from the stored ones, so nothing is stored",
     "To keep this host's files: {files seed}. To get the stored ones: {restart}"};
+static const struct problem emptied = {
+    "The synced files have vanished with their file system while the controller ran, so nothing is stored",
+    "To get the stored ones: {restart}"};
 static const struct problem too_fast = {"The synced files change faster than 128 KB/s, so pushes are delayed",
                                         "Exclude logs and caches with sync_exclude, never a database's "
                                         "journal or WAL. {files} shows what changes"};
@@ -248,7 +251,7 @@ struct sync_step protocol_take_over_if_equal(struct sync_protocol *p)
         return scan_if_due(p, SYNC_PLAN_KEEP);
     if (sync_id_equal(&p->scan.root, &p->stored.head.root))
         return protocol_send_commit(p, protocol_make_commit(p, SYNC_PLAN_APPLY, false));
-    protocol_set_blocked(p, ADVISED_PROBLEM(foreign_files));
+    protocol_set_blocked(p, p->record.emptied ? ADVISED_PROBLEM(emptied) : ADVISED_PROBLEM(foreign_files));
     protocol_end_flush(p, false);
     return scan_again(p, LEASE_NEVER);
 }

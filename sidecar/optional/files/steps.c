@@ -351,13 +351,37 @@ static enum sync_result set_aside(struct steps *s, const struct sync_step *step,
                                 &s->kept, problem);
 }
 
+/*
+ * False: the step must not run. It reads the synced paths, or stores what was read there, and their files
+ * have vanished with a file system. Each commit after that is of a start or a seed, which has filled them
+ * again.
+ */
+static bool check_file_systems(struct steps *s, enum sync_step_kind kind, const struct sync_record *record,
+                               struct sync_outcome *o)
+{
+    bool emptied;
+
+    if (kind == SYNC_CHECK_OWN || kind == SYNC_CHECK_HEAD)
+        disk_record_new_mounts(s->disk);
+    else if (kind != SYNC_SCAN && kind != SYNC_COMMIT && kind != SYNC_STAGE && kind != SYNC_SET_ASIDE &&
+             kind != SYNC_FIND_EDITS)
+        return true;
+    o->result = disk_find_emptied(s->disk, &emptied, &o->problem);
+    o->emptied = emptied && !record->emptied;
+    if (emptied)
+        s->remembered = (struct sync_id){0};
+    if (o->result == SYNC_OK && emptied && record->emptied && kind == SYNC_COMMIT)
+        o->result = disk_end_emptied(s->disk, &o->problem);
+    return o->result == SYNC_OK && !o->emptied;
+}
+
 void steps_perform(struct steps *s, struct sync_step *step, const struct sync_record *record,
                    struct sync_outcome *o)
 {
     *o = (struct sync_outcome){0};
     s->kept = (struct disk_kept){0};
-    if (step->kind == SYNC_CHECK_OWN || step->kind == SYNC_CHECK_HEAD)
-        disk_record_new_mounts(s->disk);
+    if (!check_file_systems(s, step->kind, record, o))
+        return;
     switch (step->kind) {
     case SYNC_WAIT: break;
     case SYNC_READ:

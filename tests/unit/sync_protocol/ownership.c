@@ -147,6 +147,50 @@ static void test_replayed_restore_is_void(void **state)
     assert_true(t.p.answered_ok && t.disk.bytes[0] == 1);
 }
 
+/* What the steps report once the synced files have vanished with their file system. */
+static void empty_file_system(void)
+{
+    order(LEASE_SYNC_NONE, 0, false);
+    t.disk = (struct sync_id){{99}};
+    protocol_done(&t.p, &(struct sync_step){.kind = SYNC_CHECK_OWN}, &(struct sync_outcome){.emptied = true},
+                  t.now_ns);
+}
+
+static void test_owner_of_an_emptied_file_system_takes_the_head(void **state)
+{
+    const struct sync_id stored = t.db.head.root;
+
+    (void)state;
+    empty_file_system();
+    run(5 * S);
+    t.db.epoch = 6;
+    order(LEASE_SYNC_PREPARE, 6, false);
+    assert_true(t.p.answered_ok && sync_id_equal(&t.disk, &stored) &&
+                sync_id_equal(&t.db.head.root, &stored));
+    order(LEASE_SYNC_NONE, 6, true);
+    change();
+    run(5 * S);
+    assert_int_equal(head_number(), 2);
+}
+
+/* A power cut of all hosts can do both. */
+static void test_emptied_file_system_does_not_replace_lost_snapshots(void **state)
+{
+    const struct sync_stored old = t.db;
+
+    (void)state;
+    change();
+    run(5 * S);
+    const struct sync_position lost = sync_lineage_end(&t.db.head.lineage);
+
+    empty_file_system();
+    t.db = old;
+    t.db.epoch = 6;
+    order(LEASE_SYNC_PREPARE, 6, false);
+    assert_true(t.p.answered_ok && sync_id_equal(&t.disk, &old.head.root));
+    assert_false(sync_lineage_contains(&t.db.head.lineage, lost));
+}
+
 int ownership_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +204,8 @@ int ownership_tests(void)
         cmocka_unit_test_setup(test_partial_restore_first_stores_the_rest, lead),
         cmocka_unit_test_setup(test_restore_over_a_damaged_head_backs_up_all_that_differs, lead),
         cmocka_unit_test_setup(test_replayed_restore_is_void, lead),
+        cmocka_unit_test_setup(test_owner_of_an_emptied_file_system_takes_the_head, lead),
+        cmocka_unit_test_setup(test_emptied_file_system_does_not_replace_lost_snapshots, lead),
     };
 
     return cmocka_run_group_tests_name("ownership", tests, NULL, NULL);

@@ -36,6 +36,7 @@ struct disk_settings {
     const char *directory;         /* for the known manifest and the backups; it is made when needed */
     /* `galera-lease enable` does not manage this sidecar, so error messages do not advise that command. */
     bool without_enable;
+    bool in_service; /* systemd has started us, so the controller sees the mounts of process 1 */
     const struct seal_key *key;
     void (*progress)(void *userdata, uint64_t done_bytes, uint64_t total_bytes); /* on writes; may be NULL */
     void (*pause)(void *userdata, bool begin); /* freezes or thaws the controller */
@@ -127,11 +128,19 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
  */
 void disk_record_new_mounts(const struct disk *disk);
 
+/*
+ * Have the files of a synced path vanished with a file system that lives in memory (R18.2)? They are then
+ * removed from the known manifest. The answer stays true until disk_end_emptied(), which says that the paths
+ * are filled again.
+ */
+enum sync_result disk_find_emptied(const struct disk *disk, bool *ret, struct problem *ret_problem);
+enum sync_result disk_end_emptied(const struct disk *disk, struct problem *ret_problem);
+
 /* The present mount of a configured path. */
 struct disk_mount {
     const char *path;
     char record[PATH_MAX + 16];
-    bool recorded, changed;
+    bool recorded, changed, same_point;
     /* After a change of mount: the first file of the known manifest that is gone; empty: none. */
     char missing[SYNC_TEXT_SIZE];
 };

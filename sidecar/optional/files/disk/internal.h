@@ -153,6 +153,7 @@ struct place {
     struct statx st;
     struct mount_summary mount; /* the mount of the path if it is a directory, else of @parent */
     size_t mount_length;        /* the length of the mount point in @real; 0: the mount point is "/" */
+    bool in_sandbox;            /* a directory on the way is bound to itself */
     uint32_t dynamic_id;        /* the id of the systemd DynamicUser= that owns the path; 0: none */
 };
 

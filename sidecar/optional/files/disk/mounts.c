@@ -4,13 +4,19 @@
  * Each path has a *mount record*, a file in settings.directory with one line: the type of its file system,
  * and its mount point. It names no device, because device names can change at boot. The sidecar only adds a
  * missing record, and only an operator's command replaces one.
+ *
+ * A path on a tmpfs or a ramfs also has an *instance record*. Its line identifies that very file system, and
+ * ends with EMPTIED while this host's files are lost with an earlier one.
  */
 #include <errno.h>
 #include <inttypes.h>
+#include <linux/magic.h>
+#include <sys/vfs.h>
 
 #include "optional/files/disk/internal.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/hash.h"
@@ -19,6 +25,9 @@
 #define TYPE_LENGTH (sizeof "0000ef53 " - 1)
 #define RECORD_PATH(disk, path)                                                                              \
     FORMAT(PATH_MAX, "%s/mount-%016" PRIx64, (disk)->settings.directory, hash_text(path))
+#define INSTANCE_PATH(disk, path) FORMAT(PATH_MAX, "%s-instance", RECORD_PATH(disk, path))
+#define INSTANCE_SIZE             128
+#define EMPTIED                   " emptied"
 
 /* ------------------------------------------------------------------ bind mounts */
 
@@ -88,15 +97,42 @@ static enum sync_result compare(const struct disk *disk, const struct known *kno
     else /* no record: compare the type and the mount point's depth, which releases before 0.6.0 saved */
         ret->changed = summary->type != 0 &&
                        (summary->type != place->mount.type || summary->depth != place->mount.depth);
+    ret->same_point = ret->recorded && strlen(was) > TYPE_LENGTH &&
+                      strcmp(was + TYPE_LENGTH, ret->record + TYPE_LENGTH) == 0;
     return SYNC_OK;
+}
+
+/*
+ * A directory that the sandbox has bound to itself keeps its disk mounted for us, also after the host has
+ * unmounted it. So the host must still find the same directory at that path.
+ */
+static enum sync_result compare_with_host(const struct place *place, struct problem *problem)
+{
+    const char *path = FORMAT(PATH_MAX + 16, "/proc/1/root%.*s", (int)place->rest, place->real);
+    struct statx host = {0};
+    int r = disk_stat(AT_FDCWD, path, &host);
+
+    if (r < 0 && r != -ENOENT && r != -ENOTDIR)
+        return disk_fail(problem, r, "open", path);
+    if (r == 0 && host.stx_ino == place->parent.st.stx_ino &&
+        disk_stamp(&host).device == disk_stamp(&place->parent.st).device)
+        return SYNC_OK;
+    return sync_fail(problem,
+                     advise("mount it as before. If it has moved for good, let another host lead, run "
+                            "`{enable}` on that host, and restart its sidecar"),
+                     "%s is on another mount than before: only the sidecar's sandbox still has the old one",
+                     SHORT_PATH(place->path));
 }
 
 enum sync_result mounts_check(const struct disk *disk, const struct known *known, const struct place *place,
                               bool own_files, struct problem *problem)
 {
     struct disk_mount mount = {0};
-    enum sync_result r = disk->settings.directory ? compare(disk, known, place, &mount, problem) : SYNC_OK;
+    enum sync_result r =
+        disk->settings.in_service && place->in_sandbox ? compare_with_host(place, problem) : SYNC_OK;
 
+    if (r == SYNC_OK && disk->settings.directory)
+        r = compare(disk, known, place, &mount, problem);
     if (r != SYNC_OK || !mount.changed)
         return r;
     const char *step = !disk->settings.without_enable ? advise("run `{enable}` on that host")
@@ -106,7 +142,8 @@ enum sync_result mounts_check(const struct disk *disk, const struct known *known
 
     return sync_fail(problem,
                      FORMAT(SYNC_TEXT_SIZE, "mount it as before; if it has moved for good, %s", step),
-                     "%s is on another mount than before: now on %s", SHORT_PATH(place->path),
+                     "%s is on another mount than before: %s %s", SHORT_PATH(place->path),
+                     mount.same_point ? "another type of file system is now at" : "now on",
                      SHORT_PATH(mount.record + TYPE_LENGTH));
 }
 
@@ -190,6 +227,7 @@ static enum sync_result forget_files(const struct disk *disk, const char *path, 
         return r;
     if (!manifest_add_path(&empty, path) || !known_replace(disk, &known, &empty))
         return sync_no_memory(problem);
+    known.paths[disk_list_find(disk->settings.paths, path)].directory = false;
     return known_save(disk, &known, problem);
 }
 
@@ -211,5 +249,122 @@ enum sync_result disk_accept_mount(const struct disk_settings *settings, const s
      */
     if (!own_files)
         unlink(BASELINE_PATH(&disk));
+    if (mount->changed)
+        unlink(INSTANCE_PATH(&disk, mount->path));
     return r == SYNC_OK ? save(&disk, mount, ret_problem) : r;
+}
+
+/* ------------------------------------------------------------------ file systems in memory */
+
+/* From Linux 5.13 on, each tmpfs has a random id. Without one, only a new boot or device number shows. */
+static int read_instance(const char *point, char ret[INSTANCE_SIZE])
+{
+    char boot[CLOCKS_BOOT_ID_SIZE] = "";
+    struct statfs fs;
+    struct stat st;
+    uint64_t id;
+
+    if (statfs(point, &fs) < 0 || stat(point, &st) < 0)
+        return -errno;
+    memcpy(&id, &fs.f_fsid, sizeof id);
+    bool has_id = fs.f_type == TMPFS_MAGIC && id != 0;
+
+    int r = has_id ? 0 : clocks_boot_id(boot);
+
+    snprintf(ret, INSTANCE_SIZE, "%016" PRIx64 "%s", has_id ? id : (uint64_t)st.st_dev, boot);
+    return r;
+}
+
+static enum sync_result save_instance(const struct disk *disk, const char *path, const char *text,
+                                      struct problem *problem)
+{
+    int r = fsio_replace(INSTANCE_PATH(disk, path), text, strlen(text), 0644, true);
+
+    return r < 0 ? disk_fail(problem, r, "write", INSTANCE_PATH(disk, path)) : SYNC_OK;
+}
+
+/* @ret: empty if there is no record. */
+static enum sync_result load_instance(const struct disk *disk, const char *path, char ret[INSTANCE_SIZE],
+                                      struct problem *problem)
+{
+    int r = fsio_read(INSTANCE_PATH(disk, path), ret, INSTANCE_SIZE, NULL);
+
+    if (r < 0)
+        ret[0] = '\0';
+    return r < 0 && r != -ENOENT ? disk_fail(problem, r, "read", INSTANCE_PATH(disk, path)) : SYNC_OK;
+}
+
+/* False also if the path is not on that mount now. mounts_check() reports that, and an unreadable record. */
+static bool is_in_memory(const struct disk *disk, const char *path, struct disk_mount *ret)
+{
+    struct problem ignored;
+
+    if (fsio_read(RECORD_PATH(disk, path), ret->record, sizeof ret->record, NULL) < 0)
+        return false;
+    unsigned long type = strtoul(ret->record, NULL, 16);
+
+    return (type == TMPFS_MAGIC || type == RAMFS_MAGIC) &&
+           read_mount(disk, path, false, ret, &ignored) == SYNC_OK && !ret->changed;
+}
+
+/* The files of the earlier file system must look neither removed nor edited. */
+static enum sync_result note_new_instance(const struct disk *disk, const char *path, const char *instance,
+                                          bool *ret_emptied, struct problem *problem)
+{
+    _cleanup_(known_deinit) struct known known = {0};
+    enum sync_result r = known_load(disk, false, &known, problem);
+
+    *ret_emptied = known.damaged || known.paths[disk_list_find(disk->settings.paths, path)].mount.type != 0;
+    if (r == SYNC_OK)
+        r = forget_files(disk, path, problem);
+    unlink(BASELINE_PATH(disk));
+    return r != SYNC_OK
+               ? r
+               : save_instance(disk, path,
+                               FORMAT(INSTANCE_SIZE, "%s%s", instance, *ret_emptied ? EMPTIED : ""), problem);
+}
+
+enum sync_result disk_find_emptied(const struct disk *disk, bool *ret, struct problem *ret_problem)
+{
+    char was[INSTANCE_SIZE], is[INSTANCE_SIZE] = "";
+    enum sync_result r = SYNC_OK;
+    struct disk_mount mount;
+
+    *ret = false;
+    for (size_t i = 0; r == SYNC_OK && i < disk->settings.paths.count; i++) {
+        const char *path = disk->settings.paths.items[i];
+
+        if (!is_in_memory(disk, path, &mount))
+            continue;
+        int error = read_instance(mount.record + TYPE_LENGTH, is);
+
+        if (error < 0)
+            return disk_fail(ret_problem, error, "identify the file system of", path);
+        r = load_instance(disk, path, was, ret_problem);
+        bool emptied = strstr(was, EMPTIED);
+
+        if (r == SYNC_OK && !was[0])
+            r = save_instance(disk, path, is, ret_problem);
+        else if (r == SYNC_OK && !starts_with(was, is))
+            r = note_new_instance(disk, path, is, &emptied, ret_problem);
+        *ret = *ret || emptied;
+    }
+    return r;
+}
+
+enum sync_result disk_end_emptied(const struct disk *disk, struct problem *ret_problem)
+{
+    enum sync_result r = SYNC_OK;
+    char text[INSTANCE_SIZE];
+
+    for (size_t i = 0; r == SYNC_OK && i < disk->settings.paths.count; i++) {
+        r = load_instance(disk, disk->settings.paths.items[i], text, ret_problem);
+        char *mark = strstr(text, EMPTIED);
+
+        if (!mark)
+            continue;
+        *mark = '\0';
+        r = save_instance(disk, disk->settings.paths.items[i], text, ret_problem);
+    }
+    return r;
 }

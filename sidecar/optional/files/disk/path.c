@@ -338,7 +338,10 @@ static enum sync_result walk_step(struct walk *w, bool last)
         return r == -ENOENT ? end_at_missing(w) : walk_fail(w, r);
     if (child.fd < 0 && S_ISLNK(place->st.stx_mode))
         return follow_link(w);
-    r = w->synced ? mounts_hides_entry(&place->parent.st, child.fd < 0 ? &place->st : &child.st) : 0;
+    const struct statx *entry = child.fd < 0 ? &place->st : &child.st;
+
+    r = w->synced ? mounts_hides_entry(&place->parent.st, entry) : 0;
+    place->in_sandbox = place->in_sandbox || (r == 0 && disk_is_mount_point(entry));
     if (r < 0)
         return walk_fail(w, r);
     if (r > 0)

@@ -82,6 +82,15 @@ static const char *skipped_within(const struct stage *s, const char *path)
                : NULL;
 }
 
+/* mkfs makes that directory at the top of a disk, for fsck. */
+static bool is_in_lost_and_found(const struct stage *s, const char *path)
+{
+    const struct place *place = disk_tree_place(&s->tree, path);
+
+    return place->mount_length == strlen(place->real) &&
+           sync_path_within(path + strlen(place->path), "/lost+found");
+}
+
 static enum sync_result add_step(struct stage *s, char *path, const struct manifest_entry *want,
                                  const struct manifest_entry *have)
 {
@@ -93,7 +102,7 @@ static enum sync_result add_step(struct stage *s, char *path, const struct manif
     step->stamp = have ? &s->local.stamps[have - s->local.manifest.entries] : NULL;
     step->inode = have && have->kind == MANIFEST_DIRECTORY ? step->stamp->inode : 0;
     /* Keep a directory that holds an excluded or special file, because we never remove such files. */
-    if (!want && skipped_within(s, path))
+    if (!want && (skipped_within(s, path) || is_in_lost_and_found(s, path)))
         want = have;
 
     enum sync_result r = want ? set_want(s, step, want) : SYNC_OK;
