@@ -232,6 +232,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.member_detail (
     proven_fence   INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'digest of the hooks that passed a forced stop',
     conditions     VARCHAR(3071) NOT NULL DEFAULT '' COMMENT 'JSON: all that is wrong with the member',
     command_identity VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'what the process of controller_command runs',
+    nodes          VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the database nodes on which the member depends',
     PRIMARY KEY (lease, member)
 ) ENGINE = InnoDB;
 
@@ -265,6 +266,10 @@ ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
 
 ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
     command_identity VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'what the process of controller_command runs'
+);
+
+ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
+    nodes          VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the database nodes on which the member depends'
 );
 
 -- The last run of each timer of the controller (R37). The times are those of the leader's wall clock. No job

@@ -22,6 +22,7 @@
 struct run {
     char lease[CONFIG_PATH_MAX];
     pid_t pid;
+    bool is_direct; /* it prints to our own output, and may ask questions */
     int out_fd, error_fd, code;
 };
 
@@ -30,25 +31,29 @@ static bool is_check(const struct cli_verb *v)
     return v->run == verb_check;
 }
 
-static void start_run(const struct cli_verb *v, struct cli_options *o, const char *path, struct run *run)
+static void start_run(int (*verb)(const struct cli_options *), struct cli_options *o, const char *path,
+                      struct run *run)
 {
     snprintf(run->lease, sizeof run->lease, "%.*s", (int)(strlen(basename(path)) - strlen(SUFFIX)),
              basename(path));
     utf8_sanitise(run->lease);
     run->out_fd = memfd_create("stdout", MFD_CLOEXEC);
     run->error_fd = memfd_create("stderr", MFD_CLOEXEC);
+    fflush(NULL);
     run->pid = run->out_fd < 0 || run->error_fd < 0 ? -1 : fork();
     if (run->pid < 0)
         output_error("the lease %s is left out: %m", run->lease);
     if (run->pid != 0)
         return;
-    dup2(run->out_fd, STDOUT_FILENO);
-    dup2(run->error_fd, STDERR_FILENO);
+    if (!run->is_direct) {
+        dup2(run->out_fd, STDOUT_FILENO);
+        dup2(run->error_fd, STDERR_FILENO);
+    }
     snprintf(o->config_path, sizeof o->config_path, "%s", path);
     if (o->json)
         terminal_pass_stdout();
     advice_set_config(path);
-    int code = v->run(o);
+    int code = verb(o);
 
     session_warn_of_unreadable_files();
     worker_wait_abandoned(CLI_CLOSE_TIMEOUT_NS);
@@ -182,6 +187,89 @@ static int print_overview(const struct run *runs, size_t count)
     return ok ? CLI_OK : CLI_FAILED;
 }
 
+/* ---- step-down ---- */
+
+/* Afterwards each code is that of verb_request_is_held_here(). */
+static void find_held_here(const struct cli_verb *v, struct cli_options *o, const glob_t *found,
+                           struct run *ret)
+{
+    for (size_t i = 0; i < found->gl_pathc; i++)
+        start_run(verb_request_is_held_here, o, found->gl_pathv[i], &ret[i]);
+    for (size_t i = 0; i < found->gl_pathc; i++)
+        await_run(v, &ret[i]);
+}
+
+static json_t *held_or_null(const struct run *probe)
+{
+    return probe->code == CLI_FAILED ? json_null() : json_boolean(probe->code == CLI_OK);
+}
+
+static json_t *describe_move(const struct run *before, const struct run *move, const struct run *after)
+{
+    json_t *one = (move->pid > 0 ? json_loadfd(move->out_fd, 0, NULL) : NULL) ?: json_object();
+
+    json_object_set_new(one, "lease", json_string(before->lease));
+    json_object_set_new(one, "led", held_or_null(before));
+    json_object_set_new(one, "left", held_or_null(after));
+    json_object_set_new(one, "exit", move->pid != 0 ? json_integer(move->code) : json_null());
+    return one;
+}
+
+/* Returns the number of leases that this host holds, or may hold. */
+static size_t print_left(const struct run *after, size_t count, bool json)
+{
+    size_t left = 0;
+
+    for (const struct run *run = after; run < after + count; run++) {
+        terminal_copy(run->error_fd, STDERR_FILENO);
+        if (run->code == CLI_NO_LEADER)
+            continue;
+        left++;
+        output_error("left: %s %s",
+                     run->code == CLI_OK ? "this host still leads" : "it is unknown whether this host leads",
+                     run->lease);
+    }
+    if (left == 0 && !json)
+        printf("This host leads no lease. It can be elected again while its sidecars run.\n");
+    return left;
+}
+
+static int step_down_all(const struct cli_verb *v, struct cli_options *o, const glob_t *found)
+{
+    size_t count = found->gl_pathc;
+    _cleanup_(freep) struct run *before = calloc(3 * count, sizeof *before);
+    int code = CLI_OK;
+
+    if (!before)
+        return output_fail(CLI_FAILED, "out of memory");
+    struct run *moves = before + count, *after = moves + count;
+
+    find_held_here(v, o, found, before);
+    for (size_t i = 0; i < count; i++) {
+        if (before[i].code != CLI_OK)
+            continue;
+        moves[i].is_direct = !o->json;
+        if (!o->json)
+            printf("Lease: %s\n", before[i].lease);
+        start_run(v->run, o, found->gl_pathv[i], &moves[i]);
+        await_run(v, &moves[i]);
+        terminal_copy(moves[i].error_fd, STDERR_FILENO);
+        code = moves[i].code == CLI_TIMEOUT ? CLI_TIMEOUT : code;
+    }
+    find_held_here(v, o, found, after);
+    if (print_left(after, count, o->json) > 0)
+        code = CLI_FAILED;
+    if (!o->json)
+        return code;
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < count; i++)
+        json_array_append_new(all, describe_move(&before[i], &moves[i], &after[i]));
+    return output_json(stdout, all) == CLI_OK ? code : CLI_FAILED;
+}
+
+/* ---- all verbs ---- */
+
 /* A lease of `run -- COMMAND` has no sidecar, and mostly no leader. Returns the number of the others. */
 static size_t drop_commands(glob_t *found)
 {
@@ -201,11 +289,16 @@ int all_leases_run(const struct cli_verb *v, struct cli_options *o)
     int usage = is_check(v) ? CHECK_UNKNOWN : CLI_USAGE, failed = is_check(v) ? CHECK_UNKNOWN : CLI_FAILED,
         code = CLI_OK;
 
-    if (o->config_path[0] || o->watch)
+    if (o->config_path[0] || o->watch || !o->wait)
         return output_verb_fail(usage, v->name, "--all or %s: give one of them",
-                                o->watch ? "--watch" : "a single lease");
+                                o->watch  ? "--watch"
+                                : o->wait ? "a single lease"
+                                          : "--no-wait");
     if (fsio_glob(SERVICE_CONFIG_DIR, "*" SUFFIX, 0, &found) != 0 || drop_commands(&found) == 0)
         return output_verb_fail(usage, v->name, "no configuration was found in " SERVICE_CONFIG_DIR);
+    signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit codes are lost */
+    if (v->run == verb_request)
+        return step_down_all(v, o, &found);
     _cleanup_(freep) struct run *runs = calloc(found.gl_pathc, sizeof *runs);
 
     if (!runs)
@@ -213,9 +306,8 @@ int all_leases_run(const struct cli_verb *v, struct cli_options *o)
     bool overview = !is_check(v) && !o->json && !o->long_list && terminal_is_stdout();
 
     o->json = o->json || overview;
-    signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit codes are lost */
     for (size_t i = 0; i < found.gl_pathc; i++)
-        start_run(v, o, found.gl_pathv[i], &runs[i]);
+        start_run(v->run, o, found.gl_pathv[i], &runs[i]);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         await_run(v, &runs[i]);
         code = worse_code(v, code, runs[i].code);

@@ -1,5 +1,8 @@
 #pragma once
-/* --all: runs `list` or `check` for all leases of this host in parallel, so that all end within --timeout. */
+/*
+ * --all: runs a verb for all leases of this host. `list` and `check` run in parallel, so that all end within
+ * --timeout. `step-down` moves one lease after the other.
+ */
 #include "cli/arguments.h"
 
 /* Returns the worst exit code. */

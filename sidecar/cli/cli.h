@@ -84,6 +84,8 @@ int verb_check(const struct cli_options *options);
 int verb_selftest(const struct cli_options *options);
 int verb_status(const struct cli_options *options);
 int verb_request(const struct cli_options *options);
+/* CLI_OK: this host holds the lease. CLI_NO_LEADER: it does not. CLI_FAILED, after a message: unknown. */
+int verb_request_is_held_here(const struct cli_options *options);
 int verb_drill(const struct cli_options *options);
 int verb_stop(const struct cli_options *options);
 int verb_start(const struct cli_options *options);

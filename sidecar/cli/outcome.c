@@ -335,7 +335,7 @@ static void warn_about_no_candidate(const struct listing *l)
     print_reasons(l, l->row->holder);
 }
 
-void successor_await_candidate(struct blocking *db, const struct config *c, const struct lease_row *row,
+bool successor_await_candidate(struct blocking *db, const struct config *c, const struct lease_row *row,
                                const struct cli_options *o)
 {
     uint64_t wait_ns = 2 * c->timing.poll_ns + HEARTBEAT_LAG_NS;
@@ -348,14 +348,14 @@ void successor_await_candidate(struct blocking *db, const struct config *c, cons
         struct blocking_error error = {0};
 
         if (blocking_read_members(db, false, c->name, &members, &listing.count, &error) != 0)
-            return;
+            return !o->all;
         listing.members = members;
         enum availability availability = successor_availability(&listing, o);
 
         if (availability == AVAILABILITY_UNCLEAR && wait_again(&wait))
             continue;
         if (availability == AVAILABILITY_READY || o->to_member)
-            return;
+            return true;
         /* Watch the heartbeats once, so that the warning can give each live member's reason. */
         if (!watched && freshness_watch(db, c->name, o->timeout_ns / 4)) {
             watched = true;
@@ -363,9 +363,11 @@ void successor_await_candidate(struct blocking *db, const struct config *c, cons
             continue;
         }
         /* Warn only if the leader is seen. In a write stall all members look silent. */
-        if (listing_has_leader(&listing))
+        if (o->all)
+            print_reasons(&listing, row->holder);
+        else if (listing_has_leader(&listing))
             warn_about_no_candidate(&listing);
-        return;
+        return !o->all;
     }
 }
 

@@ -25,9 +25,10 @@ int outcome_print_pending(const struct cli_options *options, uint64_t request);
 
 /*
  * Before the request. Gives the previous leader a moment to become electable again. Without --to, warns if no
- * other member can lead. That is no refusal: a step-down is also a way to restart the controller.
+ * other member can lead. That is no refusal: a step-down is also a way to restart the controller. With
+ * --all it is one: then this returns false, after the members' reasons.
  */
-void successor_await_candidate(struct blocking *db, const struct config *config, const struct lease_row *row,
+bool successor_await_candidate(struct blocking *db, const struct config *config, const struct lease_row *row,
                                const struct cli_options *options);
 
 /* One line on stdout. @previous: the previous leader. */

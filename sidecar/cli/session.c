@@ -84,6 +84,8 @@ int session_load_config_with_errors(const struct cli_options *o, bool verify_hoo
     int r = (verify_hooks && !o->has_command ? config_load : config_load_any)(
         o->config_path, verify_hooks ? hook_verify : NULL, ret, errors);
 
+    if (r == 0)
+        advice_set_user(ret->user);
     for (size_t i = 0; i < errors->count; i++)
         fprintf(stderr, "%s\n", errors->list[i]);
     for (size_t i = 0; verify_hooks && i < errors->nonfatal_count; i++)
@@ -347,7 +349,9 @@ int session_print_error(const char *what, int result, const struct blocking_erro
         e->non_primary
             ? " (this node has no quorum, so it cannot tell who leads: a controller may run on another host)"
             : "");
-    const char *remedy = result == BLOCKING_UNREACHABLE ? remedy_for_connect(e->error) : remedy_for(e->error);
+    /* A verb prints this for each endpoint, and "can't connect" explains itself. */
+    bool is_down = e->error == CR_CONNECTION_ERROR || e->error == CR_CONN_HOST_ERROR;
+    const char *remedy = is_down ? NULL : remedy_at(e->stage, e->error);
 
     if (remedy)
         fprintf(stderr, "      do: %s\n", remedy);

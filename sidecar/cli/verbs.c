@@ -75,7 +75,7 @@ static const struct cli_verb verbs[] = {
      "ask the leader to hand the lease to the member named by --to", .stops_controller = true,
      .action = ACTION_SWITCHOVER, .group = "Move, restart or stop the controller",
      .example = "--to node2 --reason 'new kernel'"},
-    {"step-down", STOP_FLAGS | FLAG_FORCE | FLAG_IGNORE_REHEARSAL, 30, verb_request,
+    {"step-down", STOP_FLAGS | FLAG_ALL | FLAG_FORCE | FLAG_IGNORE_REHEARSAL, 30, verb_request,
      "ask the leader to stop its controller and let another lead", .stops_controller = true,
      .action = ACTION_STEP_DOWN, .example = "--reason 'new kernel'"},
     {"drill", QUERY_FLAGS | FLAG_YES | FLAG_FORCE_STOP, 0, verb_drill,

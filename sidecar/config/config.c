@@ -209,6 +209,11 @@ const char *config_unencrypted_endpoint(const struct config *config)
     return config->tls ? NULL : config_first_remote_endpoint(config);
 }
 
+bool config_says_any_node(const struct config *config)
+{
+    return strcmp(config->controller_endpoint, "any") == 0 && !config_has_endpoint(config, "any");
+}
+
 const char *config_controller_endpoint(const struct config *config)
 {
     return config->controller_endpoint[0] ? config->controller_endpoint : config->endpoints[0];

@@ -70,7 +70,8 @@ struct config {
     uint64_t track_grace_ns;
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
-    char controller_endpoint[CONFIG_TEXT_MAX]; /* an entry of endpoints; empty: the first */
+    char controller_endpoint[CONFIG_TEXT_MAX]; /* an entry of endpoints, or "any"; empty: the first */
+    bool needs_no_node; /* any node will do (R9.4): by that word, or because only a hash has ordered them */
     char user[ENDPOINT_USER_MAX + 1], password_file[CONFIG_PATH_MAX];
     bool own_node_first;
     bool experimental_pxc;
@@ -154,6 +155,7 @@ bool config_is_for_run(const char *path); /* is it such a file, and without erro
 #define CONFIG_ONCE_SHARED_BASE "/tmp/galera-lease-" /* and the uid: for a user without a home */
 
 /* The endpoint that the controller itself uses. */
+bool config_says_any_node(const struct config *config); /* a listed host may have that name, too */
 const char *config_controller_endpoint(const struct config *config);
 
 /* The priority that prefer gives to @member. It is above all values of the option priority. 0: not listed. */

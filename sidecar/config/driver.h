@@ -27,6 +27,7 @@ struct driver {
     const char *hook;   /* in hooks/; it serves as all four. NULL: the user writes them */
     const char *option; /* selects that hook; NULL: the lack of all others does */
     const struct driver_words *words;
+    const char *program;   /* in libexec_dir; its hook cannot start the controller without it. NULL: none */
     bool address_only;     /* there is no controller (R26) */
     bool needs_drop_ins;   /* its units start only through their gate */
     bool prints_no_secret; /* the last line of a failed start may go into the database */

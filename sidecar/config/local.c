@@ -31,6 +31,17 @@ static size_t spread_index(const char *member, size_t count)
     return hash % count;
 }
 
+/* After the removal of this host's node, the socket's directory remains. The list has only sockets yet. */
+static void drop_missing_sockets(struct config *c)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < c->endpoint_count; i++)
+        if (fsio_exists(c->endpoints[i] + strlen("unix:")))
+            memmove(c->endpoints[kept++], c->endpoints[i], CONFIG_TEXT_MAX);
+    c->endpoint_count = kept;
+}
+
 /* Puts the local node first, only once, and by its socket if it has one. The other nodes follow in turn. */
 static void put_own_node_first(struct config *c)
 {
@@ -51,7 +62,11 @@ static void put_own_node_first(struct config *c)
             own = node_count;
         strcpy(nodes[node_count++], listed[i]);
     }
-    bool has_socket = c->endpoint_count > 0, has_node = own < node_count;
+    bool has_node = own < node_count;
+
+    if (c->needs_no_node && !has_node && node_count > 0)
+        drop_missing_sockets(c);
+    bool has_socket = c->endpoint_count > 0;
     size_t first = has_node ? own : node_count > 0 ? spread_index(c->member, node_count) : 0;
 
     for (size_t i = 0; i < node_count; i++) {
@@ -60,6 +75,8 @@ static void put_own_node_first(struct config *c)
         if (i > 0 || !has_node || !has_socket || strcmp(text, c->controller_endpoint) == 0)
             strcpy(c->endpoints[c->endpoint_count++], text);
     }
+    if (!has_socket && !has_node && node_count > 0 && !c->controller_endpoint[0])
+        c->needs_no_node = true;
     /* Only sockets are listed, and their directories do not exist yet: keep the list as it was. */
     if (c->endpoint_count == 0) {
         memcpy(c->endpoints, listed, sizeof listed);
@@ -102,6 +119,7 @@ static void resolve_address(struct config *c)
 
 void config_adapt_to_host(struct config *c)
 {
+    c->needs_no_node = config_says_any_node(c);
     if (c->own_node_first)
         put_own_node_first(c);
     resolve_address(c);

@@ -27,7 +27,7 @@ const struct option_row option_rows[] = {
     {"endpoints", OPTION_ENDPOINTS, OPTION_REQUIRED | OPTION_RELOADABLE, FIELD(endpoints), NULL, 0, 0,
      "Galera nodes in order of preference: \"unix:/path\" or \"host:port\""},
     {"controller_endpoint", OPTION_TEXT, OPTION_RELOADABLE, FIELD(controller_endpoint), "", 0, 0,
-     "the endpoint that the controller itself uses", "the first one"},
+     "the endpoint that the controller itself uses; \"any\": it needs no particular node", "the first one"},
     {"own_node_first", OPTION_BOOL, OPTION_RELOADABLE, FIELD(own_node_first), "false", 0, 0,
      "true: one list of endpoints serves all hosts: each begins with its own node"},
     {"standalone", OPTION_BOOL, 0, FIELD(standalone), "false", 0, 0,

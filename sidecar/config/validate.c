@@ -166,9 +166,10 @@ static void check_choices(struct config_reader *r)
         config_reject_option(r, "watchdog", "\"%s\" is not one of \"off\", \"automatic\", \"required\"",
                              c->watchdog);
     /* R9 reads the new epoch on this endpoint. A typo must not silently select another node. */
-    if (c->controller_endpoint[0] && !config_has_endpoint(c, c->controller_endpoint))
-        config_reject_option(r, "controller_endpoint", "\"%s\" is not among the endpoints",
-                             c->controller_endpoint);
+    if (c->controller_endpoint[0] && !config_has_endpoint(c, c->controller_endpoint) &&
+        !config_says_any_node(c))
+        config_reject_option(r, "controller_endpoint",
+                             "\"%s\" is not among the endpoints, and is not \"any\"", c->controller_endpoint);
 }
 
 /* The default is the host name. Never truncate it: two hosts could get the same member name (R10). */

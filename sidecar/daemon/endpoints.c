@@ -24,6 +24,8 @@ void endpoints_fill_config(const struct sidecar *sc, const struct config *c, str
         if (strcmp(c->endpoints[i], c->controller_endpoint) == 0)
             ret->controller = i;
     }
+    if (c->needs_no_node)
+        ret->controller = CLIENT_ANY_ENDPOINT;
     strcpy(ret->password_file, c->password_file);
     strcpy(ret->run_dir, c->run_dir);
     config_get_tls(c, &ret->tls);

@@ -46,6 +46,15 @@ static void save_record(struct sidecar *sc, const struct lease_command *c)
         event_queue_push(&sc->events, &e);
 }
 
+static void cancel_statement(struct sidecar *sc, uint32_t op)
+{
+    enum answer_stage stage = ANSWER_STAGE_CONNECT;
+    const char *endpoint = client_cancel(sc->client, op, &stage);
+
+    counters_write_timed_out(&sc->counters);
+    errors_report_timeout(sc, endpoint, stage);
+}
+
 static void execute_command(struct sidecar *sc, const struct lease_command *c)
 {
     switch (c->type) {
@@ -64,10 +73,7 @@ static void execute_command(struct sidecar *sc, const struct lease_command *c)
                                requests_hold_reason(sc, &c->write.wanted)) < 0)
             queue_refusal(sc, c->write.op, true);
         break;
-    case LEASE_COMMAND_CANCEL:
-        counters_write_timed_out(&sc->counters);
-        errors_report_timeout(sc, client_cancel(sc->client, c->cancel.op));
-        break;
+    case LEASE_COMMAND_CANCEL: cancel_statement(sc, c->cancel.op); break;
     case LEASE_COMMAND_HOOK: hooks_start(sc, c); break;
     case LEASE_COMMAND_HOOK_KILL: hooks_kill(sc, c->hook_kill.id); break;
     case LEASE_COMMAND_ARM: guardian_arm(sc, c); break;

@@ -145,6 +145,8 @@ static void apply_option(struct reload *r, size_t i)
     r->config->origins[i] = r->loaded.origins[i];
     if (o->type == OPTION_ENDPOINTS)
         r->config->endpoint_count = r->loaded.endpoint_count;
+    if (wordlist_has(ENDPOINT_OPTIONS, o->name))
+        r->config->needs_no_node = r->loaded.needs_no_node;
     if (option_value(r->config, o) == r->config->address) {
         strcpy(r->config->address_network, r->loaded.address_network);
         own_address_reset(&r->sidecar->own_address, r->config);

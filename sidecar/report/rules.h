@@ -17,6 +17,14 @@ static inline bool facts_member_is_local(const struct lease_facts *f, const stru
     return f->local.member && strcmp(m->member.name, f->local.member) == 0;
 }
 
+static inline const struct rows_member *facts_find_holder(const struct lease_facts *f)
+{
+    FACTS_FOREACH_MEMBER (m, f)
+        if (member_status_is_holder(&f->context, m))
+            return m;
+    return NULL;
+}
+
 /* rules_leader.c: does a controller run, and if not, why? */
 void rules_leader(const struct lease_facts *facts, struct lease_report *report);
 /* Does a member lead, with a controller that has passed the check hook? */

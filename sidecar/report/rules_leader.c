@@ -19,14 +19,6 @@
 
 #define AGE(ms) format_age(ms, (char[FORMAT_AGE_SIZE]){""})
 
-static const struct rows_member *find_holder(const struct lease_facts *f)
-{
-    FACTS_FOREACH_MEMBER (m, f)
-        if (member_status_is_holder(&f->context, m))
-            return m;
-    return NULL;
-}
-
 static bool leads_here(const struct lease_facts *f, const struct rows_member *m)
 {
     return f->local.leads && facts_member_is_local(f, m);
@@ -34,7 +26,7 @@ static bool leads_here(const struct lease_facts *f, const struct rows_member *m)
 
 static const struct rows_member *find_leader(const struct lease_facts *f)
 {
-    const struct rows_member *m = find_holder(f);
+    const struct rows_member *m = facts_find_holder(f);
 
     return m && (member_status_state_char(&f->context, m) == 'l' || leads_here(f, m)) ? m : NULL;
 }
@@ -63,7 +55,7 @@ static size_t count_alive(const struct lease_facts *f)
 static const struct rows_member *find_failed_start(const struct lease_facts *f)
 {
     const struct lease_row *row = f->context.row;
-    const struct rows_member *newest = NULL, *holder = find_holder(f);
+    const struct rows_member *newest = NULL, *holder = facts_find_holder(f);
 
     FACTS_FOREACH_MEMBER (m, f)
         if (!newest || m->detail.start.epoch > newest->detail.start.epoch)
@@ -124,7 +116,7 @@ static void add_outage_without_start(const struct lease_facts *f, struct lease_r
 /* R25: returns true if the holder keeps its controller stopped while a package manager, such as apt, runs. */
 static bool judge_upgrade(const struct lease_facts *f, struct lease_report *report)
 {
-    const struct rows_member *m = find_holder(f);
+    const struct rows_member *m = facts_find_holder(f);
     enum rows_reason reason = m && facts_member_is_alive(f, m) ? rows_member_reason(m) : ROWS_REASON_OTHER;
 
     if (reason == ROWS_REASON_UPGRADING)
@@ -165,7 +157,7 @@ static void judge_tracked_units(const struct lease_facts *f, const struct rows_m
 
 static void find_outage(const struct lease_facts *f, struct lease_report *report)
 {
-    const struct rows_member *holder = find_holder(f), *failed = find_failed_start(f);
+    const struct rows_member *holder = facts_find_holder(f), *failed = find_failed_start(f);
     bool idle = f->summary->unrenewed_ms > f->failover_ms && !find_leader(f);
     bool in_a_row = failed && failed->detail.start.repeated && failed->detail.down_ms > f->failover_ms;
 
@@ -183,7 +175,7 @@ static void find_outage(const struct lease_facts *f, struct lease_report *report
  */
 static void find_change_in_time(const struct lease_facts *f, struct lease_report *report)
 {
-    const struct rows_member *m = find_holder(f);
+    const struct rows_member *m = facts_find_holder(f);
 
     if (!m || !facts_member_is_alive(f, m) || report_has(report, REPORT_OUTAGE))
         return;
@@ -197,7 +189,7 @@ static void find_change_in_time(const struct lease_facts *f, struct lease_report
 
 static bool holder_starts(const struct lease_facts *f, const struct lease_report *report)
 {
-    const struct rows_member *m = find_holder(f);
+    const struct rows_member *m = facts_find_holder(f);
 
     return m && report_has(report, REPORT_CHANGING) && rows_member_has_role(m, "promoting");
 }

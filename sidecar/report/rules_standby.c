@@ -1,7 +1,10 @@
 /* Would a failover work (R17, R22)? The verdict on all standbys, and what is wrong with each member. */
+#include <inttypes.h>
+
 #include "report/rules.h"
 #include "util/advice.h"
 #include "util/format.h"
+#include "util/macro.h"
 #include "util/strbuf.h"
 
 #define STATUS_REMEDY "run {status} on that host: it prints the remedy"
@@ -23,10 +26,15 @@ static const struct rows_member *find_best_follower(const struct lease_facts *f)
 }
 
 /* A member that was not watched for long enough may be ready. Count it as ready, to avoid a false warning. */
+static bool may_take_over(const struct lease_facts *f, const struct rows_member *m, uint64_t limit_ms)
+{
+    return m->pace == ROWS_PACE_UNKNOWN || member_status_can_take_over(&f->context, m, limit_ms);
+}
+
 static bool has_ready_follower(const struct lease_facts *f, uint64_t limit_ms)
 {
     FACTS_FOREACH_MEMBER (m, f)
-        if (m->pace == ROWS_PACE_UNKNOWN || member_status_can_take_over(&f->context, m, limit_ms))
+        if (may_take_over(f, m, limit_ms))
             return true;
     return false;
 }
@@ -45,6 +53,55 @@ static void add_no_standby(const struct lease_facts *f, struct lease_report *rep
                ended[0] ? ". The sidecar was stopped on " : "", ended);
 }
 
+static bool needs_node(const struct rows_member *m, uint64_t node)
+{
+    return m->detail.nodes.controller == node || m->detail.nodes.only == node;
+}
+
+#define HOST_LOSS_TEXT "no other member could lead if the host of %s were lost, with its database node: "
+
+/* R22.8: the standbys are ready now. But a host is mostly lost together with its node. */
+static void judge_loss_of_host(const struct lease_facts *f, uint64_t limit_ms, struct lease_report *report)
+{
+    const struct rows_member *leader = facts_find_holder(f), *bound = NULL;
+    const struct member_nodes *lost = &leader->detail.nodes;
+
+    if (lost->own == 0)
+        return;
+    if (lost->total_weight > 0 && lost->own_weight >= sub_u64(lost->total_weight, lost->own_weight)) {
+        report_add(report, REPORT_NO_FAILOVER, NULL,
+                   "if a node is down, start it. Otherwise add a node or an arbitrator (garbd) on another "
+                   "host, or lower that node's pc.weight",
+                   HOST_LOSS_TEXT "that node has %" PRIu64 " of the cluster's %" PRIu64
+                                  " vote(s), so no quorum would remain",
+                   leader->member.name, lost->own_weight, lost->total_weight);
+        return;
+    }
+    FACTS_FOREACH_MEMBER (m, f) {
+        if (m == leader || !may_take_over(f, m, limit_ms))
+            continue;
+        if (!needs_node(m, lost->own))
+            return;
+        bound = bound ?: m;
+    }
+    if (bound && bound->detail.nodes.only == lost->own)
+        report_add(report, REPORT_NO_FAILOVER, NULL,
+                   FORMAT(FINDING_TEXT_SIZE,
+                          advise("on %s, list the other nodes in endpoints, and reload. If they are listed, "
+                                 "run there: {check}"),
+                          bound->member.name),
+                   HOST_LOSS_TEXT "%s reaches no other node", leader->member.name, bound->member.name);
+    else if (bound)
+        report_add(report, REPORT_NO_FAILOVER, NULL,
+                   FORMAT(FINDING_TEXT_SIZE,
+                          "on %s, point the controller and controller_endpoint to another node. If the "
+                          "controller changes nodes by itself, or uses none, set controller_endpoint = "
+                          "\"any\" there. Then reload the sidecar",
+                          bound->member.name),
+                   HOST_LOSS_TEXT "the controller of %s needs that node", leader->member.name,
+                   bound->member.name);
+}
+
 void rules_failover(const struct lease_facts *f, struct lease_report *report)
 {
     /* An operator's hold delays the takeover on purpose. So no time limit applies during a hold. */
@@ -53,9 +110,11 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
     const char *leader = f->context.row->holder, *name = best ? best->member.name : "";
     const char *remedy = FORMAT(FINDING_TEXT_SIZE, advise("run {status} on %s"), name);
 
-    if (!report_has(report, REPORT_LEADER) || has_ready_follower(f, limit_ms))
+    if (!report_has(report, REPORT_LEADER))
         return;
-    if (!best)
+    if (has_ready_follower(f, limit_ms))
+        judge_loss_of_host(f, limit_ms, report);
+    else if (!best)
         add_no_standby(f, report);
     else if (best->member.cannot_claim)
         report_add(report, REPORT_NO_FAILOVER, NULL, FORMAT(160, "follow the advice for %s", name),

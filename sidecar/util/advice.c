@@ -20,6 +20,12 @@ struct kept {
 
 static _Atomic(struct kept *) kept_texts;
 static char flag[PATH_LENGTH_MAX + 16];
+static char account_user[128] = "USER";
+
+void advice_set_user(const char *user)
+{
+    snprintf(account_user, sizeof account_user, "%s", user[strspn(user, PLAIN_CHARS)] ? "USER" : user);
+}
 
 void advice_set_lease(const char *name)
 {
@@ -84,9 +90,13 @@ const char *advise(const char *text)
 
     strbuf_init(&out, buf, sizeof buf);
     for (const char *open, *close; (open = strchr(rest, '{')) && (close = strchr(open, '}'));
-         rest = close + 1)
-        strbuf_add(&out, "%.*sgalera-lease %.*s%s", (int)(open - rest), rest, (int)(close - open - 1),
-                   open + 1, flag);
+         rest = close + 1) {
+        strbuf_add(&out, "%.*s", (int)(open - rest), rest);
+        if (starts_with(open, "{accounts}"))
+            strbuf_add(&out, "'%s'@'%%', '%s'@'localhost'", account_user, account_user);
+        else
+            strbuf_add(&out, "galera-lease %.*s%s", (int)(close - open - 1), open + 1, flag);
+    }
     strbuf_add(&out, "%s", rest);
     const char *kept = rest == text || out.overflow ? NULL : keep(buf);
 

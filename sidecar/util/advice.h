@@ -14,11 +14,15 @@
 void advice_set_lease(const char *name);
 void advice_set_config(const char *path);
 
+/* The database user for "{accounts}". The same rule about threads applies. */
+void advice_set_user(const char *user);
+
 /* If @path is ADVICE_CONFIG_DIR/NAME.conf, writes NAME, as --lease takes it, to @buf. Otherwise false. */
 bool advice_lease_of_config(const char *path, char *buf, size_t size);
 
 /*
  * "run {alarm ack} --reason TEXT" gives "run galera-lease alarm ack --lease app --reason TEXT".
+ * "{accounts}" gives the user's usual accounts, for ALTER USER. That result is no format.
  *
  * As for gettext(), @text is a constant of ours, and may be a format. Fill values in afterwards, so that
  * braces in a user's text are not expanded. The result is never freed. Keeps errno. Thread: any.

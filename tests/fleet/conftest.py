@@ -17,6 +17,7 @@ pytest.register_assert_rewrite(
     "cmon_hosts",
     "cmon_site",
     "drills",
+    "fault_table",
     "floating_lease",
     "observers.bench_table",
     "synced_lease",
@@ -29,7 +30,7 @@ from cluster.certificates import Authority
 from cmon_hosts import REMOVE_CONFIG, UNIT, Hosts, drop_schema
 from floating_lease import FloatingLease
 from leases import Lease
-from machines import SYNCED_SERVICES, Fleet
+from machines import SYNCED_SERVICES, Fleet, Machine
 from script_lease import ScriptLease
 from steps import write
 from synced_lease import SyncedLease
@@ -201,6 +202,27 @@ def fleet(request, tmp_path_factory, builds):
         yield fleet
     finally:
         fleet.remove()
+
+
+@pytest.fixture(scope="module")
+def hosts_without_a_node(fleet, package):
+    """Two more machines with galera-lease, and with the password and the CA of the cluster's leases."""
+    machines = [Machine(fleet, len(fleet.machines) + n) for n in (1, 2)]
+    try:
+        for machine in machines:
+            machine.make()
+            provision(machine, [])
+            copy_package(machine, package)
+            shutil.copytree(fleet.machines[0].root / "etc/galera-lease", machine.root / "etc/galera-lease")
+            (machine.root / "etc/galera-lease/cmon.conf").unlink()
+            machine.boot()
+        for machine in machines:
+            machine.wait_up()
+            machine.run("dpkg -i /root/build-deb/galera-lease_*.deb")
+        yield machines
+    finally:
+        for machine in machines:
+            machine.remove()
 
 
 @pytest.fixture

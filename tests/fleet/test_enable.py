@@ -98,13 +98,13 @@ def test_options_are_honoured_or_refused(hosts):
         for options in (
             "--tls-ca /root/other.pem",
             "--no-tls",
-            "--endpoint 192.0.2.1",
             "--accept-risk",
             f"--no-tls --tls-ca {CA}",
             "--password-file /none",
         ):
             refused = machine.run(f"{ENABLE} {options}", check=False)
             assert refused.returncode == 2 and options.split()[0] in refused.stderr, refused
+        assert "is not added" in machine.run(f"! {ENABLE} --endpoint {other.address}:1").stderr
         for verb in ("enable", "disable"):
             assert "nobody" in machine.run(f"! galera-lease {verb} --user nobody").stderr
     assert not changed

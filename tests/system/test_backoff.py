@@ -3,6 +3,7 @@
 import math
 import shutil
 import signal
+import subprocess
 import time
 
 import pytest
@@ -73,6 +74,24 @@ def test_handshakes_back_off_with_stale_ca(group, member, server, remedy):
         shutil.copy(authority.certificate, member.options["tls_ca"])
     wait_for("a heartbeat", lambda: has_heartbeat(member), 4)
     group.wait_leader(10)
+
+
+@pytest.mark.slice
+def test_handshakes_back_off_through_a_local_proxy(group, member, server):
+    """The server counts them against the proxy's host. A refused login would pause for 8 s at most."""
+    config = group.dir / "haproxy.cfg"
+    config.write_text(f"listen db\n mode tcp\n bind 127.0.0.1:3307\n server one {server.address}:3306\n")
+    member.endpoints = ["127.0.0.1:3307"]
+    member.options |= {"tls_fingerprint": ":".join(["01"] * 20), "priority": 0}
+    with subprocess.Popen([*member.node.inside(), "haproxy", "-db", "-q", "-f", config]) as proxy:
+        try:
+            member.start()
+            time.sleep(34)  # the next try is after 64 s
+            before = aborted_connects(server)
+            time.sleep(20)
+            assert "error=2026" in member.log_text() and aborted_connects(server) == before
+        finally:
+            proxy.terminate()
 
 
 @pytest.mark.slice

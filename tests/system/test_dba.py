@@ -10,7 +10,8 @@ from database import dba_page
 from database.dba_page import leftovers, run_script
 from members import released
 from members.mixed_versions import install, run_verb
-from members.sidecars import BINARY
+from members.own_etc import enable
+from members.sidecars import BINARY, ROOT, UNUSED_PROGRAM
 
 pytestmark = pytest.mark.ci
 
@@ -136,3 +137,13 @@ def test_removal_repairs_a_protected_table(server, member, more, error):
     )
     assert f"ERROR {error}" in run_script(server, write, check=False).stderr
     assert run_script(server, REMOVAL + write).stdout == "7\n" and leftovers(server) == []
+
+
+@pytest.mark.slice
+@pytest.mark.parametrize("binlog", [("--log-bin=b",), ()], ids=["binlog", "none"])
+def test_plan_names_debezium_before_the_first_ddl(group, start_cluster, binlog):
+    flags = "--command", UNUSED_PROGRAM, "--socket", start_cluster(*binlog).socket, "--dry-run"
+    option = "schema.history.internal.skip.unparseable.ddl"
+    code, output = enable(group.add(1), *flags)
+    assert code == 0 and (option in output) == bool(binlog), output
+    assert option in (ROOT / "docs/dba.md").read_text()

@@ -11,8 +11,10 @@ import time
 import pytest
 
 from faults.freezer import freeze, frozen
+from faults.takeover_faults import findings
 from members.member_http import HTTP_PORT, add_http_member, fetch, metrics, start_three_with_http, status_code
 from members.member_steps import hook_script, reload
+from members.member_steps import published_priority
 from members.sidecars import BUILD, boottime_ns, wait_for, wait_value
 from members.webclient import connect_from, http_request, read_reply
 
@@ -251,6 +253,8 @@ def test_busy_port_does_not_affect_lease(group):
         wait_for(
             "the report", lambda: "event=http" in m.log_text() and "Address already in use" in m.log_text(), 5
         )
+        (warning,) = wait_for("the warning", lambda: findings(m, {"http-off"}), 5)
+        assert f"{HTTP_PORT}: Address already in use" in warning["text"] and published_priority(m)[0] > 0
     finally:
         blocker.kill()
         blocker.wait()
@@ -261,6 +265,7 @@ def test_busy_port_does_not_affect_lease(group):
         10,
     )
     assert http_request(m.node, ("127.0.0.1", HTTP_PORT), "/leader").status == 200
+    wait_for("the end of the warning", lambda: not findings(m, {"http-off"}), 5)
 
 
 def test_status_metrics_and_redirects_follow_switchover(group):

@@ -2,6 +2,7 @@
 
 A reload repeats the rehearsal at once. Only the tests of the promised times wait for the regular one."""
 
+import contextlib
 import signal
 import time
 
@@ -10,6 +11,7 @@ import pytest
 from database.lease_forms import claim, rehearsal_sql
 from database.sql_session import Session
 from faults import takeover_faults as faults
+from faults import write_stall
 from faults.db_faults import global_variable
 from faults.takeover_faults import REHEARSAL_CODES, altered, findings, on_each_node, setting, statement
 from members.check_report import OK, CheckReport
@@ -56,6 +58,7 @@ NAMED = {
         faults.firewall("tcp dport 3306 tcp flags == syn reject with tcp reset"),
         "Can't connect",
     ),
+    "firewall-that-drops": (faults.dropped_connections, "a new connection got no answer"),
     "lost-names": (faults.lost_names, "cannot resolve n2, n3"),
     "full-state-dir": (faults.full_state_dir, "is full"),
 }
@@ -95,7 +98,7 @@ def test_broken_takeover_is_named_on_the_leader(group, standby, name):
     leader, (fault, cause) = group.members[0], NAMED[name]
     with fault(standby):
         standby.signal(signal.SIGHUP)
-        finding, *_ = wait_for("the warning", lambda: about(standby, cause), 15)
+        finding, *_ = wait_for("the warning", lambda: about(standby, cause), 25)
         assert finding["level"] == "WARN" and finding["action"]
         report = CheckReport(leader)
         assert report.code != OK and cause in report.text, report.text
@@ -103,6 +106,52 @@ def test_broken_takeover_is_named_on_the_leader(group, standby, name):
     wait_for("the end of the warning", lambda: not about(standby, cause), 10)
     assert len(group.observer.spans()) == 1
     assert_failover(group, standby)
+
+
+@pytest.mark.slice
+def test_old_connections_are_enough_after_a_pause(group, standby):
+    """The firewall is too new for any rehearsal. The stall is longer than the time-out of a heartbeat."""
+    leader = group.members[0]
+    time.sleep(32)  # the idle connection to the controller's node is closed
+    with faults.dropped_connections(standby):
+        with write_stall.Ddl(group.lab, 5):
+            leader.kill()
+        assert group.wait_leader(10, other_than=leader) is standby
+
+
+@pytest.mark.slice
+def test_stall_fails_no_rehearsal(group, standby):
+    with write_stall.Ddl(group.lab, 20):
+        standby.signal(signal.SIGHUP)
+    group.wait_leader()
+    assert "event=rehearsal" not in standby.log_text()
+
+
+@pytest.mark.slice
+def test_changed_password_blocks_no_account(running_group):
+    """Three members would use up the three refusals, and no rehearsal knows of the others in time."""
+    leader = running_group.leader()
+    with contextlib.ExitStack() as stack:
+        for node in running_group.lab.nodes:
+            stack.enter_context(global_variable(node, "max_password_errors", 3))
+        for member in running_group.members:
+            reload(member)  # a new login reads that setting
+        assert CheckReport(leader).has_finding("WARN", "setting", "cannot rehearse", fix="= 7")
+        time.sleep(3)
+        leader.node.query("ALTER USER sidecar@'%' IDENTIFIED BY 'changed'")
+        stack.callback(leader.node.query, "ALTER USER sidecar@'%' IDENTIFIED BY 'secret'")
+        time.sleep(55)
+        (running_group.dir / "password").write_text("changed\n")
+        assert "is blocked" not in CheckReport(leader, inside=True).text
+
+
+@pytest.mark.slice
+def test_stop_right_after_a_lost_grant(two_member_group):
+    leader = two_member_group.leader()
+    leader.node.query("REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar")
+    with faults.then(two_member_group.init):
+        done = leader.cli("stop", "--reason", "no rehearsal has failed yet", "--timeout", "20s")
+        assert done.returncode == 0 and "the controller is stopped" in done.stdout, done
 
 
 @pytest.mark.slice

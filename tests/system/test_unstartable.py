@@ -1,13 +1,14 @@
 """R11: a member whose controller cannot start is not eligible, reports why, and recovers by itself."""
 
+import shutil
 import subprocess
 import time
 
 import pytest
 
 from faults.disks import fill_disk
-from members.member_steps import published_priority, use_controller_command
-from members.sidecars import wait_for
+from members.member_steps import published_priority, start_follower, start_leader, use_controller_command
+from members.sidecars import LIBEXEC, wait_for
 
 pytestmark = pytest.mark.ci
 
@@ -79,3 +80,24 @@ def test_command_starts_in_full_run_dir(group):
         (standby.run / "fill").unlink(missing_ok=True)
         group.end()
         subprocess.run(["umount", "-l", standby.run], check=True)
+
+
+@pytest.mark.slice
+def test_standby_without_our_own_program_is_reported(group):
+    leader, standby = group.add(1), group.add(2)
+    libexec = shutil.copytree(LIBEXEC, standby.dir / "libexec")
+    standby.options["libexec_dir"] = str(libexec)
+    standby.hook = {}
+    for member in group.members:
+        use_controller_command(member)
+    group.init()
+    start_leader(leader)
+    start_follower(standby)
+    program = libexec / "galera-lease-process"
+    moved = program.rename(libexec / "away")
+    try:
+        wait_for("the warning", lambda: f"{program} is missing" in leader.cli("check").stdout, 5)
+        assert published_priority(standby)[0] == 0
+    finally:
+        moved.rename(program)
+    wait_for("its return", lambda: published_priority(standby) == (100, HELD_REASON), 5)

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.any_server
 # Gives each view a row, except those about stalls.
 # Since 0.4.0
 NEW_COLUMNS = {
-    "member_detail": "proven_fence|conditions|command_identity",
+    "member_detail": "proven_fence|conditions|command_identity|nodes",
     "event": "request_origin|last_push",
 }
 NEW_GRANTS = re.compile(r"EXECUTE ON PROCEDURE| ON `galera_lease`\.`timer` ")

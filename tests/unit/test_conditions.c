@@ -1,12 +1,14 @@
-/* The list of conditions (R35), and which errors fail a rehearsal (R36). */
+/* The list of conditions (R35), which errors fail a rehearsal (R36), and their remedies. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "database/client/rehearsal.h"
+#include "database/link/remedy.h"
 #include "database/sql/conditions.h"
 #include "util/macro.h"
 
@@ -116,6 +118,17 @@ static void test_only_a_refusal_fails_a_rehearsal(void **state)
     assert_false(rehearsal_is_refusal(&(struct worker_result){.error = 1047, .non_primary = true}));
 }
 
+static void test_remedy_fits_the_stage(void **state)
+{
+    (void)state;
+    assert_non_null(strstr(remedy_at(ANSWER_STAGE_WRITE, CR_SERVER_LOST), "full disk"));
+    assert_null(strstr(remedy_at(ANSWER_STAGE_READ, CR_SERVER_LOST), "disk"));
+    assert_non_null(strstr(remedy_at(ANSWER_STAGE_CONNECT, CR_SERVER_LOST), "firewall"));
+    assert_non_null(strstr(remedy_at(ANSWER_STAGE_CONNECT, ER_ACCESS_DENIED_ERROR), "password_file"));
+    assert_null(strstr(remedy_at(ANSWER_STAGE_WRITE, ER_ACCESS_DENIED_ERROR), "password_file"));
+    assert_null(remedy_at(ANSWER_STAGE_CONNECT, ER_UNKNOWN_ERROR));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -124,6 +137,7 @@ int main(void)
         cmocka_unit_test(test_long_list_loses_no_entry),
         cmocka_unit_test(test_foreign_list_is_read_safely),
         cmocka_unit_test(test_only_a_refusal_fails_a_rehearsal),
+        cmocka_unit_test(test_remedy_fits_the_stage),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

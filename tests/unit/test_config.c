@@ -138,7 +138,7 @@ static const struct error_case error_cases[] = {
     {BASE "cgroup = \"on\";\nlog_level = \"loud\";\ncontroller_endpoint = \"h:2\";\n",
      {":2: cgroup: \"on\" is neither \"auto\" nor \"off\"",
       ":3: log_level: \"loud\" is not one of \"error\", \"warning\", \"info\", \"debug\"",
-      ":4: controller_endpoint: \"h:2\" is not among the endpoints"}},
+      ":4: controller_endpoint: \"h:2\" is not among the endpoints, and is not \"any\""}},
     {BASE "tls_cert = \"/x\";\n",
      {":2: tls_cert and tls_key: only one of them is given", ":2: tls_cert: has no effect without tls_ca"}},
     {BASE "http_listen = \"localhost:80\";\nhttp_redirect = \"ftp://{address}/\";\nhttp_tls_key = \"/x\";\n",

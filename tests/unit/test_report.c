@@ -273,6 +273,55 @@ static void test_former_leader_has_a_reason(void **state)
     assert_non_null(strstr(report.list[1].text, "m2: It was the leader"));
 }
 
+static void assert_no_failover(const char *cause, const char *remedy)
+{
+    assert_string_equal(codes(), "leader, no-failover");
+    assert_non_null(strstr(report.list[1].text, cause));
+    assert_non_null(strstr(report.list[1].remedy, remedy));
+}
+
+static void test_standby_must_outlast_the_leaders_host(void **state)
+{
+    (void)state;
+    standby->detail.nodes = (struct member_nodes){.controller = 11, .only = 11};
+    assert_string_equal(codes(), "leader"); /* the leader's host has no node */
+    holder->detail.nodes.own = 12;
+    assert_string_equal(codes(), "leader");
+    holder->detail.nodes.own = 11;
+    assert_no_failover("m2 reaches no other node", "endpoints");
+    standby->detail.nodes.only = 0;
+    assert_no_failover("the controller of m2 needs that node", "controller_endpoint = \"any\"");
+    standby->detail.nodes.controller = 0;
+    assert_string_equal(codes(), "leader");
+}
+
+static void test_one_independent_standby_is_enough_if_it_is_ready(void **state)
+{
+    struct rows_member three[] = {*holder, *standby, *standby};
+
+    (void)state;
+    facts.members = three;
+    facts.member_count = 3;
+    strcpy(three[2].member.name, "m3");
+    three[0].detail.nodes.own = three[1].detail.nodes.controller = 11;
+    assert_string_equal(codes(), "leader");
+    three[2].takeover_ms = BOUND_MS + 1;
+    assert_no_failover("the controller of m2", "controller_endpoint");
+}
+
+static void test_quorum_must_outlast_the_leaders_host(void **state)
+{
+    (void)state;
+    holder->detail.nodes = (struct member_nodes){.own = 11, .own_weight = 1, .total_weight = 3};
+    assert_string_equal(codes(), "leader");
+    holder->detail.nodes.total_weight = 2;
+    assert_no_failover("1 of the cluster's 2 vote(s)", "garbd");
+    holder->detail.nodes.own_weight = 0;
+    assert_string_equal(codes(), "leader");
+    holder->detail.nodes = (struct member_nodes){.own = 11, .own_weight = 1}; /* the sum is unknown */
+    assert_string_equal(codes(), "leader");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -291,6 +340,9 @@ int main(void)
         cmocka_unit_test_setup(test_unstored_path_is_named_once, reset),
         cmocka_unit_test_setup(test_no_warning_hides_another, reset),
         cmocka_unit_test_setup(test_former_leader_has_a_reason, reset),
+        cmocka_unit_test_setup(test_standby_must_outlast_the_leaders_host, reset),
+        cmocka_unit_test_setup(test_one_independent_standby_is_enough_if_it_is_ready, reset),
+        cmocka_unit_test_setup(test_quorum_must_outlast_the_leaders_host, reset),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

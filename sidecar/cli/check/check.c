@@ -217,10 +217,11 @@ static void check_local_files(const struct check_facts *facts, struct findings *
 
 static const char *remedy_for_read(const struct read_failure *failure)
 {
-    /* We are logged in, so "access denied" means that the definer of a view is missing. */
-    if (failure->error == ER_NO_SUCH_USER || failure->error == ER_ACCESS_DENIED_ERROR)
-        return remedy_for(ER_NO_SUCH_USER);
-    return (answer_disconnected(failure->error) ? NULL : remedy_for(failure->error)) ?: REPEAT_REMEDY;
+    unsigned error = failure->error;
+    bool timed_out = error == 0 || error == ER_LOCK_WAIT_TIMEOUT || error == ER_STATEMENT_TIMEOUT ||
+                     (error == CR_SERVER_LOST && failure->stage != ANSWER_STAGE_CONNECT);
+
+    return timed_out ? REPEAT_REMEDY : remedy_at(failure->stage, error) ?: "run check again";
 }
 
 static void check_read(const char *endpoint, const char *what, const struct read_failure *failure,
@@ -263,6 +264,7 @@ void check_all(const struct check_facts *facts, struct findings *f)
     check_replication(facts, f);
     check_cluster(facts, f);
     check_settings(facts, f);
+    check_connections(facts, f);
     check_times(facts, f);
     check_clocks(facts, f);
     check_certificates(facts, f);

@@ -14,6 +14,7 @@ void check_endpoints(const struct check_facts *facts, struct findings *f);
 void check_replication(const struct check_facts *facts, struct findings *f);
 void check_cluster(const struct check_facts *facts, struct findings *f);
 void check_settings(const struct check_facts *facts, struct findings *f);
+void check_connections(const struct check_facts *facts, struct findings *f);
 void check_times(const struct check_facts *facts, struct findings *f);
 void check_clocks(const struct check_facts *facts, struct findings *f);
 void check_certificates(const struct check_facts *facts, struct findings *f);

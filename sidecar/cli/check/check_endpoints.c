@@ -22,8 +22,6 @@ static enum finding_level endpoint_problem_level(const struct check_facts *facts
 
 static const char *connect_remedy(const struct check_facts *facts, const struct node_facts *n)
 {
-    const char *remedy = remedy_for_connect(n->error);
-
     if (facts->password_unknown && n->error == ER_ACCESS_DENIED_ERROR)
         return "repair password_file first: this login had no password";
     if ((n->error == ER_ACCESS_DENIED_ERROR || n->error == ER_ACCESS_DENIED_NO_PASSWORD_ERROR) &&
@@ -32,7 +30,7 @@ static const char *connect_remedy(const struct check_facts *facts, const struct 
             "another node accepts this login, so run {init} on this node. Add --change-password if it "
             "asks for that. Other causes: the account's host; tls = false while the server has "
             "require_secure_transport; or, on a unix socket, an anonymous account, ''@localhost");
-    return remedy ?: REMEDY_UNREACHABLE;
+    return remedy_at(ANSWER_STAGE_CONNECT, n->error ?: CR_SERVER_LOST); /* 0: our time limit has passed */
 }
 
 static void check_version(const struct node_facts *n, struct findings *f)
@@ -123,7 +121,7 @@ static void check_controller_endpoint(const struct check_facts *facts, struct fi
     const char *endpoint = config_controller_endpoint(facts->config);
 
     FACTS_FOREACH_NODE (n, facts) {
-        if (strcmp(n->endpoint, endpoint) != 0)
+        if (facts->config->needs_no_node || strcmp(n->endpoint, endpoint) != 0)
             continue;
         if (!n->reached && refuses_login(n->error))
             findings_add(f, FINDING_FAIL, "endpoint", endpoint, connect_remedy(facts, n),
@@ -135,9 +133,7 @@ static void check_controller_endpoint(const struct check_facts *facts, struct fi
                          "addresses; after a boot this member is not eligible until the name resolves");
         else if (!n->reached || (n->server.galera && !n->server.primary))
             findings_add(
-                f, FINDING_WARN, "endpoint", endpoint,
-                "bring that database node back; if the controller uses another one, name it in "
-                "controller_endpoint",
+                f, FINDING_WARN, "endpoint", endpoint, "bring that database node back. " REMEDY_OTHER_NODE,
                 "the controller of this host uses it: until it answers, this member is not eligible");
     }
 }
@@ -197,7 +193,7 @@ static void add_write_failure(const struct node_facts *n, bool writable, struct 
                      "lease through it");
     else
         findings_add(f, writable ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
-                     remedy_for(n->unusable_error),
+                     remedy_at(ANSWER_STAGE_WRITE, n->unusable_error),
                      "it answers reads, but refuses a write of the lease: %s (error %u)", n->unusable_reason,
                      n->unusable_error);
 }

@@ -183,6 +183,19 @@ static bool grant_writes(const char *grant)
            schema_grant_includes(grant, "DELETE", NULL);
 }
 
+/* A line of SHOW GRANTS may end with the password's hash, and with options. */
+static const char *format_revoke(const char *grant, char ret[FINDING_TEXT_SIZE])
+{
+    const char *rights = grant + strlen("GRANT "), *to = strstr(grant, " TO `");
+    const char *end = to ? strstr(to, "` ") ?: strrchr(to, '`') : NULL;
+
+    if (!end)
+        return "REVOKE them; the role galera_lease_sidecar is enough";
+    return format_text(ret, FINDING_TEXT_SIZE,
+                       "the role galera_lease_sidecar is enough: REVOKE %.*s FROM %.*s;", (int)(to - rights),
+                       rights, (int)(end + 1 - (to + strlen(" TO "))), to + strlen(" TO "));
+}
+
 static size_t check_excess_grants(const struct catalog_facts *c, struct findings *f)
 {
     char object[GRANT_OBJECT_SIZE];
@@ -209,7 +222,8 @@ static size_t check_excess_grants(const struct catalog_facts *c, struct findings
         if (!what)
             continue;
         count++;
-        findings_add(f, FINDING_WARN, "rights", NULL, "REVOKE them; the role galera_lease_sidecar is enough",
+        findings_add(f, FINDING_WARN, "rights", NULL,
+                     format_revoke(c->grants[i], (char[FINDING_TEXT_SIZE]){""}),
                      "the account has %s: its password is enough to let a stale controller commit", what);
     }
     return count;
@@ -244,13 +258,9 @@ void check_grants(const struct check_facts *facts, const struct node_facts *n, s
     }
     check_hourly_limits(c, f);
     if (has_sidecar_role(c) && c->role[0] == '\0') {
-        findings_add(
-            f, FINDING_FAIL, "rights", NULL,
-            n->server.server == SERVER_MARIADB
-                ? advise(CHECK_INIT_REMEDY ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account")
-                : advise(CHECK_INIT_REMEDY),
-            "the account has the role galera_lease_sidecar, but not as its default: the role's "
-            "rights do not apply");
+        findings_add(f, FINDING_FAIL, "rights", NULL, advise(CHECK_INIT_REMEDY),
+                     "the account has the role galera_lease_sidecar, but not as its default: the role's "
+                     "rights do not apply");
         return;
     }
     size_t missing = (check_missing_grants(facts, c, f) ?: check_lost_grants(facts, n, f)) +

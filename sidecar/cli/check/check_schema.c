@@ -159,12 +159,13 @@ static void check_lease(const struct check_facts *facts, struct findings *f)
 
     if (d->lease_error) {
         const char *remedy =
-            advise(CHECK_INIT_REMEDY " if a part of the schema was dropped (a view, or its owner "
-                                     "galera_lease_owner@localhost): init creates it again");
+            answer_permanent(d->lease_error) || d->lease_error == ER_NO_SUCH_USER
+                ? advise(CHECK_INIT_REMEDY " if a part of the schema was dropped (a view, or its owner "
+                                           "galera_lease_owner@localhost): init creates it again")
+                : remedy_at(ANSWER_STAGE_READ, d->lease_error);
 
-        findings_add(f, FINDING_FAIL, "lease", NULL,
-                     d->lease_error == WORKER_ERROR_MALFORMED ? remedy_for(d->lease_error) : remedy,
-                     "the lease cannot be read: %s (error %u)", d->lease_error_text, d->lease_error);
+        findings_add(f, FINDING_FAIL, "lease", NULL, remedy, "the lease cannot be read: %s (error %u)",
+                     d->lease_error_text, d->lease_error);
         return;
     }
     if (!facts_know(facts, FACTS_PART_LEASE))

@@ -96,6 +96,39 @@ static void check_wait_timeout(const struct check_facts *facts, const struct nod
                      seconds, wanted);
 }
 
+/* We are a guest: the applications must keep room for their own connections. */
+void check_connections(const struct check_facts *facts, struct findings *f)
+{
+    uint64_t own, max;
+
+    FACTS_FOREACH_NODE (n, facts)
+        if (parse_u64(facts_node_value(n, "own_connections"), &own) == 0 &&
+            parse_u64(facts_node_value(n, "max_connections"), &max) == 0 && own > max / 2)
+            findings_add(f, FINDING_WARN, "setting", n->endpoint,
+                         FORMAT(128,
+                                "SET GLOBAL max_connections = %" PRIu64 ", and in the server's configuration",
+                                max + 2 * own),
+                         "the sidecars of all leases take %" PRIu64 " connections, over half of its "
+                         "max_connections (%" PRIu64 "): applications may be refused",
+                         own, max);
+}
+
+/* R36.6: the rehearsals share one refusal less than the server allows. */
+static void check_password_errors(const struct check_facts *facts, const struct node_facts *n,
+                                  struct findings *f)
+{
+    uint32_t max = n->server.max_password_errors;
+    size_t members = facts->database.member_count;
+
+    if (max != 0 && max <= members)
+        findings_add(f, FINDING_WARN_EXIT_0, "setting", n->endpoint,
+                     FORMAT(128, "SET GLOBAL max_password_errors = %zu, and in the server's configuration",
+                            2 * members + 1),
+                     "max_password_errors is %" PRIu32 ", so %zu member(s) cannot rehearse a takeover: "
+                     "a changed password would block the account. A broken login shows only at a failover",
+                     max, members);
+}
+
 /* ---- what an application's guard() needs ---- */
 
 /*
@@ -162,6 +195,7 @@ void check_settings(const struct check_facts *facts, struct findings *f)
         for (size_t i = 0; i < ARRAY_SIZE(guard_settings); i++)
             check_guard_setting(&facts->nodes[n], &guard_settings[i], f);
         check_wait_timeout(facts, &facts->nodes[n], f);
+        check_password_errors(facts, &facts->nodes[n], f);
         checked += facts->nodes[n].server.galera;
     }
     if (checked > 0 && f->count == before)

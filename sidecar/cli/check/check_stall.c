@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/check/check.h"
+#include "database/link/remedy.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/format.h"
@@ -156,7 +157,21 @@ static size_t check_node_accepts_pulse(const struct node_facts *n, struct findin
 
     return add_unprotected(f, n->endpoint, cause,
                            missing ? advise(CHECK_INIT_REMEDY)
-                                   : "wait for the end of its backup or state transfer, or fix that error");
+                           : n->pulse_error == ER_LOCK_WAIT_TIMEOUT
+                               ? "wait for the end of its backup or state transfer"
+                               : remedy_at(ANSWER_STAGE_READ, n->pulse_error) ?: "fix that error");
+}
+
+/* The commits that wait in a stall take the pool's threads, and the pulses queue behind them. */
+static size_t check_thread_pool(const struct node_facts *n, struct findings *f)
+{
+    if (!facts_node_value_is(n, "thread_handling", "pool-of-threads"))
+        return 0;
+    findings_add(f, FINDING_NOTE, "stall", n->endpoint,
+                 advise("before each long schema change: {hold --for 1h} --reason TEXT"),
+                 "a long write stall can stop the controller: this node has a thread pool, in which pulses "
+                 "wait behind the applications' commits");
+    return 1;
 }
 
 static bool in_primary_component(const struct node_facts *n)
@@ -179,6 +194,33 @@ static const char *remedy_for_socket_only(const struct check_facts *facts)
                       "tls_by_password = true, run {init}, and reload the sidecar");
     return advise("the local socket is not enough: list every node in endpoints, set tls_by_password = true, "
                   "run {init}, and reload the sidecar. That needs no certificates");
+}
+
+/* Has the report warned already that this member's endpoints lack a node? */
+static bool has_warning_of_new_node(const struct check_facts *facts, const struct findings *f)
+{
+    for (size_t i = 0; i < f->count; i++)
+        if (f->list[i].kind == REPORT_UNLISTED_NODE && strcmp(f->list[i].where, facts->config->member) == 0)
+            return true;
+    return false;
+}
+
+static size_t check_unlisted_nodes(const struct check_facts *facts, const char *cause, struct findings *f)
+{
+    struct cluster_view_endpoint views[CONFIG_ENDPOINTS_MAX] = {0};
+    char flags[FINDING_TEXT_SIZE / 2];
+
+    for (size_t i = 0; i < facts->node_count; i++) {
+        if (facts->nodes[i].server.proxied)
+            return 0;
+        views[i] = (struct cluster_view_endpoint){facts->nodes[i].endpoint, &facts->nodes[i].survey};
+    }
+    if (cluster_view_find_unlisted(views, facts->node_count, flags, sizeof flags) == 0)
+        return 0;
+    return has_warning_of_new_node(facts, f)
+               ? 1
+               : add_at_level(FINDING_NOTE, f, NULL, cause,
+                              FORMAT(FINDING_TEXT_SIZE, advise("run {enable}%s"), flags));
 }
 
 static size_t check_node_list(const struct check_facts *facts, struct findings *f)
@@ -207,8 +249,10 @@ static size_t check_node_list(const struct check_facts *facts, struct findings *
         return add_unprotected(f, NULL, cause, "make all endpoints reachable from this host");
     if (facts->node_count == 1 && starts_with(facts->nodes[0].endpoint, "unix:"))
         return add_at_level(FINDING_NOTE, f, NULL, cause, remedy_for_socket_only(facts));
+    if (check_unlisted_nodes(facts, cause, f) > 0)
+        return 1;
     return add_at_level(FINDING_NOTE, f, NULL, cause,
-                        "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
+                        "list each node's own address in endpoints, not a proxy, and reload the sidecar. An "
                         "arbitrator (garbd) takes no pulses: replace it with a database node");
 }
 
@@ -240,7 +284,7 @@ size_t check_stall_setup(const struct check_facts *facts, struct findings *f)
         return count + add_unprotected(f, NULL, "the pulse table of this lease is missing or unreadable",
                                        advise(CHECK_INIT_REMEDY));
     for (size_t i = 0; i < facts->node_count; i++)
-        count += check_node_accepts_pulse(&facts->nodes[i], f);
+        count += check_node_accepts_pulse(&facts->nodes[i], f) + check_thread_pool(&facts->nodes[i], f);
     return count + check_members_read_pulse(d, f);
 }
 

@@ -52,6 +52,7 @@ static void keep_first_failure(struct read_failure *failure, const struct blocki
     if (failure->text[0])
         return;
     failure->error = error->error;
+    failure->stage = error->stage;
     utf8_copy(failure->text, sizeof failure->text, error->text);
 }
 
@@ -171,8 +172,10 @@ static void probe_replication(const struct collect_login *l, struct node_facts *
         while (blocking_check_replication(db, l->limit_ns / 4, &error) == BLOCKING_FAILED &&
                error.error == ER_LOCK_DEADLOCK) {
         }
+    bool unconnected = !db && error.error >= CR_MIN_ERROR && error.error <= CR_MAX_ERROR;
+
     if (error.error != WORKER_ERROR_NOT_REPLICATED && error.error != WORKER_ERROR_ENGINE &&
-        error.error != WORKER_ERROR_OTHER_CLUSTER && !remedy_for(error.error)) {
+        error.error != WORKER_ERROR_OTHER_CLUSTER && (unconnected || !remedy_at(error.stage, error.error))) {
         if (error.error != 0)
             keep_first_failure(&n->unknown, &error);
         return;
@@ -207,6 +210,7 @@ static void probe_pulse(struct blocking *db, const char *lease, struct node_fact
         keep_first_failure(&n->unknown, &error);
         return;
     }
+    pulse_decode_view(t, &n->survey);
     n->pulse_refused = !pulse_decode(t).ok;
     n->pulse_error = error.error;
     snprintf(n->pulse_error_text, sizeof n->pulse_error_text, "%s", error.text);
@@ -301,6 +305,7 @@ static void probe_node(void *userdata)
     query_text(db, NODE_INIT_CONNECT_SQL, n->init_connect, sizeof n->init_connect);
     query_values(db, n, NODE_STATUS_SQL);
     query_values(db, n, NODE_CERTIFICATE_END_SQL);
+    query_values(db, n, NODE_OWN_CONNECTIONS_SQL);
     if (blocking_dialect(db)->has_wsrep)
         query_provider_options(db, n);
     wait_pause(pause_ns);

@@ -19,6 +19,7 @@
 #include "database/facts/sync_summary.h"
 #include "database/link/worker.h"
 #include "database/schema/survey.h"
+#include "database/sql/cluster_view.h"
 #include "database/sql/rows.h"
 #include "optional/files/head.h"
 #include "optional/files/review.h"
@@ -70,6 +71,7 @@ struct component_view {
 /* A read that has failed. */
 struct read_failure {
     unsigned error;
+    enum answer_stage stage;
     char text[FACTS_TEXT_MAX]; /* empty: no read has failed */
 };
 
@@ -104,6 +106,7 @@ struct node_facts {
     struct component_view view;
     struct freshness freshness;
     bool blocked; /* a read has timed out, so @freshness is not valid */
+    struct cluster_view survey;
     bool pulse_refused;
     unsigned pulse_error; /* 0: the survey ran without error, but reported a refusal */
     char pulse_error_text[FACTS_TEXT_MAX];

@@ -39,7 +39,8 @@ static FILE *open_table(const char *path)
 }
 
 /*
- * Does a socket bound to @hex accept connections to @wanted? @hex has 32-bit words. All zeros: any address.
+ * Does a socket bound to @hex accept connections to @wanted? @hex has 32-bit words. All zeros: any address,
+ * but 0.0.0.0 takes no IPv6.
  */
 static bool accepts(const char *hex, const struct address *wanted)
 {
@@ -50,7 +51,9 @@ static bool accepts(const char *hex, const struct address *wanted)
 
         memcpy(bound.bytes + 4 * i, &word, sizeof word);
     }
-    return !hex[strspn(hex, "0")] || address_equal(&bound, wanted);
+    if (!hex[strspn(hex, "0")])
+        return bound.family == AF_INET6 || wanted->family == AF_INET;
+    return address_equal(&bound, wanted);
 }
 
 static void add_tcp(const char *table, const struct address *address, uint16_t port, char *sockets)

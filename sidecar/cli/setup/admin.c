@@ -119,8 +119,10 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
         k.tls.by_password = false;
         r = blocking_open(&k, ret, &error);
     }
-    if (r != BLOCKING_OK)
+    if (r != BLOCKING_OK) {
+        advice_set_user(k.user);
         return is_denied(&error) ? print_denied(o, &error) : session_print_connect_error(r, &error);
+    }
     blocking_wait_for_locks(*ret);
     return CLI_OK;
 }

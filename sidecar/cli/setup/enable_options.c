@@ -203,10 +203,6 @@ static int match_controller(const struct cli_options *o, const struct config *c,
 
 static int match_database(const struct cli_options *o, const struct config *c)
 {
-    for (size_t i = 0; i < o->endpoints.count; i++)
-        if (!has_endpoint(c, o->endpoints.text[i]))
-            return refuse_other_setting(
-                c, "endpoint", FORMAT(CONFIG_TEXT_MAX + 32, "add %s to endpoints", o->endpoints.text[i]));
     if (o->experimental_pxc && !c->experimental_pxc)
         return refuse_other_setting(c, "experimental-pxc", "set experimental_pxc = true");
     if (o->tls_fingerprint && strcasecmp(o->tls_fingerprint, c->tls_fingerprint) != 0)
@@ -310,6 +306,49 @@ static int extend_list(struct enable_config *e, const char *name, const char *fl
     return CLI_OK;
 }
 
+/* With own_node_first, the configuration has another order than the file. So load the edited text. */
+static int extend_endpoints(struct enable_config *e)
+{
+    static struct config_errors errors;
+    static struct config loaded;
+    const struct config_list *given = &e->options->endpoints;
+    struct config_list *added = &e->new_endpoints;
+    struct config *c = e->config;
+
+    for (size_t i = 0; i < given->count; i++)
+        if (!has_endpoint(c, given->text[i]) && !config_list_has(added, given->text[i]))
+            strcpy(added->text[added->count++], given->text[i]);
+    if (added->count == 0)
+        return CLI_OK;
+    record_edit(e, "endpoints", e->text ? config_edit_append(e->text, "endpoints", added) : NULL);
+    if (!e->text || config_edit_load(e->text, c->file, &loaded, &errors) != 0) {
+        for (size_t i = 0; i < errors.count; i++)
+            fprintf(stderr, "%s\n", errors.list[i]);
+        return refuse_other_setting(c, "endpoint",
+                                    FORMAT(CONFIG_TEXT_MAX + 32, "add %s to endpoints", added->text[0]));
+    }
+    memcpy(c->endpoints, loaded.endpoints, sizeof c->endpoints);
+    c->endpoint_count = loaded.endpoint_count;
+    c->needs_no_node = loaded.needs_no_node;
+    return CLI_OK;
+}
+
+int enable_config_verify_endpoints(const struct enable_config *e, struct blocking *db)
+{
+    struct blocking_error error;
+
+    for (size_t i = 0; i < e->new_endpoints.count; i++) {
+        if (setup_probe_node(e->config, e->new_endpoints.text[i], blocking_facts(db)->cluster, &error))
+            continue;
+        session_print_connect_error(BLOCKING_UNREACHABLE, &error);
+        return output_verb_fail(CLI_FAILED, "enable",
+                                "%s is not added. " UNCHANGED
+                                ". If that node is still joining, repeat this later",
+                                e->new_endpoints.text[i]);
+    }
+    return CLI_OK;
+}
+
 static void set_extra_hooks(struct enable_config *e)
 {
     const char *given = e->options->extra_hooks;
@@ -343,6 +382,10 @@ static int refuse_edit(const struct enable_config *e, const struct config_errors
         const struct option_row *o = option_find(name.word);
         const struct config_origin *origin = &c->origins[o - option_rows];
 
+        if (o->type == OPTION_ENDPOINTS) {
+            fprintf(stderr, "      do: in %s, add the new nodes to endpoints\n", origin->file);
+            continue;
+        }
         fprintf(stderr, "      do: in %s, write: ", origin->file);
         if (option_is_text_list(o))
             config_edit_print_list(stderr, o->name, field_of(e, o->name));
@@ -360,8 +403,10 @@ int enable_config_edit(struct enable_config *e)
     const struct config *c = e->config;
 
     e->text = fsio_read(c->file, text, sizeof text, NULL) == 0 ? strdup(text) : NULL;
-    int r = extend_list(e, "sync", "--sync", &o->sync);
+    int r = extend_endpoints(e);
 
+    if (r == CLI_OK)
+        r = extend_list(e, "sync", "--sync", &o->sync);
     if (r == CLI_OK)
         r = extend_list(e, "sync_exclude", "--sync-exclude", &o->sync_exclude);
     if (r == CLI_OK)

@@ -10,7 +10,7 @@
 /* Refuses options that contradict each other. */
 int enable_options_verify_usage(const struct cli_options *options);
 
-/* Refuses options that differ from an existing configuration. enable adds only those of file sync. */
+/* Refuses options that differ from an existing configuration. But see enable_config_edit(). */
 int enable_options_match_config(const struct cli_options *options, const struct config *config,
                                 const struct units *units);
 
@@ -32,9 +32,13 @@ struct enable_config {
 
     char *text;                  /* the edited file; the caller frees it */
     char added[CONFIG_TEXT_MAX]; /* the names of the options that grow (util/wordlist.h) */
+    struct config_list new_endpoints;
 };
 
 /* Changes the configuration, so far only in memory. CLI_OK, or an exit code after a message on stderr. */
 int enable_config_edit(struct enable_config *edit);
+
+/* Logs in to each new endpoint as the sidecar. It must be in the cluster of @db. */
+int enable_config_verify_endpoints(const struct enable_config *edit, struct blocking *db);
 
 void enable_config_plan(struct plan *plan, struct enable_config *edit);

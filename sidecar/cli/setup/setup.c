@@ -14,10 +14,11 @@
 #include "cli/setup/ca_file.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/dba.h"
+#include "controller/hook/pid_directory.h"
+#include "database/sql/node_sql.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
-#include "controller/hook/pid_directory.h"
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/wait.h"
@@ -145,39 +146,42 @@ static int open_node(const struct blocking_config *k, struct blocking **ret, str
     return r;
 }
 
-/* True if the node answers, has a valid certificate, and is in the same cluster. */
-static bool probe_node(const struct config *c, const char *text, const char *cluster)
+bool setup_probe_node(const struct config *c, const char *text, const char *cluster,
+                      struct blocking_error *ret_error)
 {
     static char password[ENDPOINT_PASSWORD_MAX + 1];
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {0};
     struct blocking_config k;
 
+    *ret_error =
+        (struct blocking_error){.error = WORKER_ERROR_PASSWORD_FILE, .text = "password_file is unusable"};
     config_get_connection(c, text, &k);
     k.password = password;
     k.limit_ns = PROBE_TIMEOUT_NS;
     k.run_dir = NULL; /* no back-off between the tries */
-    if (endpoint_password_read(c->password_file, password) != ENDPOINT_OK)
+    if ((c->password_file[0] && endpoint_password_read(c->password_file, password) != ENDPOINT_OK) ||
+        open_node(&k, &db, ret_error) != BLOCKING_OK)
         return false;
-    int r = open_node(&k, &db, &error);
-
-    if (r == BLOCKING_OK && strcmp(blocking_facts(db)->cluster, cluster) == 0)
-        return true;
-    printf("%s is left out: %s\n", text, r == BLOCKING_OK ? "it is in another cluster" : error.text);
-    return false;
+    *ret_error =
+        (struct blocking_error){.error = WORKER_ERROR_OTHER_CLUSTER, .text = "it is in another cluster"};
+    return strcmp(blocking_facts(db)->cluster, cluster) == 0;
 }
 
 static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const char *cluster)
 {
     static struct config config;
+    struct blocking_error error;
     size_t count = 0;
     int r = session_load_config(o, false, &config);
 
     if (r != CLI_OK)
         return r;
     for (size_t i = 0; i < s->endpoint_count; i++)
-        if (starts_with(s->endpoints[i], "unix:") || probe_node(&config, s->endpoints[i], cluster))
+        if (starts_with(s->endpoints[i], "unix:") ||
+            setup_probe_node(&config, s->endpoints[i], cluster, &error))
             memmove(s->endpoints[count++], s->endpoints[i], sizeof s->endpoints[0]);
+        else
+            printf("%s is left out: %s\n", s->endpoints[i], error.text);
     s->has_left_out = count < s->endpoint_count;
     s->endpoint_count = count;
     if (count == 0)
@@ -299,6 +303,18 @@ static int plan_database_and_config(struct plan *plan, struct first_host *f)
     return r != CLI_OK || dba_has_prepared(o) ? r : verb_init_preview(o, f->config, f->db);
 }
 
+/* Comes before the first DDL. Released sidecars need that statement, because they set no role themselves. */
+static int warn_about_binlog_readers(struct blocking *db)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    int r = session_query(db, "cannot query the database", &t, NODE_HAS_BINLOG_SQL);
+
+    if (r == CLI_OK && table_equals(t, 0, 0, "1"))
+        puts("Note: the binary log gets the statement SET DEFAULT ROLE. If Debezium reads that log, it stops "
+             "there, unless it has schema.history.internal.skip.unparseable.ddl=true (docs/dba.md).");
+    return r;
+}
+
 int setup_plan(struct plan *plan, struct first_host *f, const struct units *units)
 {
     const struct cli_options *o = f->options;
@@ -343,6 +359,8 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
             ca);
     f->warns_of_dumps = blocking_facts(f->db)->server == SERVER_MARIADB && !fsio_exists(SETUP_PASSWORD_FILE);
     strcpy(f->cluster, blocking_facts(f->db)->cluster);
+    if (f->warns_of_dumps && !dba_has_prepared(o) && warn_about_binlog_readers(f->db) != CLI_OK)
+        return CLI_FAILED;
     if (o->tls_ca || (ca[0] && s->endpoint_count > 1 && !s->unencrypted)) {
         r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, f->ca_path);
         s->tls_ca = f->ca_path;

@@ -62,6 +62,11 @@ struct first_host {
  */
 int setup_plan(struct plan *plan, struct first_host *first, const struct units *units);
 
+/* Does the node @text accept the sidecar's login, and is it in @cluster? Otherwise @ret_error says why not.
+ */
+bool setup_probe_node(const struct config *config, const char *text, const char *cluster,
+                      struct blocking_error *ret_error);
+
 /* The rest is in setup_probe.c. */
 
 /* Finds the server, and fills in endpoints, network and ttl. @ca: the file with the servers' CA; "": none. */

@@ -160,8 +160,10 @@ static bool read_config(const struct cli_options *o, struct config *c, struct fi
 {
     static struct config_errors errors;
 
-    if (config_load(o->config_path, NULL, c, &errors) == 0)
+    if (config_load(o->config_path, NULL, c, &errors) == 0) {
+        advice_set_user(c->user);
         return true;
+    }
     const char *remedy =
         config_is_for_run(o->config_path)
             ? advise("name a controller. Without one, the file serves only for run -- COMMAND: see {list}")

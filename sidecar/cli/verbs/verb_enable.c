@@ -280,6 +280,8 @@ static int read_and_verify_lease(struct enable *e, struct plan *plan)
         r = membership_read(db, &e->config, &e->lease);
     e->is_alone = r == CLI_OK && !e->lease.held && !e->lease.retired && !e->lease.has_other_members;
     if (r == CLI_OK)
+        r = enable_config_verify_endpoints(&e->edit, db);
+    if (r == CLI_OK)
         r = enable_hooks_find_controller(&e->hooks, db);
     if (r == CLI_OK)
         r = verify_retirement(e);
@@ -512,8 +514,8 @@ static bool fails_to_verify_a_node(const struct check_facts *facts)
     return false;
 }
 
-/* Prints what `check` would report about write stalls. */
-static void warn_about_stalls(const struct config *c)
+/* Prints what `check` would report about write stalls and connections. */
+static void warn_about_database(const struct config *c)
 {
     static struct check_facts facts;
     static struct findings findings;
@@ -530,11 +532,18 @@ static void warn_about_stalls(const struct config *c)
         check_endpoints(&facts, &findings);
     check_unknown(&facts, &findings);
     check_stall_setup(&facts, &findings);
+    size_t notes = findings.count;
+
+    check_connections(&facts, &findings);
     facts_deinit(&facts);
     for (size_t i = 0; i < findings.count; i++) {
         const struct finding *one = &findings.list[i];
 
-        if (one->remedy[0])
+        if (i >= notes)
+            output_error("warning: %s: %s\n      do: %s", one->where, one->text, one->remedy);
+        else if (one->level != FINDING_OK && !one->remedy[0] && one->where[0])
+            printf("Note: %s: %s\n", one->where, one->text);
+        else if (one->remedy[0])
             printf("Note: %s%s%s\n      do: %s\n", one->where, one->where[0] ? ": " : "", one->text,
                    one->remedy);
     }
@@ -554,7 +563,7 @@ static void print_result(const struct enable *e, bool changed)
                                          .started_sidecar = !e->service.running};
 
     if (!(e->is_first_host && e->options.dry_run))
-        warn_about_stalls(&e->config);
+        warn_about_database(&e->config);
     enable_hooks_warn_about_rivals(&e->config);
     if (!changed)
         enable_result_print_unchanged(&e->config);

@@ -283,13 +283,16 @@ static int print_failure(const struct cli_options *o, int r, bool timed_out, boo
 
 static int print_guard_failure(const struct cli_options *o, const struct blocking_error *error)
 {
+    const char *remedy = answer_absent(error->error)
+                             ? "if the schema is old, repeat this as an administrator (--user)"
+                             : remedy_for_server_fault(error->error);
+
     output_error("the schema is installed, but galera_lease.guard() does not "
                  "work: %s. Do not rely on it or on protect_table. A takeover uses the same tables, and may "
-                 "fail, too\n"
-                 "      do: %s",
-                 error->text,
-                 remedy_for_server_fault(error->error)
-                     ?: "if the schema is old, repeat this as an administrator (--user)");
+                 "fail, too",
+                 error->text);
+    if (remedy)
+        fprintf(stderr, "      do: %s\n", remedy);
     if (!is_called_by_enable(o))
         fprintf(stderr, advise("          To see other causes: {check}\n"));
     return CLI_FAILED;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/inspect/local_status.h"
 #include "cli/listing.h"
 #include "cli/outcome.h"
 #include "cli/running_job.h"
@@ -179,6 +180,42 @@ static int rule_out_stall(struct blocking *db, struct blocking_request_args *req
                : r;
 }
 
+/* A running sidecar keeps its name when the host gets a new one (R10.4). */
+static bool is_held_here(const struct config *c, const struct lease_row *row)
+{
+    const struct local_status status = local_status_running(c);
+
+    return row->state != LEASE_ROW_FREE &&
+           strcmp(row->holder, status.member[0] ? status.member : c->member) == 0;
+}
+
+int verb_request_is_held_here(const struct cli_options *o)
+{
+    static struct config config;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct lease_row row;
+
+    if (session_load_config(o, false, &config) != CLI_OK || session_open(o, &config, true, &db) != CLI_OK ||
+        session_read_lease(db, true, config.name, &row) != CLI_OK)
+        return CLI_FAILED;
+    return is_held_here(&config, &row) ? CLI_OK : CLI_NO_LEADER;
+}
+
+/* step-down --all must neither move another host's lease, nor restart a controller in place. */
+static int verify_move_from_here(struct blocking *db, const struct config *c, struct lease_row *row,
+                                 const struct cli_options *o)
+{
+    if (is_held_here(c, row) && !successor_await_candidate(db, c, row, o))
+        return session_require_reads(db, "skipped: cannot tell whether another member can lead")
+                   ?: output_fail(CLI_FAILED,
+                                  "skipped: no other member can lead now. No request was written");
+    int r = session_read_lease(db, true, c->name, row);
+
+    return r != CLI_OK || is_held_here(c, row)
+               ? r
+               : output_fail(CLI_NO_LEADER, "this host no longer holds the lease. No request was written");
+}
+
 /* Writes the request. A lease without a leader has its own exit code, CLI_NO_LEADER. */
 static int send_request(struct blocking *db, struct blocking_request_args *request,
                         const struct config *config, const struct cli_options *o, uint64_t *ret_request)
@@ -202,7 +239,9 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
         request->action != ACTION_SWITCHOVER && !repairs)
         return output_fail(CLI_NO_LEADER, "nobody holds the lease %s: there is no leader to ask for \"%s\"",
                            request->lease, action_specs[request->action].verb);
-    if (action_specs[request->action].hands_over) {
+    if (o->all && (r = verify_move_from_here(db, config, &row, o)) != CLI_OK)
+        return r;
+    if (!o->all && action_specs[request->action].hands_over) {
         successor_await_candidate(db, config, &row, o);
         session_require_reads(db, "warning: cannot tell whether another member can lead");
     }

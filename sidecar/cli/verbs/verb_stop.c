@@ -27,6 +27,7 @@ struct block_job {
     const struct config *config;
     uint64_t until_ns;  /* CLOCK_BOOTTIME */
     bool block_changed; /* by this call */
+    bool has_repeated;  /* the call */
     bool latest_valid;  /* @latest was read after the call */
     struct lease_rows latest;
     struct blocking_error read_error; /* of the last read */
@@ -160,6 +161,28 @@ static uint64_t sum_holder_counters(const struct lease_rows *s)
     return s->row.version.counter;
 }
 
+static bool holder_fails_rehearsal(const struct lease_rows *s)
+{
+    for (const struct rows_member *m = s->members; m < s->members + s->count; m++)
+        if (strcmp(m->member.name, s->row.holder) == 0)
+            return m->member.cannot_claim || member_detail_has(&m->detail, CONDITION_REHEARSAL);
+    return false;
+}
+
+/*
+ * R16.3: a holder that cannot call write_lease files no step-down. The procedure stop does that, but only
+ * once the holder has found its fault. That may be after our first call.
+ */
+static void repeat_call_if_needed(struct block_job *job)
+{
+    struct blocking_error error;
+    uint64_t changed;
+
+    if (!job->has_repeated && job->latest_valid && holder_fails_rehearsal(&job->latest))
+        job->has_repeated = blocking_call_on_lease(job->latest.db, job->verb, job->config->name,
+                                                   job->options->reason, &changed, &error) == BLOCKING_OK;
+}
+
 /* Waits for the release (R6). False: the holder has been silent for a whole ttl. */
 static bool await_release(struct block_job *job)
 {
@@ -173,6 +196,7 @@ static bool await_release(struct block_job *job)
         }
         if (clocks_boot_ns() - since_ns > lease_timing_watch_ns(job->config->timing.ttl_ns))
             return false;
+        repeat_call_if_needed(job);
         if (!wait_and_read_state(job))
             break;
     }

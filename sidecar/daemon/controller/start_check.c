@@ -12,6 +12,7 @@
 #include "lease/state/state.h"
 #include "util/executable.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 
 #define AMPLE_FREE_BYTES  (UINT64_C(1) << 20)
 #define AMPLE_FREE_INODES 16
@@ -127,10 +128,28 @@ static bool command_would_fail(const struct config *c, struct problem *ret)
                                 program, fault, program);
 }
 
+/* Our hooks only call a program. They also look for it in the usual directories. */
+static bool own_program_is_missing(const struct config *c, struct problem *ret)
+{
+    const char *const directories[] = {config_libexec_dir(c), "/usr/local/libexec/galera-lease",
+                                       "/usr/libexec/galera-lease"};
+    const char *program = config_driver(c)->program;
+
+    if (!program || !c->is_shipped[SCRIPT_PROMOTE])
+        return false;
+    for (size_t i = 0; i < ARRAY_SIZE(directories); i++)
+        if (!executable_find_problem(FSIO_PATH(directories[i], program)))
+            return false;
+    return problem_set(ret,
+                       "%s/%s is missing, or not executable\ninstall galera-lease again, or fix libexec_dir",
+                       directories[0], program);
+}
+
 /* A user's hook may mount, install or unmask what it starts. So only our own hooks get further checks. */
 bool start_check_fails(struct start_check *s, const struct config *c, struct problem *ret)
 {
-    if (state_dir_broken(s, c, ret) || hook_promote_would_fail(c->promote, s->extra_hooks, ret))
+    if (state_dir_broken(s, c, ret) || hook_promote_would_fail(c->promote, s->extra_hooks, ret) ||
+        own_program_is_missing(c, ret))
         return true;
     if (c->driver == DRIVER_UNIT)
         return run_dir_broken(c, ret) ||

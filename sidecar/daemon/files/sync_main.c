@@ -357,6 +357,7 @@ static void enter_process(struct sync_worker *w)
         _exit(EXIT_FAILURE);
     close(SYNC_CONFIG_FD);
     advice_set_config(w->config.file);
+    advice_set_user(w->config.user);
 
     int lock_fd = open(FSIO_PATH(w->config.run_dir, LOCK_FILE), O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     struct pollfd sidecar = {.fd = SYNC_SOCKET_FD};

@@ -20,6 +20,7 @@
 #include "daemon/files/sync_child.h"
 #include "daemon/sidecar.h"
 #include "daemon/status/condition.h"
+#include "util/advice.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/hash.h"
@@ -144,6 +145,32 @@ static void describe_network(const struct uplink_report *r, struct member_networ
 }
 
 /*
+ * R22.8. The members remember for each other that the lease could pulse. Only then is a node that the
+ * holder's endpoints lack a fault, and not a limit of the setup (R15.16).
+ */
+static void describe_nodes(struct sidecar *sc, struct member_detail *d)
+{
+    char flags[PROBLEM_TEXT_SIZE / 2];
+    size_t count;
+    const struct rows_member *members = client_members(sc->client, &count);
+
+    d->has_nodes_column = client_can_publish_nodes(sc->client);
+    client_describe_nodes(sc->client, &d->nodes);
+    for (size_t i = 0; i < count; i++)
+        d->nodes.could_pulse = d->nodes.could_pulse || members[i].detail.nodes.could_pulse;
+    if (!sc->lease.holding)
+        d->nodes.own_weight = d->nodes.total_weight = 0;
+    count = sc->lease.holding && d->nodes.could_pulse && sc->config->stall_timeout_ns != 0
+                ? client_find_unlisted_nodes(sc->client, flags, sizeof flags)
+                : 0;
+    if (count == 0)
+        condition_clear(sc, CONDITION_UNLISTED_NODE);
+    else
+        condition_set(sc, CONDITION_UNLISTED_NODE, FORMAT(24, "%zu", count),
+                      FORMAT(PROBLEM_TEXT_SIZE, advise("run on each host: {enable}%s"), flags));
+}
+
+/*
  * R19: reports the new floating IPs that this member does not add, for example because another machine has
  * them.
  */
@@ -261,9 +288,11 @@ static uint64_t digest_of(const struct member_detail *d, uint64_t down_since_ns)
         hash = add_text(hash + d->settings[i].known, d->settings[i].text);
     hash = add_text(hash + d->files.edited_digest, d->files.edited);
     hash = add_text(hash + d->files.suspects_since, d->files.suspects);
-    hash = add_text(hash, d->files.access);
+    hash = add_text(add_text(hash, d->files.suspect_paths), d->files.access);
     hash = add_text(add_text(hash, d->old_program), d->command_identity);
     hash = add_text(hash, d->conditions);
+    if (d->has_nodes_column)
+        hash = add_text(hash, member_nodes_format(&d->nodes, (char[MEMBER_NODES_TEXT_SIZE]){""}));
     hash = add_text(hash + d->pending.step, d->pending.what);
     hash = add_text(hash + d->network.answered, d->network.neighbours);
     hash = add_text(hash + d->network.silent, d->network.conflict);
@@ -288,6 +317,7 @@ void detail_publish(struct sidecar *sc)
     describe_sync(c, &d.settings[SETTING_SYNC]);
     describe_sync_state(sc, &d.files);
     describe_network(&floating_ips_report(&sc->floating_ips)->network, &d.network);
+    describe_nodes(sc, &d);
     update_warnings(sc);
     describe_conditions(sc, stored, &d);
     strcpy(d.old_program, packages_old_program(sc));

@@ -8,6 +8,7 @@
 #include "daemon/sidecar.h"
 #include "daemon/status/stall_status.h"
 #include "database/link/answer.h"
+#include "database/link/remedy.h"
 #include "database/link/worker.h"
 #include "util/clocks.h"
 #include "util/log.h"
@@ -68,6 +69,7 @@ void errors_report_if_failed(struct sidecar *sc, const struct client_answer *a)
     if (a->error == 0)
         return;
     sc->errors.database_code = a->error;
+    sc->errors.database_stage = a->stage;
     errors_set_last(sc, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
     if (admit_to_log(sc))
         log_warning("database", "A database statement failed", NULL,
@@ -76,11 +78,17 @@ void errors_report_if_failed(struct sidecar *sc, const struct client_answer *a)
                     lease_result_name(a->outcome));
 }
 
-void errors_report_timeout(struct sidecar *sc, const char *endpoint)
+const char *errors_database_remedy(const struct errors *errors)
+{
+    return remedy_at(errors->database_stage, errors->database_code);
+}
+
+void errors_report_timeout(struct sidecar *sc, const char *endpoint, enum answer_stage stage)
 {
     if (!endpoint)
         return;
     sc->errors.database_code = CR_SERVER_LOST;
+    sc->errors.database_stage = stage;
     errors_set_last(sc, "%s: no answer in time", endpoint);
     if (admit_to_log(sc))
         log_warning("database", "The endpoint is silent. Trying another one", NULL,

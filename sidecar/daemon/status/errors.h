@@ -14,6 +14,7 @@ struct errors {
     char last[ERRORS_TEXT_SIZE];
     int64_t last_at_s;      /* seconds since 1970; 0: there was none */
     unsigned database_code; /* of the last database error */
+    enum answer_stage database_stage;
     struct {
         char text[ERRORS_TEXT_SIZE];
         uint64_t at_ns;
@@ -24,7 +25,8 @@ void errors_set_last(struct sidecar *sidecar, const char *format, ...) __attribu
 bool errors_throttle(struct sidecar *sidecar, const char *text); /* true: a repeat; false: log it now */
 void errors_report_if_failed(struct sidecar *sidecar, const struct client_answer *answer);
 /* Reports that @endpoint did not answer in time. Does nothing for NULL. */
-void errors_report_timeout(struct sidecar *sidecar, const char *endpoint);
+void errors_report_timeout(struct sidecar *sidecar, const char *endpoint, enum answer_stage stage);
+const char *errors_database_remedy(const struct errors *errors); /* for the last one; may be NULL */
 
 /* ---------------------------------------------------------------- accessors for other files */
 
@@ -36,9 +38,4 @@ static inline const char *errors_last(const struct errors *errors)
 static inline int64_t errors_last_at_s(const struct errors *errors)
 {
     return errors->last_at_s;
-}
-
-static inline unsigned errors_database_code(const struct errors *errors)
-{
-    return errors->database_code;
 }

@@ -83,8 +83,9 @@ static void log_reach(const struct sidecar *sc, const char *endpoint, const char
                           "cannot be elected again until the node answers"
                         : "The controller's database node does not answer. This member does not compete for "
                           "the lease",
-                    "Check that node", "lease=%s member=%s controller_endpoint=%s may_lead=no why=%s",
-                    sc->config->name, sc->config->member, endpoint, LOG_QUOTE(reason));
+                    "Check that node. " REMEDY_OTHER_NODE,
+                    "lease=%s member=%s controller_endpoint=%s may_lead=no why=%s", sc->config->name,
+                    sc->config->member, endpoint, LOG_QUOTE(reason));
     else
         log_info("reach", "The controller's database node answers", NULL,
                  "lease=%s member=%s controller_endpoint=%s may_lead=yes", sc->config->name,
@@ -94,6 +95,7 @@ static void log_reach(const struct sidecar *sc, const char *endpoint, const char
 static void update_reach(struct sidecar *sc, const char *endpoint)
 {
     const char *reason = client_unreachable_reason(sc->client);
+    const char *remedy = client_unreachable_remedy(sc->client);
 
     if (reason && !reason[0])
         return; /* not tested yet */
@@ -101,7 +103,8 @@ static void update_reach(struct sidecar *sc, const char *endpoint)
         log_reach(sc, endpoint, reason);
     condition_clear(sc, CONDITION_NODE_UNCHECKED);
     if (reason)
-        condition_set(sc, CONDITION_NODE_SILENT, FORMAT(PROBLEM_TEXT_SIZE, "%s: %s", endpoint, reason), NULL);
+        condition_set(sc, CONDITION_NODE_SILENT, FORMAT(PROBLEM_TEXT_SIZE, "%s: %s", endpoint, reason),
+                      FORMAT(PROBLEM_TEXT_SIZE, "%s%s" REMEDY_OTHER_NODE, remedy ?: "", remedy ? ". " : ""));
     else
         condition_clear(sc, CONDITION_NODE_SILENT);
 }

@@ -17,8 +17,7 @@ static void plan_next(struct sidecar *sc)
     const struct rows_member *members = client_members(sc->client, &plan.members);
 
     for (const struct rows_member *m = members; m < members + plan.members; m++)
-        plan.others_failing +=
-            (m->member.cannot_claim || member_detail_has(&m->detail, CONDITION_REHEARSAL)) &&
+        plan.others_alive +=
             !rows_member_silent(m, 0, &l->row) && strcmp(m->member.name, l->config.member) != 0;
     client_rehearse(sc->client, &plan);
 }

@@ -94,7 +94,7 @@ static void explain_watch(const struct sidecar *sc, struct why_not *w)
 
 static void explain_unread(const struct sidecar *sc, struct why_not *w)
 {
-    set_remedy(w, remedy_for(errors_database_code(&sc->errors)));
+    set_remedy(w, errors_database_remedy(&sc->errors));
     if (!errors_last(&sc->errors)[0])
         return;
     drop_full_stop(w);
@@ -120,11 +120,10 @@ static void explain_retired(const struct sidecar *sc, struct why_not *w)
     stop_text_retired_remedy(&sc->lease.row, w->remedy, sizeof w->remedy);
 }
 
-static void explain_condition(const struct sidecar *sc, const struct condition *c, struct why_not *w)
+static void explain_condition(const struct condition *c, struct why_not *w)
 {
     condition_sentence(c, w->reason, sizeof w->reason);
-    set_remedy(w,
-               c->code == CONDITION_NODE_SILENT ? remedy_for(errors_database_code(&sc->errors)) : c->remedy);
+    set_remedy(w, c->remedy);
     if (condition_has_effect(c, EFFECT_START_PROBLEM))
         w->code = ROWS_REASON_CANNOT_START;
     else if (c->code == CONDITION_FILES)
@@ -219,7 +218,7 @@ struct why_not why_not_explain(const struct sidecar *sc)
     if (statuses[status].explain)
         statuses[status].explain(sc, &w);
     if (condition)
-        explain_condition(sc, condition, &w);
+        explain_condition(condition, &w);
     if (!w.remedy[0] && is_waiting_for_long_ttl(l))
         set_remedy(&w, advise("wait; or " REMEDY_RELEASE));
     if (lease_awaits_package(l)) {

@@ -10,10 +10,12 @@
 #include "controller/proc/confine.h"
 #include "daemon/controller/guardian.h"
 #include "daemon/sidecar.h"
+#include "daemon/status/condition.h"
 #include "daemon/status/errors.h"
 #include "daemon/web/http_protocol.h"
 #include "optional/web/http/keypair.h"
 #include "optional/web/http/server.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/parse.h"
@@ -31,6 +33,22 @@
 
 /* ---------------------------------------------------------------- reports */
 
+static const char *error_text(int error)
+{
+    return error == -EKEYREJECTED ? "http_tls_cert and http_tls_key are no certificate and its key"
+                                  : strerror(-error);
+}
+
+static const char *remedy_of(int error)
+{
+    switch (-error) {
+    case EADDRINUSE:
+        return "give each lease its own port in http_listen, and reload. To see what has the port: ss -ltnp";
+    case EADDRNOTAVAIL: return "name an address of that host in http_listen, or 0.0.0.0, and reload";
+    default: return "check http_listen, http_tls_cert and http_tls_key, and reload";
+    }
+}
+
 /*
  * Logs a failed setup, such as a port in use or an address that does not exist yet. Any thread may call it.
  */
@@ -47,9 +65,7 @@ static void log_failure(void *userdata, int error)
               "Cannot set up HTTP, retrying. It is off, or keeps its previous certificate. The lease is "
               "not affected",
               "Check http_listen, http_tls_cert and http_tls_key",
-              "lease=%s listen=%s error=\"%s\" retry_s=%d", c->name, listen,
-              error == -EKEYREJECTED ? "http_tls_cert and http_tls_key are no certificate and its key"
-                                     : strerror(-error),
+              "lease=%s listen=%s error=\"%s\" retry_s=%d", c->name, listen, error_text(error),
               HTTP_START_RETRY_S);
 }
 
@@ -64,6 +80,12 @@ static void on_outcome(struct sidecar *sc, int error)
     else if (error != h->outcome)
         log_failure(sc, error);
     h->outcome = error;
+    if (error == 0)
+        condition_clear(sc, CONDITION_HTTP);
+    else if (!h->serves)
+        condition_set(sc, CONDITION_HTTP,
+                      FORMAT(PROBLEM_TEXT_SIZE, "%s: %s", c->http_listen, error_text(error)),
+                      remedy_of(error));
     if (error == 0 && !h->serves) {
         h->serves = true;
         sc->heartbeat_due = true; /* the heartbeat publishes the port */
@@ -236,6 +258,8 @@ void http_child_reload(struct sidecar *sc)
     h->started_ns = h->restart_ns = 0; /* restart at once, and do not log the kill as an error */
     h->outcome = 0;
     h->serves = false;
+    if (!h->double_buffer)
+        condition_clear(sc, CONDITION_HTTP);
     child_process_kill(&h->process);
 }
 

@@ -28,8 +28,10 @@ struct blocking {
 static void fill_error(struct blocking_error *error, const struct worker *worker,
                        const struct worker_result *result)
 {
-    *error = (struct blocking_error){
-        .error = result->error, .outcome = result->outcome, .non_primary = result->non_primary};
+    *error = (struct blocking_error){.error = result->error,
+                                     .stage = result->stage,
+                                     .outcome = result->outcome,
+                                     .non_primary = result->non_primary};
     memcpy(error->endpoint, worker_config(worker)->endpoint.text, sizeof(error->endpoint));
     memcpy(error->text, result->text, sizeof(error->text));
 }
@@ -64,7 +66,8 @@ static int run_operation(struct blocking *db, uint64_t end_ns, enum worker_kind 
     while (worker_take_result(db->worker, ret_result) == 0) {
         uint64_t now_ns = clocks_boot_ns();
         if (now_ns >= end_ns) {
-            struct worker_result timeout = worker_timeout_result(kind == WORKER_WRITE || kind == WORKER_CALL);
+            struct worker_result timeout =
+                worker_timeout_result(db->worker, kind == WORKER_WRITE || kind == WORKER_CALL);
 
             fill_error(ret_error, db->worker, &timeout);
             db->worker = worker_abandon(db->worker);

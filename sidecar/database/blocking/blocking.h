@@ -16,6 +16,7 @@
 
 struct blocking_error {
     unsigned error;
+    enum answer_stage stage;
     enum lease_result outcome; /* REFUSED: nothing was changed; UNKNOWN: a write may be applied */
     bool non_primary;
     char endpoint[ENDPOINT_TEXT_MAX + 1];

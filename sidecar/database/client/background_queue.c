@@ -170,6 +170,7 @@ static void decode_members(struct background_queue *queue, const struct table *t
         queue->has_pulse_column = row->has_pulse_column;
         queue->has_ready_column = row->has_ready_column;
         queue->has_conditions = queue->has_conditions || row->detail.has_conditions_column;
+        queue->has_nodes = queue->has_nodes || row->detail.has_nodes_column;
         queue->members[i] = row->member;
     }
     shared_time_update(&queue->shared_time, table, ROWS_MEMBER_COLUMNS, now_ms);
@@ -245,7 +246,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
     route_record_result(queue->route, endpoint, result);
     if (answer_column_missing(result->error))
         queue->has_pulse_column = queue->has_ready_column = queue->has_details = queue->has_event_codes =
-            queue->has_conditions = false;
+            queue->has_conditions = queue->has_nodes = false;
     if (answer_absent(result->error) && queue->entries[0].kind == CLIENT_MEMBERS)
         queue->has_details = false;
     /*
@@ -295,8 +296,13 @@ void background_queue_tick(struct background_queue *queue)
     uint64_t silent_ns = route_slow_silence_ns(queue->route, c);
 
     queue->paused = queue->low_priority_paused = false;
-    if (queue->first_sent && silent_ns > route_slow_timeout_ns(queue->route) && silent_ns > SILENCE_MIN_NS) {
-        struct worker_result result = worker_timeout_result(!is_read(queue->entries[0].kind));
+    /* An open connection that we could not replace is left to the connector's longer time-out. */
+    bool irreplaceable =
+        worker_stage(c->worker) != ANSWER_STAGE_CONNECT && queue->route->servers[c->endpoint].refuses_logins;
+
+    if (queue->first_sent && silent_ns > route_slow_timeout_ns(queue->route) && silent_ns > SILENCE_MIN_NS &&
+        !irreplaceable) {
+        struct worker_result result = worker_timeout_result(c->worker, !is_read(queue->entries[0].kind));
 
         queue->dropped++;
         if (result.outcome == LEASE_RESULT_UNKNOWN)

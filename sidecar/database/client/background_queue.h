@@ -47,6 +47,7 @@ struct background_queue {
     bool has_pulse_column, has_ready_column; /* the table `member` has pulses_at, and ready_at */
     bool has_details;                        /* the schema has the table member_detail */
     bool has_conditions;                     /* the table member_detail has the column `conditions` */
+    bool has_nodes;                          /* ... and `nodes` */
     bool has_event_codes;                    /* the table event has request_origin and last_push */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };

@@ -345,8 +345,8 @@ int client_new(const struct client_config *config, client_callback callback, voi
     char has_requests[WORKER_CONDITION_MAX];
 
     if (config->endpoint_count == 0 || config->endpoint_count > CLIENT_ENDPOINTS_MAX ||
-        config->controller >= config->endpoint_count || !rows_name_ok(config->lease) ||
-        !rows_name_ok(config->member) ||
+        (config->controller >= config->endpoint_count && config->controller != CLIENT_ANY_ENDPOINT) ||
+        !rows_name_ok(config->lease) || !rows_name_ok(config->member) ||
         statement_has_requests(has_requests, sizeof(has_requests), config->lease) < 0)
         return -EINVAL;
     struct client *client = calloc(1, sizeof(*client));
@@ -417,7 +417,9 @@ void client_set_endpoints(struct client *client, const struct client_config *con
 
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++)
         indexes[i] = client_find_endpoint(client, i, config);
-    if (indexes[client->config.controller] != config->controller) {
+    size_t controller = client->config.controller;
+
+    if ((controller == CLIENT_ANY_ENDPOINT ? controller : indexes[controller]) != config->controller) {
         client->controller_node = (struct controller_node){0};
         route_close_role(route, CLIENT_CONTROLLER);
     }
@@ -462,7 +464,8 @@ static int op_start(struct client *client, uint32_t id, bool is_write, bool caus
                             *own = &client->route.connections[CLIENT_CONTROLLER];
 
     client->op.role = CLIENT_LEASE;
-    if (controller && lease->endpoint != client->config.controller) {
+    if (controller && client->config.controller != CLIENT_ANY_ENDPOINT &&
+        lease->endpoint != client->config.controller) {
         client->op.role = CLIENT_CONTROLLER;
         own->endpoint = client->config.controller;
     }
@@ -558,11 +561,13 @@ static bool is_worth_keeping(const struct client *client)
     return logs_in || overloaded || route_spare_can_decide(route);
 }
 
-const char *client_cancel(struct client *client, uint32_t id)
+const char *client_cancel(struct client *client, uint32_t id, enum answer_stage *ret_stage)
 {
     if (!client->op.active || client->op.id != id)
         return NULL;
     size_t endpoint = client->route.connections[client->op.role].endpoint;
+
+    *ret_stage = worker_stage(client->route.connections[client->op.role].worker);
     op_end(client);
     client->outcome_unknown = true;
     client->pulse_mark.last_accepted_ns = client->route.now_ns;
@@ -594,6 +599,11 @@ const char *client_unreachable_reason(const struct client *client)
     if (client->controller_node.reachable)
         return NULL;
     return client->controller_node.tested ? client->controller_node.reason : "";
+}
+
+const char *client_unreachable_remedy(const struct client *client)
+{
+    return remedy_at(client->controller_node.stage, client->controller_node.error);
 }
 
 bool client_lacks_selftest(const struct client *client)

@@ -31,6 +31,7 @@
 
 #include "database/facts/lease_summary.h"
 #include "database/facts/sightings.h"
+#include "database/link/answer.h"
 #include "database/link/endpoint.h"
 #include "database/sql/pulse.h"
 #include "database/sql/rows.h"
@@ -42,6 +43,7 @@
 #define CLIENT_PING_INTERVAL_NS (10 * LEASE_NS_PER_S)
 
 #define CLIENT_ENDPOINTS_MAX LEASE_ENDPOINTS_MAX
+#define CLIENT_ANY_ENDPOINT  CLIENT_ENDPOINTS_MAX
 #define CLIENT_QUEUE_MAX     64
 #define CLIENT_REQUESTS_MAX  16
 #define CLIENT_TEXT_MAX      255
@@ -55,7 +57,7 @@ struct client_config {
     bool standalone;       /* the one endpoint need not be a Galera node */
     bool experimental_pxc;
     bool reads_identity; /* of the members' commands */
-    size_t controller;   /* index of the endpoint that the controller uses */
+    size_t controller;   /* index of the endpoint that the controller uses, or CLIENT_ANY_ENDPOINT */
     char user[ENDPOINT_USER_MAX + 1];
     char password_file[ENDPOINT_PATH_MAX]; /* read at each connect; empty: none */
     struct endpoint_tls tls;
@@ -105,6 +107,7 @@ struct client_answer {
      */
     enum lease_result outcome;
     bool non_primary;
+    enum answer_stage stage;
     unsigned error;   /* server, connector or WORKER_ERROR_*; 0: none */
     const char *text; /* the error's text, or "" */
     const char *endpoint;
@@ -172,8 +175,8 @@ struct client_rehearsal_plan {
     bool paused, holds;
     bool often; /* rehearse often, because this member leads or is among the next in line for the lease */
     size_t members;
-    uint32_t others_failing; /* the other live members with a failed rehearsal */
-    bool marks;              /* set by the client: also test the columns mark and pulse_ttl_ms (R15) */
+    uint32_t others_alive;
+    bool marks; /* set by the client: also test the columns mark and pulse_ttl_ms (R15) */
 };
 
 struct client_rehearsal_result {
@@ -223,7 +226,7 @@ int client_write_lease(struct client *client, uint32_t id, enum lease_write kind
  * Cancels a lease statement. It gets no callback, and the next statement uses another connection, unless this
  * one is perhaps only slow. Unknown ids are ignored. Returns the silent endpoint, or NULL.
  */
-const char *client_cancel(struct client *client, uint32_t id);
+const char *client_cancel(struct client *client, uint32_t id, enum answer_stage *ret_stage);
 
 /*
  * Sends a *probe* (R15) to @endpoints (one bit each). With the @nonce that the leader wrote into the lease
@@ -274,6 +277,7 @@ void client_read_for_dashboard(struct client *client);
 
 /* Is the schema known to have the column `conditions`, where a member publishes its problems? */
 bool client_can_publish_conditions(const struct client *client);
+bool client_can_publish_nodes(const struct client *client); /* the same for the column `nodes` */
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_queue_is_empty(const struct client *client);
@@ -298,6 +302,13 @@ bool client_connected(const struct client *client);
  * no controller can start here then (R9). Returns "" if not tested yet, NULL if they work.
  */
 const char *client_unreachable_reason(const struct client *client);
+const char *client_unreachable_remedy(const struct client *client); /* may be NULL */
+
+/* The nodes on which this member depends. The weights come from the last survey. */
+void client_describe_nodes(const struct client *client, struct member_nodes *ret);
+
+/* cluster_view_find_unlisted() for the last survey. 0 with a proxy, which cannot stand for a node. */
+size_t client_find_unlisted_nodes(const struct client *client, char *buf, size_t size);
 
 /* True on a Percona XtraDB Cluster where `galera-lease selftest` has not passed (R21). */
 bool client_lacks_selftest(const struct client *client);

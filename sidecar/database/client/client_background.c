@@ -70,6 +70,7 @@ int client_read_members(struct client *client, bool causal)
                       (queue->has_ready_column ? STATEMENT_HAS_READY : 0) |
                       (queue->has_details ? STATEMENT_HAS_DETAILS : 0) |
                       (queue->has_conditions ? STATEMENT_HAS_CONDITIONS : 0) |
+                      (queue->has_nodes ? STATEMENT_HAS_NODES : 0) |
                       (client->config.reads_identity ? STATEMENT_READ_IDENTITY : 0) |
                       (queue->has_event_codes ? 0 : STATEMENT_FIND_EVENT_CODES);
     char sql[WORKER_SQL_MAX];
@@ -210,6 +211,11 @@ struct sightings *client_sightings(struct client *client)
 bool client_can_publish_conditions(const struct client *client)
 {
     return client->background.has_conditions;
+}
+
+bool client_can_publish_nodes(const struct client *client)
+{
+    return client->background.has_nodes;
 }
 
 bool client_queue_is_empty(const struct client *client)

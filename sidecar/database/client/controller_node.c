@@ -31,18 +31,41 @@ static bool commit_replaces_test(const struct controller_node *node, const struc
            route->connections[CLIENT_LEASE].endpoint == route->config->controller;
 }
 
-static void record_timeout(struct controller_node *node)
+static bool lease_connection_stands_in(const struct route *route, const struct worker_result *result)
+{
+    const struct route_connection *lease = &route->connections[CLIENT_LEASE];
+    const struct route_server *server = &route->servers[lease->endpoint];
+
+    return result->stage == ANSWER_STAGE_CONNECT && answer_connection_lost(result->error) &&
+           lease->endpoint == route->config->controller && lease->worker && worker_connected(lease->worker) &&
+           route->now_ns - server->answered_ns < route->config->silence_ns;
+}
+
+static void record(struct controller_node *node, const struct route *route,
+                   const struct worker_result *result)
 {
     node->tested = true;
-    node->reachable = false;
-    snprintf(node->reason, sizeof(node->reason), WORKER_TIMEOUT_TEXT);
+    node->reachable = !result->error || lease_connection_stands_in(route, result);
+    node->error = result->error;
+    node->stage = result->stage;
+    snprintf(node->reason, sizeof(node->reason), "%s", result->text);
+}
+
+static void record_timeout(struct controller_node *node, const struct route *route,
+                           enum client_connection_role role)
+{
+    const struct worker_result result = worker_timeout_result(route->connections[role].worker, false);
+
+    record(node, route, &result);
 }
 
 void controller_node_tick(struct controller_node *node, struct route *route, bool in_use)
 {
     struct route_connection *c = &route->connections[CLIENT_CONTROLLER];
 
-    if (in_use)
+    if (route->config->controller == CLIENT_ANY_ENDPOINT)
+        node->tested = node->reachable = true;
+    if (in_use || route->config->controller == CLIENT_ANY_ENDPOINT)
         return;
     if (commit_replaces_test(node, route)) {
         if (route->now_ns - c->since_ns >= IDLE_CLOSE_NS)
@@ -52,7 +75,7 @@ void controller_node_tick(struct controller_node *node, struct route *route, boo
     if (c->worker && worker_busy(c->worker)) {
         /* Keep the connection after a timeout, so that a late answer shows at once that the node is back. */
         if (route_slow_silence_ns(route, c) > route_slow_timeout_ns(route))
-            record_timeout(node);
+            record_timeout(node, route, CLIENT_CONTROLLER);
         return;
     }
     if (!route_stall_has_room(route, CLIENT_CONTROLLER, route->config->controller)) {
@@ -61,7 +84,7 @@ void controller_node_tick(struct controller_node *node, struct route *route, boo
          * already there, so judge the node by that connection's last commit.
          */
         if (route->now_ns - node->committed_ns > COMMIT_VALID_NS + route_slow_timeout_ns(route))
-            record_timeout(node);
+            record_timeout(node, route, CLIENT_BACKGROUND);
         return;
     }
     if (c->worker && node->reachable && !node->read_only &&
@@ -78,9 +101,7 @@ void controller_node_record_read(struct controller_node *node, const struct rout
 
     if (conflict || (!result->error && result->kind != WORKER_READ))
         return; /* a conflict or a connect says nothing about reads */
-    node->tested = true;
-    node->reachable = !result->error;
-    snprintf(node->reason, sizeof(node->reason), "%s", result->text);
+    record(node, route, result);
     if (result->table && result->table->columns == TEST_COLUMNS)
         node->read_only =
             !session_parse_writable(table_text(result->table, 0, 1)) && !has_recent_commit(node, route);

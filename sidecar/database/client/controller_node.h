@@ -11,6 +11,10 @@
  * The test also reads read_only: a controller cannot work on such a node (R11). A recent commit there counts
  * as proof that the node is writable.
  *
+ * If no new connection can be opened there, it is enough that the lease connection gets answers from that
+ * endpoint: the start's read would use that connection (R36.9). A controller that needs no particular node
+ * needs no test, because the node that commits the claim has its epoch.
+ *
  * Thread: the loop's.
  */
 #include <stdbool.h>
@@ -22,6 +26,8 @@ struct controller_node {
     bool tested;    /* a read was answered or timed out */
     bool reachable; /* the endpoint answers causal reads */
     bool read_only; /* as of the last test or commit there */
+    unsigned error; /* with @stage and @reason: why not */
+    enum answer_stage stage;
     char reason[WORKER_TEXT_MAX + 1];
     uint64_t committed_ns; /* route->now_ns at our last commit there; 0: none, or an error since */
 };

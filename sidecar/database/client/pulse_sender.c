@@ -15,6 +15,9 @@ static void deliver_answer(struct pulse_sender *sender, size_t endpoint, const s
                               .probe = pulse_decode(result->error ? NULL : result->table),
                               .probe_endpoint = (uint32_t)endpoint};
 
+    if (result->id == sender->survey_id)
+        pulse_decode_view(result->error ? NULL : result->table, &sender->views[endpoint]);
+    route_record_node(sender->route, endpoint, result);
     route_fill_answer(sender->route, endpoint, result, &a);
     sender->callback(&a, sender->userdata);
 }
@@ -41,6 +44,7 @@ int pulse_sender_send(struct pulse_sender *sender, uint32_t id, uint32_t endpoin
     int r = pulse_statement(sender->sql, sizeof sender->sql, sender->route->config->lease, nonce);
 
     sender->id = id;
+    sender->survey_id = nonce ? sender->survey_id : id;
     sender->unsent = r < 0 ? 0 : endpoints;
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++)
         if (!(endpoints & 1u << i))
@@ -95,6 +99,8 @@ void pulse_sender_tick(struct pulse_sender *sender)
         /* Add a second: the start of the silence comes from a clock that we read once a second. */
         if (route_slow_silence_ns(sender->route, c) > limit_ns + LEASE_NS_PER_S)
             route_close(sender->route, c);
+        if (sender->route->now_ns - c->since_ns > config->probe_idle_ns)
+            sender->views[i].known = false;
     }
     send_unsent(sender);
 }
@@ -111,6 +117,7 @@ void pulse_sender_renumber(struct pulse_sender *sender, const size_t indexes[CLI
             kept[indexes[i]] = sender->connections[i];
     }
     memcpy(sender->connections, kept, sizeof kept);
+    memset(sender->views, 0, sizeof sender->views);
     sender->id = sender->unsent = 0;
 }
 

@@ -19,6 +19,8 @@ struct pulse_sender {
     uint32_t id;
     uint32_t unsent; /* endpoints whose connection is still busy with an earlier probe */
     char sql[2048];
+    uint32_t survey_id;
+    struct cluster_view views[CLIENT_ENDPOINTS_MAX]; /* each endpoint's last answer to a survey */
 };
 
 void pulse_sender_deinit(struct pulse_sender *sender);

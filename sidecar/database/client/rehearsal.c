@@ -79,12 +79,6 @@ static bool is_covered(const struct rehearsal *r, const struct rehearsal_endpoin
 
 /* ------------------------------------------------------------------ verdicts */
 
-static bool is_lost(unsigned error)
-{
-    return error == CR_CONNECTION_ERROR || error == CR_CONN_HOST_ERROR || error == CR_SERVER_GONE_ERROR ||
-           error == CR_SERVER_LOST || error == CR_SERVER_LOST_EXTENDED;
-}
-
 static bool is_conflict(unsigned error)
 {
     return error == ER_LOCK_DEADLOCK || error == ER_CHECKREAD || error == ER_TABLE_DEF_CHANGED;
@@ -96,9 +90,9 @@ bool rehearsal_is_refusal(const struct worker_result *result)
     bool joins_or_leaves =
         (error == WORKER_ERROR_NOT_GALERA || error == WORKER_ERROR_OTHER_CLUSTER) && !result->facts.primary;
 
-    return error != 0 && !is_lost(error) && !is_conflict(error) && !answer_interrupted(error) &&
-           !result->non_primary && !joins_or_leaves && error != ER_LOCK_WAIT_TIMEOUT &&
-           error != ER_STATEMENT_TIMEOUT && error != WORKER_ERROR_STALLED;
+    return error != 0 && !answer_connection_lost(error) && !is_conflict(error) &&
+           !answer_interrupted(error) && !result->non_primary && !joins_or_leaves &&
+           error != ER_LOCK_WAIT_TIMEOUT && error != ER_STATEMENT_TIMEOUT && error != WORKER_ERROR_STALLED;
 }
 
 /*
@@ -113,13 +107,20 @@ static bool answers_only_old_connections(const struct rehearsal *r, const struct
            server->answered_ns > e->lost_ns + NS_PER_S / 2 && server->failed_ns == 0;
 }
 
+static void set_verdict(struct rehearsal *r, struct rehearsal_endpoint *e, enum rehearsal_verdict verdict)
+{
+    e->verdict = verdict;
+    e->misses = verdict == REHEARSAL_PASSED ? 0 : e->misses + 1;
+    e->judged_ns = r->route->now_ns;
+    r->route->servers[e->connection.endpoint].refuses_logins = verdict == REHEARSAL_FAILED && e->lost_ns != 0;
+}
+
 static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struct worker_result *result)
 {
-    bool lost = is_lost(result->error), refused = rehearsal_is_refusal(result);
+    bool lost = answer_connection_lost(result->error), refused = rehearsal_is_refusal(result);
     bool confirmed = lost ? answers_only_old_connections(r, e) : refused && e->failure.error != 0;
     bool retries_soon = lost ? e->lost_ns == 0 : confirmed && result->connected;
 
-    e->verdict = confirmed ? REHEARSAL_FAILED : result->error ? REHEARSAL_UNKNOWN : REHEARSAL_PASSED;
     if (!refused && !confirmed)
         e->failure.error = 0;
     else if (result->error != e->failure.error || result->connected)
@@ -130,6 +131,7 @@ static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struc
         e->failure = *result;
     e->lost_ns = lost ? r->route->now_ns : 0;
     e->lost_instance = r->route->servers[e->connection.endpoint].instance;
+    set_verdict(r, e, confirmed ? REHEARSAL_FAILED : result->error ? REHEARSAL_UNKNOWN : REHEARSAL_PASSED);
     if (refused && !confirmed)
         e->retry_ns = NEXT_TICK_NS;
     else if (result->error && r->plan.often)
@@ -155,11 +157,26 @@ static void finish(struct rehearsal *r, struct rehearsal_endpoint *e, const stru
         route_close(r->route, &e->connection);
 }
 
-static void time_out(struct rehearsal *r, struct rehearsal_endpoint *e)
+/*
+ * A login that gets no answer counts like a connection that cannot be made. It does not in a stall or an
+ * overload (@paused), nor once the server has let us in.
+ */
+static void time_out(struct rehearsal *r, struct rehearsal_endpoint *e, bool paused)
 {
-    e->verdict = REHEARSAL_UNKNOWN;
-    e->failure.error = 0;
-    e->lost_ns = 0;
+    static const struct worker_result silent = {.error = CR_SERVER_LOST,
+                                                .text = "a new connection got " WORKER_TIMEOUT_TEXT};
+    const struct worker *worker = e->connection.worker;
+
+    if (!paused && worker_stage(worker) == ANSWER_STAGE_CONNECT &&
+        worker_login_silence_ns(worker) == UINT64_MAX) {
+        judge(r, e, &silent);
+        if (e->retry_ns == LOGIN_RETRY_NS)
+            e->began_ns = r->route->now_ns;
+    } else {
+        e->failure.error = 0;
+        e->lost_ns = 0;
+        set_verdict(r, e, REHEARSAL_UNKNOWN);
+    }
     route_close(r->route, &e->connection);
 }
 
@@ -186,6 +203,7 @@ static void on_result(struct rehearsal *r, struct rehearsal_endpoint *e, const s
 {
     if (result->connected)
         e->facts = result->facts;
+    route_record_node(r->route, e->connection.endpoint, result);
     if (e->step == REHEARSE_UPDATE && !result->error) {
         send_step(r, e, REHEARSE_CALL);
     } else if (e->step == REHEARSE_CALL && answer_procedure_missing(result->error)) {
@@ -239,8 +257,8 @@ static uint64_t interval_ns(const struct rehearsal *r, const struct rehearsal_en
 
 /*
  * How many refused passwords the rehearsals on @e may cause (R36.6). After max_password_errors refusals in a
- * row, a node blocks the account that all members use. So one less than that is divided among the members
- * whose rehearsals fail, and then among our endpoints for that node.
+ * row, a node blocks the account that all members use. So one less than that is divided among the live
+ * members, who may all try a changed password at once, and then among our endpoints for that node.
  */
 static uint32_t password_tries(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
@@ -250,7 +268,7 @@ static uint32_t password_tries(const struct rehearsal *r, const struct rehearsal
         return UINT32_MAX;
     for (size_t i = 0; i < endpoint_count(r); i++)
         endpoints += same_server(e, &r->endpoints[i]);
-    return (e->facts.max_password_errors - 1) / (r->plan.others_failing + 1) / endpoints;
+    return (e->facts.max_password_errors - 1) / (r->plan.others_alive + 1) / endpoints;
 }
 
 static void begin(struct rehearsal *r, size_t index)
@@ -281,7 +299,7 @@ static void tick_endpoint(struct rehearsal *r, size_t index, bool paused)
     if (e->began_ns == 0)
         e->began_ns = now_ns - own_share_ns(r, CLAIM_INTERVAL_NS - FIRST_DELAY_NS);
     if (is_running(e) && now_ns - e->began_ns > route_slow_timeout_ns(r->route))
-        time_out(r, e);
+        time_out(r, e, paused);
     if (e->connection.worker && !is_running(e) && (paused || !keeps_connection(r, e)))
         route_close(r->route, &e->connection);
     if (!paused && !is_running(e) && now_ns + NS_PER_S / 2 - e->began_ns >= interval_ns(r, e))
@@ -339,14 +357,24 @@ bool rehearsal_knows_better(const struct rehearsal *r, size_t endpoint)
     return false;
 }
 
-static const char *remedy_of(unsigned error)
+bool rehearsal_rules_out(const struct rehearsal *r, size_t endpoint)
 {
-    if (answer_password_refused(error))
+    const struct rehearsal_endpoint *e = &r->endpoints[endpoint];
+
+    return e->verdict == REHEARSAL_FAILED ||
+           (e->misses >= 2 && r->route->servers[endpoint].answered_ns < e->judged_ns);
+}
+
+static const char *remedy_of(const struct worker_result *failure)
+{
+    unsigned error = failure->error;
+
+    if (answer_password_refused(error) && failure->stage == ANSWER_STAGE_CONNECT)
         return advise(REMEDY_PASSWORD);
-    if (is_lost(error))
+    if (answer_connection_lost(error))
         return "old connections to that node work, but new ones do not: check firewalls, proxies, the "
                "socket's file and the client's certificate";
-    return remedy_for(error) ?: advise(REMEDY_BY_CHECK);
+    return remedy_at(failure->stage, error) ?: advise(REMEDY_BY_CHECK);
 }
 
 static bool has_failed_with(const struct rehearsal_endpoint *e, unsigned error)
@@ -371,7 +399,7 @@ static bool describe_failure(const struct rehearsal *r, size_t first, struct pro
         strbuf_append_item(ret->reason, PROBLEM_TEXT_SIZE / 2, r->route->config->endpoints[i].text);
     }
     strbuf_append_or_cut(ret->reason, PROBLEM_TEXT_SIZE, ": %s", failure->text);
-    utf8_copy(ret->remedy, PROBLEM_TEXT_SIZE, remedy_of(failure->error));
+    utf8_copy(ret->remedy, PROBLEM_TEXT_SIZE, remedy_of(failure));
     return true;
 }
 

@@ -22,6 +22,8 @@ struct rehearsal_endpoint {
     struct worker_facts facts;     /* from the last login that worked */
 
     enum rehearsal_verdict verdict;
+    uint64_t judged_ns;
+    unsigned misses;              /* rehearsals in a row that have not passed */
     struct worker_result failure; /* the last refusal, even if no second one has confirmed it yet */
     /*
      * The error for a missing write_lease, kept while we check whether the lease table needs that procedure.
@@ -52,6 +54,9 @@ void rehearsal_suspect(struct rehearsal *rehearsal, size_t endpoint);
 
 /* Has the rehearsal failed on @endpoint, and passed on another one? */
 bool rehearsal_knows_better(const struct rehearsal *rehearsal, size_t endpoint);
+
+/* Has the rehearsal failed on @endpoint, or has nothing answered there for two of them? */
+bool rehearsal_rules_out(const struct rehearsal *rehearsal, size_t endpoint);
 
 void rehearsal_get_result(const struct rehearsal *rehearsal, struct client_rehearsal_result *ret);
 

@@ -430,7 +430,8 @@ static void tick_spare(struct route *route)
 {
     struct route_connection *spare = &route->connections[CLIENT_SPARE];
 
-    if (route_connected(route, CLIENT_SPARE))
+    /* R36.9: a takeover often follows Galera's pause, and we may get no new connection. */
+    if (route_connected(route, CLIENT_SPARE) && route_stall_is_long(route, spare->endpoint))
         route_stall_move_away(route, CLIENT_SPARE);
     if (!spare->worker) {
         open_spare(route, spare->endpoint);

@@ -33,14 +33,22 @@ struct route_unusable {
     char text[ENDPOINT_TEXT_MAX + 2 + WORKER_TEXT_MAX + 1];
 };
 
+/* The node to which an endpoint led at the last login of any of our connections. */
+struct route_node {
+    uint64_t instance;
+    bool on_this_host, proxied;
+};
+
 /*
  * When an endpoint's writes last hung, and when it last failed or answered. Times are as of the last tick; 0:
  * never.
  */
 struct route_server {
     uint64_t instance; /* equal for endpoints that lead to one server */
-    uint64_t stalled_ns;
+    uint64_t stalled_ns, stall_began_ns;
     uint64_t failed_ns, answered_ns;
+    bool refuses_logins; /* a rehearsal has found that only old connections work */
+    struct route_node node;
 };
 
 /* How long statements have taken lately. */
@@ -141,6 +149,9 @@ void route_race_with_spare(struct route *route);
 
 /* Remembers what an endpoint answered. */
 void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result);
+
+/* Remembers only where the endpoint leads. That is all that a rehearsal or a probe may tell the route. */
+void route_record_node(struct route *route, size_t endpoint, const struct worker_result *result);
 
 /* Why this member cannot lead; NULL: at least one endpoint may be usable. */
 const struct route_unusable *route_why_unusable(const struct route *route);

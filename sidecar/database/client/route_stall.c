@@ -22,7 +22,11 @@ static bool same_server(const struct route *route, size_t a, size_t b)
 
 void route_stall_set_suspect(struct route *route, size_t endpoint)
 {
-    route->servers[endpoint].stalled_ns = route->now_ns;
+    struct route_server *server = &route->servers[endpoint];
+
+    if (!is_recent(route, server->stalled_ns))
+        server->stall_began_ns = route->now_ns;
+    server->stalled_ns = route->now_ns;
 }
 
 void route_stall_record_result(struct route *route, size_t endpoint, const struct worker_result *result)
@@ -57,6 +61,23 @@ bool route_stall_any_full(const struct route *route)
     return is_recent(route, route->server_full_ns);
 }
 
+bool route_stall_any_refuses_logins(const struct route *route)
+{
+    for (size_t i = 0; i < route->config->endpoint_count; i++)
+        if (route->servers[i].refuses_logins)
+            return true;
+    return false;
+}
+
+bool route_stall_is_long(const struct route *route, size_t endpoint)
+{
+    for (size_t i = 0; i < route->config->endpoint_count; i++)
+        if (same_server(route, i, endpoint) && is_recent(route, route->servers[i].stalled_ns) &&
+            route->now_ns - route->servers[i].stall_began_ns >= 3 * route->config->silence_ns)
+            return true;
+    return false;
+}
+
 bool route_stall_has_room(const struct route *route, enum client_connection_role role, size_t endpoint)
 {
     unsigned ahead = 0;
@@ -71,6 +92,8 @@ bool route_stall_has_room(const struct route *route, enum client_connection_role
 
 void route_stall_close_excess(struct route *route, bool controller_in_use)
 {
+    if (route_stall_any_refuses_logins(route))
+        return;
     for (size_t i = STALL_CONNECTIONS_MAX; i < CLIENT_CONNECTIONS; i++) {
         enum client_connection_role role = roles_by_priority[i];
         bool for_lease = (role == CLIENT_CONTROLLER && controller_in_use) ||
@@ -85,7 +108,8 @@ void route_stall_move_away(struct route *route, enum client_connection_role role
 {
     struct route_connection *c = &route->connections[role];
 
-    if (!route_stall_known(route, c->endpoint) || route_stall_any_full(route))
+    if (!route_stall_known(route, c->endpoint) || route_stall_any_full(route) ||
+        route_stall_any_refuses_logins(route))
         return;
     for (size_t i = route_next_endpoint(route, c->endpoint); i != c->endpoint;
          i = route_next_endpoint(route, i)) {

@@ -12,7 +12,7 @@
  *
  * A sidecar learns of a stall by its first timeout on that server, or by finding that an earlier statement
  * still hangs there (WORKER_ERROR_STALLED). It then closes only the connections above the limit. A connection
- * moves only to an endpoint that has not failed lately.
+ * moves only to an endpoint that has not failed lately. Neither happens while only old connections work.
  *
  * Thread: the loop's.
  */
@@ -31,6 +31,12 @@ bool route_stall_known(const struct route *route, size_t endpoint);
 
 /* A server had no free connection lately. We may not get back a connection that we close. */
 bool route_stall_any_full(const struct route *route);
+
+/* Only old connections work to some server. Then, too, we may not get back a connection that we close. */
+bool route_stall_any_refuses_logins(const struct route *route);
+
+/* Has that server's stall outlasted the pause in which Galera waits for a lost node? */
+bool route_stall_is_long(const struct route *route, size_t endpoint);
 
 /* May this role have a connection to that endpoint? */
 bool route_stall_has_room(const struct route *route, enum client_connection_role role, size_t endpoint);

@@ -19,8 +19,7 @@ static bool is_replication_error(unsigned error)
  */
 static bool is_rejection(const struct worker_result *result)
 {
-    return !result->non_primary && !answer_disconnected(result->error) &&
-           result->error != WORKER_ERROR_STALLED && remedy_for(result->error) != NULL;
+    return !result->non_primary && !answer_disconnected(result->error) && remedy_for(result->error) != NULL;
 }
 
 /*
@@ -65,8 +64,17 @@ static const char *recent_unusable_reason(const struct route *route, size_t endp
                                                                                               : NULL;
 }
 
+void route_record_node(struct route *route, size_t endpoint, const struct worker_result *result)
+{
+    const struct worker_facts *f = &result->facts;
+
+    if (result->connected)
+        route->servers[endpoint].node = (struct route_node){f->instance, f->on_this_host, f->proxied};
+}
+
 void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result)
 {
+    route_record_node(route, endpoint, result);
     update_unusable(route, endpoint, result);
     route_slow_record_result(route, result);
     route_stall_record_result(route, endpoint, result);
@@ -96,6 +104,7 @@ void route_fill_answer(const struct route *route, size_t endpoint, const struct 
 {
     answer->outcome = result->outcome;
     answer->non_primary = result->non_primary;
+    answer->stage = result->stage;
     answer->error = result->error;
     answer->text = result->text;
     answer->endpoint = route->config->endpoints[endpoint].text;

@@ -79,6 +79,13 @@ bool answer_permanent(unsigned error);
 /* The error comes from the connector or the worker, not from the server. */
 bool answer_disconnected(unsigned error);
 
+/* No connection could be made, or it has broken, or it was silent for too long. */
+static inline bool answer_connection_lost(unsigned error)
+{
+    return error == CR_CONNECTION_ERROR || error == CR_CONN_HOST_ERROR || error == CR_SERVER_GONE_ERROR ||
+           error == CR_SERVER_LOST || error == CR_SERVER_LOST_EXTENDED;
+}
+
 /* After this error the connection must not be used again. */
 bool answer_must_close(unsigned error);
 

@@ -396,8 +396,9 @@ static bool handshake(struct link *link, const char *password, bool use_tls, str
 
 /*
  * Chooses the kind of pause before the next connect. A handshake has failed if the server has greeted us, and
- * one side then broke off. A timeout does not count, nor does a lost connection without TLS. A local endpoint
- * gets only the short pause of a failed login, because a server never blocks its own host.
+ * one side then broke off. A timeout does not count, nor does a lost connection without TLS. A unix socket
+ * gets only the short pause of a failed login, because a server never blocks its own host. Loopback may be a
+ * proxy to another host.
  */
 static enum backoff_kind failure_kind(const struct link *link, unsigned error, uint64_t took_ns)
 {
@@ -411,7 +412,7 @@ static enum backoff_kind failure_kind(const struct link *link, unsigned error, u
         return BACKOFF_LOGIN;
     if (!greeted || !broken || timed_out)
         return BACKOFF_NONE;
-    return endpoint_is_remote(&c->endpoint) ? BACKOFF_HANDSHAKE : BACKOFF_LOGIN;
+    return c->endpoint.socket[0] ? BACKOFF_LOGIN : BACKOFF_HANDSHAKE;
 }
 
 static bool log_in(struct link *link, const char *password, struct worker_result *result)

@@ -5,25 +5,42 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
+#include "util/address.h"
 #include "util/cleanup.h"
 
 #define IDENTITY_SQL "SELECT CURRENT_USER(), @@socket"
 
-static bool peer_is_this_host(int fd)
+/* False: it is no TCP connection. */
+static bool read_addresses(int fd, struct address *ret_own, struct address *ret_peer)
 {
-    union {
-        struct sockaddr_in6 v6;
-        struct sockaddr_in v4;
-        struct sockaddr any;
-    } own = {0}, peer = {0};
+    struct sockaddr_storage own = {0}, peer = {0};
     socklen_t own_size = sizeof own, peer_size = sizeof peer;
 
-    if (getsockname(fd, &own.any, &own_size) < 0 || getpeername(fd, &peer.any, &peer_size) < 0)
-        return false;
-    if (own.any.sa_family == AF_INET6)
-        return IN6_ARE_ADDR_EQUAL(&own.v6.sin6_addr, &peer.v6.sin6_addr);
-    return own.any.sa_family == AF_INET && (own.v4.sin_addr.s_addr == peer.v4.sin_addr.s_addr ||
-                                            own.v4.sin_addr.s_addr == htonl(INADDR_LOOPBACK));
+    return getsockname(fd, (struct sockaddr *)&own, &own_size) == 0 &&
+           getpeername(fd, (struct sockaddr *)&peer, &peer_size) == 0 &&
+           address_from_sockaddr((struct sockaddr *)&own, ret_own) &&
+           address_from_sockaddr((struct sockaddr *)&peer, ret_peer);
+}
+
+static bool peer_is_this_host(int fd)
+{
+    struct address own, peer;
+
+    return read_addresses(fd, &own, &peer) &&
+           (address_equal(&own, &peer) || (own.family == AF_INET && own.bytes[0] == IN_LOOPBACKNET));
+}
+
+void local_account_locate_server(struct link *link, const char *server_host, const char *user)
+{
+    int fd = mysql_get_socket(link->mysql);
+    const char *at = strrchr(user, '@');
+    struct address own, peer, seen;
+    bool near = link->config->endpoint.socket[0] || peer_is_this_host(fd);
+    bool seen_elsewhere =
+        at && address_parse(at + 1, &seen) && read_addresses(fd, &own, &peer) && !address_equal(&own, &seen);
+
+    link->facts.proxied = seen_elsewhere || (near && !address_is_local(server_host));
+    link->facts.on_this_host = near && !link->facts.proxied;
 }
 
 static bool same_file(const char *a, const char *b)

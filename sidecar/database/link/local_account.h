@@ -13,3 +13,9 @@
 
 /* Replaces a new TCP connection by one through the socket, in the case above. Call it after link_open(). */
 void local_account_prefer_socket(struct link *link);
+
+/*
+ * Sets the facts on_this_host and proxied. @server_host: its @@hostname. @user: USER(), which ends with the
+ * client's host as the server sees it. A proxy on another host is not found if the server knows its name.
+ */
+void local_account_locate_server(struct link *link, const char *server_host, const char *user);

@@ -23,22 +23,34 @@
     "run mariadb-upgrade --force on that node: a system table, such as mysql.proc, is from another server "  \
     "version, or damaged"
 #define REPAIR_TABLE                                                                                         \
-    "repair that table on that node, as with REPAIR LOCAL TABLE mysql.proc. Then run {init} there"
+    "to repair a table of the database mysql, run on that node: mariadb-check --auto-repair "                \
+    "--skip-write-binlog mysql && mariadb -e 'FLUSH LOCAL PRIVILEGES'. Then run {init} there"
+#define REACH_SERVER "check that mariadbd runs there, and that the member can reach its port or socket"
+#define FIND_STALL                                                                                           \
+    "check every node for a full disk, and for DDL with SHOW PROCESSLIST: either on one node blocks writes " \
+    "on all nodes"
 #define RAISE_SERVER_LIMITS "that server lacks memory, threads or file descriptors: see its error log"
 #define USE_KNOWN_PLUGIN                                                                                     \
     "install the account's login plugin on that node and for the member's Connector/C. The sidecar accepts " \
     "mysql_native_password, ed25519, parsec and unix_socket"
 #define RENEW_PASSWORD                                                                                       \
-    "the account's password has expired: ALTER USER ... IDENTIFIED BY the one in password_file "             \
-    "PASSWORD EXPIRE NEVER"
+    "write a new password into password_file on every host, and run {init --change-password}. So that it "   \
+    "does not expire again: " ALTER_ACCOUNTS("PASSWORD EXPIRE NEVER")
+#define ALTER_ACCOUNTS(how)                                                                                  \
+    "ALTER USER IF EXISTS {accounts} " how "; (if the account has another host, name that)"
+#define UNLOCK ALTER_ACCOUNTS("ACCOUNT UNLOCK")
 
 /* The server passes these errors of its file layer and its engines on. The connector's headers lack them. */
 enum {
     SERVER_EE_CANT_CREATE_FILE = 1,
     SERVER_EE_WRITE = 3,
     SERVER_EE_DISK_FULL = 20,
+    SERVER_HA_CRASHED = 126,
+    SERVER_HA_WRONG_IN_RECORD = 127,
     SERVER_HA_CRASHED_ON_REPAIR = 144,
     SERVER_HA_CRASHED_ON_USAGE = 145,
+    SERVER_HA_FILE_TOO_SHORT = 175,
+    SERVER_HA_WRONG_CRC = 176,
 };
 
 struct remedy {
@@ -54,7 +66,7 @@ static const struct remedy server_faults[] = {
     {SERVER_EE_WRITE, REPAIR_DIRECTORY},
     {ER_CANT_CREATE_FILE, REPAIR_DIRECTORY},
     {ER_ERROR_ON_WRITE, REPAIR_DIRECTORY},
-    {ER_GET_ERRNO, "see that server's error log. Often its tmpdir or datadir is full, or a table is damaged"},
+    {ER_GET_ERRNO, "that server's error log has the cause"},
     {ER_COL_COUNT_DOESNT_MATCH_PLEASE_UPDATE, UPGRADE_SYSTEM_TABLES},
     {ER_COL_COUNT_DOESNT_MATCH_CORRUPTED_V2, UPGRADE_SYSTEM_TABLES},
     {ER_CANNOT_LOAD_FROM_TABLE_V2, UPGRADE_SYSTEM_TABLES},
@@ -64,6 +76,10 @@ static const struct remedy server_faults[] = {
     {ER_CRASHED_ON_REPAIR, REPAIR_TABLE},
     {SERVER_HA_CRASHED_ON_USAGE, REPAIR_TABLE},
     {SERVER_HA_CRASHED_ON_REPAIR, REPAIR_TABLE},
+    {SERVER_HA_CRASHED, REPAIR_TABLE},
+    {SERVER_HA_WRONG_IN_RECORD, REPAIR_TABLE},
+    {SERVER_HA_FILE_TOO_SHORT, REPAIR_TABLE},
+    {SERVER_HA_WRONG_CRC, REPAIR_TABLE},
     {ER_STACK_OVERRUN_NEED_MORE, "raise thread_stack in that server's configuration, and restart it"},
     {ER_CANT_CREATE_THREAD, RAISE_SERVER_LIMITS},
     {ER_OUT_OF_RESOURCES, RAISE_SERVER_LIMITS},
@@ -82,19 +98,21 @@ static const struct remedy remedies[] = {
     {ER_BAD_DB_ERROR, RUN_INIT},
     {ER_HOST_IS_BLOCKED,
      "that server blocks every client on the member's host after max_connect_errors failed handshakes. Fix "
-     "their "
-     "cause (often an outdated tls_ca, or a port monitor), then run mariadb-admin flush-hosts there"},
-    {ER_HOST_NOT_PRIVILEGED, "{init} with --account-host: the account may not log in from the member's host"},
+     "their cause (often an outdated tls_ca, or a port monitor), then run mariadb-admin flush-hosts there"},
+    {ER_HOST_NOT_PRIVILEGED,
+     "no account may log in from the member's host. On a node's host, run {init} --account-host PATTERN, "
+     "with a pattern for the addresses of all members, such as '10.0.0.%'"},
     {ER_TABLEACCESS_DENIED_ERROR, RESTORE_GRANTS},
     {ER_COLUMNACCESS_DENIED_ERROR, RESTORE_GRANTS},
     {ER_NO_SUCH_TABLE, RUN_INIT},
     {ER_NET_PACKET_TOO_LARGE, "SET GLOBAL max_allowed_packet = 16777216, and in the server's configuration"},
     {ER_NEW_ABORTING_CONNECTION,
      "fix init_connect of that server: it fails for this account (the server's error log says why)"},
-    {ER_TOO_MANY_USER_CONNECTIONS, "raise max_user_connections there: a sidecar needs 6 connections"},
+    {ER_TOO_MANY_USER_CONNECTIONS,
+     "raise max_user_connections there: it limits all sidecars together, and each needs up to 6 connections"},
     {ER_USER_LIMIT_REACHED,
-     "remove the account's limits: ALTER USER ... WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 "
-     "MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 0"},
+     "remove the account's limits: " ALTER_ACCOUNTS("WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 "
+                                                    "MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 0")},
     {ER_OPTION_PREVENTS_STATEMENT, "SET GLOBAL read_only = 0, once it may be written to"},
     {ER_SP_DOES_NOT_EXIST, RUN_INIT},
     {ER_VIEW_INVALID, RUN_INIT},
@@ -108,12 +126,11 @@ static const struct remedy remedies[] = {
      "with a long one that has lowercase and uppercase letters, digits and other characters"},
     {ER_MUST_CHANGE_PASSWORD, RENEW_PASSWORD},
     {ER_MUST_CHANGE_PASSWORD_LOGIN, RENEW_PASSWORD},
-    {CR_SERVER_LOST,
-     "check that the server's host is up and can be reached. If the server answers reads, check every node "
-     "for a full disk, and for DDL with SHOW PROCESSLIST: either on one node blocks writes on all nodes"},
+    {CR_CONNECTION_ERROR, REACH_SERVER},
+    {CR_CONN_HOST_ERROR, REACH_SERVER},
+    {WORKER_ERROR_STALLED, FIND_STALL},
     {CR_UNKNOWN_HOST, "check that name in endpoints, and the name service (DNS, /etc/hosts) of the member's "
-                      "host: getent hosts "
-                      "NAME"},
+                      "host: getent hosts NAME"},
     {ER_SP_WRONG_NO_OF_ARGS, "{init} on that node: it replaces a routine that differs"},
     {ER_READ_ONLY_MODE, "restart that server without innodb_read_only and innodb_force_recovery"},
     {ER_PLUGIN_IS_NOT_LOADED, USE_KNOWN_PLUGIN},
@@ -128,9 +145,9 @@ static const struct remedy remedies[] = {
     {ER_SECURE_TRANSPORT_REQUIRED,
      "require_secure_transport is on there: set tls_ca or tls_by_password instead of tls = false, or use its "
      "unix socket"},
-    {ER_ACCOUNT_HAS_BEEN_LOCKED, "ALTER USER ... ACCOUNT UNLOCK"},
-    {MYSQL_ER_ACCOUNT_LOCKED, "ALTER USER ... ACCOUNT UNLOCK"},
-    {MYSQL_ER_ACCOUNT_BLOCKED, "correct password_file on every host, then ALTER USER ... ACCOUNT UNLOCK"},
+    {ER_ACCOUNT_HAS_BEEN_LOCKED, UNLOCK},
+    {MYSQL_ER_ACCOUNT_LOCKED, UNLOCK},
+    {MYSQL_ER_ACCOUNT_BLOCKED, "correct password_file on every host, then: " UNLOCK},
     {WORKER_ERROR_BROKEN_TRIGGER,
      "FLUSH LOCAL TABLES there: an interrupted statement can leave this error in the server's cache"},
     {WORKER_ERROR_MALFORMED, "to repair the lease row, " REMEDY_RELEASE},
@@ -167,17 +184,26 @@ const char *remedy_for_server_fault(unsigned error)
     return find_remedy(server_faults, ARRAY_SIZE(server_faults), error);
 }
 
-const char *remedy_for_connect(unsigned error)
-{
-    if (error == CR_SERVER_LOST)
-        return "check that the server's host is up, and that no firewall drops packets on the way. If both "
-               "are fine, mariadbd hangs there";
-    return remedy_for(error);
-}
-
 const char *remedy_for(unsigned error)
 {
-    if (error == WORKER_ERROR_STALLED)
-        error = CR_SERVER_LOST;
     return find_remedy(remedies, ARRAY_SIZE(remedies), error) ?: remedy_for_server_fault(error);
+}
+
+const char *remedy_at(enum answer_stage stage, unsigned error)
+{
+    static const char *const for_silence[] = {
+        [ANSWER_STAGE_CONNECT] =
+            "check that the server's host is up, and that no firewall or proxy drops the "
+            "connection on the way",
+        [ANSWER_STAGE_READ] =
+            "check that the server's host is up and can be reached. If so, SHOW PROCESSLIST "
+            "there shows what the read waits for",
+        [ANSWER_STAGE_WRITE] = "check that the server's host is up and can be reached. If the server answers "
+                               "reads, " FIND_STALL};
+
+    if (error == CR_SERVER_LOST || error == CR_SERVER_GONE_ERROR)
+        return for_silence[stage];
+    /* After the login, "access denied" is about the missing definer of a view or a routine. */
+    return remedy_for(stage != ANSWER_STAGE_CONNECT && answer_password_refused(error) ? ER_NO_SUCH_USER
+                                                                                      : error);
 }

@@ -6,6 +6,7 @@
 #include <sys/random.h>
 
 #include "database/link/cluster_uuid.h"
+#include "database/link/local_account.h"
 #include "database/link/pxc.h"
 #include "database/link/replication.h"
 #include "database/sql/version.h"
@@ -94,9 +95,10 @@ static bool read_identity(struct link *link, struct worker_result *result)
     const char *provider = table_text(table, 0, 4);
     uint64_t password_errors = 0;
 
-    table_u64(table, 0, 6, &password_errors);
+    table_u64(table, 0, 8, &password_errors);
     f->max_password_errors = (uint32_t)min_u64(password_errors, UINT32_MAX);
     f->limits_connections = !table_equals(table, 0, 5, "0");
+    local_account_locate_server(link, table_text(table, 0, 6), table_text(table, 0, 7));
     f->galera = on && f->instance != 0;
     f->wsrep_off = !on && provider[0] && strcmp(provider, "none") != 0;
     return true;

@@ -33,6 +33,7 @@ struct worker {
     struct thread thread;
     char *sql_buffer;
     int event_fd;
+    _Atomic enum answer_stage stage;
 
     /* shared, under lock; the link's own lock may be taken under it */
     bool has_op, has_result;
@@ -81,6 +82,7 @@ static struct worker *destroy(struct worker *worker)
 
 static bool connect_link(struct worker *worker, struct worker_result *result)
 {
+    worker->stage = ANSWER_STAGE_CONNECT;
     bool ok = link_open(&worker->link, result);
 
     if (ok)
@@ -134,8 +136,10 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
 
     if (needs_new_session(worker, calls))
         link_close(&worker->link);
-    if ((!worker->link.mysql && !connect_link(worker, result)) || kind == WORKER_CONNECT ||
-        !session_set_causal(&worker->link, causal, result))
+    if ((!worker->link.mysql && !connect_link(worker, result)) || kind == WORKER_CONNECT)
+        return;
+    worker->stage = stage;
+    if (!session_set_causal(&worker->link, causal, result))
         return;
     size_t length = (size_t)snprintf(prefix, sizeof(prefix), "%s%s", waits ? worker->config.tag : "",
                                      causal ? link_dialect(&worker->link)->causal_prefix : "");
@@ -187,6 +191,7 @@ static void worker_main(void *userdata)
     mysql_thread_init();
     while (wait_for_op(worker, &result, &causal)) {
         run_operation(worker, result.kind, causal, &result);
+        result.stage = worker->stage;
         result.facts = current_facts(worker);
         result.connected = worker->link.mysql != NULL;
         thread_lock(&worker->thread);
@@ -360,6 +365,11 @@ uint64_t worker_login_silence_ns(const struct worker *worker)
     uint64_t step_ns = worker->link.login_step_ns;
 
     return step_ns != 0 ? clocks_boot_ns() - step_ns : UINT64_MAX;
+}
+
+enum answer_stage worker_stage(const struct worker *worker)
+{
+    return worker ? worker->stage : ANSWER_STAGE_CONNECT;
 }
 
 bool worker_busy(const struct worker *worker)

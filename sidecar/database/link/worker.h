@@ -86,7 +86,9 @@ struct worker_facts {
     bool lacks_selftest; /* PXC has not passed `galera-lease selftest`, so no member is eligible (R21) */
     uint64_t selftest_read_ns; /* clocks_boot_ns() when lacks_selftest was read; 0: no selftest is needed */
     bool galera;
-    bool wsrep_off; /* a provider is set but wsrep_on is OFF: counts as no cluster */
+    bool wsrep_off;    /* a provider is set but wsrep_on is OFF: counts as no cluster */
+    bool on_this_host; /* the server runs here */
+    bool proxied; /* a proxy or a tunnel is seen in between, so the next login may reach another server */
     bool primary;
     bool writable;
     bool synced;                  /* the node has caught up with the cluster */
@@ -116,6 +118,7 @@ struct worker_result {
     uint32_t id;
     enum worker_kind kind;
     enum lease_result outcome; /* OK: done (a read: see @table; a write: changed rows > 0) */
+    enum answer_stage stage;   /* of the operation; ANSWER_STAGE_CONNECT if its login has failed */
     bool non_primary;
     bool connected;                 /* the connection is open after the operation */
     unsigned error;                 /* 0: none */
@@ -178,6 +181,9 @@ enum worker_scope worker_error_scope(unsigned error);
  */
 uint64_t worker_login_silence_ns(const struct worker *worker);
 
+/* How far the running or last operation has come. ANSWER_STAGE_CONNECT also for NULL. */
+enum answer_stage worker_stage(const struct worker *worker);
+
 bool worker_busy(const struct worker *worker);
 bool worker_awaits_answer(struct worker *worker);   /* busy, and there is no result yet */
 bool worker_connected(const struct worker *worker); /* as of the last result taken */
@@ -185,9 +191,10 @@ const struct worker_facts *worker_facts(const struct worker *worker);
 const struct worker_config *worker_config(const struct worker *worker);
 
 /* The result of an operation that the owner gave up on. */
-static inline struct worker_result worker_timeout_result(bool writes)
+static inline struct worker_result worker_timeout_result(const struct worker *worker, bool writes)
 {
     return (struct worker_result){.outcome = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED,
+                                  .stage = worker_stage(worker),
                                   .error = CR_SERVER_LOST,
                                   .text = WORKER_TIMEOUT_TEXT};
 }

@@ -33,6 +33,10 @@ static const struct condition_log own_address = {
     "address", "This host has lost its address in the network, so the list shows none", NULL,
     "This host no longer lacks its address"};
 
+static const struct condition_log unlisted_node = {
+    "node-unlisted", "The cluster has a node that endpoints lacks. A long write stall stops the controller",
+    NULL, "No node is known to be missing from endpoints any more"};
+
 static const struct condition_kind kinds[CONDITION_CODES] = {
     [CONDITION_NONE] = {""},
 
@@ -73,6 +77,10 @@ static const struct condition_kind kinds[CONDITION_CODES] = {
                                 ", so clients cannot be sent to it", &own_address},
     [CONDITION_ADDRESS_STALE] = {"own-address-stale", EFFECT_WARNS,
                                  "Its hooks have run before it got the address "},
+    [CONDITION_UNLISTED_NODE] = {"node-unlisted", EFFECT_WARNS, "Its endpoints lack ",
+                                 " node(s) of the cluster, so a long write stall stops the controller",
+                                 &unlisted_node},
+    [CONDITION_HTTP] = {"http-off", EFFECT_WARNS, "It does not serve HTTP at "},
 
     [CONDITION_WITHHELD] = {"withheld", EFFECT_STEP},
     [CONDITION_CORRECTION] = {"correction", EFFECT_STEP},

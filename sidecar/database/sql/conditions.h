@@ -50,6 +50,8 @@ enum condition_code {
     CONDITION_LOOKUP,
     CONDITION_ADDRESS_GONE, /* the host has no address in the configured network any more (R10.3) */
     CONDITION_ADDRESS_STALE,
+    CONDITION_UNLISTED_NODE, /* a new database node has ended the holder's pulses (R15.16) */
+    CONDITION_HTTP,          /* it cannot listen at http_listen */
 
     /*
      * The member does not add a new floating IP, which may be in use elsewhere (R19). This code must be the

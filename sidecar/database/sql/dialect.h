@@ -108,7 +108,8 @@ bool dialect_detect(const struct table *variables, struct dialect_allowed allowe
     ", wsrep_OSU_method = 'TOI', wsrep_retry_autocommit = 0, wsrep_sync_wait = 0, wsrep_dirty_reads = 0"
 
 #define DIALECT_WSREP_IDENTITY                                                                               \
-    "SELECT VERSION(), @@wsrep_on, @@wsrep_node_name, @@read_only, @@wsrep_provider, @@max_user_connections"
+    "SELECT VERSION(), @@wsrep_on, @@wsrep_node_name, @@read_only, @@wsrep_provider, @@max_user_connections" \
+    ", @@hostname, USER()"
 
 #define DIALECT_LEASE_TABLE_EXISTS                                                                           \
     "EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = "  \

@@ -28,6 +28,7 @@ enum {
     NEIGHBOURS,
     CONFLICT,
     CONDITIONS,
+    NODES,
     IDENTITY
 };
 
@@ -56,6 +57,31 @@ static uint64_t decode_down_ms(const char *text, uint64_t seen_ms)
     if (!text || ms < -DOWN_MAX_MS || ms > DOWN_MAX_MS)
         return 0;
     return ms < 0 ? sub_u64(seen_ms, (uint64_t)-ms) : seen_ms + (uint64_t)ms;
+}
+
+const char *member_nodes_format(const struct member_nodes *n, char ret[MEMBER_NODES_TEXT_SIZE])
+{
+    return format_text(ret, MEMBER_NODES_TEXT_SIZE,
+                       "own=%" PRIu64 " weight=%" PRIu64 " total=%" PRIu64 " controller=%" PRIu64
+                       " only=%" PRIu64 " pulsed=%d",
+                       n->own, n->own_weight, n->total_weight, n->controller, n->only, n->could_pulse);
+}
+
+static uint64_t find_number(const char *text, const char *key)
+{
+    const char *at = strstr(text, key);
+
+    return at ? strtoull(at + strlen(key), NULL, 10) : 0;
+}
+
+static struct member_nodes decode_nodes(const char *text)
+{
+    return (struct member_nodes){.own = find_number(text, "own="),
+                                 .own_weight = find_number(text, "weight="),
+                                 .total_weight = find_number(text, "total="),
+                                 .controller = find_number(text, "controller="),
+                                 .only = find_number(text, "only="),
+                                 .could_pulse = find_number(text, "pulsed=") != 0};
 }
 
 void member_detail_decode(const struct table *t, size_t row, size_t first, uint64_t seen_ms,
@@ -88,7 +114,9 @@ void member_detail_decode(const struct table *t, size_t row, size_t first, uint6
     ret->pending.step = condition_code_of(table_text(t, row, first + STEP));
     ret->has_conditions_column = table_cell(t, row, first + CONDITIONS) != NULL;
     ret->has_identity_column = table_cell(t, row, first + IDENTITY) != NULL;
+    ret->has_nodes_column = table_cell(t, row, first + NODES) != NULL;
     if (ret->known) {
+        ret->nodes = decode_nodes(table_text(t, row, first + NODES));
         utf8_copy(ret->conditions, sizeof ret->conditions, table_text(t, row, first + CONDITIONS));
         utf8_copy(ret->command_identity, DETAIL_TEXT_SIZE, table_text(t, row, first + IDENTITY));
     }
@@ -131,6 +159,8 @@ static void add_assignments(struct strbuf *s, const struct assignment all[], siz
         strbuf_add(s, ", conditions = ");
         statement_add_quoted(s, d->conditions, sizeof d->conditions - 1);
     }
+    if (d->has_nodes_column)
+        strbuf_add(s, ", nodes = '%s'", member_nodes_format(&d->nodes, (char[MEMBER_NODES_TEXT_SIZE]){""}));
     if (d->has_identity_column) {
         strbuf_add(s, ", command_identity = ");
         statement_add_quoted(s, d->command_identity, DETAIL_TEXT_SIZE - 1);
@@ -140,6 +170,8 @@ static void add_assignments(struct strbuf *s, const struct assignment all[], siz
                    all[i].column);
     if (d->has_conditions_column)
         strbuf_add(s, ", conditions = VALUES(conditions)");
+    if (d->has_nodes_column)
+        strbuf_add(s, ", nodes = VALUES(nodes)");
     if (d->has_identity_column)
         strbuf_add(s, ", command_identity = VALUES(command_identity)");
 }

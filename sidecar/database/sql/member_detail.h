@@ -61,6 +61,20 @@ struct member_network {
     char neighbours[DETAIL_TEXT_SIZE], conflict[DETAIL_TEXT_SIZE];
 };
 
+/*
+ * The database nodes on which a member depends (R22.8). Each is named by its instance, which changes when the
+ * server restarts. 0: there is none, or it is not known.
+ */
+struct member_nodes {
+    uint64_t own;                      /* runs on the member's host */
+    uint64_t own_weight, total_weight; /* that node's pc.weight, and the cluster's; only from the holder */
+    uint64_t controller;               /* its controller needs this one */
+    uint64_t only;                     /* all its working endpoints lead to this one */
+    bool could_pulse;                  /* a leader of this lease has been ready to pulse (R15.16) */
+};
+
+#define MEMBER_NODES_TEXT_SIZE 160
+
 struct member_detail {
     bool known; /* false: the schema or the member's sidecar is too old, or that sidecar has just started */
     uint64_t digest; /* a hash of the details; the sidecar uses it to see whether its stored row is current */
@@ -71,6 +85,8 @@ struct member_detail {
     struct member_pending pending;
     bool has_conditions_column;
     char conditions[CONDITIONS_JSON_SIZE]; /* read them with member_detail_conditions() */
+    bool has_nodes_column;
+    struct member_nodes nodes;
     bool has_identity_column;
     char command_identity[DETAIL_TEXT_SIZE]; /* controller/identity.h, for controller_command */
     struct member_network network;
@@ -94,8 +110,8 @@ struct member_detail {
     "d.silent_ips, d.neighbours, d.ip_conflict "
 
 /*
- * The columns that may follow MEMBER_DETAIL_COLUMNS_SQL: conditions, and then command_identity. NULL: the
- * schema lacks it, or the member has no row.
+ * The columns that may follow MEMBER_DETAIL_COLUMNS_SQL: conditions, nodes, and then command_identity. NULL:
+ * the schema lacks it, or the member has no row.
  */
 #define MEMBER_DETAIL_OPTIONAL_SQL(column)                                                                   \
     "(SELECT (SELECT " column " FROM galera_lease.member_detail p WHERE p.lease = m.lease AND "              \
@@ -120,6 +136,9 @@ void member_detail_decode(const struct table *table, size_t row, size_t first, u
  */
 int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
                             const char *sidecar, const struct member_detail *detail, uint64_t shared_ms);
+
+/* The text of the column `nodes`. Returns @ret. */
+const char *member_nodes_format(const struct member_nodes *nodes, char ret[MEMBER_NODES_TEXT_SIZE]);
 
 /* All problems that the member has published. Older versions publish only one, in `pending`. */
 void member_detail_conditions(const struct member_detail *detail, struct conditions *ret);

@@ -17,7 +17,7 @@
     "'wsrep_desync', 'wsrep_reject_queries', 'binlog_format', 'slave_run_triggers_for_rbr', "                \
     "'innodb_flush_log_at_trx_commit', 'wsrep_provider_pc_weight', 'max_allowed_packet', 'socket', "         \
     "'foreign_key_checks', 'wsrep_trx_fragment_size', 'tx_read_only', 'transaction_read_only', 'have_ssl', " \
-    "'ssl_cert')"
+    "'ssl_cert', 'thread_handling', 'max_connections')"
 
 #define NODE_INIT_CONNECT_SQL "SELECT LEFT(@@global.init_connect, 1000)"
 
@@ -30,6 +30,13 @@
     "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_cluster_state_uuid', "          \
     "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready', 'wsrep_cluster_weight', "         \
     "'wsrep_last_committed', 'wsrep_flow_control_active', 'wsrep_flow_control_requested')"
+
+/* All leases that `enable` has set up share one account. */
+#define NODE_OWN_CONNECTIONS_SQL                                                                             \
+    "SELECT 'own_connections', COUNT(*) FROM information_schema.processlist WHERE "                          \
+    "HEX(user) = HEX(SUBSTRING_INDEX(USER(), '@', 1))"
+
+#define NODE_HAS_BINLOG_SQL "SELECT @@global.log_bin"
 
 #define NODE_CERTIFICATE_END_SQL "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'"
 

@@ -7,8 +7,19 @@
 #include "database/sql/rows.h"
 #include "database/sql/statement.h"
 #include "util/hash.h"
+#include "util/utf8.h"
 
 #define STATUS(name) "MAX(IF(variable_name = '" name "', variable_value, NULL))"
+
+/* What only a survey asks. */
+#define OWN_WEIGHT "SUBSTRING_INDEX(SUBSTRING_INDEX(@@wsrep_provider_options, 'pc.weight = ', -1), ';', 1)"
+#define VIEW_NAMES ", 'wsrep_local_index', 'wsrep_cluster_weight', 'wsrep_incoming_addresses'"
+// clang-format off
+#define VIEW_COLUMNS                                                                                         \
+    ", " STATUS("wsrep_local_index") ", " STATUS("wsrep_cluster_weight") ", "                                \
+    STATUS("wsrep_incoming_addresses") ", @@port, " OWN_WEIGHT
+// clang-format on
+enum { COLUMN_INDEX = 5, COLUMN_TOTAL_WEIGHT, COLUMN_ADDRESSES, COLUMN_PORT, COLUMN_WEIGHT };
 
 #define NO_WAIT "SET STATEMENT lock_wait_timeout = 0 FOR "
 
@@ -51,11 +62,11 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
         add_insert(&s, NO_WAIT, lease, "SELECT NULL FROM DUAL WHERE FALSE");
     }
     strbuf_add(&s,
-               "ROLLBACK; END IF; SELECT ours, %s, %s, %s, %s FROM information_schema.global_status "
+               "ROLLBACK; END IF; SELECT ours, %s, %s, %s, %s%s FROM information_schema.global_status "
                "WHERE variable_name IN ('wsrep_cluster_status', 'wsrep_gcomm_uuid', "
-               "'wsrep_cluster_conf_id', 'wsrep_cluster_size'); END",
+               "'wsrep_cluster_conf_id', 'wsrep_cluster_size'%s); END",
                STATUS("wsrep_cluster_status"), STATUS("wsrep_gcomm_uuid"), STATUS("wsrep_cluster_conf_id"),
-               STATUS("wsrep_cluster_size"));
+               STATUS("wsrep_cluster_size"), nonce ? "" : VIEW_COLUMNS, nonce ? "" : VIEW_NAMES);
     return statement_end(&s);
 }
 
@@ -69,4 +80,16 @@ struct pulse_answer pulse_decode(const struct table *table)
         return (struct pulse_answer){0};
     return (struct pulse_answer){
         .ok = true, .instance = hash_text(table_text(table, 0, 2)), .view = view, .size = (uint32_t)size};
+}
+
+void pulse_decode_view(const struct table *table, struct cluster_view *ret)
+{
+    const struct pulse_answer answer = pulse_decode(table);
+
+    *ret = (struct cluster_view){.id = answer.view, .instance = answer.instance};
+    ret->known = answer.ok && table_u64(table, 0, COLUMN_INDEX, &ret->index);
+    table_u64(table, 0, COLUMN_TOTAL_WEIGHT, &ret->total_weight);
+    table_u64(table, 0, COLUMN_PORT, &ret->port);
+    table_u64(table, 0, COLUMN_WEIGHT, &ret->weight);
+    utf8_copy(ret->addresses, sizeof ret->addresses, table_text(table, 0, COLUMN_ADDRESSES));
 }

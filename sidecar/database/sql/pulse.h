@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "database/sql/cluster_view.h"
 #include "database/sql/table.h"
 #include "lease/core/lease.h"
 
@@ -49,3 +50,6 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
 
 /* Decodes the answer to pulse_statement(). @table may be NULL. */
 struct pulse_answer pulse_decode(const struct table *table);
+
+/* Decodes the rest of the answer to a statement without a nonce. */
+void pulse_decode_view(const struct table *table, struct cluster_view *ret);

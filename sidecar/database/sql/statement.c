@@ -271,9 +271,10 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
                              ", " MEMBER_DETAIL_COLUMNS_SQL
                            : MEMBER_DETAIL_EXISTS_SQL);
     if (has_details)
-        strbuf_add(&s, ", %s ",
+        strbuf_add(&s, ", %s, %s ",
                    schema & STATEMENT_HAS_CONDITIONS ? "d.conditions"
-                                                     : MEMBER_DETAIL_OPTIONAL_SQL("conditions"));
+                                                     : MEMBER_DETAIL_OPTIONAL_SQL("conditions"),
+                   schema & STATEMENT_HAS_NODES ? "d.nodes" : MEMBER_DETAIL_OPTIONAL_SQL("nodes"));
     if (has_details && (schema & STATEMENT_READ_IDENTITY))
         strbuf_add(&s, ", " MEMBER_DETAIL_OPTIONAL_SQL("command_identity") " ");
     strbuf_add(&s,

@@ -137,6 +137,7 @@ enum statement_schema {
     STATEMENT_FIND_EVENT_CODES = 8, /* also look for the newer columns of the table `event` */
     STATEMENT_HAS_CONDITIONS = 16,
     STATEMENT_READ_IDENTITY = 32, /* also read the column command_identity, if it exists */
+    STATEMENT_HAS_NODES = 64,
 };
 
 int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, unsigned schema);

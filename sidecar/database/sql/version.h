@@ -11,7 +11,7 @@
  * The revision rises with every change of the files in sql/ (tests/lint/check-schema). It keeps an older
  * `galera-lease init` from replacing views and routines that a newer one has installed.
  */
-#define SCHEMA_REVISION    22
+#define SCHEMA_REVISION    23
 #define SCHEMA_VERSION_SQL "SELECT MAX(version) FROM galera_lease.schema_version"
 
 #define VERSION_MINIMUM "10.5.28" /* the oldest MariaDB release that we support */

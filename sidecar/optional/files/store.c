@@ -43,7 +43,7 @@ static enum sync_result explain_error(struct store *s, const struct blocking_err
     bool old_schema = answer_table_missing(e->error) || answer_procedure_missing(e->error) ||
                       answer_column_missing(e->error) || e->error == ER_TABLEACCESS_DENIED_ERROR;
     bool lost_race = blocking_is_conflict(e) || e->error == ER_NO_REFERENCED_ROW_2;
-    const char *remedy = remedy_for(e->error);
+    const char *remedy = remedy_at(e->stage, e->error);
 
     s->broken = !lost_race && !old_schema && e->error != ER_SIGNAL_EXCEPTION;
     if (old_schema)

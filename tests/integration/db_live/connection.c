@@ -152,7 +152,7 @@ static void test_cancelled_statement_moves_to_the_spare(void **state)
     wait_spare(client);
     kill(server_pid, SIGSTOP);
     assert_int_equal(client_write_lease(client, 2, LEASE_WRITE_ACQUIRE, &from, &wanted, NULL), 0);
-    client_cancel(client, 2);
+    client_cancel(client, 2, &(enum answer_stage){0});
     kill(server_pid, SIGCONT);
     assert_int_equal(client_read_lease(client, 3, false, false), 0);
     wait_answer(client, &answers);
@@ -208,7 +208,7 @@ static void test_lease_fails_back_if_each_tick_meets_a_read(void **state)
     wait_spare(client);
     kill(server_pid, SIGSTOP);
     assert_int_equal(client_write_lease(client, 2, LEASE_WRITE_RELEASE, &held.version, &freed, NULL), 0);
-    client_cancel(client, 2);
+    client_cancel(client, 2, &(enum answer_stage){0});
     kill(server_pid, SIGCONT);
     read_row(client, &answers);
     expect_return(client, &answers, CLIENT_LEASE, now_ns());

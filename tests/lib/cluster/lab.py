@@ -167,10 +167,10 @@ class Node:
     def pid(self):
         return int((self.dir / "pid").read_text())
 
-    def connect(self, **options):
+    def connect(self, user="root", **options):
         return pymysql.connect(
             unix_socket=str(self.socket),
-            user="root",
+            user=user,
             autocommit=True,
             connect_timeout=5,
             read_timeout=20,

@@ -188,6 +188,7 @@ def firewall(rule, hook="output"):
 old_password = altered("IDENTIFIED BY 'changed'", "IDENTIFIED BY 'secret'")
 locked_account = altered("ACCOUNT LOCK", "ACCOUNT UNLOCK")
 revoked_claim = statement("REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar")
+dropped_connections = firewall("tcp dport 3306 tcp flags == syn drop")
 lost_routine = on_each_node(without_routine)
 lost_names = replaced("hosts", lambda _: "")
 other_ca = replaced("ca", lambda m: Authority(m.dir / "other", "other").certificate.read_text())

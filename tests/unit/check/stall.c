@@ -96,6 +96,55 @@ static void test_ordinary_set_up_gets_only_a_note(void **state)
     assert_no_warning("not ready to pulse", "leader's host");
 }
 
+static void test_thread_pool_ends_the_promise(void **state)
+{
+    (void)state;
+    fixture_reset();
+    facts.database.row.marked = true;
+    facts.database.row.pulse = 1;
+    facts.database.freshness.evidence = EVIDENCE_RENEWAL;
+    assert_int_equal(finding_level_for("would keep leading"), FINDING_OK);
+    set_value(&facts.nodes[1], "thread_handling", "pool-of-threads");
+    assert_int_equal(finding_level_for("would keep leading"), FINDING_LEVELS);
+    assert_no_warning("thread pool", "before each long schema change");
+}
+
+/* Each endpoint has answered a survey, in a cluster whose nodes have @addresses. */
+static void survey(const char *addresses, uint64_t size)
+{
+    for (size_t i = 0; i < 3; i++) {
+        facts.nodes[i].view.size = size;
+        facts.nodes[i].survey = (struct cluster_view){.known = true, .id = 9, .index = i, .port = 3307};
+        strcpy(facts.nodes[i].survey.addresses, addresses);
+    }
+}
+
+static void test_unlisted_node_is_named_in_a_command(void **state)
+{
+    (void)state;
+    fixture_reset();
+    survey("a:1,b:1,c:1,10.0.0.4:0,,[fd00::5]:3306", 6);
+    assert_no_warning("reaches 3 of", "--endpoint 10.0.0.4:3307 --endpoint '[fd00::5]:3306'. Until");
+    survey("a:1,b:1,c:1,", 4);
+    assert_no_warning("reaches 3 of", "garbd");
+    survey("a:1,b:1,c:1,d:1", 4);
+    facts.nodes[1].server.proxied = true;
+    assert_no_warning("reaches 3 of", "not a proxy");
+}
+
+/* The endpoint of a joining node may have another name than the one that the node publishes. */
+static void test_silent_endpoint_may_be_the_missing_node(void **state)
+{
+    const struct cluster_view old = {.known = true, .id = 8, .index = 1},
+                              new = {.known = true, .id = 9, .addresses = "10.0.0.1:1,10.0.0.2:1"};
+    const struct cluster_view_endpoint endpoints[] = {{"db1", &new}, {"db2", &old}};
+    char flags[64];
+
+    (void)state;
+    assert_int_equal(cluster_view_find_unlisted(endpoints, 2, flags, sizeof flags), 0);
+    assert_int_equal(cluster_view_find_unlisted(endpoints, 1, flags, sizeof flags), 1);
+}
+
 static void set_position(size_t node, const char *committed, const char *asks_for_pause)
 {
     set_value(&facts.nodes[node], "wsrep_last_committed", committed);
@@ -177,6 +226,9 @@ int check_stall_tests(void)
         cmocka_unit_test(test_forget_is_advised_only_after_long_silence),
         cmocka_unit_test(test_missing_stall_protection_is_only_a_notice),
         cmocka_unit_test(test_ordinary_set_up_gets_only_a_note),
+        cmocka_unit_test(test_thread_pool_ends_the_promise),
+        cmocka_unit_test(test_unlisted_node_is_named_in_a_command),
+        cmocka_unit_test(test_silent_endpoint_may_be_the_missing_node),
         cmocka_unit_test(test_stall_names_its_cause),
         cmocka_unit_test(test_mark_that_prevents_a_takeover_fails),
     };
