@@ -23,6 +23,7 @@ SAMPLES = {"PATH": "/srv/a", "ADDRESS": "192.0.2.1", "--floating-ip": "192.0.2.1
 # The help, new leases, the steps of a plan, and texts in drop-ins that must stay as released.
 WITHOUT_LEASE = "verbs.c enable_options.c hook_lint.c setup.c plan.c drop_in.c unit_main.c".split()
 CHANGE_THE_HOST = "enable", "disable", "run", "replay"
+NEED_MORE = {"--watch", "--all", "--account-host"}  # a terminal, /etc/galera-lease or a password
 
 
 def texts(path):
@@ -83,7 +84,7 @@ def refusal(directory, verb, *words):
     """What the program says, if it does not accept the command line."""
     config = directory / "a.conf"
     config.write_text(VALID_CONFIG + 'sync = ["/srv/a", "/etc/app"];\n' * (verb == "files"))
-    if verb in CHANGE_THE_HOST or {"--watch", "--all"} & set(words) or verb == "version":
+    if verb in CHANGE_THE_HOST or NEED_MORE & set(words) or verb == "version":
         code, _, error = run(*verb.split(), *words, "--help")
         return error if code != 0 else ""
     code, _, error = run(*verb.split(), *words, "--config", str(config))

@@ -239,7 +239,7 @@ INVALID_TEXTS = {
             "CONF: fence: is missing (hook: stop it by force)",
             'CONF:5: cgroup: "on" is neither "auto" nor "off"',
             'CONF:10: log_level: "all" is not one of "error", "warning", "info", "debug"',
-            'CONF:8: controller_endpoint: "unix:/t" is not among the endpoints',
+            'CONF:8: controller_endpoint: "unix:/t" is not among the endpoints, and is not "any"',
         ],
     ),
 }
