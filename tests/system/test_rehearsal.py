@@ -120,10 +120,11 @@ def test_old_connections_are_enough_after_a_pause(group, standby):
 
 
 @pytest.mark.slice
-def test_stall_fails_no_rehearsal(group, standby):
-    with write_stall.Ddl(group.lab, 20):
+def test_silent_node_fails_no_rehearsal(group, standby):
+    """Its logins time out, but no old connection answers either."""
+    with faults.firewall(f"ip daddr {group.lab.nodes[2].address} tcp dport 3306 drop")(standby):
         standby.signal(signal.SIGHUP)
-    group.wait_leader()
+        time.sleep(25)  # as long as a firewall for new connections may stay unreported
     assert "event=rehearsal" not in standby.log_text()
 
 
