@@ -62,6 +62,8 @@ class AddressLease(Lease):
                 f"ip address add 10.79.0.{number}/24 dev svc0 && ip link set svc0 up && "
                 f"ip route add 10.80.0.0/16 via {GATEWAY} && systemctl enable --now haproxy"
             )
+        for m in self.machines:  # the kernel reports a new carrier up to a second late
+            wait_for("the link", lambda m=m: "state UP" in m.run("ip link show svc0").stdout, 5)
         self.log.write_text("")
         program = pathlib.Path(__file__).with_name("address_client.py")
         self.client = subprocess.Popen(

@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from shapes import daemon
+from shapes import AT_BOOT, Shape
 from steps import wait_for
 
 SERVICE = "galera-lease@cmon"
@@ -89,7 +89,9 @@ def test_lost_mount_is_noticed_although_the_sandbox_keeps_it(install):
     """ReadWritePaths= binds a directory of that disk, so the sidecar's namespace cannot unmount it."""
     mount = "mount --bind /disk2 /usr/local/app"
     prepare = f"mkdir -p /disk2/var/data /usr/local/app && {mount} && echo 1 >/disk2/var/data/state"
-    lease = install(daemon("disk", synced=("/usr/local/app/var/data",), prepare=prepare)).set_up()
+    files = {"disk.service": f"{AT_BOOT}[Service]\nExecStart=/bin/sleep infinity\n"}
+    shape = Shape("disk", list(files), files, parts=(), synced=("/usr/local/app/var/data",), prepare=prepare)
+    lease = install(shape).set_up()
     try:
         lease.second.run("umount /usr/local/app")
         assert "only the sidecar's sandbox" in lease.wait_warning(lease.first, "not-elected", 30)["text"]
