@@ -63,11 +63,11 @@ def test_quorum_that_needs_the_leaders_node_is_reported(pair, lab):
     leader, standby = pair
     start_leader(leader)
     start_follower(standby)
-    leader.node.query("SET GLOBAL wsrep_provider_options = 'pc.weight=2'")
+    leader.node.set_provider("pc.weight=2")
     try:
         wait_warning(leader, "2 of the cluster's 4 vote(s)")
     finally:
-        leader.node.query("SET GLOBAL wsrep_provider_options = 'pc.weight=1'")
+        leader.node.set_provider("pc.weight=1")
     wait_no_warning(leader)
     lab.nodes[2].stop()
     wait_warning(leader, "1 of the cluster's 2 vote(s)")
