@@ -148,3 +148,15 @@ def test_step_down_all_empties_a_host(site):
     listed = json.loads(host.run("galera-lease step-down --all --json").stdout)
     assert [(one["led"], one["left"]) for one in listed] == [(False, False), (False, False), (True, False)]
     assert [lease.wait_settled()[0] for lease in site.leases.values()] == [other] * len(SHAPES)
+
+
+def test_step_down_all_names_a_lease_that_it_cannot_read(site):
+    host, lease = site.first, next(iter(site.leases.values()))
+    text = (host.root / lease.config).read_text().replace(lease.name, "unread").replace(":3306", ":3305")
+    write(host, "etc/galera-lease/unread.conf", text)
+    try:
+        done = host.run("galera-lease step-down --all --json", check=False)
+    finally:
+        host.run("rm /etc/galera-lease/unread.conf")
+    assert done.returncode == 1 and "it is unknown whether this host leads unread" in done.stderr, done
+    assert json.loads(done.stdout)[-1] == {"lease": "unread", "led": None, "left": None, "exit": None}

@@ -86,7 +86,7 @@ def test_handshakes_back_off_through_a_local_proxy(group, member, server):
     with subprocess.Popen([*member.node.inside(), "haproxy", "-db", "-q", "-f", config]) as proxy:
         try:
             member.start()
-            time.sleep(34)  # the next try is after 64 s
+            time.sleep(34)  # the pauses double: one try comes at 32 s, and the next at 64 s
             before = aborted_connects(server)
             time.sleep(20)
             assert "error=2026" in member.log_text() and aborted_connects(server) == before

@@ -62,8 +62,8 @@ struct member_network {
 };
 
 /*
- * The database nodes on which a member depends (R22.8). Each is named by its instance, which changes when the
- * server restarts. 0: there is none, or it is not known.
+ * The database nodes on which a member depends (R22.8). A node is given by its instance, a number that
+ * changes when the server restarts. The instance 0 means no such node, or an unknown one.
  */
 struct member_nodes {
     uint64_t own;                      /* runs on the member's host */
