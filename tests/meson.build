@@ -39,6 +39,9 @@ foreach name, args : {
   'maintenance': ['--profile', 'maintenance', '--seeds', '50'],
   'retirements': ['--profile', 'retirements', '--seeds', '50'],
   'pulse-edge': ['--profile', 'pulse-edge', '--seeds', '50'],
+  'quick': ['--profile', 'quick', '--seeds', '100'],
+  'quick-all-profiles': ['--quick', '--seeds', '60'],
+  'quick-failover': ['--quick', '--profile', 'failover', '--seeds', '30'],
   'watchdog': ['--profile', 'watchdog', '--seeds', '200'],
 }
   test('sim-' + name, exe_sim, args: args, suite: 'sim', timeout: 300, priority: last)

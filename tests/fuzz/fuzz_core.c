@@ -150,6 +150,8 @@ static void take_pulse(struct world *w, struct input *in, struct lease_row *row)
         row->pulse_ttl_ms = (uint32_t)take_number(in, row->ttl_ms / 2);
     row->marked = w->row.marked;
     row->pulse = w->row.pulse;
+    if (w->config.timing.quick_ttl_ns != 0 && what & 0x10)
+        row->offer = (struct lease_offer){row->version, take_number(in, 1000), {1, 2, take_number(in, 3)}};
     if (what & 0x80) { /* a block (R16) */
         row->stopped = what & 0x10;
         row->retired = what & 0x20;
@@ -172,6 +174,10 @@ static void answer_probe(struct world *w, struct input *in, struct lease_event *
     e->probe.instance = how & 2 ? take_number(in, 1) : next + 1;
     e->probe.view = how & 4 ? take_number(in, 1) : 1;
     e->probe.size = how & 8 ? (uint32_t)take_number(in, count) : count;
+    if (w->config.timing.quick_ttl_ns != 0) {
+        e->probe.pulse = how & 16 ? take_number(in, 2) : 1;
+        e->probe.version = w->row.version;
+    }
 }
 
 static void take_settings(const struct world *w, struct input *in, struct lease_event *e)
@@ -399,6 +405,8 @@ static void configure(struct world *w, struct input *in)
     w->config.endpoint_count = endpoints[c >> 4 & 3];
     w->config.settings.stall_timeout_ns = w->config.timing.ttl_ns * (c & 64 ? 1 : 360);
     w->config.settings.syncs = c & 128;
+    if ((b & 3) == 2 && (b & 8) != 0)
+        lease_timing_set_quick(3 * LEASE_NS_PER_S, &w->config.timing);
     if (c & 1)
         w->config.incarnation.bytes[0] = 1;
     w->row.ttl_ms = (uint32_t)(w->config.timing.ttl_ns / LEASE_NS_PER_MS);

@@ -5,9 +5,7 @@
  */
 #include "canon.h"
 
-#define WORDS_MAX  1024
-#define LEASE_FROM offsetof(struct lease, now)
-#define LEASE_SIZE (offsetof(struct lease, peers) - LEASE_FROM)
+#define WORDS_MAX 2048
 
 /* ------------------------------------------------------------------ a host */
 
@@ -52,6 +50,12 @@ static void add_host(struct host *h)
     canon_add_version(&h->statement.row.version);
     canon_add_epoch(&h->statement.row.epoch_table);
     canon_add_pulse(&h->statement.row.pulse);
+    canon_offer(&h->statement.row);
+    for (struct probe_part *part = h->probe.parts; part < h->probe.parts + NODES_MAX; part++)
+        if (part->pulse != 0) {
+            canon_add_pulse(&part->pulse);
+            canon_add_version(&part->version);
+        }
     if (cluster_pending_probes(h) == 0) {
         h->probe.pulse = false;
         h->probe.nonce = (struct lease_nonce){{0}};
@@ -90,7 +94,9 @@ static void put_row(const struct lease_row *r)
 {
     put_version(&r->version);
     put(r->epoch_table << 32 | (uint64_t)r->ttl_ms << 8 | r->state);
-    put(r->pulse << 2 | r->stopped << 1 | r->marked);
+    put(r->offer.version.counter << 32 | r->pulse << 2 | r->stopped << 1 | r->marked);
+    if (r->offer.ttl_ms != 0)
+        put_bytes(r->offer.instance, NODES_MAX * sizeof r->offer.instance[0]);
     put((uint64_t)(uint8_t)r->holder[1] << 8 | (uint8_t)r->target[1]); /* m1, m2, m3 */
 }
 
@@ -107,7 +113,12 @@ static void put_host(const struct host *h, bool wakes)
 
     put(wakes | (unsigned)h->unattended << 1 | s->slow << 2 | h->hook.migrates << 3 | h->probe.pulse << 4 |
         h->node << 5 | h->cut << 8 | h->probe.nonce.bytes[0] << 16 | h->lost << 24);
-    put_bytes(h->probe.parts, sizeof h->probe.parts);
+    for (const struct probe_part *p = h->probe.parts; p < h->probe.parts + NODES_MAX; p++) {
+        put(p->pulse << 40 | (uint64_t)p->view.id << 32 | p->view.size << 24 | p->instance << 8 | p->ok << 4 |
+            p->state);
+        if (p->pulse != 0)
+            put_version(&p->version);
+    }
     put(h->alive | h->paused << 1 | h->silent << 2 | h->restarts_at_once << 3 | h->save.pending << 4 |
         h->hook.active << 5 | h->hook.slow << 6 | h->hook.kind << 7 | (unsigned)h->promote.state << 11 |
         h->promote.began << 13 | h->controller.alive << 14 | h->controller.ours << 15 | g->alive << 16 |
@@ -144,6 +155,9 @@ static void clear_irrelevant_state(struct world *w)
             h->disk_epoch_seen = 0;
         if (!sidecar_may_end && h->alive && !w->leases[i].shutting_down)
             h->file = (struct state_file){0};
+        if (spec->quick && !spec->downgrades && w->leases[i].bond.quick_deadline_ns != 0 &&
+            !h->save.pending && w->leases[i].disk.deadline_ns <= w->leases[i].bond.quick_deadline_ns)
+            w->leases[i].disk.deadline_ns = 0; /* it decides only when the file is written again */
         if (w->budget[FAULT_LOSS] == 0 && w->lost_epoch == 0)
             h->epoch_seen = h->epoch_seen_at_claim = w->leases[i].epoch_started = 0;
     }
@@ -155,9 +169,26 @@ static void put_cluster(const struct cluster *c)
     for (unsigned n = 0; n < NODES_MAX; n++) {
         const struct cluster_node *node = &c->nodes[n];
 
-        put(node->pulse << 24 | node->view.size << 16 | node->view.id << 8 | node->state);
-        put_row(&node->row);
+        put(node->pulse << 24 | node->view.size << 16 | node->view.id << 8 | node->restarted << 4 |
+            node->state);
+        if (node->state != NODE_ABSENT)
+            put_row(&node->row);
     }
+}
+
+static void put_lease_range(const struct lease *l, size_t from, size_t to)
+{
+    put_bytes((const char *)l + from, to - from);
+}
+
+static void put_lease(const struct lease *l)
+{
+    put(l->config.timing.quick_ttl_ns);
+    put_lease_range(l, offsetof(struct lease, now), offsetof(struct lease, bond));
+    /* Without a quick ttl, these two decide nothing. They are a third of the state. */
+    if (spec->quick)
+        put_lease_range(l, offsetof(struct lease, bond), offsetof(struct lease, name));
+    put_lease_range(l, offsetof(struct lease, name), offsetof(struct lease, peers));
 }
 
 static void put_world(const struct world *w, const bool wakes[HOSTS_MAX])
@@ -180,7 +211,7 @@ static void put_world(const struct world *w, const bool wakes[HOSTS_MAX])
     for (unsigned i = 0; i < spec->hosts; i++) {
         put_host(&w->hosts[i], wakes[i]);
         if (w->hosts[i].alive)
-            put_bytes((const char *)&w->leases[i] + LEASE_FROM, LEASE_SIZE);
+            put_lease(&w->leases[i]);
     }
 }
 
@@ -208,6 +239,8 @@ struct fingerprint canon_fingerprint(const struct world *original)
         wakes[i] = member_due(original, i);
     word_count = 0;
     clear_irrelevant_state(&w);
+    canon_offer(&w.head);
+    canon_offer(&w.before);
     canon_add_version(&w.head.version);
     canon_add_epoch(&w.head.epoch_table);
     canon_add_version(&w.before.version);
@@ -219,11 +252,13 @@ struct fingerprint canon_fingerprint(const struct world *original)
         canon_add_version(&w.cluster.nodes[n].row.version);
         canon_add_epoch(&w.cluster.nodes[n].row.epoch_table);
         canon_add_pulse(&w.cluster.nodes[n].pulse);
+        canon_offer(&w.cluster.nodes[n].row);
     }
     for (unsigned i = 0; i < LATE_MAX; i++)
         if (w.late[i].used) {
             canon_add_version(&w.late[i].expected);
             canon_add_version(&w.late[i].wanted.version);
+            canon_offer(&w.late[i].wanted);
         }
     for (unsigned i = 0; i < spec->hosts; i++) {
         add_host(&w.hosts[i]);

@@ -16,4 +16,5 @@ void canon_deadline(uint64_t *at, uint64_t now);
 void canon_age(uint64_t *at, uint64_t now, uint64_t max_age);
 
 /* canon_lease.c */
+void canon_offer(struct lease_row *row); /* before its version is renamed */
 void canon_add_lease(struct lease *l, const struct host *h);

@@ -6,6 +6,14 @@
  */
 #include "canon.h"
 
+/* Of an offer's version it matters only whether it is the row's. */
+void canon_offer(struct lease_row *row)
+{
+    bool is_current = memcmp(&row->offer.version, &row->version, sizeof row->version) == 0;
+
+    row->offer.version = (struct lease_version){.counter = row->offer.ttl_ms != 0 ? 1 + is_current : 0};
+}
+
 /* Clears the padding between the fields. */
 static void clean_row(struct lease_row *row)
 {
@@ -23,7 +31,9 @@ static void clean_row(struct lease_row *row)
     r.marked = row->marked;
     r.pulse_ttl_ms = row->pulse_ttl_ms;
     r.pulse = row->pulse;
+    r.offer = row->offer;
     r.stopped = row->stopped;
+    canon_offer(&r);
     *row = r;
 }
 
@@ -55,12 +65,12 @@ static void clean_node_list(struct lease_node_list *node_list)
     node_list->endpoints = endpoints;
 }
 
-static void clean_probe(struct lease_probe *probe)
+static void clean_probe(struct lease_probe *probe, const struct host *h)
 {
     struct lease_probe p;
 
     memset(&p, 0, sizeof p);
-    p.id = probe->id != 0;
+    p.id = probe->id == 0 ? 0 : probe->id == h->probe.id ? 1 : 2; /* 2: the round was repeated */
     p.pulse = probe->pulse;
     p.waiting = probe->waiting;
     p.sent_fast_ns = probe->sent_fast_ns;
@@ -101,6 +111,28 @@ static void normalise_pulse_times(struct lease *l, uint64_t slow)
     l->pulse.seen_slow_ns = 0; /* only for reports */
     l->pulse.sent_slow_ns = l->pulse.sent_slow_ns >= l->pulse.since_slow_ns + watch;
     canon_age(&l->pulse.since_slow_ns, slow, watch + lease_timing_endpoint_timeout_ns(t));
+}
+
+static void normalise_quick(struct lease *l, const struct host *h)
+{
+    const struct lease_timing *t = &l->config.timing;
+    const uint64_t watch = lease_timing_watch_ns(t->quick_ttl_ns);
+    /* Only the survey of a paused sidecar is answered in a later tick. */
+    const uint64_t late = spec->budget[FAULT_PAUSE] != 0 ? lease_timing_endpoint_timeout_ns(t) : 0;
+
+    l->bond.round_id = l->bond.round_id != 0;
+    if (l->bond.round_id == 0)
+        l->bond.round_sent_fast_ns = l->bond.pulsed = 0;
+    canon_age(&l->bond.round_sent_fast_ns, h->fast_ns, t->quick_ttl_ns);
+    canon_deadline(&l->bond.quick_deadline_ns, h->fast_ns);
+    canon_deadline(&l->bond.ttl_deadline_ns, h->fast_ns);
+    canon_age(&l->quick.surveyed_slow_ns, h->slow_ns, t->ttl_ns);
+    l->quick.expiry_slow_ns = l->quick.expiry_slow_ns != 0;
+    for (struct lease_reading *r = l->quick.readings; r < l->quick.readings + NODES_MAX; r++) {
+        r->answered_slow_ns = 0; /* only for reports, and to ask more endpoints */
+        canon_age(&r->since_slow_ns, h->slow_ns, watch + late);
+        canon_add_pulse(&r->pulse);
+    }
 }
 
 static void normalise_lease_times(struct lease *l, const struct host *h)
@@ -210,10 +242,12 @@ void canon_add_lease(struct lease *l, const struct host *h)
 {
     normalise_stall_times(l, h->fast_ns);
     normalise_pulse_times(l, h->slow_ns);
+    if (spec->quick)
+        normalise_quick(l, h);
     normalise_lease_times(l, h);
     clear_dead_fields(l);
     clean_op(&l->op);
-    clean_probe(&l->probe);
+    clean_probe(&l->probe, h);
     clean_node_list(&l->node_list);
     clean_node_list(&l->survey.partial);
     clean_node_list(&l->survey.result);

@@ -192,11 +192,20 @@ bool check_excuses_tick(const struct world *w)
 /* True if a controller runs, and its guardian lets it, although the last write has run out (R15). */
 bool check_leads_by_pulses(const struct world *w)
 {
-    for (unsigned i = 0; i < spec->hosts && w->row_age == ttl_ticks(); i++) {
+    for (unsigned i = 0; i < spec->hosts && w->row_age >= (spec->quick ? TTL_TICKS : ttl_ticks()); i++) {
         const struct host *h = &w->hosts[i];
 
         if (h->controller.alive && page_deadline_ns(h->page.word) > h->fast_ns)
             return true;
     }
+    return false;
+}
+
+/* True if a member has sent its claim on the strength of the quick watch. */
+bool check_claims_early(const struct world *w)
+{
+    for (unsigned i = 0; i < spec->hosts && w->row_age < ttl_ticks(); i++)
+        if (w->hosts[i].alive && w->leases[i].role == LEASE_ACQUIRING && w->leases[i].quick.ended)
+            return true;
     return false;
 }

@@ -31,7 +31,7 @@ static bool is_stale(const struct cluster_node *node)
 
 uint64_t cluster_instance(const struct world *w, unsigned n)
 {
-    return w->instance * NODES_MAX + n;
+    return (2 * w->instance + w->cluster.nodes[n].restarted) * NODES_MAX + n;
 }
 
 struct lease_row cluster_row(const struct world *w, unsigned n)
@@ -83,6 +83,30 @@ unsigned cluster_pending_probes(const struct host *h)
     return nodes;
 }
 
+/*
+ * Keeps the worlds quick* small. The next node answers a pending probe before anything else happens. Then a
+ * follower gets the answer to its plain read.
+ */
+bool cluster_allows_move(const struct world *w, struct action a)
+{
+    for (unsigned i = 0; spec->quick && i < spec->hosts; i++) {
+        unsigned pending = cluster_pending_probes(&w->hosts[i]) & ~(unsigned)w->hosts[i].cut;
+        bool is_for_probe = a.move == MOVE_PROBE || a.move == MOVE_FAULT + FAULT_CUT ||
+                            a.move == MOVE_FAULT + FAULT_SLOW_PULSE;
+
+        if (pending != 0)
+            return is_for_probe && a.host == i && a.variant == __builtin_ctz(pending);
+    }
+    for (unsigned i = 0; spec->quick && i < spec->hosts; i++) {
+        const struct host *h = &w->hosts[i];
+
+        if (w->leases[i].role == LEASE_FOLLOWER && h->statement.state == STATEMENT_SENT && !h->silent &&
+            !h->statement.is_write && !h->statement.causal)
+            return a.move == MOVE_EXECUTE && a.host == i;
+    }
+    return true;
+}
+
 static void probe_execute(struct world *w, struct probe *p, unsigned n)
 {
     struct cluster_node *node = &w->cluster.nodes[n];
@@ -95,6 +119,10 @@ static void probe_execute(struct world *w, struct probe *p, unsigned n)
     part->instance = (uint8_t)cluster_instance(w, n);
     part->view = is_stale(node) ? node->view : w->cluster.view;
     part->ok = !p->pulse || (row.marked && memcmp(&row.version.nonce, &p->nonce, sizeof p->nonce) == 0);
+    if (spec->quick && !p->pulse) {
+        part->pulse = row.pulse;
+        part->version = row.version;
+    }
     if (p->pulse && part->ok)
         node->pulse = FIRST_PULSE + ++w->draws;
 }
@@ -116,7 +144,9 @@ static bool probe_answer(struct world *w, unsigned i, unsigned n)
                                       .ok = part->ok,
                                       .instance = part->instance,
                                       .view = part->view.id,
-                                      .size = part->view.size}};
+                                      .size = part->view.size,
+                                      .pulse = part->pulse,
+                                      .version = part->version}};
 
     memset(part, 0, sizeof *part);
     member_feed(w, i, &e);
@@ -136,7 +166,10 @@ static bool delay_pulse(struct world *w, struct probe *p, unsigned n)
 /* The cut begins with the pulse that it holds up. Statements use another node, and are not affected. */
 static bool cut_probes(struct world *w, struct host *h, unsigned n)
 {
-    if (!h->probe.pulse || h->probe.parts[n].state != STATEMENT_SENT || !world_spend_fault(w, FAULT_CUT))
+    bool is_next = spec->nodes <= 3 || h->cut == (1u << n) - 1; /* more nodes are cut in their order */
+
+    if (!h->probe.pulse || h->probe.parts[n].state != STATEMENT_SENT || !is_next ||
+        !world_spend_fault(w, FAULT_CUT))
         return false;
     h->cut |= (uint8_t)(1u << n);
     return true;
@@ -162,7 +195,7 @@ static bool unblock(struct cluster_node *node)
 {
     if (node->state != NODE_BLOCKED)
         return false;
-    *node = (struct cluster_node){.state = NODE_SYNCED, .pulse = node->pulse};
+    *node = (struct cluster_node){.state = NODE_SYNCED, .pulse = node->pulse, .restarted = node->restarted};
     return true;
 }
 
@@ -182,6 +215,18 @@ static bool join_node(struct world *w, unsigned i)
     return true;
 }
 
+/* Node 1 stands for node 2, too. */
+static bool restart_node(struct world *w, unsigned n)
+{
+    struct cluster_node *node = &w->cluster.nodes[n];
+
+    if (n > 1 || node->state != NODE_SYNCED || node->restarted || !world_spend_fault(w, FAULT_NODE_RESTART))
+        return false;
+    *node = (struct cluster_node){.state = NODE_SYNCED, .pulse = FIRST_PULSE, .restarted = true};
+    install_view(&w->cluster);
+    return true;
+}
+
 static bool begin_stall(struct world *w)
 {
     if (!world_spend_fault(w, FAULT_STALL))
@@ -190,10 +235,17 @@ static bool begin_stall(struct world *w)
     return true;
 }
 
+/* Keeps the worlds quick* small: a stall that is there from the start lasts until its end could matter. */
+static bool stall_must_last(const struct world *w)
+{
+    return spec->quick && spec->stalled && w->leases[0].role == LEASE_LEADER && !w->leases[1].quick.ended &&
+           w->leases[1].role == LEASE_FOLLOWER;
+}
+
 /* Later faults would meet no stall, so their budget is dropped. */
 static bool end_stall(struct world *w)
 {
-    if (!w->cluster.stalled)
+    if (!w->cluster.stalled || stall_must_last(w))
         return false;
     w->cluster.stalled = false;
     w->budget_total = 0;
@@ -221,6 +273,7 @@ bool cluster_act(struct world *w, struct action a)
     case MOVE_FAULT + FAULT_BLOCK: return a.host == 0 && make_stale(w, n, FAULT_BLOCK);
     case MOVE_FAULT + FAULT_LEAVE: return a.host == 0 && make_stale(w, n, FAULT_LEAVE);
     case MOVE_FAULT + FAULT_JOIN: return n == 0 && join_node(w, a.host);
+    case MOVE_FAULT + FAULT_NODE_RESTART: return a.host == 0 && restart_node(w, n);
     case MOVE_FAULT + FAULT_CUT: return cut_probes(w, h, n);
     case MOVE_FAULT + FAULT_SLOW_PULSE: return h->cut == 0 && delay_pulse(w, &h->probe, n);
     default: return false;

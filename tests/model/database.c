@@ -30,6 +30,8 @@ static void commit(struct world *w, const struct lease_row *wanted)
     w->before = w->head;
     w->head = *wanted;
     w->head.stopped = w->before.stopped;
+    if (wanted->offer.ttl_ms == 0) /* no write clears the column */
+        w->head.offer = w->before.offer;
     w->row_age = 0;
     /* R14: a running controller counts for S1 and S4 from the commit of its claim. */
     if (spec->adopts && w->hosts[0].controller.alive && strcmp(wanted->holder, host_name(0)) == 0)

@@ -67,6 +67,8 @@ static int run(const char *program, const struct spec *world_spec, const char *s
            r.ticks_to_goal);
     if (world_spec->nodes != 0)
         printf("  in %" PRIu64 " states a member leads beyond its written deadline\n", r.led_by_pulses);
+    if (world_spec->quick)
+        printf("  in %" PRIu64 " states a member claims after the quick ttl\n", r.early_claims);
     if (r.out_of_memory) {
         printf("  the memory was used up: nothing is proven\n");
         return 1;

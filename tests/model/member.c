@@ -157,6 +157,7 @@ struct lease_timing member_timing(void)
     static const uint64_t renew = TICK_NS / 10 * 4;
 
     return (struct lease_timing){.ttl_ns = ttl_ticks() * TICK_NS,
+                                 .quick_ttl_ns = spec->quick ? TTL_TICKS * TICK_NS : 0,
                                  .renew_ns = renew,
                                  .demote_budget_ns = budget,
                                  .kill_budget_ns = budget,
@@ -182,6 +183,10 @@ void member_start(struct world *w, unsigned i, bool adopt)
         config.settings.stall_timeout_ns = 3600 * TICK_NS;
         config.endpoint_count = spec->nodes + spec->budget[FAULT_JOIN];
     }
+    if (spec->one_endpoint && i == 1)
+        config.endpoint_count = 1;
+    if (is_old_sidecar(i) || (spec->downgrades && w->ticks != 0))
+        config.timing.quick_ttl_ns = 0;
     h->alive = true;
     h->restarts_at_once = false;
     memset(&h->hook, 0, sizeof h->hook);
@@ -328,7 +333,8 @@ static bool inject_fault(struct world *w, unsigned i, enum fault fault)
 
     switch ((unsigned)fault) {
     case FAULT_PAUSE:
-        if (!runnable || h->guardian.gone || !world_spend_fault(w, FAULT_PAUSE))
+        if (!runnable || h->guardian.gone || (spec->quick && spec->budget_total > 1 && i != 0) ||
+            !world_spend_fault(w, FAULT_PAUSE))
             return false;
         h->paused = true;
         return true;

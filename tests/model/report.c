@@ -65,6 +65,7 @@ static const char *const faults[FAULTS] = {
     [FAULT_BLOCK] = "FAULT: the applier is blocked",
     [FAULT_LEAVE] = "FAULT: a node leaves",
     [FAULT_JOIN] = "FAULT: a node joins, and this member moves to it",
+    [FAULT_NODE_RESTART] = "FAULT: a node restarts",
     [FAULT_CUT] = "FAULT: its probes are held up",
     [FAULT_SLOW_PULSE] = "FAULT: the answer to its pulse is delayed",
     [FAULT_SLOW_READ] = "FAULT: the answer to its read is delayed",
@@ -84,13 +85,15 @@ static const char *variant_name(struct action a)
     static const char *const check_variants[] = {" hangs", " fails"};
     static const char *const death_variants[] = {", and its sidecar is notified",
                                                  ", and its sidecar is not notified"};
-    static const char *const node_variants[NODES_MAX] = {" (node 0)", " (node 1)", " (node 2)"};
+    static const char *const node_variants[NODES_MAX] = {" (node 0)", " (node 1)", " (node 2)", " (node 3)",
+                                                         " (node 4)"};
 
     switch ((unsigned)a.move) {
     case MOVE_PROBE:
     case MOVE_UNBLOCK:
     case MOVE_FAULT + FAULT_BLOCK:
     case MOVE_FAULT + FAULT_LEAVE:
+    case MOVE_FAULT + FAULT_NODE_RESTART:
     case MOVE_FAULT + FAULT_CUT:
     case MOVE_FAULT + FAULT_SLOW_PULSE: return node_variants[a.variant % NODES_MAX];
     case MOVE_FAULT + FAULT_UNKNOWN: return unknown_variants[a.variant % 3];
@@ -107,7 +110,8 @@ static void print_action(const struct world *w, struct action a)
 {
     bool at_host = a.move != MOVE_TICK && a.move != MOVE_LATE_COMMIT && a.move != MOVE_FAULT + FAULT_LOSS &&
                    a.move != MOVE_UNSTALL && a.move != MOVE_UNBLOCK && a.move != MOVE_FAULT + FAULT_STALL &&
-                   a.move != MOVE_FAULT + FAULT_BLOCK && a.move != MOVE_FAULT + FAULT_LEAVE;
+                   a.move != MOVE_FAULT + FAULT_BLOCK && a.move != MOVE_FAULT + FAULT_LEAVE &&
+                   a.move != MOVE_FAULT + FAULT_NODE_RESTART;
 
     printf("%3" PRIu64 "  %-3s %s%s\n", w->ticks, at_host ? host_name(a.host) : "",
            a.move < MOVE_FAULT ? moves[a.move] : faults[a.move - MOVE_FAULT], variant_name(a));

@@ -160,6 +160,7 @@ static bool expand(uint32_t number, unsigned into, struct search_result *ret)
 {
     world_copy(&next, &current);
     ret->led_by_pulses += check_leads_by_pulses(&current);
+    ret->early_claims += check_claims_early(&current);
     seen.nodes[number].stopped = current.head.stopped;
     if (check_reached_goal(&current))
         seen.nodes[number].fault_free_next = AT_GOAL;
@@ -305,7 +306,9 @@ void search_run(const struct world *first, uint64_t bytes_max, bool verbose, str
 
     if (failing_state == NO_STATE && !ret->out_of_memory) {
         failing_state = find_late_goal(ret);
-        if (failing_state == NO_STATE && spec->nodes != 0 && ret->led_by_pulses == 0)
+        if (failing_state == NO_STATE && spec->takes_early && ret->early_claims == 0)
+            check_fail(RULE_REACH, 0, "no member ever claims before the ttl is over");
+        if (failing_state == NO_STATE && spec->nodes != 0 && !spec->takes_early && ret->led_by_pulses == 0)
             check_fail(RULE_REACH, 0, "no member ever leads beyond its written deadline");
     }
     ret->states = seen.count;

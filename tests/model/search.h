@@ -4,8 +4,8 @@
 
 struct search_result {
     uint64_t states, moves, ticks, memory;
-    uint64_t led_by_pulses; /* states */
-    unsigned ticks_to_goal; /* the most that any state needs without a fault */
+    uint64_t led_by_pulses, early_claims; /* states */
+    unsigned ticks_to_goal;               /* the most that any state needs without a fault */
     unsigned depth;
     bool verbose;        /* prints progress to stderr */
     bool out_of_memory;  /* the memory was used up: nothing is proven */

@@ -12,6 +12,9 @@ static void elect(struct world *w)
 
     for (unsigned i = 0; i < ELECTION_MOVES && (w->ticks == 0 || !check_has_leader(w)); i++)
         world_act_fault_free(w, &a);
+    /* The challenger has then read the offer's nodes once. */
+    while (spec->quick && w->ticks < 2)
+        world_act_fault_free(w, &a);
 }
 
 void world_init(struct world *w)
@@ -121,6 +124,7 @@ static bool act(struct world *w, struct action a)
     case MOVE_FAULT + FAULT_BLOCK:
     case MOVE_FAULT + FAULT_LEAVE:
     case MOVE_FAULT + FAULT_JOIN:
+    case MOVE_FAULT + FAULT_NODE_RESTART:
     case MOVE_FAULT + FAULT_CUT:
     case MOVE_FAULT + FAULT_SLOW_PULSE: return cluster_act(w, a);
     case MOVE_TICK: return a.host == 0 && a.variant == 0 && tick(w);
@@ -133,6 +137,8 @@ bool world_act(struct world *w, struct action a)
     unsigned before = verdict.host;
 
     if (a.move >= MOVE_FAULT && (w->budget[a.move - MOVE_FAULT] == 0 || w->budget_total == 0))
+        return false;
+    if (!cluster_allows_move(w, a))
         return false;
     if (setjmp(assert_trap_escape) != 0) {
         check_fail(RULE_CORE, verdict.host, "%s, in %s: %s", host_name(verdict.host),
@@ -149,7 +155,7 @@ bool world_act(struct world *w, struct action a)
 unsigned world_variants(const struct world *w, unsigned move)
 {
     if (move >= MOVE_FAULT)
-        return w->budget[move - MOVE_FAULT] > 0 ? VARIANTS : 0;
+        return w->budget[move - MOVE_FAULT] > 0 ? (spec->nodes > 3 ? VARIANTS : 4) : 0;
     if (move == MOVE_PROBE || move == MOVE_UNBLOCK)
         return spec->nodes + spec->budget[FAULT_JOIN];
     if (move == MOVE_STOP_REQUEST || move == MOVE_START_LEASE)

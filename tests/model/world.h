@@ -19,8 +19,10 @@
  *   In all other worlds, the answer after a lost one arrives.
  * - Three members meet no fault (calm3). With faults, the search ends only for two members.
  * - S3 is not checked: the world has no controller transactions.
- * - R15 is on only in the worlds stall*, and some of them have a longer ttl. They have no stall_timeout, no
- *   restart of a server, no proxy and no arbitrator.
+ * - R15 is on only in the worlds stall* and quick*, and some of them have a longer ttl. They have no
+ *   stall_timeout, no proxy and no arbitrator.
+ * - In the worlds quick*, the quick ttl is five ticks. The nodes answer a probe at once and in their order,
+ *   unless a fault holds one up. With two faults, only m1 is paused.
  * - A loss takes back one write.
  * - A lease can be stopped, but not retired.
  * - No ttl changes and there are no holds, so R12 and the shorter ttl of R1 are not covered.
@@ -41,7 +43,7 @@
 #include "lease/core/lease.h"
 
 #define HOSTS_MAX 3
-#define NODES_MAX 3
+#define NODES_MAX 5
 #define LATE_MAX  1
 #define TICK_NS   LEASE_NS_PER_S
 #define TTL_TICKS 5
@@ -82,6 +84,7 @@ enum fault {
     FAULT_BLOCK,           /* the applier of a node is blocked for any time: [node] */
     FAULT_LEAVE,           /* a node leaves the cluster, and does not notice: [node] */
     FAULT_JOIN,            /* a node joins, and a follower moves to it; at most once */
+    FAULT_NODE_RESTART,    /* a node returns at once as a new instance, with its first pulse: [node] */
     FAULT_CUT,             /* a host's probes to a node are held up for any time: [node] */
     FAULT_SLOW_PULSE,      /* a node pulses, and its answer takes any time: [node] */
     FAULT_SLOW_READ,       /* the answer to a follower's read takes any time */
@@ -121,7 +124,7 @@ enum move {
 struct action {
     uint8_t move, host, variant;
 };
-#define VARIANTS 4
+#define VARIANTS NODES_MAX
 
 enum statement_state { STATEMENT_NONE, STATEMENT_SENT, STATEMENT_ANSWERED };
 
@@ -144,6 +147,8 @@ struct probe_part {
     bool ok;
     uint8_t instance;
     struct view view;
+    uint64_t pulse; /* these two: in a survey with a quick ttl */
+    struct lease_version version;
 };
 
 struct probe {
@@ -160,6 +165,7 @@ struct cluster_node {
     struct view view;     /* while it is blocked or has left */
     struct lease_row row; /* likewise */
     uint64_t pulse;
+    bool restarted;
 };
 
 struct cluster {
@@ -274,6 +280,10 @@ struct spec {
     bool starts_with_leader;                   /* the search begins when m1 leads */
     bool stalled;                              /* ... in a stall; all faults end when m1 has stopped */
     bool has_old_sidecar;                      /* m2 is a sidecar from before R15 */
+    bool quick;                                /* the members have a quick ttl (R15.17) */
+    bool downgrades;                           /* ... but a sidecar that starts again knows none */
+    bool one_endpoint;                         /* ... and m2 can probe only one node */
+    bool takes_early;                          /* ... and some run must claim before the ttl is over */
     bool survives;                             /* no fault may stop a leader (L2) */
     uint16_t fast[HOSTS_MAX], slow[HOSTS_MAX]; /* what a tick is on each host's clocks, in thousandths */
 };
@@ -326,6 +336,7 @@ bool check_has_leader(const struct world *w);
 bool check_reached_goal(const struct world *w);
 bool check_excuses_tick(const struct world *w);
 bool check_leads_by_pulses(const struct world *w);
+bool check_claims_early(const struct world *w);
 
 /* world.c */
 void world_init(struct world *w);
@@ -357,6 +368,7 @@ struct lease_row cluster_row(const struct world *w, unsigned node);
 bool cluster_delays(const struct world *w, unsigned host); /* its statement must wait */
 void cluster_send_probe(struct world *w, unsigned host, const struct lease_command *c);
 unsigned cluster_pending_probes(const struct host *h); /* one bit for each node */
+bool cluster_allows_move(const struct world *w, struct action a);
 bool cluster_allows_tick(const struct world *w);
 bool cluster_act(struct world *w, struct action a);
 

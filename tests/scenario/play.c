@@ -23,7 +23,7 @@ void play_init(struct play *p, FILE *out)
     for (uint32_t i = 0; i < LEASE_ENDPOINTS_MAX; i++)
         p->nodes[i] = (struct lease_event){
             .type = LEASE_EVENT_PROBE,
-            .probe = {.endpoint = i, .ok = true, .instance = 7 + i, .view = 1, .size = 3}};
+            .probe = {.endpoint = i, .ok = true, .instance = 7 + i, .view = 1, .size = 3, .pulse = 1}};
 }
 
 static bool is_notable(const struct lease_command *c)
@@ -55,7 +55,10 @@ void play_print_commands(struct play *p, const struct lease_commands *commands)
 
         if (c->type == LEASE_COMMAND_WRITE)
             p->expected = c->write.expected;
-
+        if (c->type == LEASE_COMMAND_PROBE) {
+            p->repeat_id = c->probe.id;
+            p->repeat_waiting = c->probe.id != p->lease.probe.id ? c->probe.endpoints : 0;
+        }
         role_coverage_count(&play_coverage, c);
         if (p->terse && !is_notable(c))
             continue;
@@ -160,9 +163,14 @@ static bool answer_probe(struct play *p)
     for (uint32_t i = 0; i < LEASE_ENDPOINTS_MAX && !p->silent; i++) {
         struct lease_event e = p->nodes[i];
 
-        if (!(p->lease.probe.waiting >> i & 1) || e.probe.size == 0)
+        if (!((p->repeat_waiting ?: p->lease.probe.waiting) >> i & 1) || e.probe.size == 0)
             continue;
-        e.probe.id = p->lease.probe.id;
+        e.probe.id = p->repeat_waiting != 0 ? p->repeat_id : p->lease.probe.id;
+        p->repeat_waiting &= ~(1u << i);
+        if (p->config.timing.quick_ttl_ns == 0 || p->lease.probe.pulse)
+            e.probe.pulse = 0;
+        else if (e.probe.version.counter == 0)
+            e.probe.version = p->row.version;
         e.probe.ok = !p->non_primary && (p->row.marked || !p->lease.probe.pulse);
         play_feed(p, &e);
         return true;

@@ -24,6 +24,8 @@ struct play {
     bool pulses;  /* another holder pulses before each read */
     struct lease_event
         nodes[LEASE_ENDPOINTS_MAX]; /* what each endpoint answers to a probe; size 0: nothing */
+    uint32_t repeat_id,
+        repeat_waiting; /* a repeat of the core's round, and the endpoints that owe an answer */
     struct lease_member members[LEASE_MEMBERS_MAX];
     size_t member_count;
 

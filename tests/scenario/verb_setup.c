@@ -44,6 +44,8 @@ static int config_word(struct play *p, const char *word)
         return 0;
     if (strncmp(word, "ttl=", 4) == 0 && parse_duration_ns(word + 4, &value) == 0)
         lease_timing_defaults(value, &p->config.timing);
+    else if (strncmp(word, "quick_ttl=", 10) == 0 && parse_duration_ns(word + 10, &value) == 0)
+        lease_timing_set_quick(value, &p->config.timing);
     else if (strncmp(word, "priority=", 9) == 0 && parse_u64(word + 9, &value) == 0)
         p->config.settings.priority = (uint32_t)value;
     else if (strncmp(word, "restarts=", 9) == 0 && parse_u64(word + 9, &value) == 0)

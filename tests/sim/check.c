@@ -336,10 +336,22 @@ uint64_t check_slewed_ns(const struct world *w, uint64_t ns)
     return ns + ns / (1000000 - w->options.slew_ppm) * w->options.slew_ppm;
 }
 
+/* Where only leaders fail, the quick ttl must work. With the leader's node, Galera's pause comes first. */
+static uint64_t promised_failover_ns(const struct world *w, const struct host *leader)
+{
+    const struct options *o = &w->options;
+    bool loses_node = o->own_nodes && leader->index < w->db.count;
+
+    if (o->timing.quick_ttl_ns == 0 || o->profile->weight[FAULT_LEADER_LOST] == 0 || w->healed)
+        return lease_timing_failover_ns(&o->timing);
+    return max_u64(lease_timing_quick_failover_ns(&o->timing), loses_node ? o->stall_max_ns + S : 0);
+}
+
 /* Where only leaders fail, all priorities are equal. The first candidate then has the lowest name. */
 void check_leader_lost(struct world *w, const struct host *leader)
 {
     w->check->leader_lost_at = w->now;
+    w->check->failover_ns = promised_failover_ns(w, leader);
     w->check->first_candidate = NULL;
     for (unsigned i = w->options.members; w->options.profile->weight[FAULT_LEADER_LOST] != 0 && i-- > 0;) {
         bool loses_node = !w->healed && w->options.own_nodes && i % w->db.count == leader->index;
@@ -354,7 +366,7 @@ void check_failover(struct world *w)
 {
     uint64_t lost_at = w->check->leader_lost_at;
 
-    if (lost_at != 0 && w->now - lost_at > check_slewed_ns(w, lease_timing_failover_ns(&w->options.timing)))
+    if (lost_at != 0 && w->now - lost_at > check_slewed_ns(w, w->check->failover_ns))
         check_fail(w->check, RULE_L4, highest_priority_host(w),
                    "the lost leader is not replaced after %.1f s", (double)(w->now - lost_at) / 1e9);
 }

@@ -80,6 +80,7 @@ struct check {
     uint64_t healed_at;
     uint64_t pulses_until[HOSTS_MAX]; /* no round may extend its lease after this */
     uint64_t leader_lost_at;          /* 0: no failover is timed */
+    uint64_t failover_ns;             /* the time that is promised for it */
     const struct host *first_candidate;
     uint64_t demoted_epoch[HOSTS_MAX];
     uint32_t demoted_by[HOSTS_MAX];

@@ -102,7 +102,7 @@ static bool replace_sidecar(struct world *w)
 {
     unsigned host = (unsigned)random_below(w, w->options.members);
 
-    if ((w->options.downgraded & 1u << host) == 0)
+    if (((w->options.downgraded | w->options.without_quick) & 1u << host) == 0)
         return false;
     w->target = &w->hosts[host];
     return fault_inject(w, FAULT_SIDECAR_KILL);

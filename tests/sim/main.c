@@ -1,11 +1,11 @@
 /*
  * sim: the core, its guardian's page and a Galera cluster in simulated time.
  *
- *     sim [--seeds N] [--first S] [--profile P] [--ttl S] [--rule RULE] [--verbose] [--edges]
+ *     sim [--seeds N] [--first S] [--profile P] [--ttl S] [--quick] [--rule RULE] [--verbose] [--edges]
  *         [--coverage OUTPUT]
  *     sim --controls | --self-test | --profiles
  *
- * --rule: only RULE and the core's own assertions can fail the run.
+ * --quick: the members have a quick ttl. --rule: only RULE and the core's own assertions can fail the run.
  * Exit codes: 0 nothing found, 1 a rule was broken, 2 usage.
  */
 #include <stdio.h>
@@ -27,13 +27,21 @@ static struct world world;
 static bool verbose_log;
 static uint32_t disabled_rules;
 static uint64_t ttl_s; /* 0: each seed has its own */
+static bool quick;
+
+static void choose_options(uint64_t seed, const struct profile *profile, struct options *ret)
+{
+    options_of_seed(seed, profile, ttl_s, ret);
+    if (quick)
+        options_add_quick_ttl(ret);
+}
 
 /* Runs one seed. */
 static void run_seed(uint64_t seed, const struct profile *profile, bool logging, struct check *ret_check)
 {
     struct options options;
 
-    options_of_seed(seed, profile, ttl_s, &options);
+    choose_options(seed, profile, &options);
     check_init(ret_check, profile);
     ret_check->off |= disabled_rules;
     world_init(&world, &options, logging || verbose_log);
@@ -55,7 +63,7 @@ static void print_failure(const char *program, uint64_t seed, const struct profi
     struct stats saved = stats;
     struct options options;
 
-    options_of_seed(seed, profile, ttl_s, &options);
+    choose_options(seed, profile, &options);
     scenario_export_reset();
     run_seed(seed, profile, true, &again);
     stats = saved;
@@ -68,8 +76,8 @@ static void print_failure(const char *program, uint64_t seed, const struct profi
     printf("# Seed %" PRIu64 ", %s: %s\n", seed, check_rule_name(found->rule), found->text);
     scenario_export_print((unsigned)again.host);
     printf("  seed %" PRIu64 ", checker %s. Again: %s --seeds 1 --first %" PRIu64
-           " --profile %s --ttl %" PRIu64 " --verbose\n",
-           seed, check_rule_name(found->rule), program, seed, profile->name, ttl_s);
+           " --profile %s --ttl %" PRIu64 "%s --verbose\n",
+           seed, check_rule_name(found->rule), program, seed, profile->name, ttl_s, quick ? " --quick" : "");
     if (!again.failed)
         printf("  (it did not fail when run again: the simulator is not deterministic)\n");
 }
@@ -120,6 +128,8 @@ static unsigned print_stats(double cpu)
     printf("pulses=%" PRIu64 " stalls=%" PRIu64 " survived=%" PRIu64 " timed-out=%" PRIu64
            " refused-by-the-mark=%" PRIu64 "\n",
            stats.pulses, stats.stalls, stats.stalls_survived, stats.stall_timeouts, stats.marked_refusals);
+    if (stats.offers != 0)
+        printf("offers=%" PRIu64 " early claims=%" PRIu64 "\n", stats.offers, stats.early_claims);
     printf("controllers started=%" PRIu64 " takeovers=%" PRIu64 " guarded commits=%" PRIu64
            " guarded refused=%" PRIu64 " longest time to a leader after healing=%.1f s\n",
            stats.starts, stats.takeovers, stats.guarded, stats.refused_guarded,
@@ -183,7 +193,7 @@ static int run_seeds(const char *program, uint64_t first, uint64_t seeds, const 
         struct options options;
 
         if (verbose || seeds == 1) {
-            options_of_seed(seed, p, ttl_s, &options);
+            choose_options(seed, p, &options);
             options_print(&options);
         }
         run_seed(seed, p, false, &c);
@@ -209,8 +219,8 @@ static int run_seeds(const char *program, uint64_t first, uint64_t seeds, const 
 static int usage(void)
 {
     fprintf(stderr,
-            "usage: sim [--seeds N] [--first S] [--profile P] [--ttl S] [--rule RULE] [--verbose] [--edges] "
-            "[--coverage OUTPUT]\n"
+            "usage: sim [--seeds N] [--first S] [--profile P] [--ttl S] [--quick] [--rule RULE] [--verbose] "
+            "[--edges] [--coverage OUTPUT]\n"
             "       sim --controls | --self-test | --profiles\n");
     return 2;
 }
@@ -254,6 +264,8 @@ int main(int argc, char *argv[])
 
         if (strcmp(argv[i], "--verbose") == 0) {
             verbose = verbose_log = true;
+        } else if (strcmp(argv[i], "--quick") == 0) {
+            quick = true;
         } else if (strcmp(argv[i], "--edges") == 0) {
             edges = true;
         } else if (strcmp(argv[i], "--coverage") == 0 && value) {

@@ -94,6 +94,34 @@ static void choose_file_options(uint64_t *r, struct options *o)
         o->without_sync |= (uint32_t)(draw(r, 0, 11) == 0) << i;
 }
 
+/* A quarter to a half of the ttl, mostly with three to five nodes. */
+void options_add_quick_ttl(struct options *o)
+{
+    const struct profile *p = o->profile;
+    uint64_t r = ~o->seed;
+    uint64_t quick_ns = max_u64(o->timing.ttl_ns / 100 * draw(&r, 25, 50), (p->watchdog ? 3 : 2) * S);
+    unsigned nodes = (unsigned)draw(&r, 3, NODES_MAX);
+
+    if (o->timing.quick_ttl_ns != 0)
+        return;
+    if (p->edge) {
+        o->timing.quick_ttl_ns = quick_ns;
+        o->timing.renew_ns = o->timing.demote_budget_ns = quick_ns / 20;
+        o->timing.margin_ns = o->timing.kill_budget_ns = quick_ns / 50;
+    } else {
+        lease_timing_set_quick(quick_ns, &o->timing);
+        o->hook_ns = min_u64(o->hook_ns, quick_ns / 10);
+    }
+    if (p->stable_leader) /* not promised: a proxy can move the pulses off a majority */
+        o->proxy = false;
+    if (p->watchdog)
+        o->timing.margin_ns = max_u64(o->timing.margin_ns, feed_margin_ns(1, 1));
+    if (draw(&r, 0, 1) == 0 && o->endpoints == o->nodes)
+        o->endpoints = o->nodes = nodes;
+    if (draw(&r, 0, 2) == 0 && !p->can_pulse)
+        o->without_quick = (uint32_t)draw(&r, 0, (1u << o->members) - 1);
+}
+
 struct lease_timing options_timing(const struct options *o, unsigned host)
 {
     struct lease_timing t = o->timing;
@@ -165,6 +193,8 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
     choose_stall_options(&r, o);
     choose_local_only(&r, o);
     choose_file_options(&r, o);
+    if (p->quick)
+        options_add_quick_ttl(o);
 }
 
 void options_print(const struct options *o)
@@ -184,7 +214,8 @@ void options_print(const struct options *o)
     for (unsigned i = 0; i < o->members; i++)
         printf("%s%u", i ? "," : "", o->priority[i]);
     printf(" aim=%u%% stall_timeout=%gs endpoints=%u proxy=%d garbd=%d downgraded=%x mixed_ttl=%d "
-           "local_only=%d without_sync=%x\n",
+           "local_only=%d without_sync=%x quick_ttl=%gs without_quick=%x\n",
            o->aim_percent, (double)o->stall_timeout_ns / 1e9, o->endpoints, o->proxy, o->arbitrator,
-           o->downgraded, o->mixed_ttl, o->local_only, o->without_sync);
+           o->downgraded, o->mixed_ttl, o->local_only, o->without_sync, (double)o->timing.quick_ttl_ns / 1e9,
+           o->without_quick);
 }

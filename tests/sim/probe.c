@@ -63,6 +63,11 @@ void probe_on_arrival(struct world *w, const struct event *e)
         n->pulse++;
         stats.pulses++;
     }
+    if (!s->pulses && w->hosts[e->a].sidecar.lease.config.timing.quick_ttl_ns != 0) {
+        s->row = database_row(w, s->node, applied);
+        s->row.pulse = fault_active(w, &w->hosts[e->a], FAULT_PULSE_UNREADABLE) ? 0 : n->pulse;
+        ok = ok && applied->exists;
+    }
     s->answer = ok ? LEASE_RESULT_OK : LEASE_RESULT_REFUSED;
     s->instance = n->state == NODE_UP ? n->instance : 0;
     s->cluster = applied->cluster;
@@ -79,7 +84,9 @@ void probe_on_answer(struct world *w, const struct event *e)
                                           .ok = s->answer == LEASE_RESULT_OK,
                                           .instance = s->instance,
                                           .view = s->cluster.id,
-                                          .size = s->cluster.size}};
+                                          .size = s->cluster.size,
+                                          .pulse = s->row.pulse,
+                                          .version = s->row.version}};
     bool arrives = h->sidecar.gen == e->gen && w->from_node[e->a][s->node] && !w->drop_answers[e->a];
 
     statement_free(w, (unsigned)e->arg);

@@ -209,6 +209,25 @@ const struct profile profiles[] = {
      .members_max = 3,
      .aim_percent = 20,
      .edge = true},
+    {.name = "quick",
+     .purpose = "R15: a quick ttl, while links fail one way, and nodes and sidecars come and go",
+     .weight = {[FAULT_LEASE_HANGS] = 14,
+                [FAULT_LINK] = 14,
+                [FAULT_CUT_OFF] = 4,
+                [FAULT_LOST_ANSWERS] = 4,
+                [FAULT_SLOW] = 4,
+                [FAULT_EVICTION] = 2,
+                NODE_FAULTS,
+                [FAULT_REWIND] = 2,
+                [FAULT_CLUSTER_CRASH] = 1,
+                [FAULT_HOLD] = 1,
+                [FAULT_UNHOLD] = 2,
+                [FAULT_SIDECAR_PAUSE] = 3,
+                [FAULT_BOTH_RESTART] = 3,
+                [FAULT_DOWNGRADE] = 3},
+     .members_min = 2,
+     .aim_percent = 20,
+     .quick = true},
     {.name = "namesakes",
      .purpose = "R10: two members with one name",
      .weight = {PROCESS_FAULTS, NETWORK_FAULTS},
@@ -355,7 +374,7 @@ const struct profile profiles[] = {
 };
 const unsigned profile_count = sizeof profiles / sizeof profiles[0];
 const unsigned profile_random_count = 16;
-const unsigned profile_first_control = 28;
+const unsigned profile_first_control = 29;
 
 const struct profile *profile_find(const char *name)
 {

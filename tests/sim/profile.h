@@ -19,6 +19,7 @@ struct profile {
     bool escaped;     /* every controller leaves its session and cgroup */
     bool one_machine; /* hosts differ only in their boot ids */
     bool watchdog;    /* hosts have one; a guardian need not be there */
+    bool quick;       /* the members have a quick ttl; --quick gives one to any profile */
     bool edge;        /* every bound that is promised is used up, all at the same time */
 };
 
@@ -30,5 +31,6 @@ const struct profile *profile_find(const char *name);
 const struct profile *profile_of_seed(uint64_t seed);
 /* @ttl_s 0: the seed chooses the ttl. */
 void options_of_seed(uint64_t seed, const struct profile *profile, uint64_t ttl_s, struct options *ret);
+void options_add_quick_ttl(struct options *o);
 struct lease_timing options_timing(const struct options *o, unsigned host);
 void options_print(const struct options *o);

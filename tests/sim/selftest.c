@@ -103,6 +103,7 @@ static void exercise_l3(struct world *w, bool broken)
 static void exercise_l4(struct world *w, bool broken)
 {
     w->check->leader_lost_at = w->now;
+    w->check->failover_ns = lease_timing_failover_ns(&w->options.timing);
     w->now += check_slewed_ns(w, lease_timing_failover_ns(&w->options.timing)) + broken;
     check_failover(w);
 }

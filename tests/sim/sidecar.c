@@ -146,6 +146,8 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
                lease_write_name(c->write.kind), c->write.wanted.version.epoch,
                c->write.wanted.version.counter, c->write.wanted.ttl_ms);
         check_write(w, h, c);
+        stats.offers += c->write.wanted.offer.ttl_ms != 0;
+        stats.early_claims += c->write.kind == LEASE_WRITE_ACQUIRE && s->lease.quick.ended;
         if (s->lease.role == LEASE_ACQUIRING || c->write.kind == LEASE_WRITE_RELEASE)
             aim_at(w, h, w->options.aim_percent * (c->write.kind == LEASE_WRITE_RENEW ? 3 : 1));
         if (c->write.kind == LEASE_WRITE_ACQUIRE)
@@ -402,6 +404,8 @@ void sidecar_start(struct world *w, struct host *h)
     s->alive = true;
     s->old_version = (o->downgraded & 1u << h->index) && random_chance(w, 50);
     config.settings.stall_timeout_ns = s->old_version ? 0 : o->stall_timeout_ns;
+    if (s->old_version || ((o->without_quick & 1u << h->index) && random_chance(w, 50)))
+        config.timing.quick_ttl_ns = 0;
     s->gen++;
     s->clocks = (struct clocks){.fast_ns = S, .slow_ns = S};
     clock_sample(h, w->now, &s->clocks); /* the clocks count from the first sample */

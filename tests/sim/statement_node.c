@@ -173,6 +173,8 @@ void statement_on_arrival(struct world *w, unsigned id)
         return;
     }
     block_carry_over(&s->row, &seen);
+    if (s->row.offer.ttl_ms == 0) /* no write clears the column */
+        s->row.offer = seen.offer;
     if (!s->guarded && w->db.nodes[s->node].skips_replication) {
         database_write_locally(w, s->node, &s->row);
         send_answer(w, id, LEASE_RESULT_OK);

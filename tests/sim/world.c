@@ -246,6 +246,9 @@ void world_init(struct world *w, const struct options *o, bool logging)
         simlog_reset();
     memset(w->to_node, true, sizeof w->to_node);
     memset(w->from_node, true, sizeof w->from_node);
+    if (o->timing.quick_ttl_ns !=
+        0) /* new servers may have lost commits, and that wait is a whole ttl (R4) */
+        w->recovered_at = 2 * o->timing.ttl_ns + 5 * S;
     database_init(w);
     files_init(w);
     for (unsigned i = 0; i < o->members; i++) {

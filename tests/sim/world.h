@@ -236,9 +236,10 @@ struct options {
     uint64_t stall_timeout_ns;
     unsigned endpoints; /* that are probed */
     bool proxy, arbitrator;
-    bool local_only;       /* each member has only its own node as an endpoint */
-    uint32_t downgraded;   /* hosts that may start a sidecar from before R15, one bit each */
-    uint32_t without_sync; /* hosts that lack the option sync, one bit each */
+    bool local_only;        /* each member has only its own node as an endpoint */
+    uint32_t downgraded;    /* hosts that may start a sidecar from before R15, one bit each */
+    uint32_t without_sync;  /* hosts that lack the option sync, one bit each */
+    uint32_t without_quick; /* hosts that may start a sidecar that pulses, but knows no offers */
     bool mixed_ttl; /* some members have a shorter one; no commit or row is lost then (docs/limits.md) */
 };
 
@@ -327,6 +328,7 @@ struct stats {
     struct role_coverage coverage; /* changes of role */
     uint64_t answers[LEASE_RESULT_UNKNOWN + 1], late_commits, non_primary, lost_commits;
     uint64_t pulses, stalls, stalls_survived, stall_timeouts, marked_refusals;
+    uint64_t offers, early_claims; /* writes with an offer; claims after the quick ttl */
     uint64_t failovers, failover_ns,
         upsets; /* lost leaders; those that the first candidate did not replace */
     uint64_t confirmed_stops, heads;

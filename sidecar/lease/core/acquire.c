@@ -89,7 +89,8 @@ static void drive_claim(struct lease *l, struct lease_commands *out)
         send_write(l, out, LEASE_WRITE_RESUME);
     else if (watch_blocked(l) && !l->controller.stopped) /* R16: blocked, so the adoption fails */
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
-    else if (!watch_blocked(l) && l->now.slow_ns >= watch_takeable_slow_ns(l))
+    else if (!watch_blocked(l) &&
+             (l->now.slow_ns >= watch_takeable_slow_ns(l) || l->now.slow_ns >= quick_watch_expiry_slow_ns(l)))
         send_write(l, out, LEASE_WRITE_ACQUIRE);
     else /* meanwhile the lease was blocked (R16), or the database was restarted or lost its quorum (R4) */
         leave_fence(l, out, LEASE_REASON_LOST);

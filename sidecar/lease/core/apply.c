@@ -119,8 +119,10 @@ static void apply_write(struct lease *l, const struct lease_event *e, struct lea
     struct lease_op op = l->op;
 
     l->op.id = 0;
-    if (e->write.denied)
+    if (e->write.denied) {
         node_list_drop_with_survey(l);
+        quick_apply_denied_write(l, &op);
+    }
     if (e->write.denied && op.kind == LEASE_WRITE_BUMP && l->holding)
         l->writes.unresolved = true; /* R16: a read shows if an operator stopped or retired the lease */
     resolve_result(l, out, &op, e->write.result, NULL);

@@ -70,6 +70,7 @@ static void emit_extend(struct lease *l, struct lease_commands *out)
 
 void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until_ns)
 {
+    l->bond.ttl_deadline_ns = min_u64(l->bond.ttl_deadline_ns, until_ns);
     if (l->deadline_ns == 0 || until_ns >= l->deadline_ns)
         return;
     l->deadline_ns = until_ns;
@@ -83,7 +84,9 @@ void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until_
  */
 static bool disk_lags(const struct lease *l)
 {
-    return sub_ns(l->deadline_ns, l->disk.deadline_ns) >= lease_timing_heartbeat_ns(&l->config.timing);
+    const struct lease_timing shortest = lease_timing_shortest(&l->config.timing);
+
+    return sub_ns(l->deadline_ns, l->disk.deadline_ns) >= lease_timing_heartbeat_ns(&shortest);
 }
 
 /* Gives a new deadline to the guardian, and saves it in the state file. */

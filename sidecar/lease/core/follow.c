@@ -220,7 +220,7 @@ static void poll_row(struct lease *l, struct lease_commands *out)
     bool behind = l->watch.row_known && l->row.version.epoch < l->epoch_seen &&
                   l->now.slow_ns >= follow_claim_due_slow_ns(l);
 
-    send_read(l, out, release_due || behind ? READ_CAUSAL : READ_PLAIN);
+    send_read(l, out, release_due || behind || quick_watch_awaits_commits(l) ? READ_CAUSAL : READ_PLAIN);
 }
 
 /*
@@ -242,7 +242,7 @@ static bool late_claim_landed(const struct lease *l)
 static bool read_proves_expiry(const struct lease *l)
 {
     return l->watch.read_fast_ns == l->now.fast_ns && !l->watch.may_lag &&
-           watch_pulse_expired(l, watch_takeable_slow_ns(l));
+           (watch_pulse_expired(l, watch_takeable_slow_ns(l)) || l->quick.expiry_slow_ns != 0);
 }
 
 /*

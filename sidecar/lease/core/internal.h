@@ -103,6 +103,37 @@ static inline bool stop_is_long(const struct lease *l)
     return l->stop.phase == LEASE_STOP_LONG_DEMOTE || l->stop.phase == LEASE_STOP_WAIT;
 }
 
+/* Is @id that of the command @first, or of a later one? Ids wrap around. */
+static inline bool id_is_since(uint32_t id, uint32_t first)
+{
+    return first != 0 && id - first < UINT32_MAX / 2;
+}
+
+/* These take the instances of a node list or of an offer. */
+static inline unsigned count_nodes(const uint64_t instance[LEASE_ENDPOINTS_MAX])
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < LEASE_ENDPOINTS_MAX; i++)
+        count += instance[i] != 0;
+    return count;
+}
+
+/* The place of @wanted; LEASE_ENDPOINTS_MAX: it is not listed. */
+static inline unsigned find_node(const uint64_t instance[LEASE_ENDPOINTS_MAX], uint64_t wanted)
+{
+    unsigned i = 0;
+
+    while (i < LEASE_ENDPOINTS_MAX && (wanted == 0 || instance[i] != wanted))
+        i++;
+    return i;
+}
+
+static inline unsigned majority_of(const uint64_t instance[LEASE_ENDPOINTS_MAX])
+{
+    return count_nodes(instance) / 2 + 1;
+}
+
 /* lease.c */
 struct lease_command *lease_emit(struct lease_commands *out, enum lease_command_type type);
 void lease_emit_note(struct lease *l, struct lease_commands *out, enum lease_note note,
@@ -243,6 +274,8 @@ void node_list_apply_confirmed_write(struct lease *l, const struct lease_op *op)
 void node_list_apply_endpoints(struct lease *l, const struct lease_event *e);
 void node_list_drop(struct lease *l);
 void node_list_drop_with_survey(struct lease *l);
+uint32_t node_list_emit_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
+void node_list_survey_anew(struct lease *l);
 void node_list_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
 void node_list_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out);
 uint64_t node_list_probe_timeout_fast_ns(const struct lease *l);
@@ -252,12 +285,38 @@ uint64_t node_list_wait_until_fast_ns(const struct lease *l);
 bool node_list_wait_before_start(struct lease *l, struct lease_commands *out);
 
 /* stall.c */
+bool stall_may_pulse(const struct lease *l);
 uint64_t stall_next_round_fast_ns(const struct lease *l);
 void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out);
 void stall_apply_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op);
 void stall_drive_probes(struct lease *l, struct lease_commands *out);
 bool stall_in_grace(const struct lease *l);
 bool stall_suspected(const struct lease *l);
+
+/* quick_hold.c */
+enum lease_quick_cause quick_pulse_obstacle(const struct lease *l);
+enum lease_quick_cause quick_offer_obstacle(const struct lease *l);
+bool quick_is_bound(const struct lease *l);
+void quick_bind_if_possible(struct lease *l, struct lease_commands *out);
+bool quick_may_offer(const struct lease *l);
+void quick_fill_offer(const struct lease *l, struct lease_row *wanted);
+void quick_limit_deadline(struct lease *l);
+void quick_apply_confirmed_write(struct lease *l, const struct lease_op *op, bool is_retry);
+void quick_apply_denied_write(struct lease *l, const struct lease_op *op);
+void quick_open_count(struct lease *l, uint32_t round_id);
+void quick_count_pulse(struct lease *l, const struct lease_event *e, struct lease_commands *out);
+
+/* quick_watch.c */
+bool quick_watch_is_offered(const struct lease *l);
+bool quick_watch_is_wanted(const struct lease *l);
+bool quick_watch_is_ready(const struct lease *l);
+void quick_watch_restart(struct lease *l);
+void quick_watch_track_read(struct lease *l, const struct lease_event *e);
+void quick_watch_apply_causal_read(struct lease *l);
+void quick_watch_apply_survey(struct lease *l, const struct lease_event *e);
+uint64_t quick_watch_survey_due_slow_ns(const struct lease *l);
+bool quick_watch_awaits_commits(const struct lease *l);
+uint64_t quick_watch_expiry_slow_ns(const struct lease *l);
 
 /* invariant.c */
 void invariant_check(const struct lease *l, const struct lease_commands *out);

@@ -18,7 +18,7 @@ static void check_holding_and_stop(const struct lease *l)
     if (l->role == LEASE_FOLLOWER)
         lease_assert(l->controller.stopped && !l->holding && l->stop.phase == LEASE_STOP_NONE);
     if (!l->holding) /* R15: only a holder extends the lease in a write stall */
-        lease_assert(!l->probe.pulse && l->node_list.endpoints == 0);
+        lease_assert(!l->probe.pulse && l->node_list.endpoints == 0 && !quick_is_bound(l));
     if (l->stop.phase == LEASE_STOP_CONFIRMED)
         lease_assert(l->controller.stopped);
     if (!l->controller.stopped && l->started && l->role == LEASE_DEMOTING)

@@ -93,6 +93,7 @@ void lease_clear_holding(struct lease *l)
     memset(l->handover.target, 0, sizeof l->handover.target);
     memset(&l->hold, 0, sizeof l->hold);
     l->stall = (struct lease_stall){0};
+    l->bond = (struct lease_bond){0};
     node_list_drop(l);
 }
 
@@ -306,5 +307,7 @@ struct lease_now lease_next_wakeup(const struct lease *l)
         if (at > l->now.slow_ns)
             wake.slow_ns = at;
     }
+    if (quick_watch_survey_due_slow_ns(l) > l->now.slow_ns)
+        wake.slow_ns = min_u64(wake.slow_ns, quick_watch_survey_due_slow_ns(l));
     return wake;
 }

@@ -212,6 +212,19 @@ enum lease_stall_cover {
 };
 enum lease_stall_cover lease_stall_cover(const struct lease *lease);
 
+/* Why this member does not use its quick ttl (R15.17), as a holder or as a challenger. */
+enum lease_quick_cause {
+    LEASE_QUICK_USED, /* it does, or has no reason to: it has no quick ttl, or no lease to keep or to take */
+    LEASE_QUICK_NO_PULSES,    /* stall_timeout is shorter than the ttl, or the server is standalone */
+    LEASE_QUICK_OLD_MEMBER,   /* another member does not read pulses, or the schema has none */
+    LEASE_QUICK_NO_NODE_LIST, /* holder: some member of the cluster takes no pulses from it */
+    LEASE_QUICK_FEW_NODES,    /* holder: the cluster has fewer than three nodes */
+    LEASE_QUICK_NOT_STORED,   /* holder: the schema lacks the column for offers, or has denied one */
+    LEASE_QUICK_NOT_OFFERED,  /* challenger: the row has no offer */
+    LEASE_QUICK_UNREAD_NODES, /* challenger: it has read too few of the offer's nodes */
+};
+enum lease_quick_cause lease_quick_cause(const struct lease *lease);
+
 /* How long a sidecar may wait to claim the lease for a controller that already runs (adoption, R14). */
 uint64_t lease_adoption_timeout_ns(const struct lease_timing *timing);
 

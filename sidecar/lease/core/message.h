@@ -68,6 +68,15 @@ enum lease_row_state {
     LEASE_ROW_HANDOVER, /* held, and about to be released: followers poll quickly */
 };
 
+/*
+ * R15.17: the holder's word that its lease ends after ttl_ms, unless it pulses on a majority of these nodes.
+ */
+struct lease_offer {
+    struct lease_version version;           /* of the write that made it; it counts for no other */
+    uint64_t ttl_ms;                        /* the quick ttl; 0: no offer */
+    uint64_t instance[LEASE_ENDPOINTS_MAX]; /* the nodes, in any order; 0: an unused place */
+};
+
 struct lease_row {
     struct lease_version version;
     uint32_t ttl_ms;
@@ -80,6 +89,7 @@ struct lease_row {
     bool marked;                     /* its holder may extend it by pulses (R15) */
     uint32_t pulse_ttl_ms;           /* how long a pulse lasts, if less than ttl_ms; else 0 */
     uint64_t pulse;                  /* in a read: the answering node's pulse counter; 0: unreadable */
+    struct lease_offer offer;        /* in a read: as stored, so perhaps that of an earlier write */
     bool stopped;                    /* in a read: an operator has stopped the lease: no claims (R16) */
     bool retired;  /* in a read: an operator has barred claims, without stopping the controller */
     bool reviving; /* in a read: retired, but the member retired_by may claim */
@@ -329,6 +339,10 @@ struct lease_event {
             uint64_t instance;
             uint64_t view; /* wsrep_cluster_conf_id */
             uint32_t size; /* wsrep_cluster_size */
+            /* In a survey with a quick ttl: the node's pulse and row. 0: unreadable, or it stores no offers.
+             */
+            uint64_t pulse;
+            struct lease_version version;
         } probe;
         struct {
             uint32_t id;

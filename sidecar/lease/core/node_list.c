@@ -103,18 +103,34 @@ void node_list_apply_endpoints(struct lease *l, const struct lease_event *e)
     l->probe = (struct lease_probe){0};
 }
 
-void node_list_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse)
+/* Returns the probe's id. */
+uint32_t node_list_emit_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse)
 {
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_PROBE);
 
-    l->probe = (struct lease_probe){
-        .id = lease_next_id(l), .pulse = pulse, .waiting = endpoints, .sent_fast_ns = l->now.fast_ns};
-    l->survey.partial = (struct lease_node_list){0};
-    c->probe.id = l->probe.id;
+    c->probe.id = lease_next_id(l);
     c->probe.endpoints = endpoints;
     c->probe.pulse = pulse;
     if (pulse)
         c->probe.nonce = l->own.nonce;
+    quick_open_count(l, pulse ? c->probe.id : 0);
+    return c->probe.id;
+}
+
+void node_list_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse)
+{
+    uint32_t id = node_list_emit_probe(l, out, endpoints, pulse);
+
+    l->probe =
+        (struct lease_probe){.id = id, .pulse = pulse, .waiting = endpoints, .sent_fast_ns = l->now.fast_ns};
+    l->survey.partial = (struct lease_node_list){0};
+}
+
+/* Gives up the running survey, and makes the next one due. */
+void node_list_survey_anew(struct lease *l)
+{
+    l->probe = (struct lease_probe){0};
+    l->survey.sent_fast_ns = 0;
 }
 
 static void end_survey(struct lease *l, bool complete)
@@ -148,6 +164,9 @@ static void apply_survey_result(struct lease *l, const struct lease_event *e)
     struct lease_node_list *partial = &l->survey.partial;
     bool ok = e->probe.ok && e->probe.instance != 0;
 
+    if (ok)
+        l->stores_offers = e->probe.pulse != 0;
+    quick_watch_apply_survey(l, e);
     if (ok && e->probe.view > partial->view)
         *partial = (struct lease_node_list){.view = e->probe.view};
     /*
@@ -165,8 +184,11 @@ static void apply_survey_result(struct lease *l, const struct lease_event *e)
 void node_list_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     uint32_t bit = e->probe.endpoint < LEASE_ENDPOINTS_MAX ? 1u << e->probe.endpoint : 0;
+    /* R15.19: the pulse of a repeat is later than the round that still waits for that node, so it counts. */
+    bool is_repeat = l->probe.pulse && quick_is_bound(l) && id_is_since(e->probe.id, l->probe.id);
 
-    if (e->probe.id != l->probe.id || (l->probe.waiting & bit) == 0)
+    quick_count_pulse(l, e, out);
+    if ((e->probe.id != l->probe.id && !is_repeat) || (l->probe.waiting & bit) == 0)
         return;
     l->probe.waiting &= ~bit;
     if (l->probe.pulse)
@@ -204,19 +226,31 @@ static bool claim_is_near(const struct lease *l)
 }
 
 /*
- * Sends a survey if one is due. A member surveys even before it takes the lease: its controller may stall the
- * cluster's writes as soon as it starts, and pulses then need the node list.
+ * A member surveys even before it takes the lease: its controller may stall the cluster's writes as soon as
+ * it starts, and pulses then need the node list.
  */
+static bool survey_is_due(const struct lease *l)
+{
+    const struct lease_timing *t = &l->config.timing;
+    uint64_t interval_ns = l->holding ? lease_timing_shortest(t).ttl_ns : t->ttl_ns / 5;
+
+    if (l->probe.id != 0 || !(l->holding || claim_is_near(l)))
+        return false;
+    return l->survey.sent_fast_ns == 0 || l->now.fast_ns >= add_ns(l->survey.sent_fast_ns, interval_ns);
+}
+
+/* Sends a survey if one is due. One for the quick watch replaces a survey that waits for a silent node. */
 void node_list_drive_survey(struct lease *l, struct lease_commands *out)
 {
-    uint64_t interval_ns = l->config.timing.ttl_ns / (l->holding ? 1 : 5);
-    uint32_t known = l->survey.result.endpoints;
+    bool is_for_watch = l->now.slow_ns >= quick_watch_survey_due_slow_ns(l);
+    uint32_t known = is_for_watch && !quick_watch_is_ready(l) ? 0 : l->survey.result.endpoints;
 
-    if (!pulses_enabled(l) || l->probe.id != 0 || !(l->holding || claim_is_near(l)))
-        return;
-    if (l->survey.sent_fast_ns != 0 && l->now.fast_ns < add_ns(l->survey.sent_fast_ns, interval_ns))
+    if (!pulses_enabled(l) || !(survey_is_due(l) || is_for_watch))
         return;
     l->survey.sent_fast_ns = l->now.fast_ns;
+    l->quick.surveyed_slow_ns = l->now.slow_ns;
+    l->quick.quiet = 0;
+    l->quick.outdated = false;
     node_list_send_probe(l, out, known != 0 ? known : (1u << l->config.endpoint_count) - 1, false);
 }
 

@@ -96,6 +96,10 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
     apply_retry_limit(l, op, limit_ns);
     /* R15: while Galera stalled writes, stall.c may have set a later deadline than this write. Keep it. */
     l->deadline_ns = max_u64(l->deadline_ns, l->stall.deadline_ns);
+    quick_apply_confirmed_write(l, op, limit_ns != 0);
+    if (claim && l->quick.ended) /* the last survey may still wait for the old holder's node */
+        node_list_survey_anew(l);
+    quick_watch_restart(l);
     l->writes.renewal_sent_fast_ns = op->sent_fast_ns;
     l->epoch_seen = max_u64(l->epoch_seen, l->own.epoch);
     l->row = op->wanted;
@@ -174,6 +178,7 @@ static void resolve_write(struct lease *l, struct lease_commands *out, const str
             l->watch.since_slow_ns = l->now.slow_ns;
             l->watch.may_lack_commits = false;
             l->pulse = (struct lease_pulse_watch){0};
+            quick_watch_restart(l);
             handle_release(l, out);
         } else {
             handle_confirmed_write(l, out, op);

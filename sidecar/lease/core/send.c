@@ -86,6 +86,7 @@ static void fill_wanted_row(struct lease *l, enum lease_write kind, const struct
     w->marked = kind != LEASE_WRITE_RELEASE && node_list_should_mark(l);
     if (w->marked && w->ttl_ms > l->config.timing.ttl_ns / LEASE_NS_PER_MS)
         w->pulse_ttl_ms = (uint32_t)(l->config.timing.ttl_ns / LEASE_NS_PER_MS);
+    quick_fill_offer(l, w);
 }
 
 /* R1: brings our deadline forward before we send a shorter ttl, because the write may commit unanswered. */
@@ -102,13 +103,15 @@ static void shorten_deadline(struct lease *l, struct lease_commands *out, uint64
  */
 static bool shorten_saved_deadline(struct lease *l, struct lease_commands *out)
 {
-    uint64_t until_ns = from_now(l, lease_timing_valid_ns(wanted_ttl_ns(l)));
+    uint64_t ttl_ns = quick_may_offer(l) ? l->config.timing.quick_ttl_ns : wanted_ttl_ns(l);
+    uint64_t until_ns = from_now(l, lease_timing_valid_ns(ttl_ns));
 
     if (l->disk.deadline_erased || l->deadline_ns == 0 ||
         l->disk.deadline_ns <= add_ns(until_ns, LEASE_NS_PER_MS))
         return false;
     if (l->save.id == 0) {
-        deadline_lower(l, out, until_ns);
+        if (!quick_may_offer(l)) /* else the deadline is that early already */
+            deadline_lower(l, out, until_ns);
         send_save(l, out, SAVE_DURABLE);
     }
     return true;
@@ -162,6 +165,7 @@ bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
     }
     bool due = l->now.fast_ns >= add_ns(l->writes.renewal_sent_fast_ns, l->config.timing.renew_ns);
 
+    quick_bind_if_possible(l, out);
     if (shorten_saved_deadline(l, out) && !due)
         return false;
     if (!due && !l->writes.retry_now && l->deadline_ns != 0 && (!l->handover.active || l->handover.announced))

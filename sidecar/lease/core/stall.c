@@ -7,13 +7,18 @@
  */
 #include "lease/core/internal.h"
 
-/* When the renewal becomes overdue: 0.2 ttl after the last confirmed write, with the default times. */
 static uint64_t renewal_overdue_fast_ns(const struct lease *l)
 {
-    const struct lease_timing *t = &l->config.timing;
+    return add_ns(l->stall.confirmed_fast_ns, lease_timing_overdue_ns(&l->config.timing));
+}
 
-    return add_ns(l->stall.confirmed_fast_ns,
-                  t->renew_ns + min_u64(t->ttl_ns * 3 / 20, lease_timing_silence_ns(t) / 4));
+/* Rounds begin when the renewal is overdue for the ttl that binds us now. */
+static uint64_t first_round_fast_ns(const struct lease *l)
+{
+    const struct lease_timing shortest = lease_timing_shortest(&l->config.timing);
+
+    return quick_is_bound(l) ? add_ns(l->stall.confirmed_fast_ns, lease_timing_overdue_ns(&shortest))
+                             : renewal_overdue_fast_ns(l);
 }
 
 static bool stall_timed_out(const struct lease *l)
@@ -36,7 +41,7 @@ static bool needs_lease(const struct lease *l)
  * Pulses end once it is time to stop the controller. After that, another member may send the write that takes
  * the lease, and a pulse cannot make that write fail.
  */
-static bool may_pulse(const struct lease *l)
+bool stall_may_pulse(const struct lease *l)
 {
     return l->node_list.endpoints != 0 && needs_lease(l) && !stall_timed_out(l) && !deadline_demote_due(l);
 }
@@ -44,7 +49,7 @@ static bool may_pulse(const struct lease *l)
 /* When the next round of pulses is due; LEASE_NEVER: none is planned. */
 uint64_t stall_next_round_fast_ns(const struct lease *l)
 {
-    return may_pulse(l) ? max_u64(renewal_overdue_fast_ns(l), l->stall.next_round_fast_ns) : LEASE_NEVER;
+    return stall_may_pulse(l) ? max_u64(first_round_fast_ns(l), l->stall.next_round_fast_ns) : LEASE_NEVER;
 }
 
 /*
@@ -76,8 +81,9 @@ static void apply_good_round(struct lease *l, struct lease_commands *out)
 
     l->stall.deadline_ns = until_ns;
     pause_budgets(l);
-    if (until_ns > l->deadline_ns) {
+    if (until_ns > (quick_is_bound(l) ? l->bond.ttl_deadline_ns : l->deadline_ns)) {
         l->deadline_ns = until_ns;
+        quick_limit_deadline(l);
         deadline_publish(l, out, false);
     }
     if (l->stall.since_fast_ns == 0 && l->now.fast_ns >= renewal_overdue_fast_ns(l)) {
@@ -98,7 +104,7 @@ void stall_apply_round_result(struct lease *l, const struct lease_event *e, stru
 
     if (good && l->probe.waiting != 0)
         return; /* wait for all nodes: a follower may read from the one that has not answered */
-    if (good && may_pulse(l))
+    if (good && stall_may_pulse(l))
         apply_good_round(l, out);
     l->probe = (struct lease_probe){0};
 }
@@ -125,11 +131,14 @@ void stall_drive_probes(struct lease *l, struct lease_commands *out)
         l->stall.timeout_noted = true;
         lease_emit_note(l, out, LEASE_NOTE_STALL_TIMEOUT, LEASE_REASON_NONE);
     }
-    if (!may_pulse(l) || l->now.fast_ns < renewal_overdue_fast_ns(l)) {
+    if (!stall_may_pulse(l) || l->now.fast_ns < first_round_fast_ns(l)) {
         node_list_drive_survey(l, out);
-    } else if (!l->probe.pulse && l->now.fast_ns >= stall_next_round_fast_ns(l)) {
+    } else if ((!l->probe.pulse || quick_is_bound(l)) && l->now.fast_ns >= stall_next_round_fast_ns(l)) {
         l->stall.next_round_fast_ns = from_now(l, l->config.timing.renew_ns);
-        node_list_send_probe(l, out, l->node_list.endpoints, true);
+        if (l->probe.pulse) /* R15.19: the round waits for a silent node, and the majority cannot */
+            node_list_emit_probe(l, out, l->node_list.endpoints, true);
+        else
+            node_list_send_probe(l, out, l->node_list.endpoints, true);
     }
 }
 
@@ -150,7 +159,7 @@ bool stall_suspected(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;
 
-    return may_pulse(l) && l->writes.renewal_sent_fast_ns > l->stall.confirmed_fast_ns &&
+    return stall_may_pulse(l) && l->writes.renewal_sent_fast_ns > l->stall.confirmed_fast_ns &&
            l->now.fast_ns < add_ns(renewal_overdue_fast_ns(l), t->renew_ns);
 }
 
@@ -159,9 +168,11 @@ bool lease_stalled(const struct lease *l)
     const struct lease_timing *t = &l->config.timing;
     uint64_t last_good_ns = sub_ns(l->stall.deadline_ns, lease_timing_valid_ns(t->ttl_ns));
 
-    if (!l->holding)
-        return watch_pulse_seen_recently(l);
-    return l->stall.since_fast_ns != 0 && may_pulse(l) &&
+    if (!l->holding) /* with an offer, pulses begin before the renewal is overdue for the ttl */
+        return watch_pulse_seen_recently(l) &&
+               (!quick_watch_is_offered(l) ||
+                l->now.slow_ns - l->watch.since_slow_ns >= lease_timing_overdue_ns(t));
+    return l->stall.since_fast_ns != 0 && stall_may_pulse(l) &&
            l->now.fast_ns <= add_ns(last_good_ns, t->renew_ns + t->ttl_ns / 5);
 }
 

@@ -85,6 +85,36 @@ struct lease_pulse_watch {
     uint64_t seen_slow_ns;  /* when a pulse was last seen; 0: never */
 };
 
+/* The holder's side of the quick ttl (R15.18). */
+struct lease_bond {
+    /*
+     * The nodes that an offer in the row may name. The lease then needs a majority of them. All zero: the
+     * holder is not bound.
+     */
+    uint64_t instance[LEASE_ENDPOINTS_MAX];
+    uint64_t quick_deadline_ns; /* fast clock; the deadline is the earlier one of these two */
+    uint64_t ttl_deadline_ns;
+    /* The nodes that have pulsed since round_id was sent, one bit for each place in `instance`. */
+    uint32_t round_id, pulsed; /* round_id 0: none */
+    uint64_t round_sent_fast_ns;
+};
+
+/* A node's pulse, as a challenger's surveys have shown it. */
+struct lease_reading {
+    uint64_t instance, pulse;
+    uint64_t since_slow_ns, answered_slow_ns; /* when a survey first and last gave this answer */
+};
+
+/* A challenger's side of the quick ttl (R15.20). */
+struct lease_quick_watch {
+    struct lease_reading readings[LEASE_ENDPOINTS_MAX]; /* in the order of the offer's nodes */
+    uint64_t surveyed_slow_ns;                          /* when the last survey was sent */
+    uint32_t quiet;          /* the nodes on which that survey has closed the watch, one bit each */
+    bool outdated;           /* a read has shown a pulse or another offer since that survey */
+    bool ended;              /* the lease of this row's holder has run out */
+    uint64_t expiry_slow_ns; /* when a causal read has shown the row after that; 0: none has */
+};
+
 enum lease_stop_phase {
     LEASE_STOP_NONE,
     LEASE_STOP_LONG_DEMOTE, /* the demote hook runs, and may take longer than demote_budget (R5) */
@@ -389,6 +419,10 @@ struct lease {
     struct lease_probe probe;
     struct lease_stall stall;
     struct lease_pulse_watch pulse;
+    bool stores_offers;                  /* as the last survey has shown */
+    uint64_t offer_denied_until_fast_ns; /* the database has denied an offer: make none until then */
+    struct lease_bond bond;
+    struct lease_quick_watch quick;
 
     /* the members */
     struct lease_name name;

@@ -74,6 +74,9 @@ uint64_t lease_takeover_ns(const struct lease *l)
         return LEASE_NEVER;
     if (l->row.state == LEASE_ROW_FREE)
         return wait_ns;
+    if (quick_watch_is_ready(l))
+        return max_u64(sub_ns(watch_trusted_slow_ns(l), l->now.slow_ns),
+                       l->config.timing.poll_ns + lease_timing_watch_ns(l->config.timing.quick_ttl_ns));
     return max_u64(wait_ns, l->config.timing.poll_ns + lease_timing_watch_ns(l->watch.ttl_ns));
 }
 
@@ -107,6 +110,19 @@ enum lease_stall_cover lease_stall_cover(const struct lease *l)
     if (!l->all_read_pulse)
         return LEASE_COVER_NEEDS_UPGRADE;
     return l->holding ? LEASE_COVER_NEEDS_NODES : LEASE_COVER_NOT_HOLDER;
+}
+
+enum lease_quick_cause lease_quick_cause(const struct lease *l)
+{
+    if (l->config.timing.quick_ttl_ns == 0)
+        return LEASE_QUICK_USED;
+    if (l->role == LEASE_LEADER || l->role == LEASE_PROMOTING)
+        return quick_offer_obstacle(l);
+    if (!quick_watch_is_wanted(l) || l->row.state != LEASE_ROW_HELD || quick_watch_is_ready(l))
+        return LEASE_QUICK_USED;
+    if (!quick_watch_is_offered(l))
+        return LEASE_QUICK_NOT_OFFERED;
+    return quick_pulse_obstacle(l) != LEASE_QUICK_USED ? quick_pulse_obstacle(l) : LEASE_QUICK_UNREAD_NODES;
 }
 
 uint64_t lease_adoption_watch_left_ns(const struct lease *l)

@@ -77,6 +77,29 @@ void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t)
 #undef INTERPOLATE
 }
 
+void lease_timing_set_quick(uint64_t quick_ttl_ns, struct lease_timing *t)
+{
+    struct lease_timing quick;
+
+    if (quick_ttl_ns == 0)
+        return;
+    lease_timing_defaults(quick_ttl_ns, &quick);
+    t->quick_ttl_ns = quick_ttl_ns;
+    t->renew_ns = quick.renew_ns;
+    t->demote_budget_ns = quick.demote_budget_ns;
+    t->kill_budget_ns = quick.kill_budget_ns;
+    t->margin_ns = quick.margin_ns;
+    t->poll_ns = quick.poll_ns;
+}
+
+struct lease_timing lease_timing_shortest(const struct lease_timing *t)
+{
+    struct lease_timing shortest = *t;
+
+    shortest.ttl_ns = t->quick_ttl_ns != 0 ? t->quick_ttl_ns : t->ttl_ns;
+    return shortest;
+}
+
 uint64_t lease_timing_valid_ns(uint64_t ttl_ns)
 {
     return ttl_ns - ttl_ns / LEASE_EPSILON_DIVISOR - (ttl_ns % LEASE_EPSILON_DIVISOR ? 1 : 0);
@@ -107,6 +130,13 @@ uint64_t lease_timing_failover_ns(const struct lease_timing *t)
     return t->ttl_ns + t->ttl_ns / 10 + 3 * t->poll_ns + LEASE_NS_PER_S;
 }
 
+uint64_t lease_timing_quick_failover_ns(const struct lease_timing *t)
+{
+    const struct lease_timing shortest = lease_timing_shortest(t);
+
+    return min_u64(lease_timing_failover_ns(&shortest) + shortest.ttl_ns / 3, lease_timing_failover_ns(t));
+}
+
 uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t)
 {
     return max_u64(min_u64(t->ttl_ns / 5, 2 * LEASE_NS_PER_S), t->renew_ns);
@@ -123,6 +153,11 @@ uint64_t lease_timing_peer_timeout_ns(const struct lease_timing *t)
 uint64_t lease_timing_silence_ns(const struct lease_timing *t)
 {
     return sub_ns(lease_timing_valid_ns(t->ttl_ns), lease_timing_demote_lead_ns(t) + t->renew_ns);
+}
+
+uint64_t lease_timing_overdue_ns(const struct lease_timing *t)
+{
+    return t->renew_ns + min_u64(t->ttl_ns * 3 / 20, lease_timing_silence_ns(t) / 4);
 }
 
 uint64_t lease_timing_endpoint_timeout_ns(const struct lease_timing *t)
@@ -148,13 +183,17 @@ static bool any_duration_invalid(const struct lease_timing *t)
 
 bool lease_timing_violates(const struct lease_timing *t, enum lease_timing_problem problem)
 {
+    const struct lease_timing shortest = lease_timing_shortest(t);
+
     switch (problem) {
     case LEASE_TIMING_TTL_RANGE: return t->ttl_ns < TTL_MIN_NS || t->ttl_ns > TTL_MAX_NS;
+    case LEASE_TIMING_QUICK_TTL_RANGE:
+        return t->quick_ttl_ns != 0 && (t->quick_ttl_ns < TTL_MIN_NS || t->quick_ttl_ns >= t->ttl_ns);
     case LEASE_TIMING_DURATION_RANGE: return any_duration_invalid(t);
-    case LEASE_TIMING_RENEW_TOO_SLOW: return t->renew_ns > t->ttl_ns / 3;
-    case LEASE_TIMING_SILENCE_TOO_SHORT: return lease_timing_silence_ns(t) < t->renew_ns;
-    case LEASE_TIMING_POLL_TOO_SLOW: return t->poll_ns > t->ttl_ns / 4;
-    case LEASE_TIMING_MARGIN_TOO_SMALL: return t->margin_ns < t->ttl_ns / 50;
+    case LEASE_TIMING_RENEW_TOO_SLOW: return t->renew_ns > shortest.ttl_ns / 3;
+    case LEASE_TIMING_SILENCE_TOO_SHORT: return lease_timing_silence_ns(&shortest) < t->renew_ns;
+    case LEASE_TIMING_POLL_TOO_SLOW: return t->poll_ns > shortest.ttl_ns / 4;
+    case LEASE_TIMING_MARGIN_TOO_SMALL: return t->margin_ns < shortest.ttl_ns / 50;
     case LEASE_TIMING_CHECK_TOO_LONG:
         return t->check_budget_ns > t->kill_budget_ns && t->check_budget_ns > t->ttl_ns / 5;
     case LEASE_TIMING_OK:
@@ -176,6 +215,7 @@ const char *lease_timing_problem_text(enum lease_timing_problem problem)
     switch (problem) {
     case LEASE_TIMING_OK: return "the times fit together";
     case LEASE_TIMING_TTL_RANGE: return "ttl must lie between 1s and 1h";
+    case LEASE_TIMING_QUICK_TTL_RANGE: return "quick_ttl must be at least 1s, and shorter than ttl";
     case LEASE_TIMING_DURATION_RANGE: return "every duration must be above zero and below a day";
     case LEASE_TIMING_SILENCE_TOO_SHORT:
         return "ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be at least one renew: "

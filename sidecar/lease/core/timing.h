@@ -21,6 +21,7 @@
 
 struct lease_timing {
     uint64_t ttl_ns;            /* how long one renewal lasts */
+    uint64_t quick_ttl_ns;      /* how long it lasts if it has an offer (R15.17); 0: no offers */
     uint64_t renew_ns;          /* R: the time from sending one renewal to sending the next */
     uint64_t demote_budget_ns;  /* D: demote hook and its confirming check */
     uint64_t kill_budget_ns;    /* K: killing the controller, and the check that confirms it */
@@ -34,6 +35,7 @@ struct lease_timing {
 enum lease_timing_problem {
     LEASE_TIMING_OK = 0,
     LEASE_TIMING_TTL_RANGE,         /* ttl outside 1 s .. 1 h */
+    LEASE_TIMING_QUICK_TTL_RANGE,   /* a quick ttl below 1 s, or not below the ttl */
     LEASE_TIMING_DURATION_RANGE,    /* some duration is zero or above a day */
     LEASE_TIMING_RENEW_TOO_SLOW,    /* R > ttl/3: fewer than two tries before the leader must demote */
     LEASE_TIMING_SILENCE_TOO_SHORT, /* ttl*(1-epsilon) - (D+K+M) - R is less than one renewal interval */
@@ -45,6 +47,12 @@ enum lease_timing_problem {
 
 /* Fills @ret_t from the ttl alone. A ttl of 10 s survives Galera's 6.5 s write stall when a node dies. */
 void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t);
+
+/* Gives @t a quick ttl, unless that is 0. R, D, K, M and poll then get the defaults of that shorter time. */
+void lease_timing_set_quick(uint64_t quick_ttl_ns, struct lease_timing *t);
+
+/* @t with its quick ttl, if it has one, in place of the ttl. R, D, K, M and poll must fit these times. */
+struct lease_timing lease_timing_shortest(const struct lease_timing *t);
 
 /* Does @t break the rule behind @problem? */
 bool lease_timing_violates(const struct lease_timing *t, enum lease_timing_problem problem);
@@ -86,6 +94,12 @@ uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t);
 uint64_t lease_timing_failover_ns(const struct lease_timing *t);
 
 /*
+ * The same promise while the holder offers the quick ttl (R15.17). It adds a third of that ttl, because a
+ * challenger reads the other nodes less often than its own.
+ */
+uint64_t lease_timing_quick_failover_ns(const struct lease_timing *t);
+
+/*
  * How often a member writes its row in the member table, to show that it is alive. All members do that, so
  * the interval is never shorter than that of the renewals, which only the holder writes.
  */
@@ -99,6 +113,9 @@ uint64_t lease_timing_peer_timeout_ns(const struct lease_timing *t);
 
 /* The longest database silence that a leader survives: ttl*(1-epsilon)-(D+K+M)-R, at least 0. */
 uint64_t lease_timing_silence_ns(const struct lease_timing *t);
+
+/* A renewal is overdue this long after the last confirmed one was sent: 0.2 ttl with the default times. */
+uint64_t lease_timing_overdue_ns(const struct lease_timing *t);
 
 /*
  * How long we wait for an answer before we switch to the next endpoint; at most 0.4 ttl. The next endpoint

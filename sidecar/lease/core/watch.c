@@ -206,6 +206,7 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
                 max_u64(l->watch.quorum_ok_slow_ns, add_ns(now, watch_lost_commit_wait_ns(l)));
         else if (row_advanced(l, row))
             watch_set_held_ttl(l, row->state == LEASE_ROW_FREE ? 0 : row_ttl_ns(row));
+        quick_watch_restart(l);
         l->watch.since_slow_ns = now;
         l->watch.ttl_ns = l->config.timing.ttl_ns; /* a lower bound: a ttl edited by hand may be too short */
     }
@@ -311,7 +312,9 @@ static uint64_t pulse_expiry_slow_ns(const struct lease *l)
 /* When neither a renewal nor a pulse can extend the holder's lease any more, on the slow clock. */
 uint64_t watch_expiry_slow_ns(const struct lease *l)
 {
-    return max_u64(watch_takeable_slow_ns(l), pulse_expiry_slow_ns(l));
+    uint64_t by_ttl_ns = max_u64(watch_takeable_slow_ns(l), pulse_expiry_slow_ns(l));
+
+    return min_u64(by_ttl_ns, quick_watch_expiry_slow_ns(l));
 }
 
 uint64_t lease_vacant_ns(const struct lease *l)
@@ -344,7 +347,10 @@ void watch_apply_read(struct lease *l, const struct lease_event *e, const struct
 {
     follow_align_polls(l, &e->read.row);
     track_pulse(l, e, op); /* before apply_row(), which replaces the last row and its server */
+    quick_watch_track_read(l, e);
     apply_row(l, e, &e->read.row);
+    if (op->causal)
+        quick_watch_apply_causal_read(l);
     /*
      * R8: a row below the highest known epoch means lost commits, or only a lagging node. A causal read rules
      * out the lag, but only for the epochs that we knew when we sent it.

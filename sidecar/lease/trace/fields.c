@@ -9,7 +9,8 @@
 #include "util/macro.h"
 #include "util/parse.h"
 
-#define VALUE_MAX (3 * LEASE_NAME_MAX) /* a name with every byte escaped */
+#define VALUE_MAX (21 * LEASE_ENDPOINTS_MAX) /* the longest FIELD_NODES */
+_Static_assert(VALUE_MAX >= 3 * LEASE_NAME_MAX, "a name fits with every byte escaped");
 
 /* Prints the exact value, without trailing zeros. */
 void fields_print_ns(struct strbuf *line, uint64_t ns)
@@ -30,6 +31,16 @@ static void print_nonce(struct strbuf *line, const uint8_t *bytes)
     while (length > 1 && bytes[length - 1] == 0)
         length--;
     strbuf_add_hex(line, bytes, length);
+}
+
+static void print_nodes(struct strbuf *line, const uint64_t *instance)
+{
+    size_t count = LEASE_ENDPOINTS_MAX;
+
+    while (count > 1 && instance[count - 1] == 0)
+        count--;
+    for (size_t i = 0; i < count; i++)
+        strbuf_add(line, "%s%" PRIu64, i > 0 ? "," : "", instance[i]);
 }
 
 /* Names are validated on input. Escape them anyway, so that no name can break a trace. */
@@ -56,12 +67,13 @@ static void print_enum(struct strbuf *line, const char *const *words, uint32_t v
 
 static bool is_omitted(const struct field *f, const void *at)
 {
-    static const struct lease_nonce zero;
+    static const uint64_t zero[LEASE_ENDPOINTS_MAX];
     static const size_t sizes[] = {
-        [FIELD_BOOL] = sizeof(bool),   [FIELD_U32] = sizeof(uint32_t), [FIELD_U64] = sizeof(uint64_t),
-        [FIELD_NS] = sizeof(uint64_t), [FIELD_NONCE] = sizeof zero,    [FIELD_NAME] = 1};
+        [FIELD_BOOL] = sizeof(bool),   [FIELD_U32] = sizeof(uint32_t),   [FIELD_U64] = sizeof(uint64_t),
+        [FIELD_NS] = sizeof(uint64_t), [FIELD_NONCE] = LEASE_NONCE_SIZE, [FIELD_NAME] = 1,
+        [FIELD_NODES] = sizeof zero};
 
-    return f->kind == FIELD_STRUCT || (f->kind != FIELD_ENUM && memcmp(at, &zero, sizes[f->kind]) == 0);
+    return f->kind == FIELD_STRUCT || (f->kind != FIELD_ENUM && memcmp(at, zero, sizes[f->kind]) == 0);
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): the tables are constant, and nest three deep */
@@ -81,6 +93,7 @@ void fields_print(struct strbuf *line, const struct field *fields, const void *f
         case FIELD_NS: fields_print_ns(line, *(const uint64_t *)at); break;
         case FIELD_NONCE: print_nonce(line, at); break;
         case FIELD_NAME: print_name(line, at); break;
+        case FIELD_NODES: print_nodes(line, at); break;
         case FIELD_ENUM: print_enum(line, f->words, *(const uint32_t *)at); break;
         case FIELD_BOOL:
         case FIELD_STRUCT: break;
@@ -126,6 +139,16 @@ static bool parse_escaped_name(const char *text, char *ret)
     return true;
 }
 
+/* Changes @text. */
+static bool parse_nodes(char *text, uint64_t *ret)
+{
+    memset(ret, 0, LEASE_ENDPOINTS_MAX * sizeof *ret);
+    for (size_t i = 0; text; i++)
+        if (i == LEASE_ENDPOINTS_MAX || parse_u64(strsep(&text, ","), &ret[i]) < 0)
+            return false;
+    return true;
+}
+
 static bool parse_enum(const char *text, const char *const *words, uint32_t *ret)
 {
     for (*ret = 0; words[*ret]; ++*ret)
@@ -155,6 +178,7 @@ static bool parse_value(const struct field *f, const char *value, size_t length,
         memset(to, 0, LEASE_NONCE_SIZE);
         return length / 2 <= LEASE_NONCE_SIZE && parse_hex(text, to, length / 2) == 0;
     case FIELD_NAME: return parse_escaped_name(text, to);
+    case FIELD_NODES: return parse_nodes(text, to);
     case FIELD_ENUM: return parse_enum(text, f->words, to);
     case FIELD_BOOL:
     case FIELD_STRUCT: break;
@@ -274,6 +298,11 @@ const struct field fields_of_row[] = {{"version", FIELD_STRUCT, ROW(version), .f
                                       {"marked", FIELD_BOOL, ROW(marked)},
                                       {"pulse_ttl_ms", FIELD_U32, ROW(pulse_ttl_ms)},
                                       {"pulse", FIELD_U64, ROW(pulse)},
+                                      {"offer_epoch", FIELD_U64, ROW(offer.version.epoch)},
+                                      {"offer_counter", FIELD_U64, ROW(offer.version.counter)},
+                                      {"offer_nonce", FIELD_NONCE, ROW(offer.version.nonce)},
+                                      {"offer_ttl_ms", FIELD_U64, ROW(offer.ttl_ms)},
+                                      {"offer_nodes", FIELD_NODES, ROW(offer.instance)},
                                       {"stopped", FIELD_BOOL, ROW(stopped)},
                                       {"retired", FIELD_BOOL, ROW(retired)},
                                       {"reviving", FIELD_BOOL, ROW(reviving)},

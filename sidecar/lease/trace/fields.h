@@ -10,6 +10,7 @@ enum field_kind {
     FIELD_NS,    /* as seconds */
     FIELD_NONCE, /* 16 bytes */
     FIELD_NAME,  /* char[LEASE_NAME_MAX + 1] */
+    FIELD_NODES, /* uint64_t[LEASE_ENDPOINTS_MAX], separated by commas */
     FIELD_ENUM,
     FIELD_STRUCT, /* printed as its fields, without its own name */
 };

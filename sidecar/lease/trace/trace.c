@@ -53,13 +53,16 @@ static const struct field write_fields[] = {
     {"answer", FIELD_ENUM, EVENT_OFFSET(write.result), lease_result_names},
     {"denied", FIELD_BOOL, EVENT_OFFSET(write.denied)},
     {NULL}};
-static const struct field probe_fields[] = {{"id", FIELD_U32, EVENT_OFFSET(probe.id)},
-                                            {"endpoint", FIELD_U32, EVENT_OFFSET(probe.endpoint)},
-                                            {"ok", FIELD_BOOL, EVENT_OFFSET(probe.ok)},
-                                            {"instance", FIELD_U64, EVENT_OFFSET(probe.instance)},
-                                            {"view", FIELD_U64, EVENT_OFFSET(probe.view)},
-                                            {"size", FIELD_U32, EVENT_OFFSET(probe.size)},
-                                            {NULL}};
+static const struct field probe_fields[] = {
+    {"id", FIELD_U32, EVENT_OFFSET(probe.id)},
+    {"endpoint", FIELD_U32, EVENT_OFFSET(probe.endpoint)},
+    {"ok", FIELD_BOOL, EVENT_OFFSET(probe.ok)},
+    {"instance", FIELD_U64, EVENT_OFFSET(probe.instance)},
+    {"view", FIELD_U64, EVENT_OFFSET(probe.view)},
+    {"size", FIELD_U32, EVENT_OFFSET(probe.size)},
+    {"pulse", FIELD_U64, EVENT_OFFSET(probe.pulse)},
+    {"version", FIELD_STRUCT, EVENT_OFFSET(probe.version), .fields = fields_of_version},
+    {NULL}};
 static const struct field hook_fields[] = {
     {"id", FIELD_U32, EVENT_OFFSET(hook.id)},
     {"result", FIELD_ENUM, EVENT_OFFSET(hook.result), hook_result_words},
@@ -433,10 +436,12 @@ static void add_times(struct strbuf *line, const struct lease_timing *t)
     struct lease_timing defaults;
 
     lease_timing_defaults(t->ttl_ns, &defaults);
+    lease_timing_set_quick(t->quick_ttl_ns, &defaults);
     const struct {
         const char *name;
         uint64_t value, defaults;
     } times[] = {
+        {"quick_ttl", t->quick_ttl_ns, 0},
         {"renew", t->renew_ns, defaults.renew_ns},
         {"demote_budget", t->demote_budget_ns, defaults.demote_budget_ns},
         {"kill_budget", t->kill_budget_ns, defaults.kill_budget_ns},
