@@ -29,6 +29,8 @@ static const struct time_range interval_range = {
 static const struct time_range since_range = {
     LEASE_NS_PER_S, 876000 * HOUR_NS /* 100 years */, 1,
     "is not a valid time: write a whole number and s, m or h, up to 876000h"};
+static const struct time_range quick_ttl_range = {
+    0, HOUR_NS, LEASE_NS_PER_MS, "is not a valid time: write a whole number and ms or s, like 3s, or 0"};
 static const struct time_range hold_range = {
     LEASE_NS_PER_S, LEASE_HOLD_MAX_NS, LEASE_NS_PER_S,
     "is not a valid time for a hold: write whole seconds, minutes or hours up to 24h"};
@@ -137,6 +139,8 @@ static const struct flag {
      .option = "neighbours"},
     {FLAG_EXTRA_HOOKS, "extra-hooks", "PATH", STORE_TEXT, FIELD(extra_hooks),
      "your script, or a directory of them, to run before each start and after each stop"},
+    {FLAG_QUICK_TTL, "quick-ttl", "TIME", STORE_TIME, FIELD(quick_ttl_ns),
+     "replace a lost leader after this time, like 3s; 0 turns that off", &quick_ttl_range},
     {FLAG_ENDPOINT, "endpoint", "NODE", STORE_ENDPOINT, FIELD(endpoints),
      "a node of the cluster, like db1:3306; repeat it to name each node yourself"},
     {FLAG_TLS_CA, "tls-ca", "FILE", STORE_TEXT, FIELD(tls_ca),
@@ -255,7 +259,7 @@ static int store_time(const struct cli_verb *v, const struct flag *f, const char
 {
     const struct time_range *range = f->range;
     char spelling[64], problem[96];
-    int r = parse_duration_ns(text, ret_ns);
+    int r = parse_duration_ns(range->min_ns == 0 && strcmp(text, "0") == 0 ? "0s" : text, ret_ns);
 
     if (r < 0 && parse_suggest_duration(text, spelling, sizeof spelling)) {
         snprintf(problem, sizeof problem, "is not a valid time: write %s", spelling);
@@ -332,6 +336,7 @@ static int store_flag(const struct cli_verb *v, const struct flag *f, const char
     void *field = (char *)o + f->field;
 
     o->timeout_given = o->timeout_given || f->id == FLAG_TIMEOUT;
+    o->quick_ttl_given = o->quick_ttl_given || f->id == FLAG_QUICK_TTL;
     if (f->id != FLAG_SYNC && f->id != FLAG_SYNC_EXCLUDE)
         arguments_append_flag(o->other_flags, sizeof o->other_flags, f->name, f->argument ? text : NULL);
     switch (f->store) {

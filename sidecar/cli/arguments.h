@@ -63,6 +63,7 @@ enum cli_flag {
     FLAG_START_AS_BEFORE = 1ULL << 57,
     FLAG_HOLD = 1ULL << 58,
     FLAG_AFTER_JOB = 1ULL << 59,
+    FLAG_QUICK_TTL = 1ULL << 60,
 };
 
 struct cli_verb {

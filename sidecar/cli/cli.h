@@ -49,6 +49,8 @@ struct cli_options {
     const char *command, *tls_ca, *tls_fingerprint, *extra_hooks;     /* of enable */
     struct config_list sync, sync_exclude, floating_ip, neighbours, endpoints; /* of enable */
     const char *scripts[SCRIPT_OPTIONS];                                       /* of enable */
+    uint64_t quick_ttl_ns; /* of enable, if quick_ttl_given */
+    bool quick_ttl_given;
     uint64_t timeout_ns; /* the verb's default, unless timeout_given */
     bool timeout_given;
     uint64_t hold_ns;               /* 0: not given */

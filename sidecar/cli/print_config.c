@@ -38,7 +38,8 @@ struct times_derived_row {
 
 struct times_rule {
     enum lease_timing_problem problem;
-    const char *formula; /* true for valid times */
+    const char *formula;       /* true for valid times */
+    const char *quick_formula; /* in its place with a quick ttl; NULL: the same */
 };
 
 static uint64_t deadline_ns(const struct lease_timing *t)
@@ -66,6 +67,22 @@ static uint64_t takeover_ns(const struct lease_timing *t)
     return watch_ns(t) + t->poll_ns + ELECTION_NS;
 }
 
+static uint64_t quick_silence_ns(const struct lease_timing *t)
+{
+    const struct lease_timing shortest = lease_timing_shortest(t);
+
+    return lease_timing_silence_ns(&shortest);
+}
+
+static uint64_t quick_takeover_ns(const struct lease_timing *t)
+{
+    const struct lease_timing shortest = lease_timing_shortest(t);
+
+    return takeover_ns(&shortest);
+}
+
+#define QUICK_ROWS 2 /* the last ones */
+
 static const struct times_derived_row times_derived[] = {
     {"deadline", "ttl - ttl/100", deadline_ns,
      "how long a leader trusts a renewal, counted on its own clock from before it was sent"},
@@ -81,19 +98,35 @@ static const struct times_derived_row times_derived[] = {
      "how long the lease must stay unchanged before another member takes it"},
     {"takeover", "watch + poll + 300ms", takeover_ns,
      "the longest time from a dead leader's last renewal until the controller starts elsewhere"},
+    {"quick_silence", "quick_ttl - quick_ttl/100 - (demote_budget + kill_budget + margin) - renew",
+     quick_silence_ns,
+     "how long a leader may reach no majority of the nodes before the controller is stopped"},
+    {"quick_takeover", "quick_ttl + quick_ttl/100 + poll + 300ms", quick_takeover_ns,
+     "the takeover while the quick ttl is used, unless Galera pauses for longer"},
 };
-static const size_t times_derived_count = ARRAY_SIZE(times_derived);
+
+static size_t count_derived(const struct lease_timing *t)
+{
+    return ARRAY_SIZE(times_derived) - (t->quick_ttl_ns != 0 ? 0 : QUICK_ROWS);
+}
 
 static const struct times_rule times_rules[] = {
     {LEASE_TIMING_TTL_RANGE, "1s <= ttl <= 1h"},
+    {LEASE_TIMING_QUICK_TTL_RANGE, NULL, "1s <= quick_ttl < ttl"},
     {LEASE_TIMING_DURATION_RANGE, "0s < every duration <= 24h"},
-    {LEASE_TIMING_RENEW_TOO_SLOW, "renew <= ttl/3"},
-    {LEASE_TIMING_SILENCE_TOO_SHORT, "silence >= renew"},
-    {LEASE_TIMING_POLL_TOO_SLOW, "poll <= ttl/4"},
-    {LEASE_TIMING_MARGIN_TOO_SMALL, "margin >= ttl/50"},
+    {LEASE_TIMING_RENEW_TOO_SLOW, "renew <= ttl/3", "renew <= quick_ttl/3"},
+    {LEASE_TIMING_SILENCE_TOO_SHORT, "silence >= renew", "quick_silence >= renew"},
+    {LEASE_TIMING_POLL_TOO_SLOW, "poll <= ttl/4", "poll <= quick_ttl/4"},
+    {LEASE_TIMING_MARGIN_TOO_SMALL, "margin >= ttl/50", "margin >= quick_ttl/50"},
     {LEASE_TIMING_CHECK_TOO_LONG, "check_budget <= max(kill_budget, ttl/5)"},
 };
 static const size_t times_rule_count = ARRAY_SIZE(times_rules);
+
+/* NULL: the rule does not apply. */
+static const char *formula_of(const struct times_rule *rule, const struct lease_timing *t)
+{
+    return t->quick_ttl_ns != 0 && rule->quick_formula ? rule->quick_formula : rule->formula;
+}
 
 /* false: a duration is so large that sums could overflow. */
 static bool times_are_summable(const struct lease_timing *t)
@@ -113,7 +146,7 @@ static bool find_value(const char *word, const struct lease_timing *t, uint64_t 
         *ret_ns = *option_timing_field(t, o);
         return true;
     }
-    for (size_t i = 0; i < times_derived_count; i++)
+    for (size_t i = 0; i < count_derived(t); i++)
         if (strcmp(times_derived[i].name, word) == 0) {
             *ret_ns = times_derived[i].value_ns(t);
             return true;
@@ -293,7 +326,7 @@ static void put_times(FILE *out, const struct lease_timing *t)
     char expanded[FORMULA_MAX], value[32];
 
     fprintf(out, "\n# Derived times:\n");
-    for (size_t i = 0; i < times_derived_count; i++) {
+    for (size_t i = 0; i < count_derived(t); i++) {
         const struct times_derived_row *row = &times_derived[i];
 
         times_substitute_values(row->formula, t, expanded, sizeof expanded);
@@ -313,9 +346,11 @@ static void put_rules(FILE *out, const struct lease_timing *t)
         const struct times_rule *rule = &times_rules[i];
         bool broken = lease_timing_violates(t, rule->problem);
 
-        times_substitute_values(rule->formula, t, expanded, sizeof expanded);
-        fprintf(out, "#   %-6s %s", broken ? "BROKEN" : "holds", rule->formula);
-        if (summable && strcmp(expanded, rule->formula) != 0)
+        if (!formula_of(rule, t))
+            continue;
+        times_substitute_values(formula_of(rule, t), t, expanded, sizeof expanded);
+        fprintf(out, "#   %-6s %s", broken ? "BROKEN" : "holds", formula_of(rule, t));
+        if (summable && strcmp(expanded, formula_of(rule, t)) != 0)
             fprintf(out, ": %s", expanded);
         fprintf(out, broken ? " (%s)\n" : "\n", lease_timing_problem_text(rule->problem));
     }
@@ -367,8 +402,8 @@ static json_t *rule_json(const struct lease_timing *t, const struct times_rule *
     bool broken = lease_timing_violates(t, rule->problem);
     char expanded[FORMULA_MAX];
 
-    times_substitute_values(rule->formula, t, expanded, sizeof expanded);
-    return json_pack("{s:s, s:s, s:b, s:s}", "formula", rule->formula, "with_values",
+    times_substitute_values(formula_of(rule, t), t, expanded, sizeof expanded);
+    return json_pack("{s:s, s:s, s:b, s:s}", "formula", formula_of(rule, t), "with_values",
                      times_are_summable(t) ? expanded : "", "holds", !broken, "why",
                      broken ? lease_timing_problem_text(rule->problem) : "");
 }
@@ -379,10 +414,11 @@ int print_config_json(const struct config *c, bool valid, FILE *out)
 
     for (size_t i = 0; valid && i < option_row_count; i++)
         json_array_append_new(options, option_json(c, i));
-    for (size_t i = 0; times_are_summable(&c->timing) && i < times_derived_count; i++)
+    for (size_t i = 0; times_are_summable(&c->timing) && i < count_derived(&c->timing); i++)
         json_array_append_new(times, time_json(&c->timing, &times_derived[i]));
     for (size_t i = 0; i < times_rule_count; i++)
-        json_array_append_new(rules, rule_json(&c->timing, &times_rules[i]));
+        if (formula_of(&times_rules[i], &c->timing))
+            json_array_append_new(rules, rule_json(&c->timing, &times_rules[i]));
     json_t *all = json_pack("{s:s, s:o, s:o, s:o}", "file", c->file, "options", options, "times", times,
                             "rules", rules);
 

@@ -37,7 +37,7 @@ static const struct cli_verb verbs[] = {
          FLAG_SCRIPTS | FLAG_TIMEOUT | FLAG_ENDPOINT | FLAG_TLS_CA | FLAG_NO_TLS | FLAG_I_STOPPED_IT |
          FLAG_DRY_RUN | FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS |
          FLAG_EXPERIMENTAL_PXC | FLAG_TLS_FINGERPRINT | FLAG_NO_SELFTEST | FLAG_TRACK_UNIT | FLAG_NEIGHBOUR |
-         FLAG_RELOAD | FLAG_JSON,
+         FLAG_QUICK_TTL | FLAG_RELOAD | FLAG_JSON,
      30, verb_enable, "put a controller under the lease, or add this host to it", .group = "Set up",
      .example = "--unit app --sync /srv/app --floating-ip 10.0.0.100/24"},
     {"disable", CONFIG_FLAGS | ADMIN_FLAGS | FLAG_START_AS_BEFORE | FLAG_YES | FLAG_DRY_RUN | FLAG_JSON, 10,

@@ -36,17 +36,25 @@ static void store_setting(struct config_reader *r, const config_setting_t *s)
     }
 }
 
+/* Leaves @ns alone if the file has no such duration. Errors are reported later. */
+static void peek_duration(struct config_reader *r, const char *name, uint64_t *ns)
+{
+    const config_setting_t *given = config_find_setting(r, name);
+
+    if (given && config_setting_type(given) == CONFIG_TYPE_STRING)
+        parse_duration_ns(config_setting_get_string(given), ns);
+}
+
 static void set_defaults(struct config_reader *r)
 {
-    const config_setting_t *ttl = config_find_setting(r, "ttl");
     struct lease_timing *t = &r->config->timing;
 
     for (size_t i = 0; i < option_row_count; i++)
         config_store_default(r, &option_rows[i]);
     /* Set the defaults for the ttl first. The times in the file then override them. */
-    if (ttl && config_setting_type(ttl) == CONFIG_TYPE_STRING)
-        parse_duration_ns(config_setting_get_string(ttl), &t->ttl_ns);
-    config_get_default_timing(r, t->ttl_ns, t);
+    peek_duration(r, "ttl", &t->ttl_ns);
+    peek_duration(r, "quick_ttl", &t->quick_ttl_ns);
+    config_get_default_timing(r, t, t);
 }
 
 static void set_default_directories(struct config *c)

@@ -216,6 +216,12 @@ bool config_is_address_only(const struct config *config);
 /* The times of @config with another ttl. Explicit times stay; the others derive from the new ttl. */
 void config_timing_with_ttl(const struct config *config, uint64_t ttl_ns, struct lease_timing *ret);
 
+/*
+ * The shortest quick ttl that the other options allow; 0: none. A watchdog, if there is one, has that
+ * shortest time-out, and resets after so many of them.
+ */
+uint64_t config_shortest_quick_ttl_ns(const struct config *config, uint32_t min_timeout_s, uint32_t expiries);
+
 /* Is a watchdog configured? Is it required for leading? */
 bool config_enables_watchdog(const struct config *config);
 bool config_requires_watchdog(const struct config *config);

@@ -52,6 +52,8 @@ const struct option_row option_rows[] = {
      "the key of that certificate"},
     {"ttl", OPTION_DURATION, OPTION_TIMING | OPTION_SET_IN_SAMPLE, FIELD(timing.ttl_ns), "20s", 0, 0,
      "how long one renewal lasts"},
+    {"quick_ttl", OPTION_DURATION, OPTION_TIMING, FIELD(timing.quick_ttl_ns), "0", 0, 3600000,
+     "a leader that reaches no majority of the nodes is replaced after this time; 0: after the ttl"},
     {"renew", OPTION_DURATION, OPTION_TIMING, FIELD(timing.renew_ns), NULL, 0, 0, "renew this often",
      "from ttl"},
     {"demote_budget", OPTION_DURATION, OPTION_TIMING, FIELD(timing.demote_budget_ns), NULL, 0, 0,

@@ -75,7 +75,9 @@ void config_complete_and_check(struct config_reader *r);
 
 /* timing.c */
 void config_check_timing(struct config_reader *r);
-void config_get_default_timing(const struct config_reader *r, uint64_t ttl_ns, struct lease_timing *ret);
+/* The defaults for the ttl and the quick ttl of @given, which may be @ret. */
+void config_get_default_timing(const struct config_reader *r, const struct lease_timing *given,
+                               struct lease_timing *ret);
 
 /* files.c: these check files on this host. They do nothing without r->verify_hook. */
 void config_check_option_file(struct config_reader *r, const struct option_row *o,

@@ -365,7 +365,7 @@ static void check_http(struct config_reader *r)
 
 bool config_ttl_fits_floating_ip(const struct config *c)
 {
-    return c->timing.ttl_ns >= c->timing.renew_ns + FLOATING_IP_MIN_LEASE_NS;
+    return lease_timing_shortest(&c->timing).ttl_ns >= c->timing.renew_ns + FLOATING_IP_MIN_LEASE_NS;
 }
 
 static void check_floating_ips(struct config_reader *r)
@@ -380,7 +380,9 @@ static void check_floating_ips(struct config_reader *r)
             address_parse(endpoint.host, &address) && floating_ip_find(&ips, &address))
             config_reject_option(r, "floating_ip",
                                  "%s is a database node in endpoints: choose a free address", endpoint.host);
-    if (ips.count > 0 && !r->errors->timing_invalid && !config_ttl_fits_floating_ip(c))
+    /* timing.c checks a quick ttl. */
+    if (ips.count > 0 && !r->errors->timing_invalid && c->timing.quick_ttl_ns == 0 &&
+        !config_ttl_fits_floating_ip(c))
         config_reject_option(
             r, "floating_ip",
             "needs a ttl that is at least 3s longer than renew: the kernel counts the lifetime "

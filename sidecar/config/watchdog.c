@@ -15,7 +15,7 @@
 
 struct feed_lease config_watchdog_lease_times(const struct lease_timing *t)
 {
-    uint64_t valid_ns = lease_timing_valid_ns(t->ttl_ns);
+    uint64_t valid_ns = lease_timing_valid_ns(lease_timing_shortest(t).ttl_ns);
 
     return (struct feed_lease){.margin_ns = t->margin_ns, .healthy_left_ns = sub_u64(valid_ns, t->renew_ns)};
 }
@@ -57,6 +57,21 @@ static void advise_driver(const char *verb, enum device_driver driver, char *buf
              verb, module ? module : "this device's driver");
 }
 
+static void advise_quick_ttl(const struct config *c, enum device_driver driver, uint32_t min_timeout_s,
+                             char *buf, size_t size)
+{
+    uint64_t shortest_ns = config_shortest_quick_ttl_ns(c, min_timeout_s, device_driver_expiries(driver));
+    char driver_remedy[192];
+
+    advise_driver("Or use", driver, driver_remedy, sizeof driver_remedy);
+    if (shortest_ns != 0)
+        snprintf(buf, size, "The shortest quick_ttl that fits this device is %s. %s",
+                 FORMAT_DURATION(shortest_ns), driver_remedy);
+    else
+        snprintf(buf, size, "With this margin and ttl, no quick_ttl fits this device: remove it. %s",
+                 driver_remedy);
+}
+
 void config_watchdog_format_remedy(const struct config *c, enum device_state state, enum device_driver driver,
                                    uint32_t min_timeout_s, char *buf, size_t size)
 {
@@ -68,6 +83,10 @@ void config_watchdog_format_remedy(const struct config *c, enum device_state sta
     buf[0] = '\0';
     if (state != DEVICE_TOO_SLOW && state != DEVICE_UNDESCRIBED && state != DEVICE_NO_MAGIC_CLOSE)
         return;
+    if (state == DEVICE_TOO_SLOW && c->timing.quick_ttl_ns != 0) {
+        advise_quick_ttl(c, driver, min_timeout_s, buf, size);
+        return;
+    }
     if (state != DEVICE_TOO_SLOW || !find_fitting_times(c, min_timeout_s, expiries, &t)) {
         advise_driver("Use", driver, driver_remedy, sizeof driver_remedy);
         snprintf(buf, size, "%s%s", driver_remedy,
@@ -83,21 +102,22 @@ void config_watchdog_format_remedy(const struct config *c, enum device_state sta
              (uint64_t)min_timeout_s * expiries, driver_remedy);
 }
 
-void config_watchdog_probe(const struct config *c, struct problem *ret)
+enum device_state config_watchdog_probe(const struct config *c, struct problem *ret)
 {
     const struct feed_lease lease = config_watchdog_lease_times(&c->timing);
     struct device_facts facts;
 
     *ret = (struct problem){0};
     if (!config_enables_watchdog(c))
-        return;
+        return DEVICE_UNTRIED;
     enum device_state state = device_probe(c->watchdog_device, c->run_dir, &lease, &facts);
 
     if (state == DEVICE_DENIED)
-        return;
+        return state;
     snprintf(ret->reason, sizeof ret->reason, "%s", device_state_text(state));
     config_watchdog_format_remedy(c, state, facts.driver, facts.times.min_timeout_s, ret->remedy,
                                   sizeof ret->remedy);
+    return state;
 }
 
 void config_watchdog_check(const struct config *c, struct config_errors *e)

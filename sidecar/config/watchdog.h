@@ -8,7 +8,7 @@
  * Says why the watchdog cannot be used. The remedy is empty if no other times and no other driver would help.
  * Reads sysfs, and does not open the device. Ignores faults that depend on the calling user.
  */
-void config_watchdog_probe(const struct config *config, struct problem *ret);
+enum device_state config_watchdog_probe(const struct config *config, struct problem *ret);
 
 /* For --check-config. Adds a non-fatal error if a required device does not fit, else a warning. */
 void config_watchdog_check(const struct config *config, struct config_errors *errors);

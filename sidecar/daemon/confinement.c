@@ -66,8 +66,8 @@ void confinement_restart_if_due(struct sidecar *sc)
     if (sc->exiting ||
         !(files->needs_new_sandbox || (sc->wants_restart && idle && !reload_is_unfinished(sc))))
         return;
-    log_info("sandbox", "The sidecar ends, so that systemd starts it in its new sandbox", NULL, "lease=%s",
-             sc->config->name);
+    log_info("sandbox", "The sidecar ends, so that systemd starts it with its new sandbox or times", NULL,
+             "lease=%s", sc->config->name);
     sc->restarts = sc->exiting = true;
     event_queue_push(&sc->events, &e);
 }

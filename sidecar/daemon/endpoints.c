@@ -12,6 +12,7 @@ void endpoints_fill_config(const struct sidecar *sc, const struct config *c, str
                                   .endpoint_count = c->endpoint_count,
                                   .standalone = c->standalone,
                                   .experimental_pxc = c->experimental_pxc,
+                                  .has_quick_ttl = c->timing.quick_ttl_ns != 0,
                                   .reads_identity = c->driver == DRIVER_COMMAND,
                                   .hedge_ns = c->timing.poll_ns,
                                   .probe_idle_ns = 2 * c->timing.ttl_ns,

@@ -68,7 +68,7 @@ static void execute_command(struct sidecar *sc, const struct lease_command *c)
                   (unsigned long long)c->write.wanted.version.epoch,
                   (unsigned long long)c->write.wanted.version.counter);
         counters_write_sent(&sc->counters, c->write.kind, clocks_boot_ns());
-        if (!floating_ips_admit_write(&sc->floating_ips, c->write.wanted.ttl_ms) ||
+        if (!floating_ips_admit_write(&sc->floating_ips, &c->write.wanted) ||
             client_write_lease(sc->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
                                requests_hold_reason(sc, &c->write.wanted)) < 0)
             queue_refusal(sc, c->write.op, true);

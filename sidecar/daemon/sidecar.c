@@ -217,7 +217,9 @@ static void on_probe(struct sidecar *sc, const struct client_answer *a)
                                       .ok = a->probe.ok,
                                       .instance = a->probe.instance,
                                       .view = a->probe.view,
-                                      .size = a->probe.size}};
+                                      .size = a->probe.size,
+                                      .pulse = a->probe.pulse,
+                                      .version = a->probe.version}};
 
     if (a->error)
         log_debug("probe", "A node refuses pulses", NULL, "lease=%s endpoint=%s error=%u", sc->config->name,
@@ -255,6 +257,7 @@ static void on_members(struct sidecar *sc, const struct client_answer *a)
         if (escapes_observe_members(sc))
             copy_watch_search_now(sc);
         late_fence_observe_members(sc);
+        quick_status_update(sc);
         detail_publish(sc);
         floating_ips_observe_use(sc);
         floating_ips_compare_networks(sc);

@@ -44,6 +44,7 @@
 #include "daemon/status/fitness.h"
 #include "daemon/status/lease_facts.h"
 #include "daemon/status/own_address.h"
+#include "daemon/status/quick_status.h"
 #include "daemon/status/stall_status.h"
 #include "daemon/status/status.h"
 #include "daemon/status/warnings.h"
@@ -129,6 +130,7 @@ struct sidecar {
     struct known_facts facts;
     struct status status;
     struct stall_status stall_status;
+    struct quick_status quick_status;
     struct errors errors;
     struct warnings warnings;
     struct notifications notifications;

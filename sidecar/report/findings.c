@@ -51,6 +51,7 @@ static const struct report_kind_info kinds[REPORT_KINDS] = {
     [REPORT_REHEARSAL] = {"rehearsal-failed", FINDING_WARN, FINDING_WARN, "members"},
     [REPORT_LOOKUP] = {"name-unresolved", FINDING_WARN, FINDING_WARN, "members"},
     [REPORT_UNLISTED_NODE] = {"node-unlisted", FINDING_WARN, FINDING_WARN, "stall"},
+    [REPORT_QUICK_UNUSED] = {"quick-ttl-unused", FINDING_WARN, FINDING_WARN, "times"},
     [REPORT_HTTP_OFF] = {"http-off", FINDING_WARN, FINDING_WARN, "http"},
     [REPORT_CONDITION] = {"condition", FINDING_WARN, FINDING_WARN, "members"},
     [REPORT_START_FAILED] = {"start-failed", FINDING_WARN, FINDING_WARN, "members"},

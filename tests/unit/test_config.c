@@ -103,6 +103,20 @@ static const struct error_case error_cases[] = {
     {BASE "watchdog = \"required\";\nttl = \"2s\";\n",
      {":3: ttl: too short for a watchdog: ttl - ttl/100 - renew is 1880ms, and it needs twice its shortest "
       "timeout (1s) and 300ms"}},
+    {BASE "quick_ttl = \"20s\";\n", {":2: quick_ttl: 20s is not shorter than the ttl of 20s"}},
+    {BASE "quick_ttl = \"300ms\";\n",
+     {":2: quick_ttl: 300ms is too short. The shortest time that fits is 1s"}},
+    {BASE "quick_ttl = \"3s\";\nkill_budget = \"2s\";\n",
+     {":2: quick_ttl: 3s does not fit the configured budgets, renew or poll. The shortest time that fits is "
+      "3100ms"}},
+    {BASE "quick_ttl = \"2s\";\nwatchdog = \"required\";\n",
+     {":2: quick_ttl: 2s does not fit the watchdog. The shortest time that fits is 2600ms"}},
+    {BASE "quick_ttl = \"3s\";\nfloating_ip = (\"10.0.0.9/24\");\n",
+     {":2: quick_ttl: 3s does not fit a floating IP, whose lifetime the kernel counts in whole seconds. The "
+      "shortest time that fits is 3200ms"}},
+    {BASE "quick_ttl = \"3s\";\nrenew = \"4s\";\nttl = \"12s\";\n",
+     {":2: quick_ttl: 3s does not fit the configured budgets, renew or poll. No time below the ttl of 12s "
+      "does"}},
     /* Each fits alone, together they do not: the first is blamed, once. */
     {BASE "demote_budget = \"9s\";\nkill_budget = \"7s\";\n",
      {":2: demote_budget: ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be at least "

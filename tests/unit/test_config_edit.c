@@ -43,6 +43,23 @@ static void test_entries_are_appended(void **state)
     assert_null(config_edit_append("sync = 1;", "sync", &added));
 }
 
+static void test_only_the_option_is_removed(void **state)
+{
+    static const char *const cases[][2] = {
+        {"a = 1;\nquick_ttl = \"3s\";\r\nb = 2;\n", "a = 1;\nb = 2;\n"},
+        {"a = 1; quick_ttl : \"3s\" # why\n", "a = 1;  # why\n"},
+        {"# quick_ttl = \"3s\";\ng = {quick_ttl = 1;};\n", "# quick_ttl = \"3s\";\ng = {quick_ttl = 1;};\n"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        char *edited = config_edit_remove(cases[i][0], "quick_ttl");
+
+        assert_string_equal(edited, cases[i][1]);
+        free(edited);
+    }
+}
+
 static void test_edited_file_loads_with_its_includes(void **state)
 {
     static const struct config_list odd = {2, {"/a \"b\"", "/c\\d"}};
@@ -79,6 +96,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_entries_are_appended),
+        cmocka_unit_test(test_only_the_option_is_removed),
         cmocka_unit_test(test_edited_file_loads_with_its_includes),
     };
 

@@ -19,6 +19,7 @@
 #include "database/link/answer.h"
 #include "database/link/endpoint.h"
 #include "database/link/session.h"
+#include "database/sql/offer.h"
 #include "database/sql/rows.h"
 #include "database/sql/statement.h"
 #include "database/sql/table.h"
@@ -323,7 +324,7 @@ static void test_quote_escapes_and_truncates(void **state)
     strbuf_init(&s, buffer, 4);
     statement_add_quoted(&s, "abcdef", 100);
     assert_int_equal(statement_end(&s), -E2BIG);
-    assert_int_equal(statement_read_lease(buffer, sizeof(buffer), "cmon' OR '1", false), -EINVAL);
+    assert_int_equal(statement_read_lease(buffer, sizeof(buffer), "cmon' OR '1", false, false), -EINVAL);
 }
 
 static void test_next_statement_follows_only_a_certain_answer(void **state)
@@ -419,6 +420,31 @@ static void test_write_statement_needs_valid_next_version(void **state)
     assert_int_equal(
         statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0),
         -EINVAL);
+}
+
+static void test_offer_is_read_whole_or_not_at_all(void **state)
+{
+#define VERSION "7 12 aa000000000000000000000000000000"
+    static const char *const malformed[] = {"",
+                                            VERSION,
+                                            VERSION " 3000",
+                                            VERSION " 3000 0000000000000001 02",
+                                            VERSION " 3000 0000000000000000",
+                                            VERSION " 3s 0000000000000001",
+                                            "7 12 aa 3000 0000000000000001"};
+    const struct lease_offer offer = {{.epoch = 7, .counter = 12, .nonce = {{0xaa}}}, 3000, {1, UINT64_MAX}};
+    struct lease_offer read = offer_decode(VERSION " 3000 0000000000000001 ffffffffffffffff");
+    struct strbuf s;
+    char text[512];
+
+    (void)state;
+    strbuf_init(&s, text, sizeof text);
+    offer_add(&s, &offer);
+    assert_string_equal(text, "'" VERSION " 3000 0000000000000001 ffffffffffffffff'");
+    assert_memory_equal(&read, &offer, sizeof offer);
+    for (size_t i = 0; i < sizeof malformed / sizeof malformed[0]; i++)
+        assert_int_equal(offer_decode(malformed[i]).ttl_ms, 0);
+#undef VERSION
 }
 
 static void test_malformed_endpoints_are_rejected(void **state)
@@ -584,6 +610,7 @@ int main(void)
         cmocka_unit_test(test_quote_escapes_and_truncates),
         cmocka_unit_test(test_next_statement_follows_only_a_certain_answer),
         cmocka_unit_test(test_write_statement_needs_valid_next_version),
+        cmocka_unit_test(test_offer_is_read_whole_or_not_at_all),
         cmocka_unit_test(test_malformed_endpoints_are_rejected),
         cmocka_unit_test(test_password_needs_a_private_text_file),
         cmocka_unit_test(test_refusing_endpoints_cause_no_retry_loop),

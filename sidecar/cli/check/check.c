@@ -275,4 +275,5 @@ void check_all(const struct check_facts *facts, struct findings *f)
     check_members(facts, &report, f);
     check_host(facts, f);
     check_stall_protection(facts, f);
+    check_quick_ttl(facts, f);
 }

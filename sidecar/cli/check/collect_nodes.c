@@ -203,7 +203,7 @@ static void probe_pulse(struct blocking *db, const char *lease, struct node_fact
     struct blocking_error error = {0};
     char sql[WORKER_SQL_MAX];
 
-    if (pulse_statement(sql, sizeof sql, lease, NULL) < 0)
+    if (pulse_statement(sql, sizeof sql, lease, NULL, false) < 0)
         return;
     if (blocking_query(db, false, sql, &t, &error) != BLOCKING_OK &&
         (answer_disconnected(error.error) || answer_interrupted(error.error))) {

@@ -58,8 +58,8 @@ static bool is_one_of(struct token t, const char *punctuation)
     return t.kind == TOKEN_PUNCT && strchr(punctuation, t.at[0]);
 }
 
-/* The first token of the option's value. TOKEN_END: the text does not set it. */
-static struct token find_value(const char *text, const char *name)
+/* TOKEN_END: the text does not set the option. */
+static struct token find_name(const char *text, const char *name)
 {
     struct token t = token_next(starts_with(text, "\xef\xbb\xbf") ? text + 3 : text);
 
@@ -67,9 +67,17 @@ static struct token find_value(const char *text, const char *name)
         depth += is_one_of(t, "([{") - is_one_of(t, ")]}");
         if (depth == 0 && t.kind == TOKEN_WORD && t.length == strlen(name) && starts_with(t.at, name) &&
             is_one_of(token_after(t), "=:"))
-            return token_after(token_after(t));
+            break;
     }
     return t;
+}
+
+/* The first token of the option's value, or TOKEN_END. */
+static struct token find_value(const char *text, const char *name)
+{
+    struct token t = find_name(text, name);
+
+    return t.kind == TOKEN_END ? t : token_after(token_after(t));
 }
 
 static bool print_with_entries(FILE *f, const char *text, struct token last,
@@ -118,6 +126,22 @@ char *config_edit_append(const char *text, const char *name, const struct config
         return edited;
     free(edited);
     return NULL;
+}
+
+char *config_edit_remove(const char *text, const char *name)
+{
+    struct token first = find_name(text, name), last = find_value(text, name);
+    char *edited;
+
+    if (first.kind == TOKEN_END || last.kind == TOKEN_END)
+        return strdup(text);
+    if (is_one_of(token_after(last), ";,"))
+        last = token_after(last);
+    const char *rest = last.at + last.length, *line_end = rest + strspn(rest, " \t\r");
+
+    if ((first.at == text || first.at[-1] == '\n') && *line_end == '\n')
+        rest = line_end + 1;
+    return asprintf(&edited, "%.*s%s", (int)(first.at - text), text, rest) < 0 ? NULL : edited;
 }
 
 char *config_edit_add_string(const char *text, const char *name, const char *value)

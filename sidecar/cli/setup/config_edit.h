@@ -1,5 +1,5 @@
 #pragma once
-/* Adds options and entries to the text of a configuration. Every other byte stays. */
+/* Adds and removes options and entries in the text of a configuration. Every other byte stays. */
 #include <stdio.h>
 
 #include "config/config.h"
@@ -16,6 +16,9 @@ char *config_edit_append(const char *text, const char *name, const struct config
 
 /* Adds the option at the end. NULL: the text has it already, or there is no memory. */
 char *config_edit_add_string(const char *text, const char *name, const char *value);
+
+/* Removes an option that has one value, with its line if nothing else is there. NULL: there is no memory. */
+char *config_edit_remove(const char *text, const char *name);
 
 /* Loads @text as if it were the file @path. Returns what config_load() returns, or a negative errno. */
 int config_edit_load(const char *text, const char *path, struct config *ret, struct config_errors *errors);

@@ -359,6 +359,32 @@ static void set_extra_hooks(struct enable_config *e)
     record_edit(e, "extra_hooks", e->text ? config_edit_add_string(e->text, "extra_hooks", given) : NULL);
 }
 
+/* 0 removes the option, because older sidecars refuse it. The times that derive from it change, too. */
+static int set_quick_ttl(struct enable_config *e)
+{
+    static struct config_errors errors;
+    static struct config loaded;
+    struct config *c = e->config;
+    const uint64_t wanted_ns = e->options->quick_ttl_ns;
+
+    if (!e->options->quick_ttl_given || wanted_ns == c->timing.quick_ttl_ns)
+        return CLI_OK;
+    record_edit(e, "quick_ttl", e->text ? config_edit_remove(e->text, "quick_ttl") : NULL);
+    if (e->text && wanted_ns != 0)
+        record_edit(e, "quick_ttl", config_edit_add_string(e->text, "quick_ttl", FORMAT_DURATION(wanted_ns)));
+    bool is_valid = e->text && config_edit_load(e->text, c->file, &loaded, &errors) == 0;
+
+    for (size_t i = 0; i < errors.count; i++)
+        fprintf(stderr, "%s\n", errors.list[i]);
+    if (errors.count > 0)
+        return output_verb_fail(CLI_USAGE, "enable", "--quick-ttl %s is refused. " UNCHANGED,
+                                FORMAT_DURATION(wanted_ns));
+    if (!is_valid || loaded.timing.quick_ttl_ns != wanted_ns)
+        return refuse_other_setting(c, "quick-ttl", "change quick_ttl");
+    c->timing = loaded.timing;
+    return CLI_OK;
+}
+
 static bool text_gives_config(const char *text, const struct config *wanted, struct config_errors *errors)
 {
     static struct config loaded;
@@ -389,6 +415,8 @@ static int refuse_edit(const struct enable_config *e, const struct config_errors
         fprintf(stderr, "      do: in %s, write: ", origin->file);
         if (option_is_text_list(o))
             config_edit_print_list(stderr, o->name, field_of(e, o->name));
+        else if (o->type == OPTION_DURATION)
+            config_edit_print_string(stderr, o->name, FORMAT_DURATION(*(uint64_t *)field_of(e, o->name)));
         else
             config_edit_print_string(stderr, o->name, field_of(e, o->name));
     }
@@ -414,6 +442,8 @@ int enable_config_edit(struct enable_config *e)
     if (r == CLI_OK)
         r = extend_list(e, "neighbours", "--neighbour", &o->neighbours);
     set_extra_hooks(e);
+    if (r == CLI_OK)
+        r = set_quick_ttl(e);
     if (r != CLI_OK || !e->added[0])
         return r;
     if (c->sync.count == 0 && o->sync_exclude.count > 0)
@@ -435,7 +465,8 @@ static int save_config(void *context)
 void enable_config_plan(struct plan *plan, struct enable_config *e)
 {
     if (e->added[0]) {
-        plan_call(plan, save_config, e, "add to %s: %s", e->config->file, e->added);
+        plan_call(plan, save_config, e, "%s %s: %s",
+                  wordlist_has(e->added, "quick_ttl") ? "change in" : "add to", e->config->file, e->added);
         plan_set_progress(plan, "adding the options to the configuration");
     }
 }

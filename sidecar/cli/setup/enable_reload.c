@@ -30,8 +30,8 @@ static int write_restart_file(void *context)
 }
 
 /*
- * If the sidecar needs a restart to get a new sandbox, plans a marker file in run_dir. The file stays until
- * the sidecar's next start, so a second enable also knows that a restart is due.
+ * If the sidecar needs a restart to get a new sandbox or quick ttl, plans a marker file in run_dir. The file
+ * stays until the sidecar's next start, so a second enable also knows that a restart is due.
  */
 void enable_reload_plan_restart_file(struct plan *plan, struct enable_reload *r)
 {
@@ -42,6 +42,11 @@ void enable_reload_plan_restart_file(struct plan *plan, struct enable_reload *r)
     r->restarts = fsio_exists(FSIO_PATH(c->run_dir, CONFIG_RESTART_FILE));
     bool lacks_rights = !r->restarts && service_lacks_network_rights(c);
 
+    if (r->changes_quick_ttl && !r->restarts) {
+        r->restarts = r->new_restart = true;
+        plan_call_quietly(plan, write_restart_file, r);
+        return;
+    }
     if (!lacks_rights && !sandbox_would_change(c))
         return;
     if (!lacks_rights && c->sync.count == 0 && !sandbox_is_outdated(c)) {
@@ -144,8 +149,9 @@ void enable_reload_plan(struct plan *plan, struct enable_reload *r)
         return;
     }
     if (r->new_restart)
-        printf("%s %s. The sidecar restarts in its new sandbox once another member leads\n", setup_subject(c),
-               config_driver(c)->words->stays);
+        printf("%s %s. The sidecar restarts %s once another member leads\n", setup_subject(c),
+               config_driver(c)->words->stays,
+               r->changes_quick_ttl ? "with its new times" : "in its new sandbox");
     if (r->new_restart || needs_reload(c) || (c->sync.count > 0 && !files_worker_is_current(c))) {
         plan_call(plan, reload_sidecar, r, "systemctl reload %s", r->service->name);
         plan_set_progress(plan, "reloading the sidecar");
@@ -156,7 +162,7 @@ void enable_reload_print_note(const struct enable_reload *r, const char *added)
 {
     struct config_changes changes;
 
-    if (!r->service->running)
+    if (!r->service->running || (r->changes_quick_ttl && r->restarts))
         return;
     const char *waiting = config_running_compare(r->config, &changes) ? changes.need_restart : added;
 

@@ -10,8 +10,9 @@ struct enable_reload {
     const struct config *config;
     const struct service *service;
     pid_t sidecar; /* if this process is the reload of its service; else 0 */
+    bool changes_quick_ttl;
 
-    /* The sidecar must restart to get a new sandbox: now if it follows, or else later by itself. */
+    /* The sidecar must restart for a new sandbox or quick ttl: now if it follows, or else later by itself. */
     bool restarts;
     bool new_restart; /* this run has found that need, not an earlier one */
     bool signalled;

@@ -340,6 +340,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
                         .untracked = o->untracked,
                         .recycles = o->recycles,
                         .has_timer = o->units[0] && unit_set_has_timer(&units->set),
+                        .quick_ttl_ns = o->quick_ttl_ns,
                         .command = o->command};
     pid_directory_choose_owner(o->scripts[SCRIPT_PID_FILE], o->scripts[SCRIPT_RUN_AS], s->pid_dir_owner,
                                sizeof s->pid_dir_owner);
@@ -441,5 +442,7 @@ bool setup_format_config(const struct setup *s, char *buf, size_t size)
     if (s->network[0])
         config_edit_print_string(f, "address", s->network);
     fprintf(f, "ttl = \"%" PRIu64 "s\";\n", s->ttl_s);
+    if (s->quick_ttl_ns != 0)
+        config_edit_print_string(f, "quick_ttl", FORMAT_DURATION(s->quick_ttl_ns));
     return fflush(f) == 0;
 }

@@ -39,7 +39,7 @@ struct setup {
     bool tls_by_password;
     const char *tls_ca, *tls_fingerprint; /* NULL: none */
     char network[CONFIG_TEXT_MAX];        /* of the members' addresses; empty: not known */
-    uint64_t ttl_s;
+    uint64_t ttl_s, quick_ttl_ns;
 };
 
 /* The text of the file; false: it does not fit. */

@@ -22,12 +22,14 @@
 #include "cli/setup/setup.h"
 #include "cli/setup/units.h"
 #include "config/running.h"
+#include "config/watchdog.h"
 #include "controller/unit.h"
 #include "database/blocking/report_read.h"
 #include "database/selftest/selftest.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/unreadable.h"
@@ -167,6 +169,18 @@ static bool is_changed(const struct enable *e, const char *option)
     return wordlist_has(e->edit.added, option) || wordlist_has(e->edited.need_setup, option);
 }
 
+/* The configuration alone does not show how slow this host's watchdog is. */
+static int verify_watchdog(const struct config *c)
+{
+    struct problem problem;
+
+    if (c->timing.quick_ttl_ns == 0 || config_watchdog_probe(c, &problem) != DEVICE_TOO_SLOW)
+        return CLI_OK;
+    return output_fail(CLI_USAGE,
+                       "the watchdog %s cannot keep a quick ttl of %s. Nothing was changed\n      do: %s",
+                       c->watchdog_device, FORMAT_DURATION(c->timing.quick_ttl_ns), problem.remedy);
+}
+
 static int read_and_verify_host(struct enable *e)
 {
     const struct cli_options *o = &e->options;
@@ -184,6 +198,10 @@ static int read_and_verify_host(struct enable *e)
     if (r == CLI_OK && !e->is_first_host)
         r = enable_config_edit(&e->edit);
     e->sync.edited = is_changed(e, "sync") || is_changed(e, "sync_exclude");
+    e->reload.changes_quick_ttl = wordlist_has(e->edit.added, "quick_ttl") ||
+                                  (o->quick_ttl_given && wordlist_has(e->edited.need_restart, "quick_ttl"));
+    if (r == CLI_OK && !o->reload)
+        r = verify_watchdog(c);
     if (r == CLI_OK)
         r = verify_other_leases(o, &e->units);
     if (r == CLI_OK && c->controller_unit[0])
@@ -262,6 +280,12 @@ static int run_init(void *context)
     return verb_init_previewed(context);
 }
 
+static bool lacks_offers(const struct enable *e, struct blocking *db)
+{
+    return e->options.quick_ttl_ns != 0 && blocking_dialect(db)->has_pulses &&
+           blocking_facts(db)->revision < SCHEMA_REVISION_FOR_OFFERS;
+}
+
 /*
  * Reads and checks the lease before any change. A sidecar that cannot read the lease would stop a running
  * controller, and no member would start it again.
@@ -291,7 +315,8 @@ static int read_and_verify_lease(struct enable *e, struct plan *plan)
         r = floating_ip_setup_verify(&e->floating_ips, db, e->is_first_host || is_changed(e, "floating_ip"));
     if (r == CLI_OK)
         r = enable_sync_verify(&e->sync, db, will_adopt(e));
-    if (r == CLI_OK && e->sync.needs_init && !plan_has_changes(plan)) { /* else the plan has init already */
+    /* A plan with changes has init already. */
+    if (r == CLI_OK && (e->sync.needs_init || lacks_offers(e, db)) && !plan_has_changes(plan)) {
         plan_init_schema(plan, run_init, &e->options);
         r = verb_init_preview(&e->options, &e->config, NULL);
     }
@@ -514,7 +539,22 @@ static bool fails_to_verify_a_node(const struct check_facts *facts)
     return false;
 }
 
-/* Prints what `check` would report about write stalls and connections. */
+static void print_quick_ttl(const struct check_facts *facts)
+{
+    const struct lease_timing *t = &facts->config->timing;
+    const char *obstacle = t->quick_ttl_ns != 0 ? check_quick_ttl_obstacle(facts) : NULL;
+    char text[FINDING_TEXT_SIZE];
+
+    if (t->quick_ttl_ns == 0)
+        return;
+    check_describe_quick_ttl(facts, text, sizeof text);
+    printf("With a quick ttl of %s, %s.\n", FORMAT_DURATION(t->quick_ttl_ns), text);
+    if (obstacle)
+        output_error("warning: the quick ttl cannot be used now, so a failover takes up to %.1f s: %s",
+                     (double)lease_timing_failover_ns(t) / 1e9, obstacle);
+}
+
+/* Prints what `check` would report about write stalls, connections and the quick ttl. */
 static void warn_about_database(const struct config *c)
 {
     static struct check_facts facts;
@@ -535,6 +575,7 @@ static void warn_about_database(const struct config *c)
     size_t notes = findings.count;
 
     check_connections(&facts, &findings);
+    print_quick_ttl(&facts);
     facts_deinit(&facts);
     for (size_t i = 0; i < findings.count; i++) {
         const struct finding *one = &findings.list[i];
@@ -564,6 +605,8 @@ static void print_result(const struct enable *e, bool changed)
 
     if (!(e->is_first_host && e->options.dry_run))
         warn_about_database(&e->config);
+    else /* the sidecar's account does not exist yet */
+        print_quick_ttl(&(struct check_facts){.config = &e->config});
     enable_hooks_warn_about_rivals(&e->config);
     if (!changed)
         enable_result_print_unchanged(&e->config);

@@ -314,9 +314,10 @@ bool floating_ips_unchecked(const struct floating_ips *f)
     return f->order.ips.count > 0 && f->report.order_id == 0;
 }
 
-/* Refuses only a write that shortens the lease. That happens only when an operator's hold ends. */
-bool floating_ips_admit_write(struct floating_ips *f, uint32_t ttl_ms)
+/* Refuses only a write that shortens the lease: at the end of a hold, or with the first offer (R15.17). */
+bool floating_ips_admit_write(struct floating_ips *f, const struct lease_row *wanted)
 {
+    uint64_t ttl_ms = wanted->offer.ttl_ms ?: wanted->ttl_ms;
     uint64_t end_ns = clocks_boot_ns() + ttl_ms * NS_PER_MS;
 
     if (f->keeper && end_ns + SAME_END_NS < f->lease_end_ns && end_ns < ip_keeper_gone_by_ns(f->keeper))

@@ -62,10 +62,10 @@ bool floating_ips_remove(
 bool floating_ips_unchecked(const struct floating_ips *floating_ips);
 
 /*
- * May a write of the lease with @ttl_ms be sent? Not if the lease could then end before the kernel removes a
+ * May the write of @wanted be sent? Not if the lease could then end before the kernel removes a
  * floating IP from this host.
  */
-bool floating_ips_admit_write(struct floating_ips *floating_ips, uint32_t ttl_ms);
+bool floating_ips_admit_write(struct floating_ips *floating_ips, const struct lease_row *wanted);
 
 void floating_ips_follow_earlier_deadline(struct floating_ips *floating_ips);
 void floating_ips_count_renewal(struct floating_ips *floating_ips);

@@ -336,7 +336,7 @@ int blocking_read_lease(struct blocking *db, bool causal, const char *lease, str
     _cleanup_(table_freep) struct table *table = NULL;
     char sql[2048];
 
-    int r = statement_read_lease(sql, sizeof(sql), lease, false);
+    int r = statement_read_lease(sql, sizeof(sql), lease, false, false);
     if (r < 0)
         return r;
     r = blocking_query(db, causal, sql, &table, ret_error);

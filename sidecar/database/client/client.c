@@ -484,7 +484,8 @@ int client_read_lease(struct client *client, uint32_t id, bool causal, bool cont
     if (client->op.active)
         return -EBUSY;
     int r = statement_read_lease(client->op.sql, sizeof(client->op.sql), client->config.lease,
-                                 client->pulse_mark.ever_marked && client->has_all_columns);
+                                 client->pulse_mark.ever_marked && client->has_all_columns,
+                                 client->config.has_quick_ttl);
     return r < 0 ? r : op_start(client, id, false, causal, controller_endpoint);
 }
 

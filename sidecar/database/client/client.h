@@ -56,6 +56,7 @@ struct client_config {
     size_t endpoint_count; /* at least 1 */
     bool standalone;       /* the one endpoint need not be a Galera node */
     bool experimental_pxc;
+    bool has_quick_ttl;  /* reads and surveys then fetch what R15.20 needs */
     bool reads_identity; /* of the members' commands */
     size_t controller;   /* index of the endpoint that the controller uses, or CLIENT_ANY_ENDPOINT */
     char user[ENDPOINT_USER_MAX + 1];

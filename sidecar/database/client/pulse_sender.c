@@ -41,7 +41,8 @@ static void send_unsent(struct pulse_sender *sender)
 int pulse_sender_send(struct pulse_sender *sender, uint32_t id, uint32_t endpoints,
                       const struct lease_nonce *nonce)
 {
-    int r = pulse_statement(sender->sql, sizeof sender->sql, sender->route->config->lease, nonce);
+    const struct client_config *config = sender->route->config;
+    int r = pulse_statement(sender->sql, sizeof sender->sql, config->lease, nonce, config->has_quick_ttl);
 
     sender->id = id;
     sender->survey_id = nonce ? sender->survey_id : id;

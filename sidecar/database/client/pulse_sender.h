@@ -18,7 +18,7 @@ struct pulse_sender {
     struct route_connection connections[CLIENT_ENDPOINTS_MAX];
     uint32_t id;
     uint32_t unsent; /* endpoints whose connection is still busy with an earlier probe */
-    char sql[2048];
+    char sql[4096];
     uint32_t survey_id;
     struct cluster_view views[CLIENT_ENDPOINTS_MAX]; /* each endpoint's last answer to a survey */
 };

@@ -36,6 +36,9 @@ static const struct condition_log own_address = {
 static const struct condition_log unlisted_node = {
     "node-unlisted", "The cluster has a node that endpoints lacks. A long write stall stops the controller",
     NULL, "No node is known to be missing from endpoints any more"};
+static const struct condition_log quick_unused = {
+    "quick-ttl-unused", "The quick ttl is not used. A failover takes the whole ttl", NULL,
+    "Nothing is known to keep this member from using its quick ttl any more"};
 
 static const struct condition_kind kinds[CONDITION_CODES] = {
     [CONDITION_NONE] = {""},
@@ -80,6 +83,9 @@ static const struct condition_kind kinds[CONDITION_CODES] = {
     [CONDITION_UNLISTED_NODE] = {"node-unlisted", EFFECT_WARNS, "Its endpoints lack ",
                                  " node(s) of the cluster, so a long write stall stops the controller",
                                  &unlisted_node},
+    [CONDITION_QUICK_UNUSED] = {"quick-ttl-unused", EFFECT_WARNS,
+                                "It does not use its quick_ttl, so a failover takes up to ", NULL,
+                                &quick_unused},
     [CONDITION_HTTP] = {"http-off", EFFECT_WARNS, "It does not serve HTTP at "},
 
     [CONDITION_WITHHELD] = {"withheld", EFFECT_STEP},

@@ -51,6 +51,7 @@ enum condition_code {
     CONDITION_ADDRESS_GONE, /* the host has no address in the configured network any more (R10.3) */
     CONDITION_ADDRESS_STALE,
     CONDITION_UNLISTED_NODE, /* a new database node has ended the holder's pulses (R15.16) */
+    CONDITION_QUICK_UNUSED,  /* a failover takes the ttl, in spite of quick_ttl (R15.23) */
     CONDITION_HTTP,          /* it cannot listen at http_listen */
 
     /*

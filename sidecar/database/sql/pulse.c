@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "database/sql/offer.h"
 #include "database/sql/rows.h"
 #include "database/sql/statement.h"
 #include "util/hash.h"
@@ -19,7 +20,18 @@
     ", " STATUS("wsrep_local_index") ", " STATUS("wsrep_cluster_weight") ", "                                \
     STATUS("wsrep_incoming_addresses") ", @@port, " OWN_WEIGHT
 // clang-format on
-enum { COLUMN_INDEX = 5, COLUMN_TOTAL_WEIGHT, COLUMN_ADDRESSES, COLUMN_PORT, COLUMN_WEIGHT };
+enum {
+    COLUMN_INDEX = 5,
+    COLUMN_TOTAL_WEIGHT,
+    COLUMN_ADDRESSES,
+    COLUMN_PORT,
+    COLUMN_WEIGHT,
+    COLUMN_PULSE,
+    COLUMN_VERSION
+};
+
+/* What a survey adds for a quick ttl. It takes the lease three times. */
+#define READING_COLUMNS ", IF(" OFFER_READ_SQL " IS NULL, NULL, " PULSE_READ_SQL "), " OFFER_VERSION_SQL
 
 #define NO_WAIT "SET STATEMENT lock_wait_timeout = 0 FOR "
 
@@ -29,7 +41,8 @@ static void add_insert(struct strbuf *s, const char *prefix, const char *lease, 
                prefix, lease, rows);
 }
 
-int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce)
+int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce,
+                    bool has_quick_ttl)
 {
     struct strbuf s;
 
@@ -61,25 +74,34 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
          */
         add_insert(&s, NO_WAIT, lease, "SELECT NULL FROM DUAL WHERE FALSE");
     }
+    strbuf_add(&s, "ROLLBACK; END IF; SELECT ours, %s, %s, %s, %s%s", STATUS("wsrep_cluster_status"),
+               STATUS("wsrep_gcomm_uuid"), STATUS("wsrep_cluster_conf_id"), STATUS("wsrep_cluster_size"),
+               nonce ? "" : VIEW_COLUMNS);
+    if (has_quick_ttl && !nonce)
+        strbuf_add(&s, READING_COLUMNS, lease, lease, lease);
     strbuf_add(&s,
-               "ROLLBACK; END IF; SELECT ours, %s, %s, %s, %s%s FROM information_schema.global_status "
-               "WHERE variable_name IN ('wsrep_cluster_status', 'wsrep_gcomm_uuid', "
-               "'wsrep_cluster_conf_id', 'wsrep_cluster_size'%s); END",
-               STATUS("wsrep_cluster_status"), STATUS("wsrep_gcomm_uuid"), STATUS("wsrep_cluster_conf_id"),
-               STATUS("wsrep_cluster_size"), nonce ? "" : VIEW_COLUMNS, nonce ? "" : VIEW_NAMES);
+               " FROM information_schema.global_status WHERE variable_name IN ('wsrep_cluster_status', "
+               "'wsrep_gcomm_uuid', 'wsrep_cluster_conf_id', 'wsrep_cluster_size'%s); END",
+               nonce ? "" : VIEW_NAMES);
     return statement_end(&s);
 }
 
 struct pulse_answer pulse_decode(const struct table *table)
 {
-    uint64_t view, size;
+    uint64_t view, size, pulse;
 
     if (!table || !table_equals(table, 0, 0, "1") || !table_equals(table, 0, 1, "Primary") ||
         !table_text(table, 0, 2)[0] || !table_u64(table, 0, 3, &view) || !table_u64(table, 0, 4, &size) ||
         size > UINT32_MAX)
         return (struct pulse_answer){0};
-    return (struct pulse_answer){
-        .ok = true, .instance = hash_text(table_text(table, 0, 2)), .view = view, .size = (uint32_t)size};
+    if (!table_u64(table, 0, COLUMN_PULSE, &pulse))
+        pulse = 0;
+    return (struct pulse_answer){.ok = true,
+                                 .instance = hash_text(table_text(table, 0, 2)),
+                                 .view = view,
+                                 .size = (uint32_t)size,
+                                 .pulse = pulse,
+                                 .version = offer_decode_version(table_text(table, 0, COLUMN_VERSION))};
 }
 
 void pulse_decode_view(const struct table *table, struct cluster_view *ret)

@@ -39,6 +39,9 @@ struct pulse_answer {
     bool ok;
     uint64_t instance, view;
     uint32_t size;
+    /* From a survey with a quick ttl. 0: the pulse is unreadable, or the schema stores no offers. */
+    uint64_t pulse;
+    struct lease_version version;
 };
 
 /*
@@ -46,7 +49,8 @@ struct pulse_answer {
  * random id. A holder sets `mark` to allow its pulses. If @nonce is NULL, the statement only tests that a
  * pulse would be allowed. Returns its length, or -errno.
  */
-int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce);
+int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce,
+                    bool has_quick_ttl);
 
 /* Decodes the answer to pulse_statement(). @table may be NULL. */
 struct pulse_answer pulse_decode(const struct table *table);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "database/sql/file_drift.h"
+#include "database/sql/offer.h"
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/strbuf.h"
@@ -117,6 +118,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
         out.pulse = 0;
     decode_block(table_text(table, row, 10), &out);
     out.syncs = table_equals(table, row, 11, "1");
+    out.offer = offer_decode(table_text(table, row, 12));
     /* The nonce is the holder's random id. A row with a nonce is held, even if it was edited to "free". */
     if (!rows_nonce_is_zero(&out.version.nonce) && out.state == LEASE_ROW_FREE)
         out.state = LEASE_ROW_HELD;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "database/sql/file_drift.h"
+#include "database/sql/offer.h"
 #include "database/sql/pulse.h"
 #include "database/sql/rows.h"
 #include "database/sql/shared_time.h"
@@ -73,22 +74,25 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
  * table "absent", where they are NULL. So that query works with every revision, even if init runs while we
  * are connected. It costs the server 25 % more, so we use current_sql if the columns surely exist.
  */
-int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns)
+int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns, bool reads_offer)
 {
     static const char current_sql[] = READ_COLUMNS MARK_SQL
-        ", " PULSE_READ_SQL ", " BLOCK_SQL ", sync FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'";
+        ", " PULSE_READ_SQL ", " BLOCK_SQL ", sync%s FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'";
     static const char any_revision_sql[] = READ_COLUMNS
         "(SELECT " MARK_SQL " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ_SQL
         ", (SELECT " BLOCK_SQL " FROM galera_lease.lease_and_epoch WHERE name = '%s')"
-        ", (SELECT sync FROM galera_lease.lease_and_epoch WHERE name = '%s')"
+        ", (SELECT sync FROM galera_lease.lease_and_epoch WHERE name = '%s')%s"
         " FROM (SELECT " LEASE_COLUMNS " FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
         "(SELECT NULL AS mark, NULL AS pulse_ttl_ms, NULL AS stopped_at, NULL AS retired_at, "
         "NULL AS reviving, NULL AS retired_by, NULL AS sync) absent";
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    return has_columns ? statement_format(buffer, size, current_sql, lease, lease)
-                       : statement_format(buffer, size, any_revision_sql, lease, lease, lease, lease, lease);
+    const char *offer = reads_offer ? FORMAT(256, ", " OFFER_READ_SQL, lease) : "";
+
+    return has_columns
+               ? statement_format(buffer, size, current_sql, lease, offer, lease)
+               : statement_format(buffer, size, any_revision_sql, lease, lease, lease, lease, offer, lease);
 }
 
 /*
@@ -165,6 +169,10 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
         statement_add_nonce(&s, &wanted->version.nonce);
     } else if (flags & STATEMENT_UNMARK) {
         strbuf_add(&s, ", pulse_ttl_ms = NULL, mark = NULL");
+    }
+    if (wanted->offer.ttl_ms != 0) {
+        strbuf_add(&s, ", quick_offer = ");
+        offer_add(&s, &wanted->offer);
     }
     /* These columns are only for display. */
     if (wanted->version.epoch != expected->epoch) /* each start of the controller has a new epoch */

@@ -97,7 +97,7 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
  * Selects the lease row, for rows_lease_decode(). Set @has_columns only if the schema surely has the columns
  * for pulses (R15) and for `galera-lease stop` (R16): the query is then cheaper.
  */
-int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns);
+int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns, bool reads_offer);
 
 enum statement_flag {
     STATEMENT_REPLICATED = 1, /* an UPDATE to a new epoch changes nothing unless the table is InnoDB */

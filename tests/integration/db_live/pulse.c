@@ -47,7 +47,7 @@ static struct pulse_answer probe(struct blocking *db, const struct lease_nonce *
     _cleanup_(table_freep) struct table *table = NULL;
     char sql[WORKER_SQL_MAX];
 
-    assert_true(pulse_statement(sql, sizeof sql, "pulsing", nonce) > 0);
+    assert_true(pulse_statement(sql, sizeof sql, "pulsing", nonce, true) > 0);
     assert_int_equal(blocking_query(db, false, sql, &table, &error), BLOCKING_OK);
     return pulse_decode(table);
 }
@@ -88,7 +88,7 @@ static void test_survey_does_not_wait_for_a_lock(void **state)
     _cleanup_(blocking_closep) struct blocking *donor = open_as("root", NULL, true, &error);
     char sql[WORKER_SQL_MAX];
 
-    assert_true(pulse_statement(sql, sizeof sql, "pulsing", NULL) > 0);
+    assert_true(pulse_statement(sql, sizeof sql, "pulsing", NULL, true) > 0);
     exec_expect(*state, "SET lock_wait_timeout = 5", 0);
     exec_expect(donor, "FLUSH TABLES WITH READ LOCK", 0);
     uint64_t started_ns = clocks_boot_ns();

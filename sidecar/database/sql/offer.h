@@ -1,0 +1,26 @@
+#pragma once
+/*
+ * The column lease.quick_offer (R15.17), as in "7 1234 <nonce> 3000 <node> <node> <node>": the epoch, counter
+ * and nonce of the write that made the offer, the quick ttl in ms, and the instances of its nodes. Nonce and
+ * instances are in hex. No write clears the column, because an offer counts only for its own version.
+ *
+ * Pure. Thread: any.
+ */
+#include "lease/core/lease.h"
+#include "util/strbuf.h"
+
+/* The offer of the lease %s; NULL if the schema lacks the column. */
+#define OFFER_READ_SQL                                                                                       \
+    "(SELECT (SELECT quick_offer FROM galera_lease.lease WHERE name = '%s') FROM (SELECT NULL AS "           \
+    "quick_offer) absent)"
+
+/* The version of the lease %s, as an offer begins. */
+#define OFFER_VERSION_SQL                                                                                    \
+    "(SELECT CONCAT_WS(' ', epoch, counter, HEX(nonce)) FROM galera_lease.lease WHERE name = '%s')"
+
+/* Adds the column's value, in quotes. */
+void offer_add(struct strbuf *statement, const struct lease_offer *offer);
+
+/* These give zeros for a malformed text. */
+struct lease_offer offer_decode(const char *text);
+struct lease_version offer_decode_version(const char *text);
