@@ -30,6 +30,11 @@ if not SHORT:  # the numbers of a short run do not matter
 # The longest benches come first, so that the workers finish together. Each worker takes two at the start, so
 # the first, the third ... begin at once.
 LONGEST_BENCHES = (
+    "test_quick_leader_survives_loss_of_another_host[cut]",
+    "test_longest_cut[etcdctl]",
+    "test_quick_leader_survives_loss_of_another_host[kill]",
+    "test_longest_cut[quick]",
+    "test_longest_cut[default]",
     "test_server_threads_in_long_stall",
     "test_restarts_and_alarms_in_each_kind_of_stall[lagging-ddl]",
     "test_failover_time_after_host_is_cut_off[default]",

@@ -1,5 +1,5 @@
-"""The compared products. Each has three members, one per lab host, with the same controller and observer.
-Each class offers:
+"""The compared products. Each has three members, with the same controller and observer. They run on the lab's
+nodes, or on the hosts without a node that the caller gives. Each class offers:
 
     names               the names of its members
     start()             starts all three, and waits for a leader
@@ -13,6 +13,7 @@ Each class offers:
                         whether the store's own leader runs on the member's host
 """
 
+import contextlib
 import json
 import os
 import pathlib
@@ -23,20 +24,22 @@ import tempfile
 import time
 
 from members.member_steps import use_controller_command
+from members.quick_steps import wait_quick
 from members.sidecars import TICKER, Group, wait_for
 from observers.bench_table import TTL_S
 from observers.observer import Observer
 
 
 class GaleraLease:
-    product = "galera-lease"
+    product, label, options = "galera-lease", f"ttl {TTL_S} s", {}
 
-    def __init__(self, lab, directory):
+    def __init__(self, lab, directory, hosts=None):
         self.lab = lab
         self.group = Group(lab, directory, f"{directory.name}.{lab.tag}")
         self.memory = tempfile.TemporaryDirectory(dir="/dev/shm")  # for run_dir, as /run is on a host
         for index in (1, 2, 3):
-            member = self.group.add(index, ttl=f"{TTL_S}s")
+            options = {"ttl": f"{TTL_S}s"} | self.options
+            member = self.group.add_on(hosts[index - 1], **options) if hosts else self.group.add(index, **options)
             member.options.pop("check_interval")  # use the default
             member.derived_times = True
             member.run = pathlib.Path(self.memory.name, member.name)
@@ -105,9 +108,17 @@ class GaleraLease:
         self.memory.cleanup()
 
 
+class QuickGaleraLease(GaleraLease):
+    label, options = "quick ttl 3 s", {"quick_ttl": "3s"}
+
+    def wait_settled(self):
+        super().wait_settled()
+        wait_quick(self.group, timeout=8 * TTL_S)
+
+
 class TracedGaleraLease(GaleraLease):
-    def __init__(self, lab, directory):
-        super().__init__(lab, directory)
+    def __init__(self, lab, directory, hosts=None):
+        super().__init__(lab, directory, hosts)
         for member in self.group.members:
             member.trace = member.run.with_suffix(".trace")
 
@@ -123,7 +134,7 @@ class LockClient:
         self.process = None
 
     def start(self):
-        nodes = [self.node] + [n for n in self.etcd.lab.nodes if n is not self.node]
+        nodes = sorted(self.etcd.lab.nodes, key=lambda node: node is not self.node)
         endpoints = ",".join(f"http://{n.address}:2379" for n in nodes)
         # etcd's fencing token is the revision of the lock's key.
         controller = f"GALERA_LEASE_EPOCH=$ETCD_LOCK_REV exec {TICKER} {self.ticks}"
@@ -150,14 +161,14 @@ class LockClient:
 class EtcdLock:
     """Three etcd nodes with default settings, on the same hosts and disk as the database."""
 
-    product = "etcdctl lock"
+    product, label = "etcdctl lock", f"ttl {TTL_S} s"
 
-    def __init__(self, lab, directory):
+    def __init__(self, lab, directory, hosts=None):
         self.lab = lab
         self.dir = directory
         self.servers = {}
         self.full_restarts = 0
-        self.members = [LockClient(self, node) for node in lab.nodes]
+        self.members = [LockClient(self, node) for node in hosts or lab.nodes]
         self.names = [m.name for m in self.members]
         self.observer = Observer(self)
 
@@ -266,6 +277,8 @@ class EtcdLock:
 
     def hosts_store_leader(self, name):
         node = self.host(name)
+        if node not in self.lab.nodes:
+            return False
         status = json.loads(self.etcdctl(node, "endpoint", "status", "-w", "json").stdout)[0]["Status"]
         return status["leader"] == status["header"]["member_id"]
 
@@ -278,3 +291,25 @@ class EtcdLock:
         for name in self.servers:
             shutil.rmtree(self.dir / f"etcd-{name}", ignore_errors=True)
         self.observer.stop()
+
+
+@contextlib.contextmanager
+def running(kind, lab, tmp_path_factory, hosts=None):
+    lab.repair()
+    directory = tmp_path_factory.mktemp("contender")
+    for parent in (directory, *directory.parents):
+        if str(parent).startswith("/tmp/"):
+            parent.chmod(0o755)
+    contender = kind(lab, directory, hosts)
+    try:
+        contender.start()
+        yield contender
+    finally:
+        contender.end()
+        lab.repair()
+
+
+def heal_host(contender, name):
+    contender.host(name).heal()
+    contender.lab.repair()
+    contender.recover(name)

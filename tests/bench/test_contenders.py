@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import pytest
 import takeover_steps
-from contenders import EtcdLock, GaleraLease, TracedGaleraLease
+from contenders import EtcdLock, GaleraLease, TracedGaleraLease, heal_host, running
 from measure import cpu_s, cpu_with_children_s, gap_ms, memory_mb, next_span
 from members.sidecars import boottime_ns, wait_for
 from observers.bench_table import IDLE_S, QUICK_RUNS, RUNS, SHORT, TTL_S, row, row_with_aim, row_with_limit
@@ -20,22 +20,6 @@ from observers.bench_table import sleep_random_phase
 WATCH_S = 5
 # The short run does not need etcd.
 CONTENDERS = [GaleraLease] if SHORT else [GaleraLease, EtcdLock]
-
-
-@contextlib.contextmanager
-def running(kind, lab, tmp_path_factory):
-    lab.repair()
-    directory = tmp_path_factory.mktemp("contender")
-    for parent in (directory, *directory.parents):
-        if str(parent).startswith("/tmp/"):
-            parent.chmod(0o755)
-    contender = kind(lab, directory)
-    try:
-        contender.start()
-        yield contender
-    finally:
-        contender.end()
-        lab.repair()
 
 
 @pytest.fixture(params=CONTENDERS, ids=lambda c: c.product.split()[0])
@@ -106,12 +90,6 @@ def report_failovers(contender, what, inject, heal):
 
 def test_failover_time_after_kill(contender):
     report_failovers(contender, "kill -9 without restart", contender.kill, contender.recover)
-
-
-def heal_host(contender, name):
-    contender.host(name).heal()
-    contender.lab.repair()
-    contender.recover(name)
 
 
 def test_failover_time_after_network_cut(contender):

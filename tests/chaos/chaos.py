@@ -1,12 +1,14 @@
 #!/usr/bin/python3
 """Injects random faults into a real three-node Galera cluster, heals it, and checks the rules.
 
-    chaos.py [--seed S] [--faults N] [--beyond] [--triggers] [--plan]
+    chaos.py [--seed S] [--faults N] [--beyond] [--triggers] [--quick-ttl] [--mixed] [--plan]
     chaos.py --self-test
 
     --beyond     adds unsupported faults, in which a controller outlives its lease. Only the guard protects
                  then, and every rule except S1 is checked
     --triggers   uses the lease table with triggers, and adds sidecars of 0.1.0
+    --quick-ttl  gives the members a quick ttl
+    --mixed      the third member runs the last release all the time
     --plan       only prints the planned faults
     --self-test  sabotages the members, to show that every check can fail
 
@@ -28,11 +30,12 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import plan
 from checker import Checker
-from database.lease_row import is_marked, wait_renewals
+from database.lease_row import is_marked, offered_nodes, wait_renewals
 from injector import RELEASES, Injector
+from members import released
 from members.sidecars import BUILD
 from observers import failover
-from testbed import POLL_S, PROMOTE_S, STOP_S, TTL_S, Testbed, new_lab
+from testbed import POLL_S, PROMOTE_S, QUICK_TTL, STOP_S, TTL_S, Testbed, new_lab
 
 FAILOVER_S = failover.bound_s(TTL_S, POLL_S)
 HANGS_S = {"promote.hang": PROMOTE_S, "demote.hang": STOP_S}  # a hung hook outlasts its fault by its budget
@@ -158,6 +161,8 @@ class Run:
         """Runs one round and returns its problems."""
         self.lab_errors = []  # faults that could not be injected or undone
         roles = self._assign_roles()
+        if self.testbed.quick_ttl:
+            self.checker.counts["rounds that began with an offer"] += offered_nodes(self.testbed.group) > 0
         self.timeline.note(f"ROUND {r.number}: " + ", ".join(f"{p} is {m.name}" for p, m in roles.items()))
         injectors = [Injector(self.testbed, f, roles[f.host]) for f in r.faults]
         try:
@@ -256,8 +261,20 @@ def print_plan(seed, rounds, excluded):
         print(f"excluded {count} times: {reason}")
 
 
-def run(seed, faults, beyond, triggers):
-    rounds, excluded = plan.rounds(seed, faults, beyond, triggers)
+def new_testbed(directory, lab, args):
+    flags = ("--lease-table", "triggers") if args.triggers else ()
+    options = {"quick_ttl": QUICK_TTL} if args.quick_ttl else {}
+    testbed = Testbed(directory, lab, f"chaos.{lab.tag}", init_flags=flags, **options)
+    if args.mixed:
+        third = testbed.group.members[2]
+        testbed.own_release[third] = released.LATEST
+        testbed.install(third, released.LATEST)
+    return testbed
+
+
+def run(args):
+    seed, beyond = args.seed, args.beyond
+    rounds, excluded = plan.rounds(seed, args.faults, beyond, args.triggers)
     print_plan(seed, rounds, excluded)
     directory = BUILD / (f"beyond-{seed}" if beyond else f"chaos-{seed}")  # both may run at once
     shutil.rmtree(directory, ignore_errors=True)
@@ -266,8 +283,7 @@ def run(seed, faults, beyond, triggers):
     lab = new_lab()
     passed, problems, count, testbed = 0, [], 0, None
     try:
-        flags = ("--lease-table", "triggers") if triggers else ()
-        testbed = Testbed(directory, lab, f"chaos.{lab.tag}", init_flags=flags)
+        testbed = new_testbed(directory, lab, args)
         chaos_run = Run(seed, testbed)
         chaos_run.begin()
         for r in rounds:
@@ -282,13 +298,15 @@ def run(seed, faults, beyond, triggers):
             if problems:
                 break
             passed += 1
+        if args.quick_ttl and not problems and not chaos_run.checker.counts["rounds that began with an offer"]:
+            problems = ["LAB: the quick ttl was never used"]
         if problems:
             report_failure(
                 chaos_run,
                 directory,
                 problems,
                 f"tests/run {'beyond' if beyond else 'chaos'} --seed {seed} --faults {count}"
-                + " --triggers" * triggers,
+                + " --triggers" * args.triggers + " --quick-ttl" * args.quick_ttl + " --mixed" * args.mixed,
             )
         print_summary(chaos_run)
     finally:
@@ -356,6 +374,8 @@ def main():
     parser.add_argument("--faults", type=int, default=25)
     parser.add_argument("--beyond", action="store_true")
     parser.add_argument("--triggers", action="store_true")
+    parser.add_argument("--quick-ttl", action="store_true")
+    parser.add_argument("--mixed", action="store_true")
     parser.add_argument("--plan", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     args = parser.parse_args()
@@ -372,7 +392,7 @@ def main():
 
         passed, failed = selftest.run()
     else:
-        passed, failed = run(args.seed, args.faults, args.beyond, args.triggers)
+        passed, failed = run(args)
     print(f"{passed} passed, {failed} failed")
     return 1 if failed else 0
 

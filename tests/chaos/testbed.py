@@ -12,6 +12,7 @@ TTL_S = 6.0
 POLL_S = TTL_S / TTL_DIVISORS["poll"]
 PROMOTE_S = 6.0
 STOP_S = 3.0
+QUICK_TTL = "3s"
 RECOVERY_LIMIT_S = 180  # state transfers included
 SETUP = """
 CREATE DATABASE chaos;
@@ -51,6 +52,8 @@ class Testbed:
                 options,
             )
         self.group.init_flags = init_flags
+        self.quick_ttl = sidecar_options.get("quick_ttl")
+        self.own_release = {}  # member -> the release that it runs unless a fault names another
         self.group.init()
         self.commit_order = CommitOrder(lease)
         lab.nodes[0].query("GRANT EXECUTE ON PROCEDURE galera_lease.guard TO job_writer@localhost")
@@ -70,6 +73,13 @@ class Testbed:
     def restart(self, member, release=None):
         """Restarts a member with a released build, or with this one. Configuration and state stay."""
         member.terminate(60)
+        self.install(member, release or self.own_release.get(member))
+        member.start()
+
+    def install(self, member, release):
+        member.options.pop("quick_ttl", None)
+        if self.quick_ttl and not release:
+            member.options["quick_ttl"] = self.quick_ttl
         if release:
             prefix = release.tree() / "usr/local"
             binary, libexec = prefix / "bin/galera-lease", prefix / "libexec/galera-lease"
@@ -79,7 +89,6 @@ class Testbed:
         (member.dir / "hooks.new").symlink_to(hooks)
         (member.dir / "hooks.new").replace(member.dir / "hooks")
         member.binary, member.trace, member.options["libexec_dir"] = binary, trace, str(libexec)
-        member.start()
 
     def end(self):
         self.group.end()

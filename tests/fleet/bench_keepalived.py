@@ -10,7 +10,7 @@ import time
 from address_lease import NO_RESTART
 from cmon_hosts import Hosts
 from leases import kill, now
-from observers.bench_table import RUNS, row, row_with_aim, row_with_limit
+from observers.bench_table import RUNS, row, row_of_longest_cut, row_with_aim, row_with_limit
 
 pytest_plugins = ["observers.bench_table"]
 
@@ -57,6 +57,23 @@ def measure(lease, fault, move, settle):
         holder.run("systemctl start haproxy")
         settle(holder)
     return gaps, doubles
+
+
+def causes_move(lease, seconds):
+    """Does the other host take the address while the holder's uplink is dead for so long?"""
+    time.sleep(random.uniform(4, 5))
+    (holder,) = lease.holders()
+    lease.set_uplink(holder, False)
+    time.sleep(seconds)
+    moved = lease.other(holder) in lease.holders()
+    lease.set_uplink(holder, True)
+    return seconds_with_two_holders(lease, 1.5) > 0 or moved or lease.holders() != [holder]
+
+
+def test_longest_cut_under_keepalived(proxies):
+    proxies.write_files(NO_RESTART)
+    proxies.start_keepalived()
+    row_of_longest_cut(lambda seconds: causes_move(proxies, seconds), 8, product="keepalived")
 
 
 def test_address_against_keepalived(fleet, proxies):

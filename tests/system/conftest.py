@@ -27,6 +27,7 @@ pytest.register_assert_rewrite(
     "members.member_http",
     "members.member_steps",
     "members.mixed_versions",
+    "members.quick_steps",
     "members.selftest_steps",
     "members.stall_steps",
     "members.synced",

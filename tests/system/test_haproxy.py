@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from cluster.lab import Node, sh
+from cluster.topology import bare_hosts
 from members.sidecars import ROOT, boottime_ns, wait_for
 from members.webclient import connect_from, read_reply
 
@@ -21,10 +21,8 @@ SLACK_S = 1.0
 @pytest.fixture
 def client_host(lab):
     """A fourth host, outside the cluster."""
-    node = Node(lab, 4)
-    lab._connect_to_bridge(node)
-    yield node
-    sh("ip", "netns", "del", node.ns, check=False)
+    with bare_hosts(lab, 1) as (host,):
+        yield host
 
 
 class Processes:

@@ -44,9 +44,6 @@ void check_stall_protection(const struct check_facts *facts, struct findings *f)
 /* The same, without the checks of the current leader. Returns the number of warnings. */
 size_t check_stall_setup(const struct check_facts *facts, struct findings *f);
 
-/* Of those, only what rules out pulses altogether. */
-size_t check_stall_obstacles(const struct check_facts *facts, struct findings *f);
-
 void check_quick_ttl(const struct check_facts *facts, struct findings *f);
 
 /* For enable: the times that the quick ttl gives, and why this host could not use it (NULL: it could). */

@@ -34,8 +34,8 @@ void check_describe_quick_ttl(const struct check_facts *facts, char *buf, size_t
     else
         strbuf_append_or_cut(buf, size, "about %.1f s", seconds(max_u64(failover_ns, pause_ns)));
     strbuf_append_or_cut(buf, size,
-                         ". The leader rides out a pause of its host or its network of up to %.1f s. A fence "
-                         "has %s",
+                         ". The leader rides out a pause of up to %.1f s, or a somewhat shorter cut of its "
+                         "network. A fence has %s",
                          seconds(lease_timing_silence_ns(&t)), FORMAT_DURATION(t.kill_budget_ns));
 }
 
@@ -52,7 +52,7 @@ const char *check_quick_ttl_obstacle(const struct check_facts *facts)
     if (size != 0 && size < 3)
         return "the cluster has fewer than three nodes";
     unused.count = 0;
-    return check_stall_obstacles(facts, &unused) > 0 ? "this host cannot pulse on each node" : NULL;
+    return check_stall_setup(facts, &unused) > 0 ? "this host cannot pulse on each node" : NULL;
 }
 
 static bool has_quick_standby(const struct check_facts *facts)

@@ -263,7 +263,7 @@ static bool protection_enabled(const struct check_facts *facts)
            facts_know(facts, FACTS_PART_PULSE);
 }
 
-size_t check_stall_obstacles(const struct check_facts *facts, struct findings *f)
+size_t check_stall_setup(const struct check_facts *facts, struct findings *f)
 {
     const struct database_facts *d = &facts->database;
 
@@ -284,18 +284,8 @@ size_t check_stall_obstacles(const struct check_facts *facts, struct findings *f
         return count + add_unprotected(f, NULL, "the pulse table of this lease is missing or unreadable",
                                        advise(CHECK_INIT_REMEDY));
     for (size_t i = 0; i < facts->node_count; i++)
-        count += check_node_accepts_pulse(&facts->nodes[i], f);
+        count += check_node_accepts_pulse(&facts->nodes[i], f) + check_thread_pool(&facts->nodes[i], f);
     return count + check_members_read_pulse(d, f);
-}
-
-size_t check_stall_setup(const struct check_facts *facts, struct findings *f)
-{
-    size_t count = check_stall_obstacles(facts, f);
-
-    for (size_t i = 0; protection_enabled(facts) && facts->database.pulse_readable && i < facts->node_count;
-         i++)
-        count += check_thread_pool(&facts->nodes[i], f);
-    return count;
 }
 
 void check_stall_protection(const struct check_facts *facts, struct findings *f)

@@ -22,7 +22,9 @@ static const struct reason own_reasons[] = {
                                   "run {check} on that host: it names the cause" TURN_OFF},
     [LEASE_QUICK_FEW_NODES] = {"the cluster has fewer than three nodes",
                                "start or add a third database node" TURN_OFF},
-    [LEASE_QUICK_NOT_STORED] = {"the database does not store its offer", "run {init}, and wait a minute"},
+    [LEASE_QUICK_NOT_SERVED] = {"the schema is old or lacks a privilege, or a node has a thread pool",
+                                "run {init}, and wait a minute. With a thread pool, turn it off on each "
+                                "host: {enable --quick-ttl 0}"},
     [LEASE_QUICK_NOT_OFFERED] = {"the leader does not offer it",
                                  "upgrade the leader's host if it needs that, and give it quick_ttl, too"},
     [LEASE_QUICK_UNREAD_NODES] = {"it reaches too few of the leader's database nodes",

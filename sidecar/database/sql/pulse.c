@@ -30,8 +30,13 @@ enum {
     COLUMN_VERSION
 };
 
-/* What a survey adds for a quick ttl. It takes the lease three times. */
-#define READING_COLUMNS ", IF(" OFFER_READ_SQL " IS NULL, NULL, " PULSE_READ_SQL "), " OFFER_VERSION_SQL
+/*
+ * What a survey adds for a quick ttl. It takes the lease three times. In a thread pool, pulses would wait
+ * behind the commits that Galera's pause holds up.
+ */
+#define READING_COLUMNS                                                                                      \
+    ", IF(" OFFER_READ_SQL " IS NULL OR @@thread_handling = 'pool-of-threads', NULL, " PULSE_READ_SQL        \
+    "), " OFFER_VERSION_SQL
 
 #define NO_WAIT "SET STATEMENT lock_wait_timeout = 0 FOR "
 

@@ -39,7 +39,7 @@ struct pulse_answer {
     bool ok;
     uint64_t instance, view;
     uint32_t size;
-    /* From a survey with a quick ttl. 0: the pulse is unreadable, or the schema stores no offers. */
+    /* From a survey with a quick ttl. 0: the pulse is unreadable, or the node cannot serve an offer. */
     uint64_t pulse;
     struct lease_version version;
 };

@@ -219,7 +219,7 @@ enum lease_quick_cause {
     LEASE_QUICK_OLD_MEMBER,   /* another member does not read pulses, or the schema has none */
     LEASE_QUICK_NO_NODE_LIST, /* holder: some member of the cluster takes no pulses from it */
     LEASE_QUICK_FEW_NODES,    /* holder: the cluster has fewer than three nodes */
-    LEASE_QUICK_NOT_STORED,   /* holder: the schema lacks the column for offers, or has denied one */
+    LEASE_QUICK_NOT_SERVED,   /* holder: a node cannot serve an offer, or has denied one */
     LEASE_QUICK_NOT_OFFERED,  /* challenger: the row has no offer */
     LEASE_QUICK_UNREAD_NODES, /* challenger: it has read too few of the offer's nodes */
 };

@@ -163,9 +163,10 @@ static void apply_survey_result(struct lease *l, const struct lease_event *e)
 {
     struct lease_node_list *partial = &l->survey.partial;
     bool ok = e->probe.ok && e->probe.instance != 0;
+    uint32_t bit = 1u << e->probe.endpoint;
 
     if (ok)
-        l->stores_offers = e->probe.pulse != 0;
+        l->offer_endpoints = e->probe.pulse != 0 ? l->offer_endpoints | bit : l->offer_endpoints & ~bit;
     quick_watch_apply_survey(l, e);
     if (ok && e->probe.view > partial->view)
         *partial = (struct lease_node_list){.view = e->probe.view};

@@ -46,12 +46,12 @@ enum lease_quick_cause quick_offer_obstacle(const struct lease *l)
     if (quick_pulse_obstacle(l) != LEASE_QUICK_USED)
         return quick_pulse_obstacle(l);
     if (l->now.fast_ns < l->offer_denied_until_fast_ns)
-        return LEASE_QUICK_NOT_STORED;
+        return LEASE_QUICK_NOT_SERVED;
     if (l->node_list.endpoints == 0 || !node_list_should_mark(l))
         return LEASE_QUICK_NO_NODE_LIST;
     if (count_nodes(l->node_list.instance) < NODES_MIN)
         return LEASE_QUICK_FEW_NODES;
-    return l->stores_offers ? LEASE_QUICK_USED : LEASE_QUICK_NOT_STORED;
+    return (l->node_list.endpoints & ~l->offer_endpoints) == 0 ? LEASE_QUICK_USED : LEASE_QUICK_NOT_SERVED;
 }
 
 /*

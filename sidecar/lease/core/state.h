@@ -419,7 +419,7 @@ struct lease {
     struct lease_probe probe;
     struct lease_stall stall;
     struct lease_pulse_watch pulse;
-    bool stores_offers;                  /* as the last survey has shown */
+    uint32_t offer_endpoints; /* their nodes can serve an offer, as surveys have shown; one bit each */
     uint64_t offer_denied_until_fast_ns; /* the database has denied an offer: make none until then */
     struct lease_bond bond;
     struct lease_quick_watch quick;

@@ -331,7 +331,7 @@ class Lab:
         sh("ip", "netns", "add", self.switch)
         self._switch_ip("link add br0 up type bridge")
         for node in self.nodes:
-            self._connect_to_bridge(node)
+            self.connect_to_bridge(node)
 
     def up(self):
         self._make_network()
@@ -396,7 +396,7 @@ class Lab:
             staging.rename(template)
         shutil.rmtree(staging, ignore_errors=True)
 
-    def _connect_to_bridge(self, node):
+    def connect_to_bridge(self, node):
         sh("ip", "netns", "add", node.ns)
         self._switch_ip(f"link add p{node.index} up master br0 type veth peer name eth0 netns {node.ns}")
         sh(*node.inside(), "ip", "addr", "add", f"{node.address}/24", "dev", "eth0")

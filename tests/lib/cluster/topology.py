@@ -1,9 +1,9 @@
-"""Changes the lab's cluster for one test: an arbitrator, a proxy, a node with other settings."""
+"""Changes the lab's cluster for one test: an arbitrator, a proxy, more hosts, a node with other settings."""
 
 import contextlib
 import subprocess
 
-from cluster.lab import TUNED_TIMEOUTS
+from cluster.lab import TUNED_TIMEOUTS, Node, sh
 
 
 @contextlib.contextmanager
@@ -40,6 +40,27 @@ def proxy(node, directory, ports, servers):
         + "".join(f" server {server.name} {server.address}:3306\n" for server in servers)
     )
     return running_on(node, "haproxy", "-db", "-f", config)
+
+
+class BareHost(Node):
+    """A host without a database node. The tests' own queries go to the first node."""
+
+    def __init__(self, lab, index):
+        super().__init__(lab, index)
+        self.socket = lab.nodes[0].socket
+
+
+@contextlib.contextmanager
+def bare_hosts(lab, count):
+    hosts = [BareHost(lab, len(lab.nodes) + 1 + number) for number in range(count)]
+    try:
+        for host in hosts:
+            lab.connect_to_bridge(host)
+        yield hosts
+    finally:
+        for host in hosts:
+            sh(*host.inside(), "ip", "link", "delete", "eth0", check=False)
+            sh("ip", "netns", "del", host.ns, check=False)
 
 
 @contextlib.contextmanager

@@ -5,7 +5,8 @@ from members.sidecars import wait_for
 
 def _node(group):
     """The leader's node, if it runs: another one may be cut off."""
-    return next(member.node for member in (group.leader(), *group.members) if member and member.node.process)
+    nodes = [member.node for member in (group.leader(), *group.members) if member]
+    return next(node for node in (*nodes, *group.lab.nodes) if node.process)
 
 
 def _value(group, expression):
@@ -16,6 +17,12 @@ def _value(group, expression):
 
 def is_marked(group):
     return bool(_value(group, "mark IS NOT NULL"))
+
+
+def offered_nodes(group):
+    """How many nodes the row's own offer names (R15.17); 0: it has none."""
+    is_own = "quick_offer LIKE CONCAT_WS(' ', epoch, counter, LOWER(HEX(nonce)), '%%')"
+    return len(_value(group, f"IF({is_own}, quick_offer, '')").split()[4:])
 
 
 def pulse(group):

@@ -98,9 +98,9 @@ class Sidecar:
         self.hook = {h: str(HOOK_DIR / "process") for h in ("promote", "demote", "fence", "check")}
 
     def times(self):
-        """The default values of the time options. Empty with derived_times."""
+        """The default values of the time options. Empty with derived_times or a quick ttl."""
         ttl = re.fullmatch(r"([0-9]+)(m?s)", self.options["ttl"])
-        if self.derived_times or not ttl:
+        if self.derived_times or "quick_ttl" in self.options or not ttl:
             return {}
         ttl_ms = int(ttl[1]) * (1 if ttl[2] == "ms" else 1000)
         return {name: f"{ttl_ms // part}ms" for name, part in TTL_DIVISORS.items()}
@@ -271,6 +271,13 @@ class Group:
     def add(self, index, **options):
         self.members.append(Sidecar(self, self.lab.nodes[index - 1], **options))
         return self.members[-1]
+
+    def add_on(self, host, **options):
+        """A member on a host without a node."""
+        member = Sidecar(self, host, **options)
+        member.endpoints = [f"{node.address}:3306" for node in self.lab.nodes]
+        self.members.append(member)
+        return member
 
     def init(self):
         first = self.members[0]

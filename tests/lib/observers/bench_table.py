@@ -40,6 +40,15 @@ def sleep_random_phase(ttl_s):
     time.sleep(random.uniform(0, ttl_s / 3))  # the contenders' longest renewal interval
 
 
+def row_of_longest_cut(causes_move, limit_s, remark="", product="galera-lease"):
+    """Bisects the length of a cut, in steps of 0.25 s. A length passes if two cuts cause no move."""
+    low, high = 0.0, limit_s
+    while high - low > (limit_s / 2 if SHORT else 0.25):
+        middle = (low + high) / 2
+        low, high = (low, middle) if any(causes_move(middle) for _ in range(2)) else (middle, high)
+    row("longest cut of the leader that causes no move", [low], "s", remark, product)
+
+
 def _format_number(number):
     return f"{number:.0f}" if abs(number) >= 1000 else f"{number:.3g}"
 
