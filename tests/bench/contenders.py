@@ -39,7 +39,8 @@ class GaleraLease:
         self.memory = tempfile.TemporaryDirectory(dir="/dev/shm")  # for run_dir, as /run is on a host
         for index in (1, 2, 3):
             options = {"ttl": f"{TTL_S}s"} | self.options
-            member = self.group.add_on(hosts[index - 1], **options) if hosts else self.group.add(index, **options)
+            add, where = (self.group.add_on, hosts[index - 1]) if hosts else (self.group.add, index)
+            member = add(where, **options)
             member.options.pop("check_interval")  # use the default
             member.derived_times = True
             member.run = pathlib.Path(self.memory.name, member.name)

@@ -68,7 +68,8 @@ def test_load_at_rest(kind, lab, tmp_path_factory):
     row("at rest: statements of all three members", [statements], "/s", kind.label)
     row("at rest: replicated by all three members", [replicated], "bytes/s", kind.label)
     row("at rest: CPU of a member, with its hooks", [sidecars / 3], "% of a core", kind.label)
-    row("at rest: CPU that the members add to a node", [(servers - idle_servers) / 3], "% of a core", kind.label)
+    added = (servers - idle_servers) / 3
+    row("at rest: CPU that the members add to a node", [added], "% of a core", kind.label)
 
 
 @each(CONTENDERS)
@@ -108,5 +109,6 @@ def test_quick_leader_survives_loss_of_another_host(fault, lab, tmp_path_factory
                     lost.kill()
                 time.sleep(TTL_S)
             contender.recover(lost.name)
-        row_with_limit(f"{what}: restarts", [len(contender.observer.spans()) - before], "", 0, contender.label)
+        restarts = len(contender.observer.spans()) - before
+        row_with_limit(f"{what}: restarts", [restarts], "", 0, contender.label)
         report_overlaps(what, contender)

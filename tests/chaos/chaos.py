@@ -42,6 +42,7 @@ HANGS_S = {"promote.hang": PROMOTE_S, "demote.hang": STOP_S}  # a hung hook outl
 DRILL_EVERY = 4  # rounds
 WORK_LIMIT_S = 10
 PROBLEMS_MAX = 20
+OFFERED = "rounds that began with an offer"
 ROUND_MIN_S = 5  # time for a request to take effect
 TIMELINE_EVENTS = {
     "role",
@@ -162,7 +163,7 @@ class Run:
         self.lab_errors = []  # faults that could not be injected or undone
         roles = self._assign_roles()
         if self.testbed.quick_ttl:
-            self.checker.counts["rounds that began with an offer"] += offered_nodes(self.testbed.group) > 0
+            self.checker.counts[OFFERED] += offered_nodes(self.testbed.group) > 0
         self.timeline.note(f"ROUND {r.number}: " + ", ".join(f"{p} is {m.name}" for p, m in roles.items()))
         injectors = [Injector(self.testbed, f, roles[f.host]) for f in r.faults]
         try:
@@ -298,7 +299,7 @@ def run(args):
             if problems:
                 break
             passed += 1
-        if args.quick_ttl and not problems and not chaos_run.checker.counts["rounds that began with an offer"]:
+        if args.quick_ttl and not problems and not chaos_run.checker.counts[OFFERED]:
             problems = ["LAB: the quick ttl was never used"]
         if problems:
             report_failure(

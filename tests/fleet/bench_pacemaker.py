@@ -34,7 +34,7 @@ RESOURCE = (
 )
 
 
-COMMIT = "until mariadb -e 'REPLACE INTO bench.pause VALUES (1)'; do :; done; date +%s.%N"
+COMMIT = "until mariadb -e 'INSERT INTO bench.pause VALUES ()'; do :; done; date +%s.%N"
 
 
 def cut_leader(machines, log):
@@ -60,7 +60,7 @@ def cut_leader(machines, log):
 
 def measure(machines, log, wait_settled):
     found = []
-    machines[0].run("mariadb -e 'CREATE OR REPLACE DATABASE bench; CREATE TABLE bench.pause (id INT KEY)'")
+    machines[0].run("mariadb -e 'CREATE OR REPLACE DATABASE bench; CREATE TABLE bench.pause (id SERIAL)'")
     for _ in range(RUNS):
         wait_settled()
         found.append(cut_leader(machines, log))

@@ -38,7 +38,7 @@ def test_new_lease_fails_over_early_and_survives_another_host(install, hosts):
     pid = lease.main_pid(lease.first)
     try:
         third.set_link(False)
-        assert "6.5 s" not in lease.wait_warning(lease.first, "quick-ttl-unused", 40)["text"]
+        assert "fewer than three" in lease.wait_warning(lease.first, "quick-ttl-unused", 40)["text"]
     finally:
         third.set_link(True)
     hosts.wait_database()
@@ -56,16 +56,20 @@ def test_new_lease_fails_over_early_and_survives_another_host(install, hosts):
 
 def change(lease, value):
     """Returns what enable has printed on the leader. The controller moves once."""
+
+    def wait_restart(machine):
+        wait_for("a new sidecar", lambda: lease.status(machine).get("pid") not in (None, old[machine]), 30)
+
     leader, follower = lease.wait_settled()
     pid, old = lease.main_pid(leader), {m: lease.status(m)["pid"] for m in lease.machines}
     printed = lease.run(leader, f"enable --quick-ttl {value}").stdout
     lease.run(follower, f"enable --quick-ttl {value}")
-    wait_for("the follower's restart", lambda: lease.status(follower).get("pid") not in (None, old[follower]), 20)
+    wait_restart(follower)
     lease.wait_role(follower, "follower")
     time.sleep(4.5)  # the leader hands over only once it has seen two heartbeats of the follower
     assert lease.main_pid(leader) == pid and "galera-lease switchover" in printed
     lease.run(leader, "switchover")
-    wait_for("the old leader's restart", lambda: lease.status(leader).get("pid") not in (None, old[leader]), 30)
+    wait_restart(leader)
     print(printed)
     return printed
 
@@ -77,11 +81,14 @@ def test_running_lease_changes_to_it_and_back(install):
     assert PROMISE.search(" ".join(change(lease, "3s").split()))
     wait_takeover(lease, 3.2)
     lease.wait_clean()
+    lost = now()
+    lease.fence(lease.second)
+    assert lease.spans(lease.first, "main")[-1].begin - lost < 7 * SECOND, "the ttl would take 10 s"
     assert "quick ttl of" not in change(lease, "0")
     wait_takeover(lease, 10.6)
     lease.wait_clean()
     assert [(m.root / lease.config).read_text() for m in lease.machines] == [original] * 2
-    assert sum(len(lease.spans(m, "main")) for m in lease.machines) == 3
+    assert sum(len(lease.spans(m, "main")) for m in lease.machines) == 4
 
 
 def assert_refused(done, *words):
@@ -100,5 +107,6 @@ def test_time_that_cannot_be_kept_is_refused(install):
     lease.enable()
     text = config.read_text() + 'kill_budget = "3s";\n'
     config.write_text(text)
-    assert_refused(lease.run(lease.first, "enable --quick-ttl 3s", check=False), "budgets", "The shortest time")
+    done = lease.run(lease.first, "enable --quick-ttl 3s", check=False)
+    assert_refused(done, "budgets", "The shortest time")
     assert config.read_text() == text

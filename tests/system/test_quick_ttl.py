@@ -197,7 +197,7 @@ def test_lease_without_a_quick_ttl_has_no_offer(group):
     wait_marked(group)
     offer = "SELECT quick_offer FROM galera_lease.lease WHERE name = %s"
     assert leader.node.query(offer, (group.lease,)) == (("",),)
-    assert "quick" not in leader.cli("check", "--long").stdout.replace(group.lease, "").replace(str(group.dir), "")
+    assert not CheckReport(leader).has_finding("NOTE", "times", "to use quick_ttl")
 
 
 @pytest.mark.slice

@@ -109,6 +109,15 @@ static inline bool id_is_since(uint32_t id, uint32_t first)
     return first != 0 && id - first < UINT32_MAX / 2;
 }
 
+static inline unsigned count_bits(uint32_t bits)
+{
+    unsigned count = 0;
+
+    for (; bits != 0; bits >>= 1)
+        count += bits & 1;
+    return count;
+}
+
 /* These take the instances of a node list or of an offer. */
 static inline unsigned count_nodes(const uint64_t instance[LEASE_ENDPOINTS_MAX])
 {

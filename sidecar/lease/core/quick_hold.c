@@ -150,7 +150,7 @@ void quick_count_pulse(struct lease *l, const struct lease_event *e, struct leas
     if (!e->probe.ok || !id_is_since(e->probe.id, b->round_id) || place == LEASE_ENDPOINTS_MAX)
         return;
     b->pulsed |= 1u << place;
-    if ((unsigned)__builtin_popcount(b->pulsed) < majority_of(b->instance) || !stall_may_pulse(l))
+    if (count_bits(b->pulsed) < majority_of(b->instance) || !stall_may_pulse(l))
         return;
     b->quick_deadline_ns = max_u64(b->quick_deadline_ns, quick_end_ns(l, b->round_sent_fast_ns));
     b->round_id = 0;

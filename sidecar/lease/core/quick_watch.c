@@ -125,7 +125,7 @@ void quick_watch_apply_survey(struct lease *l, const struct lease_event *e)
         !version_equal(&e->probe.version, &l->row.version))
         return;
     q->quiet |= 1u << place;
-    if (!q->ended && (unsigned)__builtin_popcount(q->quiet) >= nodes_to_watch(l)) {
+    if (!q->ended && count_bits(q->quiet) >= nodes_to_watch(l)) {
         q->ended = true;
         l->election.next_poll_fast_ns = l->now.fast_ns;
     }

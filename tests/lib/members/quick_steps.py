@@ -22,4 +22,5 @@ def wait_quick(group, nodes=3, timeout=30):
 def seconds_to_next_start(group, fault, timeout=30):
     before, at = len(group.observer.spans()), boottime_ns()
     fault()
-    return (wait_for("the next start", lambda: group.observer.spans()[before:], timeout)[0].start_ns - at) / 1e9
+    new, *_ = wait_for("the next start", lambda: group.observer.spans()[before:], timeout)
+    return (new.start_ns - at) / 1e9
