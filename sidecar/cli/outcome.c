@@ -378,7 +378,8 @@ void successor_explain_none(struct blocking *db, const struct config *c)
     size_t count = 0;
 
     /* Our observations of the heartbeats date from before the wait for a leader, so refresh them. */
-    blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing), c->timing.renew_ns);
+    blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing),
+                            lease_timing_slowest_renew_ns(&c->timing));
     freshness_watch(db, c->name, blocking_time_left_ns(db) / 2);
     if (session_read_lease(db, false, c->name, &row) != CLI_OK ||
         session_read_members(db, false, c->name, &members, &count) != CLI_OK)

@@ -165,7 +165,8 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
     int r = blocking_open(&k, ret, &error);
 
     if (r == 0)
-        blocking_keep_sightings(*ret, c->run_dir, lease_timing_heartbeat_ns(&c->timing), c->timing.renew_ns);
+        blocking_keep_sightings(*ret, c->run_dir, lease_timing_heartbeat_ns(&c->timing),
+                                lease_timing_slowest_renew_ns(&c->timing));
     if (only_index)
         return r == 0 ? CLI_OK : CLI_UNREACHABLE;
     if (r != BLOCKING_UNREACHABLE)

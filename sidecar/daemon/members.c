@@ -102,7 +102,8 @@ void members_record_sightings(struct sidecar *sc, const struct client_answer *a)
 
     if (a->outcome != LEASE_RESULT_OK)
         return;
-    sightings_set_timing(s, lease_timing_heartbeat_ns(&sc->config->timing), sc->config->timing.renew_ns);
+    sightings_set_timing(s, lease_timing_heartbeat_ns(&sc->config->timing),
+                         lease_timing_slowest_renew_ns(&sc->config->timing));
     if (a->kind == CLIENT_READ || a->kind == CLIENT_WRITE)
         sightings_record_lease(s, &sc->lease.row, clocks_boot_ns() / LEASE_NS_PER_MS);
     if (a->kind != CLIENT_MEMBERS)

@@ -118,3 +118,21 @@ def test_released_enable_harms_nothing_on_the_plain_table(hosts, release):
     finally:
         late.run("systemctl stop other; rm /etc/systemd/system/other.service")
         hosts.reinstall()
+
+
+@pytest.mark.slice
+@pytest.mark.parametrize("release", [releases.LATEST], ids=["latest"])
+@pytest.mark.parametrize("endpoints", ["all"])
+def test_quick_ttl_waits_for_the_upgrade_of_the_leader(released, endpoints):
+    """Its old sidecar would refuse the option. A follower is restarted anyway, and runs init."""
+    hosts, leader, (successor, third) = released, released.leader(), released.followers()
+    hosts.on_all(lambda machine: machine.run(INSTALL))
+    command, before = "galera-lease enable --quick-ttl 3s", (leader.root / drills.CONFIG).read_text()
+    assert "another build" in leader.run(command, check=False).stderr
+    assert (leader.root / drills.CONFIG).read_text() == before
+    for machine in successor, third:
+        machine.run(command)
+        hosts.wait_settled()
+    switch_over(leader, successor)
+    leader.run(command)
+    wait_for("the quick ttl", lambda: "with quick_ttl 3s" in leader.run("galera-lease check || :").stdout, 30)

@@ -201,6 +201,20 @@ def test_lease_without_a_quick_ttl_has_no_offer(group):
 
 
 @pytest.mark.slice
+def test_leader_that_renews_slowly_is_not_taken_for_lost(group):
+    """It has no quick ttl, so it renews far less often than the follower would."""
+    group.add(1, ttl="20s").derived_times = True
+    follower = group.add(2, ttl="20s", quick_ttl="1s")
+    start_members(group)
+    for _ in range(3):
+        assert follower.cli("release", "--i-stopped-it", "--reason", "test").returncode != 0
+    for _ in range(50):
+        assert "silent" not in follower.status()["why_not_leader"]
+        time.sleep(0.1)
+    assert_undisturbed(group)
+
+
+@pytest.mark.slice
 def test_released_members_keep_the_ttl(group):
     """Neither as a challenger nor as a holder does such a member use an offer."""
     new, old = group.add(1, **TIMES), group.add(2, ttl=TIMES["ttl"])

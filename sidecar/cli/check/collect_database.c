@@ -201,7 +201,7 @@ static void query_database(struct blocking *db, const struct collect_login *l, s
     d->server = *blocking_facts(db);
     query_setup(db, l->config->name, d);
     blocking_keep_sightings(db, l->config->run_dir, lease_timing_heartbeat_ns(&l->config->timing),
-                            l->config->timing.renew_ns);
+                            lease_timing_slowest_renew_ns(&l->config->timing));
     query_lease(db, l, d);
     query_protection(db, l->config->name, d);
 }

@@ -222,7 +222,8 @@ static void read_stall_facts(struct blocking *db, const struct config *c, struct
     struct lease_row row;
     bool found = false;
 
-    blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing), c->timing.renew_ns);
+    blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing),
+                            lease_timing_slowest_renew_ns(&c->timing));
     if (blocking_read_lease(db, false, c->name, &row, &found, &error) != BLOCKING_OK || !found)
         return;
     n->freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);

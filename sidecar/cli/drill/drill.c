@@ -125,7 +125,8 @@ struct drill_times drill_times(const struct config *c, uint64_t stop_ns, uint64_
     uint64_t watch_ns = EARLY_DEATH_NS + c->max_check_failures * (t->check_interval_ns + answer_ns);
 
     return (struct drill_times){.ttl_ns = t->ttl_ns,
-                                .silence_ns = t->renew_ns + t->ttl_ns / 5 + LEASE_NS_PER_S,
+                                .silence_ns =
+                                    lease_timing_slowest_renew_ns(t) + t->ttl_ns / 5 + LEASE_NS_PER_S,
                                 .failover_ns = lease_timing_failover_ns(t),
                                 .stop_ns = stop_ns,
                                 .start_ns = start_ns,

@@ -197,7 +197,8 @@ json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret
     }
     *ret_age_s = (long long)time(NULL) - number_of(s, "written");
     /* The file is stale after three missed renewals. Setting the wall clock back does not make it stale. */
-    *ret_fresh = *ret_age_s <= (long long)(3 * c->timing.renew_ns / LEASE_NS_PER_S) + 2;
+    *ret_fresh =
+        *ret_age_s <= (long long)(3 * lease_timing_slowest_renew_ns(&c->timing) / LEASE_NS_PER_S) + 2;
     if (*ret_fresh && has_time)
         age_unstored(s, st.st_mtim);
     return s;

@@ -83,7 +83,7 @@ int raise_epoch_after_restore(struct blocking *db, const struct config *c, bool 
      * A wrong clock can make a live lease look restored. So leave the epoch alone if the holder still renews.
      */
     if (!told && row.held) {
-        wait_pause(2 * c->timing.renew_ns);
+        wait_pause(2 * lease_timing_slowest_renew_ns(&c->timing));
         blocking_set_timeout(db, RAISE_LIMIT_NS);
         r = read_row(db, c->name, told, &later);
         if (r != CLI_OK || !later.found || later.counter != row.counter)

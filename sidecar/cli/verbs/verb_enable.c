@@ -181,6 +181,22 @@ static int verify_watchdog(const struct config *c)
                        c->watchdog_device, FORMAT_DURATION(c->timing.quick_ttl_ns), problem.remedy);
 }
 
+/* A leader is only reloaded, and an older build would refuse the file. */
+static int verify_running_build(const struct enable *e)
+{
+    struct config_changes changes;
+    char role[ROWS_WORD_MAX + 1];
+
+    if (!e->reload.changes_quick_ttl || !e->service.running || config_running_compare(&e->config, &changes) ||
+        strcmp(service_read_role(&e->config, role), "follower") == 0)
+        return CLI_OK;
+    return output_fail(
+        CLI_FAILED,
+        "this host's sidecar runs another build, or has read another file. Nothing was changed\n"
+        "      do: galera-lease switchover --lease %s, and then repeat this command",
+        e->config.name);
+}
+
 static int read_and_verify_host(struct enable *e)
 {
     const struct cli_options *o = &e->options;
@@ -202,6 +218,8 @@ static int read_and_verify_host(struct enable *e)
                                   (o->quick_ttl_given && wordlist_has(e->edited.need_restart, "quick_ttl"));
     if (r == CLI_OK && !o->reload)
         r = verify_watchdog(c);
+    if (r == CLI_OK)
+        r = verify_running_build(e);
     if (r == CLI_OK)
         r = verify_other_leases(o, &e->units);
     if (r == CLI_OK && c->controller_unit[0])

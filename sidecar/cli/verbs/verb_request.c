@@ -142,7 +142,7 @@ static int verify_release(struct blocking *db, struct blocking_request_args *req
     /* A holder that cannot stop its controller keeps renewing. `release` exists for this case. */
     return stopping || row->state == LEASE_ROW_FREE
                ? CLI_OK
-               : refuse_if_renewed(db, request->lease, row, timing->renew_ns);
+               : refuse_if_renewed(db, request->lease, row, lease_timing_slowest_renew_ns(timing));
 }
 
 /* Reads the lease. For a release, also checks that it is allowed. */
@@ -262,7 +262,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
 /* Refuses a --timeout that is too short to be sure that the holder is gone. */
 static int verify_release_timeout(const struct cli_options *o, const struct lease_timing *timing)
 {
-    uint64_t min_ns = RELEASE_MISSED_RENEWALS * timing->renew_ns + RELEASE_SLACK_NS;
+    uint64_t min_ns = RELEASE_MISSED_RENEWALS * lease_timing_slowest_renew_ns(timing) + RELEASE_SLACK_NS;
 
     if (o->timeout_ns >= min_ns)
         return CLI_OK;

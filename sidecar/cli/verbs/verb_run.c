@@ -139,8 +139,13 @@ static int verify_config(const struct cli_options *o)
     announce_restart(c);
     if (require_all_verified() != CLI_OK)
         return CLI_FAILED;
+    const struct lease_timing shortest = lease_timing_shortest(&c->timing);
+
     printf("%s: no mistakes found; the database may be silent for %llu ms without harm\n", c->file,
            (unsigned long long)(lease_timing_silence_ns(&c->timing) / LEASE_NS_PER_MS));
+    if (c->timing.quick_ttl_ns != 0)
+        printf("with quick_ttl, most of its nodes may be out of reach for only %llu ms\n",
+               (unsigned long long)(lease_timing_silence_ns(&shortest) / LEASE_NS_PER_MS));
     warn_about_risks(c);
     return CLI_OK;
 }

@@ -64,7 +64,9 @@ uint64_t stall_status_holder_seen_ns(const struct sidecar *sc)
      * Use the heartbeat only if it is much newer than the last renewal or pulse that we saw. That means that
      * we read the lease on a node that lags.
      */
-    return beat_ns > seen_ns + l->config.timing.renew_ns + l->config.timing.ttl_ns / 10 ? beat_ns : seen_ns;
+    return beat_ns > seen_ns + lease_timing_slowest_renew_ns(&l->config.timing) + l->config.timing.ttl_ns / 10
+               ? beat_ns
+               : seen_ns;
 }
 
 /* Pulses alone do not show that the holder leads: it also sends them while it stops its controller. */

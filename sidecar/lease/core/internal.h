@@ -323,6 +323,7 @@ void quick_watch_restart(struct lease *l);
 void quick_watch_track_read(struct lease *l, const struct lease_event *e);
 void quick_watch_apply_causal_read(struct lease *l);
 void quick_watch_apply_survey(struct lease *l, const struct lease_event *e);
+uint64_t quick_watch_expected_slow_ns(const struct lease *l);
 uint64_t quick_watch_survey_due_slow_ns(const struct lease *l);
 bool quick_watch_awaits_commits(const struct lease *l);
 uint64_t quick_watch_expiry_slow_ns(const struct lease *l);

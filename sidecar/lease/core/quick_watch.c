@@ -86,6 +86,12 @@ static uint64_t closing_slow_ns(const struct lease *l)
     return add_ns(began_ns, watch_ns(l));
 }
 
+/* For reports: when the watch will end if the nodes stay quiet; LEASE_NEVER: it is not in use. */
+uint64_t quick_watch_expected_slow_ns(const struct lease *l)
+{
+    return quick_watch_is_ready(l) ? max_u64(closing_slow_ns(l), watch_trusted_slow_ns(l)) : LEASE_NEVER;
+}
+
 /* LEASE_NEVER: the quick watch needs no survey. */
 uint64_t quick_watch_survey_due_slow_ns(const struct lease *l)
 {

@@ -95,10 +95,10 @@ bool lease_waits_for_holder(const struct lease *l, uint64_t *ret_unchanged_ns, u
     uint64_t now = l->now.slow_ns;
 
     *ret_unchanged_ns = sub_ns(now, l->watch.since_slow_ns);
-    *ret_left_ns = sub_ns(watch_expiry_slow_ns(l), now);
+    *ret_left_ns = sub_ns(min_u64(watch_expiry_slow_ns(l), quick_watch_expected_slow_ns(l)), now);
     return l->role == LEASE_FOLLOWER && l->watch.row_known && l->row.state != LEASE_ROW_FREE &&
-           *ret_unchanged_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen_recently(l) &&
-           !watch_blocked(l) && peers_poll_pause_ns(l) == 0;
+           *ret_unchanged_ns > 2 * lease_timing_slowest_renew_ns(&l->config.timing) &&
+           !watch_pulse_seen_recently(l) && !watch_blocked(l) && peers_poll_pause_ns(l) == 0;
 }
 
 enum lease_stall_cover lease_stall_cover(const struct lease *l)

@@ -100,6 +100,14 @@ struct lease_timing lease_timing_shortest(const struct lease_timing *t)
     return shortest;
 }
 
+uint64_t lease_timing_slowest_renew_ns(const struct lease_timing *t)
+{
+    struct lease_timing without;
+
+    lease_timing_defaults(t->ttl_ns, &without);
+    return t->quick_ttl_ns != 0 ? max_u64(t->renew_ns, without.renew_ns) : t->renew_ns;
+}
+
 uint64_t lease_timing_valid_ns(uint64_t ttl_ns)
 {
     return ttl_ns - ttl_ns / LEASE_EPSILON_DIVISOR - (ttl_ns % LEASE_EPSILON_DIVISOR ? 1 : 0);

@@ -54,6 +54,9 @@ void lease_timing_set_quick(uint64_t quick_ttl_ns, struct lease_timing *t);
 /* @t with its quick ttl, if it has one, in place of the ttl. R, D, K, M and poll must fit these times. */
 struct lease_timing lease_timing_shortest(const struct lease_timing *t);
 
+/* How often to expect a renewal of another member, which may lack our quick ttl. */
+uint64_t lease_timing_slowest_renew_ns(const struct lease_timing *t);
+
 /* Does @t break the rule behind @problem? */
 bool lease_timing_violates(const struct lease_timing *t, enum lease_timing_problem problem);
 
