@@ -26,8 +26,6 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
     pulse_ttl_ms INT UNSIGNED NULL COMMENT 'during a hold: how long a pulse lasts',
 -- only: mariadb
     mark        BINARY(16) NULL COMMENT 'this holder may pulse' CHECK (mark IS NULL OR mark = nonce),
-    quick_offer VARCHAR(400) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
-                COMMENT 'epoch, counter and nonce of its write; the quick ttl in ms; its nodes',
 -- only: mysql pxc
     mark        BINARY(16) NULL COMMENT 'this server has no pulses' CHECK (mark IS NULL),
 -- end only
@@ -52,8 +50,6 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
 ALTER TABLE galera_lease.lease ADD COLUMN IF NOT EXISTS (
     pulse_ttl_ms INT UNSIGNED NULL COMMENT 'during a hold: how long a pulse lasts',
     mark BINARY(16) NULL COMMENT 'this holder may pulse' CHECK (mark IS NULL OR mark = nonce),
-    quick_offer VARCHAR(400) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
-                COMMENT 'epoch, counter and nonce of its write; the quick ttl in ms; its nodes',
     stopped_at  DATETIME(3) NULL COMMENT 'no member may claim until start',
     stopped_by  VARCHAR(255) NOT NULL DEFAULT '',
     stop_reason VARCHAR(255) NOT NULL DEFAULT '',

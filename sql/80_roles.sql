@@ -73,9 +73,6 @@ GRANT EXECUTE ON PROCEDURE galera_lease.drill_record_fence TO galera_lease_opera
 GRANT galera_lease_operator TO galera_lease_sidecar;
 GRANT UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until,
     hold_reason, acquired_at, renewed_at, mark, pulse_ttl_ms) ON galera_lease.lease TO galera_lease_sidecar;
--- only: mariadb
-GRANT UPDATE (quick_offer) ON galera_lease.lease TO galera_lease_sidecar;
--- end only
 GRANT EXECUTE ON PROCEDURE galera_lease.write_lease TO galera_lease_sidecar;
 GRANT INSERT, UPDATE ON galera_lease.member TO galera_lease_sidecar;
 GRANT UPDATE (claimed_by, claimed_at, outcome, finished_at) ON galera_lease.request TO galera_lease_sidecar;

@@ -8,13 +8,13 @@ import pytest
 
 from cluster.lab import DEFAULT_TIMEOUTS
 from cluster.topology import arbitrator, bare_hosts
-from database.lease_row import offered_nodes, pulse, wait_marked, wait_renewals
+from database.lease_row import offered_nodes, pulse, wait_renewals
 from faults import write_stall
 from faults.takeover_faults import findings, firewall
 from members import released
 from members.check_report import CheckReport
 from members.member_steps import start_follower, start_leader
-from members.mixed_versions import install
+from members.mixed_versions import drop_schema, install
 from members.quick_steps import seconds_to_next_start, wait_quick
 from members.sidecars import wait_for
 from members.stall_steps import assert_undisturbed, start_members
@@ -24,6 +24,14 @@ TTL, QUICK_TTL = 10, 3
 TIMES = {"ttl": f"{TTL}s", "quick_ttl": f"{QUICK_TTL}s"}
 EARLY_S = 7  # a failover by the ttl takes longer than this, and one by the quick ttl much less
 UNUSED = "quick-ttl-unused"
+
+
+@pytest.fixture(autouse=True)
+def own_schema(lab):
+    """Other tests expect no column for offers."""
+    yield
+    lab.repair()
+    drop_schema(lab.nodes[0])
 
 
 @pytest.fixture
@@ -170,7 +178,7 @@ def test_member_without_a_majority_uses_the_ttl(group, who, options, cause):
 def test_schema_that_stores_no_offer_means_the_ttl_until_init(group, leader, damage):
     leader.node.query_retry(damage)
     try:
-        wait_cause(leader, "the schema is old or lacks a privilege", leader)
+        wait_cause(leader, "the schema lacks a column or a privilege", leader)
         assert group.observer.watched and len(spans(group)) == 1
     finally:
         group.init()
@@ -192,12 +200,19 @@ def test_thread_pool_means_the_ttl(group, lab, leader):
 
 
 @pytest.mark.ci
-def test_lease_without_a_quick_ttl_has_no_offer(group):
+def test_only_a_quick_ttl_adds_the_column_for_offers(group):
+    """It would make each renewal larger. A DBA can add it with the printed SQL."""
     leader = start_members(group, ttl="4s")
-    wait_marked(group)
-    offer = "SELECT quick_offer FROM galera_lease.lease WHERE name = %s"
-    assert leader.node.query(offer, (group.lease,)) == (("",),)
-    assert not CheckReport(leader).has_finding("NOTE", "times", "to use quick_ttl")
+    column = "SHOW COLUMNS FROM galera_lease.lease LIKE 'quick_offer'"
+    assert not leader.node.query(column)
+    leader.options["quick_ttl"] = "2s"
+    leader.write_config()
+    printed = leader.cli("init", "--print-sql").stdout
+    assert "ADD COLUMN IF NOT EXISTS quick_offer" in printed and "GRANT UPDATE (quick_offer)" in printed
+    init = "init", "--socket", str(leader.node.socket)
+    assert "added COLUMN lease.quick_offer" in leader.cli(*init).stdout and leader.node.query(column)
+    assert "quick_offer" not in leader.cli(*init).stdout
+    assert_undisturbed(group)
 
 
 @pytest.mark.slice

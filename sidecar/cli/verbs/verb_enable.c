@@ -26,6 +26,7 @@
 #include "controller/unit.h"
 #include "database/blocking/report_read.h"
 #include "database/selftest/selftest.h"
+#include "database/sql/offer.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -300,8 +301,13 @@ static int run_init(void *context)
 
 static bool lacks_offers(const struct enable *e, struct blocking *db)
 {
-    return e->options.quick_ttl_ns != 0 && blocking_dialect(db)->has_pulses &&
-           blocking_facts(db)->revision < SCHEMA_REVISION_FOR_OFFERS;
+    if (e->options.quick_ttl_ns == 0 || e->is_first_host || e->config.standalone ||
+        !blocking_dialect(db)->has_pulses)
+        return false;
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(db, "SELECT " OFFER_READ_SQL " IS NOT NULL", e->config.name);
+
+    return !table_equals(t, 0, 0, "1"); /* if that is unknown, init finds out */
 }
 
 /*

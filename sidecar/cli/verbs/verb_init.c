@@ -418,6 +418,7 @@ static struct schema_plan make_plan(const struct cli_options *o, const struct co
                                 .change_logins = o->change_password,
                                 .accept_cluster = o->accept_cluster,
                                 .standalone = c->standalone,
+                                .has_quick_ttl = c->timing.quick_ttl_ns != 0 || o->quick_ttl_ns != 0,
                                 .layout = parse_layout(o->lease_table)};
 }
 

@@ -22,9 +22,10 @@ static const struct reason own_reasons[] = {
                                   "run {check} on that host: it names the cause" TURN_OFF},
     [LEASE_QUICK_FEW_NODES] = {"the cluster has fewer than three nodes",
                                "start or add a third database node" TURN_OFF},
-    [LEASE_QUICK_NOT_SERVED] = {"the schema is old or lacks a privilege, or a node has a thread pool",
-                                "run {init}, and wait a minute. With a thread pool, turn it off on each "
-                                "host: {enable --quick-ttl 0}"},
+    [LEASE_QUICK_NOT_SERVED] =
+        {"the schema lacks a column or a privilege, or a node has a thread pool",
+         "run {init} there, and wait a minute. With a thread pool, turn it off on each "
+         "host: {enable --quick-ttl 0}"},
     [LEASE_QUICK_NOT_OFFERED] = {"the leader does not offer it",
                                  "upgrade the leader's host if it needs that, and give it quick_ttl, too"},
     [LEASE_QUICK_UNREAD_NODES] = {"it reaches too few of the leader's database nodes",
@@ -84,6 +85,8 @@ void quick_status_update(struct sidecar *sc)
         return;
     }
     s->unused_since_ns = s->unused_since_ns ?: now_ns;
+    if (reason == &own_reasons[LEASE_QUICK_NOT_OFFERED])
+        patience_ns *= 3; /* the leader goes first, if it knows a cause */
     /* A new leader needs a moment for its first offer, and the standbys' rows show it a heartbeat later. */
     if (now_ns - s->unused_since_ns >= patience_ns + t->quick_ttl_ns / 2)
         condition_set(

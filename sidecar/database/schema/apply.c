@@ -128,6 +128,18 @@ static int create_pulse(struct schema_work *w)
     return r;
 }
 
+static int create_offers(struct schema_work *w)
+{
+    if (w->skip_schema || schema_offers_ready(w->sink, w->plan))
+        return 0;
+    int r = schema_offers_create(w->sink, w->plan);
+
+    if (r == 0 && w->plan->on_change && lease_row_exists(w->sink, w->plan) &&
+        schema_offers_ready(w->sink, w->plan))
+        w->plan->on_change(w->plan->context, "added COLUMN lease.quick_offer, and its privilege");
+    return r;
+}
+
 /* Runs under the lock. The version is written last, so the next init completes a partial schema. */
 static int install(struct schema_work *w)
 {
@@ -152,7 +164,7 @@ static int install(struct schema_work *w)
     if (r == 0)
         r = accept_cluster(w->sink);
     if (r == 0)
-        r = create_pulse(w);
+        r = create_pulse(w) ?: create_offers(w);
     if (r == 0)
         r = sink_insert_lease(w->sink, w->plan);
     if (r == 0)
@@ -168,10 +180,11 @@ static int install(struct schema_work *w)
 static bool is_up_to_date(const struct schema_work *w)
 {
     bool lacks_trigger_grant = w->survey.ungranted_tables && w->survey.ungranted_tables->rows > 0;
-    bool schema_ok = w->version == SCHEMA_VERSION &&
-                     (w->skip_schema ||
-                      (!w->parts_missing && !w->parts_differ && !w->older_revision && !lacks_trigger_grant &&
-                       schema_layout_ready(w) && schema_pulse_ready(w->sink, w->plan)));
+    bool schema_ok =
+        w->version == SCHEMA_VERSION &&
+        (w->skip_schema || (!w->parts_missing && !w->parts_differ && !w->older_revision &&
+                            !lacks_trigger_grant && schema_layout_ready(w) &&
+                            schema_pulse_ready(w->sink, w->plan) && schema_offers_ready(w->sink, w->plan)));
 
     return schema_ok && !w->needs_log_less && cluster_is_accepted(w->sink->db) &&
            lease_row_exists(w->sink, w->plan) && schema_accounts_ready(w->sink, w->plan);

@@ -89,6 +89,8 @@ void schema_roles_print_grant_check(FILE *file);
 /* pulse.c */
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_pulse_create(struct sink *sink, const struct schema_plan *plan);
+bool schema_offers_ready(const struct sink *sink, const struct schema_plan *plan);
+int schema_offers_create(struct sink *sink, const struct schema_plan *plan);
 
 /* password.c. In a printed script, these two set the SQL variables that schema_password_set() refers to. */
 void schema_password_print_placeholder(const struct sink *sink);

@@ -136,7 +136,7 @@ static int print_lease_and_accounts(struct sink *sink, const struct schema_plan 
     int r = sink_insert_lease(sink, plan);
 
     if (r == 0)
-        r = schema_pulse_create(sink, plan);
+        r = schema_pulse_create(sink, plan) ?: schema_offers_create(sink, plan);
     if (r == 0)
         r = schema_accounts_set_up(sink, plan);
     fputs("\n", sink->file);

@@ -31,6 +31,7 @@ struct schema_plan {
     bool change_logins;  /* also change the logins of existing accounts */
     bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
     bool standalone;     /* a single server: no replication needed */
+    bool has_quick_ttl;  /* the lease table needs the column for offers */
     enum schema_layout layout;
     /* Called for each part that is added or replaced in an existing schema. May be NULL. */
     void (*on_change)(void *context, const char *what);

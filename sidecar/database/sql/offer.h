@@ -9,6 +9,10 @@
 #include "lease/core/lease.h"
 #include "util/strbuf.h"
 
+#define OFFER_COLUMN_SQL                                                                                     \
+    "quick_offer VARCHAR(400) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '' COMMENT 'epoch, "    \
+    "counter and nonce of its write; the quick ttl in ms; its nodes'"
+
 /* The offer of the lease %s; NULL if the schema lacks the column. */
 #define OFFER_READ_SQL                                                                                       \
     "(SELECT (SELECT quick_offer FROM galera_lease.lease WHERE name = '%s') FROM (SELECT NULL AS "           \

@@ -11,7 +11,7 @@
  * The revision rises with every change of the files in sql/ (tests/lint/check-schema). It keeps an older
  * `galera-lease init` from replacing views and routines that a newer one has installed.
  */
-#define SCHEMA_REVISION    24
+#define SCHEMA_REVISION    23
 #define SCHEMA_VERSION_SQL "SELECT MAX(version) FROM galera_lease.schema_version"
 
 #define VERSION_MINIMUM "10.5.28" /* the oldest MariaDB release that we support */
@@ -39,7 +39,6 @@ enum version_result version_check(const char *text, const char **ret_wanted);
 #define SCHEMA_REVISION_FOR_FENCES      18
 #define SCHEMA_REVISION_FOR_EVENT_CODES 19
 #define SCHEMA_REVISION_FOR_TIMERS      22
-#define SCHEMA_REVISION_FOR_OFFERS      24
 
 /*
  * From MariaDB 12.3 on, SET PATH is a statement. That breaks file_drift() in a schema before this revision,
