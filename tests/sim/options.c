@@ -166,7 +166,7 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
     o->stall_min_ns = tuned ? 1100 * MS : 6000 * MS;
     o->stall_max_ns = tuned ? 2200 * MS : 6500 * MS;
     if (p->stable_leader) {
-        o->nodes = o->nodes < 3 ? 3 : o->nodes;
+        o->nodes = (unsigned)max_u64(o->nodes, 3);
         o->slew_ppm = (uint32_t)draw(&r, 0, 500);
     }
     o->network_ns = draw(&r, 100 * US, 3 * MS);

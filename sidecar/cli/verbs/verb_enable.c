@@ -304,8 +304,7 @@ static bool lacks_offers(const struct enable *e, struct blocking *db)
     if (e->options.quick_ttl_ns == 0 || e->is_first_host || e->config.standalone ||
         !blocking_dialect(db)->has_pulses)
         return false;
-    _cleanup_(table_freep) struct table *t =
-        blocking_query_or_null(db, "SELECT " OFFER_READ_SQL " IS NOT NULL", e->config.name);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, OFFER_HAS_COLUMN_SQL, e->config.name);
 
     return !table_equals(t, 0, 0, "1"); /* if that is unknown, init finds out */
 }

@@ -18,6 +18,8 @@
     "(SELECT (SELECT quick_offer FROM galera_lease.lease WHERE name = '%s') FROM (SELECT NULL AS "           \
     "quick_offer) absent)"
 
+#define OFFER_HAS_COLUMN_SQL "SELECT " OFFER_READ_SQL " IS NOT NULL"
+
 /* The version of the lease %s, as an offer begins. */
 #define OFFER_VERSION_SQL                                                                                    \
     "(SELECT CONCAT_WS(' ', epoch, counter, HEX(nonce)) FROM galera_lease.lease WHERE name = '%s')"
