@@ -31,7 +31,8 @@ def own_schema(lab):
     """Other tests expect no column for offers."""
     yield
     lab.repair()
-    drop_schema(lab.nodes[0])
+    if not lab.standalone:
+        drop_schema(lab.nodes[0])
 
 
 @pytest.fixture
@@ -254,3 +255,26 @@ def test_released_sidecar_resumes_a_lease_with_an_offer(group, leader):
     assert group.wait_leader(10) is leader
     wait_renewals(group)
     assert_fails_over_by_the_ttl(group, lambda: leader.signal(signal.SIGSTOP))
+
+
+def wait_standalone(leader):
+    wait_for("the cause", lambda: "standalone" in str(findings(leader, {UNUSED})), 25)
+
+
+@pytest.mark.slice
+def test_server_without_galera_uses_the_ttl(group, plain_server):
+    member = group.add(1, standalone=True, **TIMES)
+    member.endpoints = [f"unix:{plain_server.socket}"]
+    member.write_config()
+    assert member.cli("init").returncode == 0
+    start_leader(member)
+    wait_standalone(member)
+    assert len(spans(group)) == 1 and member.terminate() == 0
+
+
+@pytest.mark.slice
+@pytest.mark.mysql_only
+def test_mysql_uses_the_ttl(group):
+    leader = start_members(group, **TIMES)
+    wait_standalone(leader)
+    assert_fails_over_by_the_ttl(group, leader.kill)

@@ -81,6 +81,18 @@ static void test_remedy_names_margin_and_ttl_that_fit(void **state)
     assert_non_null(strstr(remedy, "margin = \"9300ms\" and ttl = \"35s\""));
 }
 
+static void test_remedy_names_the_shortest_quick_ttl(void **state)
+{
+    char remedy[PROBLEM_TEXT_SIZE];
+
+    (void)state;
+    load_config("quick_ttl = \"5200ms\"; margin = \"3300ms\";");
+    config_watchdog_format_remedy(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_OTHER, 3, remedy, sizeof remedy);
+    assert_non_null(strstr(remedy, "The shortest quick_ttl that fits this device is 6800ms"));
+    config_watchdog_format_remedy(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_ITCO, 5, remedy, sizeof remedy);
+    assert_non_null(strstr(remedy, "no quick_ttl fits this device"));
+}
+
 static void test_softdog_is_advised_when_no_times_fit(void **state)
 {
     char remedy[PROBLEM_TEXT_SIZE];
@@ -147,6 +159,7 @@ int check_watchdog_tests(void)
         cmocka_unit_test(test_advised_times_fit_the_watchdog),
         cmocka_unit_test(test_advised_ttl_counts_the_watchdogs_margin),
         cmocka_unit_test(test_remedy_names_margin_and_ttl_that_fit),
+        cmocka_unit_test(test_remedy_names_the_shortest_quick_ttl),
         cmocka_unit_test(test_softdog_is_advised_when_no_times_fit),
         cmocka_unit_test(test_check_reports_watchdog_that_fails_after_restart),
         cmocka_unit_test(test_check_reports_watchdog_error_of_running_sidecar),
