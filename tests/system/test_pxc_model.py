@@ -44,7 +44,8 @@ def pxc(group, lab):
 
 def add_member(group, pxc, index=1, **options):
     member = group.add(index, **{"standalone": False, "experimental_pxc": True, "ttl": "4s"} | options)
-    member.endpoints = [f"unix:{node.socket}" for node in pxc]
+    own_node_first = pxc[index - 1 :] + pxc[: index - 1]
+    member.endpoints = [f"unix:{node.socket}" for node in own_node_first]
     member.write_config()
     return member
 
