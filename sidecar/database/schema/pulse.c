@@ -55,12 +55,10 @@ int schema_pulse_create(struct sink *sink, const struct schema_plan *plan)
 bool schema_offers_ready(const struct sink *sink, const struct schema_plan *plan)
 {
     static const char sql[] =
-        "SELECT COUNT(*) FROM information_schema.columns c JOIN mysql.columns_priv p ON p.Db = "
-        "'galera_lease' "
-        "AND p.Table_name = 'lease' AND p.Column_name = 'quick_offer' AND p.User = 'galera_lease_sidecar' "
-        "AND "
-        "p.Host = '' AND FIND_IN_SET('Update', p.Column_priv) WHERE c.table_schema = 'galera_lease' AND "
-        "c.table_name = 'lease' AND c.column_name = 'quick_offer'";
+        "SELECT COUNT(*) FROM information_schema.columns c JOIN mysql.columns_priv p "
+        "ON p.Db = 'galera_lease' AND p.Table_name = 'lease' AND p.Column_name = 'quick_offer' "
+        "AND p.User = 'galera_lease_sidecar' AND p.Host = '' AND FIND_IN_SET('Update', p.Column_priv) "
+        "WHERE c.table_schema = 'galera_lease' AND c.table_name = 'lease' AND c.column_name = 'quick_offer'";
 
     if (!plan->has_quick_ttl || plan->standalone || !sink_dialect(sink)->has_pulses)
         return true;

@@ -37,7 +37,7 @@ static const struct condition_log unlisted_node = {
     "node-unlisted", "The cluster has a node that endpoints lacks. A long write stall stops the controller",
     NULL, "No node is known to be missing from endpoints any more"};
 static const struct condition_log quick_unused = {
-    "quick-ttl-unused", "The quick ttl is not used. A failover takes the whole ttl", NULL,
+    "quick-ttl-unused", "This member does not use its quick ttl. A failover can take the whole ttl", NULL,
     "Nothing is known to keep this member from using its quick ttl any more"};
 
 static const struct condition_kind kinds[CONDITION_CODES] = {

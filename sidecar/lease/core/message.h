@@ -339,8 +339,7 @@ struct lease_event {
             uint64_t instance;
             uint64_t view; /* wsrep_cluster_conf_id */
             uint32_t size; /* wsrep_cluster_size */
-            /* In a survey with a quick ttl: the node's pulse and row. 0: unreadable, or it serves no offers.
-             */
+            /* With a quick ttl, a survey adds the node's pulse and row. 0: unreadable, or no offers. */
             uint64_t pulse;
             struct lease_version version;
         } probe;
