@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The *drivers*: the kinds of controller. Each is an adapter over the four hooks. config_load() chooses one,
- * and other code gets its properties from config_driver().
+ * The drivers. Each is an adapter over the four hooks. config_load() chooses one, and other code gets its
+ * properties from config_driver().
  *
  * A new driver begins with a name here, and a row in driver.c. ARCHITECTURE.md lists the other places.
  */

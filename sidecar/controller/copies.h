@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Finds the *copies* of a daemon: processes that run it, but that no sidecar has started (R13.5). It sends no
- * signal. A copy has the executable, the arguments and the directory of a known identity, or is in the pid
- * file and has that executable. Its workers and the processes of containers do not count.
+ * Finds the copies of a daemon (R13.5). It sends no signal. A copy has the executable, the arguments and the
+ * directory of a known identity, or is in the pid file and has that executable. Its workers and the processes
+ * of containers do not count.
  *
  * A *pass* is one call of copies_search(). Its cost must not grow with the number of processes. So only the
  * first one examines all. Later ones examine the pids that the kernel has given out lately, and a few older

@@ -14,8 +14,8 @@ struct sidecar;
 
 /*
  * Call once a second. Ends the sidecar if its unit has a new sandbox, because systemd applies that only at a
- * start. A follower ends at once, unless a reload is unfinished, or it owns the synced files (the controller
- * last started here), or has changes to store. The holder of the lease ends only if it could not write the
- * synced files before a start of the controller.
+ * start. A follower ends at once, unless a reload is unfinished, or it owns the synced files, or has changes
+ * to store. The holder of the lease ends only if it could not write the synced files before a start of the
+ * controller.
  */
 void confinement_restart_if_due(struct sidecar *sidecar);

@@ -1,7 +1,4 @@
-/*
- * Start and end of the sidecar: the lock, the state file, the loop, and the memory shared with the guardian,
- * the process that kills the controller before the lease ends.
- */
+/* Start and end of the sidecar: the lock, the state file, the loop, and the guardian's page. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

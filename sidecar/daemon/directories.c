@@ -39,10 +39,7 @@ void directories_record_guardian(const struct config *c, uint64_t guardian)
                         pidref_from_pid(getpid()), guardian);
 }
 
-/*
- * Finds a guardian (the process that kills the controller before the lease ends) whose sidecar has died.
- * Returns its pid and start time in one word; 0: none is known.
- */
+/* Finds a guardian whose sidecar has died. Returns its pid and start time in one word; 0: none is known. */
 static uint64_t find_old_guardian(const struct config *c)
 {
     uint64_t sidecar, guardian;

@@ -2,8 +2,6 @@
 /*
  * Creates state_dir and run_dir if needed, and reserves them for this sidecar. state_dir has the lock that
  * admits only one sidecar (R7); the guardian has a copy of that lock. A file in run_dir names its owner.
- *
- * The guardian is a second process that kills (fences) the controller before the lease ends.
  */
 #include "config/config.h"
 

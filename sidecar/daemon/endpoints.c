@@ -67,7 +67,7 @@ void endpoints_reload(struct sidecar *sc)
         e.endpoints.kept |= 1u << i;
         e.endpoints.indexes |= (uint64_t)index << i * LEASE_INDEX_BITS;
     }
-    /* The lease state machine must learn the new indexes before it gets an answer that uses one. */
+    /* The core must learn the new indexes before it gets an answer that uses one. */
     event_queue_push(&sc->events, &e);
     client_set_endpoints(sc->client, &wanted);
 }

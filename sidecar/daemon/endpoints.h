@@ -1,7 +1,5 @@
 #pragma once
-/*
- * Gives the configured endpoints (database nodes) to the database client: at the start, and after a reload.
- */
+/* Gives the configured endpoints to the database client: at the start, and after a reload. */
 #include "config/config.h"
 #include "database/client/client.h"
 

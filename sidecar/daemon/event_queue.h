@@ -1,9 +1,9 @@
 #pragma once
 /*
- * The events that wait for the lease state machine. sidecar.c pops them and runs the state machine when the
- * loop's current callback has returned. All other modules only push, so they never see the lease's state
- * change during a call. The one exception is endpoints_reload(): it can abort a database statement, and the
- * state machine then handles that result at once.
+ * The events that wait for the core. sidecar.c pops them and runs the core when the loop's current callback
+ * has returned. All other modules only push, so they never see the lease's state change during a call. The
+ * one exception is endpoints_reload(): it can abort a database statement, and the core then handles that
+ * result at once.
  *
  * Use it only in the event loop's thread.
  */

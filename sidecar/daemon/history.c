@@ -76,8 +76,8 @@ void history_observe_leader(struct sidecar *sc)
             .silent = rows_member_silent(m, sc->config->timing.ttl_ns / LEASE_NS_PER_MS, &l->row)};
         strcpy(last->name, m->member.name);
         /*
-         * No heartbeat arrives in a write stall. The leader then raises a counter on each node (a pulse,
-         * R15), so count that as a sign of life, too.
+         * No heartbeat arrives in a write stall. The leader then pulses (R15), so count that as a sign of
+         * life, too.
          */
         if (l->pulse.seen_slow_ns != 0)
             last->age_ms =

@@ -1,9 +1,5 @@
 #pragma once
-/*
- * The history in the database: adds events, and removes old ones.
- *
- * A note is a message in which the core (the lease state machine) reports an event, such as a role change.
- */
+/* The history in the database: adds events, and removes old ones. */
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -1,9 +1,5 @@
 #pragma once
-/*
- * The member table: writes this member's heartbeat, and reads those of the others.
- *
- * A causal read first waits until its node has applied all earlier commits.
- */
+/* The member table: writes this member's heartbeat, and reads those of the others. */
 #include <stdbool.h>
 #include <stdint.h>
 

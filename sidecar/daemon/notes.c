@@ -1,7 +1,4 @@
-/*
- * Logs each note, and adds it to the history. A note is a message in which the core (the lease state machine)
- * reports an event, such as a role change.
- */
+/* Logs each note, and adds it to the history. */
 #include "daemon/notes.h"
 
 #include <inttypes.h>

@@ -1,10 +1,5 @@
 #pragma once
-/*
- * Passes the core's notes on: to the log, the history, the metrics and the notifications.
- *
- * A note is a message in which the core (the lease state machine) reports an event, such as a role change. A
- * rogue controller is one that runs although the leader's sidecar has not started it (R13).
- */
+/* Passes the core's notes on: to the log, the history, the metrics and the notifications. */
 #include <stdbool.h>
 #include <stdint.h>
 

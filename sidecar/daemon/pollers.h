@@ -1,5 +1,5 @@
 #pragma once
-/* Connects a poller, the thread that repeats a blocking test, to the loop. */
+/* Connects a poller (util/poller.h) to the loop. */
 #include "lease/core/timing.h"
 #include "util/loop.h"
 #include "util/poller.h"

@@ -293,7 +293,7 @@ static void tell_parts(struct sidecar *sc, const char *applied)
         {"webhooks notify_budget", notifications_reload},
         {"http_listen http_tls_cert http_tls_key", http_child_reload},
         {SYNC_OPTIONS " ignore_lines " ENDPOINT_OPTIONS, sync_child_reload},
-        {ENDPOINT_OPTIONS, endpoints_reload}, /* last: it may run the lease state machine */
+        {ENDPOINT_OPTIONS, endpoints_reload}, /* last: it may run the core */
     };
 
     log_set_level_by_name(sc->config->log_level);

@@ -6,11 +6,6 @@
  *
  * A previous run of this sidecar may have claimed requests and left them without an outcome. No other member
  * answers those, so the next run does at its start.
- *
- * Terms:
- *  - A hold is a longer lease that an operator asks for (R12).
- *  - A note is a message in which the core (the lease state machine) reports an event, such as a role change.
- *  - A rehearsal is a trial claim that tests whether a member could take the lease over (R36).
  */
 #include <stdio.h>
 #include <string.h>
@@ -423,8 +418,8 @@ static bool refuse_if_unfit(struct sidecar *sc)
 }
 
 /*
- * R20, R25, R37.6: refuses an automatic switchover (failback) or a test (drill) during a hold, a package
- * upgrade or a job. The sender has checked that, too, but they may have begun since.
+ * R20, R25, R37.6: refuses a failback or a drill during a hold, a package upgrade or a job. The sender has
+ * checked that, too, but they may have begun since.
  */
 static bool refuse_in_maintenance(struct sidecar *sc)
 {

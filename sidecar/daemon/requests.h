@@ -2,8 +2,7 @@
 /*
  * The requests of operators, which arrive through the database.
  *
- * The leader claims a request, that is, marks its row as taken, before it executes it. A hold is a longer
- * lease that an operator asks for (R12).
+ * The leader claims a request, that is, marks its row as taken, before it executes it.
  */
 #include <stdbool.h>
 #include <stdint.h>

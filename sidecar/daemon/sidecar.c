@@ -63,8 +63,8 @@ static void step_core(struct sidecar *sc, struct lease_event *event)
 }
 
 /*
- * Sets the timer for the next step of the lease state machine. That gives a time on each of its two clocks,
- * and the earlier one counts. A long timer is set 10 % short, because NTP may slow down CLOCK_BOOTTIME.
+ * Sets the timer for the next step of the core. That gives a time on each of its two clocks, and the earlier
+ * one counts. A long timer is set 10 % short, because NTP may slow down CLOCK_BOOTTIME.
  */
 static void schedule_wake(struct sidecar *sc)
 {
@@ -80,7 +80,7 @@ static void schedule_wake(struct sidecar *sc)
     loop_set_timer(sc->loop, TIMER_WAKE, delay, on_wake, sc);
 }
 
-/* Runs the state machine until no event is left. Events after its exit are dropped. */
+/* Runs the core until no event is left. Events after its exit are dropped. */
 static void run_steps(void *userdata)
 {
     struct sidecar *sc = userdata;
@@ -205,9 +205,9 @@ static void stop_if_schema_foreign(struct sidecar *sc, const struct client_answe
 }
 
 /*
- * Passes the result of a probe to the state machine. Probes identify the database nodes, and extend the lease
- * while Galera stalls writes (R15). An error gets only a debug line, because it says nothing about the
- * connection that reads and writes the lease. `galera-lease check` explains such errors.
+ * Passes the result of a probe to the core. Probes identify the database nodes, and extend the lease while
+ * Galera stalls writes (R15). An error gets only a debug line, because it says nothing about the connection
+ * that reads and writes the lease. `galera-lease check` explains such errors.
  */
 static void on_probe(struct sidecar *sc, const struct client_answer *a)
 {
@@ -233,7 +233,7 @@ static void update_report(struct sidecar *sc, const struct client_answer *a)
     status_update_report(sc);
 }
 
-/* The member list is valid only during the client's callback, so the state machine runs at once. */
+/* The member list is valid only during the client's callback, so the core runs at once. */
 static void on_members(struct sidecar *sc, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
@@ -401,9 +401,9 @@ static int start_client(struct sidecar *sc)
 }
 
 /*
- * Tells the state machine what the guardian process has written to our shared memory: first that it has begun
- * to kill the controller, then that the stop is confirmed. The state machine runs in between, because it may
- * ask for another kill. An earlier confirmation is then no longer valid.
+ * Tells the core what the guardian has written to the page: first that it has begun to kill the controller,
+ * then that the stop is confirmed. The core runs in between, because it may ask for another kill. An earlier
+ * confirmation is then no longer valid.
  */
 static void read_page(struct sidecar *sc)
 {

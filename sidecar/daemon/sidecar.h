@@ -5,8 +5,6 @@
  * Calls go one way: sidecar.c calls the parts, and calls among the parts form no cycle. A part passes an
  * event to the core through the event queue. After each callback of the loop, sidecar.c steps the core for
  * each queued event, has execute.c perform the commands, and sets the timer for the core's next wake-up.
- *
- * The core is the lease state machine (lease/core). A part is one module of the daemon.
  */
 #include <pthread.h>
 

@@ -116,8 +116,8 @@ void tracing_end(struct tracing *t)
 /* ---------------------------------------------------------------- failed assertions */
 
 /*
- * Tells the guardian process to kill the controller, if one may run. The guardian would do so anyway once the
- * sidecar has aborted; this call only makes the kill begin sooner.
+ * Tells the guardian to kill the controller, if one may run. The guardian would do so anyway once the sidecar
+ * has aborted; this call only makes the kill begin sooner.
  */
 static void order_fence_if_armed(struct sidecar *sc)
 {

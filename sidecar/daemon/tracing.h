@@ -1,8 +1,7 @@
 #pragma once
 /*
- * Traces the events and commands of the lease state machine. The last steps are always kept in memory; with
- * --trace all steps also go to a file. If the state machine reaches an invalid state, the steps in memory
- * show why.
+ * Traces the events and commands of the core. The last steps are always kept in memory; with --trace all
+ * steps also go to a file. If the core reaches an invalid state, the steps in memory show why.
  */
 #include "lease/trace/ring.h"
 #include "lease/trace/writer.h"
@@ -19,8 +18,7 @@ struct tracing {
 
 /*
  * Starts tracing. Call before the first step. @path NULL: trace in memory only. Returns 0, or logs and
- * returns -errno. From now on, a failed assertion in the state machine has the controller killed, and saves
- * the trace.
+ * returns -errno. From now on, a failed assertion in the core has the controller killed, and saves the trace.
  */
 int tracing_start(struct sidecar *sidecar, const char *path);
 

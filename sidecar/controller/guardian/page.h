@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The *page*: the memory that the sidecar and its guardian share (a memfd). Below, K is kill_budget, M is
+ * The page: the memory that the sidecar and its guardian share (a memfd). Below, K is kill_budget, M is
  * margin, and the fast clock is that of util/clocks.h.
  *
  * All decisions depend on one atomic word. Both sides change it only by compare-and-exchange, and the loser

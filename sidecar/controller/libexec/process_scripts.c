@@ -2,8 +2,8 @@
  * hooks/scripts: the user's scripts start and stop the controller (R32).
  *
  * The processes that the start script leaves are tracked, probed and killed like those of controller_command.
- * The pid file names the main process, and reveals a *copy*: an instance of the daemon that we did not start.
- * Such a copy is followed like a process that has left its unit (controller/escaped.h).
+ * The pid file names the main process, and reveals a copy of the daemon. Such a copy is followed like a
+ * process that has left its unit (controller/escaped.h).
  */
 #include <errno.h>
 #include <poll.h>

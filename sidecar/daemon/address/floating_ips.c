@@ -15,10 +15,7 @@
 #include "util/wordlist.h"
 
 #define LOSS_TOLERANCE_NS (3 * NS_PER_S) /* a link may flap, and a network manager may restart */
-/*
- * While an operator has extended the lease (a hold, R12), each renewal gives the lease the same end time,
- * within this tolerance.
- */
+/* During a hold (R12), each renewal gives the lease the same end time, within this tolerance. */
 #define SAME_END_NS (100 * NS_PER_MS)
 
 static void give_order(struct sidecar *sc, enum ip_keeper_task task)

@@ -24,7 +24,7 @@ struct floating_ips {
 
 int floating_ips_init(struct sidecar *sidecar); /* 0 or -errno */
 void floating_ips_reload(struct sidecar *sidecar);
-/* Tells the keeper when this member has begun to lead. Call after each step of the lease state machine. */
+/* Tells the keeper when this member has begun to lead. Call after each step of the core. */
 void floating_ips_update(struct sidecar *sidecar);
 void floating_ips_take_report(struct sidecar *sidecar);
 

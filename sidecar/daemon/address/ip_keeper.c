@@ -1,7 +1,6 @@
 /*
  * The keeper thread gives each floating IP a lifetime that ends before the lease does. So the kernel removes
- * the address even if the sidecar hangs. It reads the deadline from the guardian's page: memory shared with
- * the guardian process, which kills the controller by that deadline.
+ * the address even if the sidecar hangs. It reads the deadline from the guardian's page.
  */
 #include "daemon/address/ip_keeper.h"
 

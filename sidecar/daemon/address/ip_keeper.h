@@ -1,8 +1,8 @@
 #pragma once
 /*
  * The keeper is the thread that adds, renews, announces and removes the floating IPs (R19). It reads the
- * controller's deadline from shared memory (struct page), so an address never gets more time than the
- * controller has. On every member it also watches the addresses' networks (R27).
+ * controller's deadline from the guardian's page, so an address never gets more time than the controller has.
+ * On every member it also watches the addresses' networks (R27).
  *
  * The keeper withholds (does not add) a new address until a probe shows that no other machine has it.
  */

@@ -20,7 +20,7 @@ struct cgroups {
 void cgroups_init(struct cgroups *cgroups, const struct config *config);
 
 /*
- * Call once the previous sidecar's guardian process has ended. That process removes empty cgroups, so this
- * creates them again. Also kills any hook that it has left running.
+ * Call once the previous sidecar's guardian has ended. That process removes empty cgroups, so this creates
+ * them again. Also kills any hook that it has left running.
  */
 void cgroups_take_over(const struct cgroups *cgroups);

@@ -164,7 +164,7 @@ static void watch_main(void *userdata)
     if (fd >= 0 && pidref_alive(main_ref) && loop_watch(sc->loop, fd, watch_main, sc) >= 0) {
         sc->controller.main_fd = steal_fd(&fd);
     } else if (process_main_died(sc->config->run_dir)) {
-        /* Repeat the report later: the lease state machine ignores it until this member leads. */
+        /* Repeat the report later: the core ignores it until this member leads. */
         loop_set_timer(sc->loop, TIMER_MAIN_PROCESS, DEATH_REPEAT_NS, watch_main, sc);
         log_last_lines_of_main(sc);
         queue_part_ended(sc);
@@ -194,7 +194,7 @@ void controller_watch_reset(struct sidecar *sc)
 
 /*
  * The controller's command may have ended before its promote hook did. No process tree is left to watch then,
- * so tell the lease state machine at once.
+ * so tell the core at once.
  */
 static void watch_main_or_queue_end(void *userdata)
 {

@@ -4,8 +4,6 @@
  * once, and logs their output.
  *
  * All functions run in the event loop's thread, and none blocks.
- *
- * Each tree runs below a supervisor process, which an outer supervisor watches.
  */
 #include "controller/controller.h"
 #include "controller/hook/hook.h"

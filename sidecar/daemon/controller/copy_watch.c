@@ -22,8 +22,8 @@
 #define TICKS_PER_PASS 3
 #define HANG_TICKS     30
 /*
- * A copy is a process of the controller's daemon that no sidecar has started. Report it only once it has run
- * this long. A younger one may still write the pid file; the check hook then finds it, and it is stopped.
+ * Report a copy only once it has run this long. A younger one may still write the pid file; the check hook
+ * then finds it, and it is stopped.
  */
 #define REPORT_AGE_MS 3000
 

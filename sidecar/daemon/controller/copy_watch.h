@@ -1,9 +1,9 @@
 #pragma once
 /*
  * Searches this host for copies of the controller's daemon that run outside the lease (controller/copies.h),
- * and reports them (R13.5). It applies only to a command, and to the user's scripts. It also
- * makes the pid file's directory, so that a copy can write its pid there and be found. The lease state
- * machine is not told, so the search blocks no stop and no election.
+ * and reports them (R13.5). It applies only to a command, and to the user's scripts. It also makes the pid
+ * file's directory, so that a copy can write its pid there and be found. The core is not told, so the search
+ * blocks no stop and no election.
  *
  * All functions run in the event loop's thread. Each search has a thread of its own.
  */

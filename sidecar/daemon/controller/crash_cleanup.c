@@ -1,10 +1,9 @@
 /*
- * A dead sidecar can leave two things behind: an unfinished promote hook (R9), and an unreported fence. A
- * fence is a kill of the controller by the guardian process, which outlives the sidecar.
+ * A dead sidecar can leave two things behind: an unfinished promote hook (R9), and an unreported fence.
  *
- * When the sidecar dies, our parent processes of the promote hook kill it. Anything that still runs may be
- * half started, so the next sidecar must not take it over as a working controller. Therefore a file in
- * run_dir records a running promote hook, and the next sidecar makes sure that none of its processes is left.
+ * When the sidecar dies, the supervisors of the promote hook kill it. Anything that still runs may be half
+ * started, so the next sidecar must not take it over as a working controller. Therefore a file in run_dir
+ * records a running promote hook, and the next sidecar makes sure that none of its processes is left.
  */
 #include <errno.h>
 #include <inttypes.h>

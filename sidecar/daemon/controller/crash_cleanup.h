@@ -1,7 +1,5 @@
 #pragma once
-/*
- * Cleans up after a sidecar that died: its unfinished promote hook, and the kill (fence) of its controller.
- */
+/* Cleans up after a sidecar that died: its unfinished promote hook, and the fence of its controller. */
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -12,8 +12,8 @@ struct crashes {
 };
 
 /*
- * Notices a crash, and reports it once the stop is confirmed. Call it for each event (@note) that the lease
- * state machine reports. @at_ms is the note's wall time.
+ * Notices a crash, and reports it once the stop is confirmed. Call it for each event (@note) that the core
+ * reports. @at_ms is the note's wall time.
  */
 void crashes_detect_and_report(struct sidecar *sidecar, const struct lease_command *note, uint64_t at_ms);
 

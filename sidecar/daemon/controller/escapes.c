@@ -1,7 +1,4 @@
-/*
- * Finds controllers that run outside our supervision. A rogue controller is one that runs although the
- * leader's sidecar has not started it (R13).
- */
+/* Finds controllers that run outside our supervision. */
 #include "daemon/controller/escapes.h"
 
 #include <stdio.h>
@@ -108,8 +105,8 @@ static bool expects_controller(const struct lease_saved_state *saved)
 
 /*
  * R13.4: if the check hook found a running controller now, would that be a rogue one? Not if the previous
- * sidecar has left it running. For systemd units, we tell that from the file that allows them to start (the
- * gate). The list of units in run_dir would not do, because it remains after a stop.
+ * sidecar has left it running. For systemd units, we tell that from the gate. The list of units in run_dir
+ * would not do, because it remains after a stop.
  */
 static bool may_find_rogue(const struct config *c)
 {
@@ -137,8 +134,8 @@ void escapes_init(struct sidecar *sc, const struct lease_saved_state *saved)
     facts.role = lease_role_name(LEASE_BOOT);
     facts.reason = lease_reason_name(LEASE_REASON_START);
     /*
-     * If the previous sidecar's guardian process still tries to kill the controller, run the check hook only
-     * for its output. That says why the stop is not confirmed.
+     * If the previous sidecar's guardian still tries to kill the controller, run the check hook only for its
+     * output. That says why the stop is not confirmed.
      */
     if (saved->fencing && config_driver(c)->wraps_scripts)
         hook_run_blocking(&spec, &facts, on_line, sc);
@@ -160,7 +157,7 @@ void escapes_end_hook(struct sidecar *sc, enum hook_outcome outcome)
         !(checks_leader || hooks_kind(&sc->hooks) == LEASE_HOOK_PROMOTE))
         return;
     queue_alarm(sc);
-    /* Report our controller as dead. The lease state machine then stops both copies, and restarts ours. */
+    /* Report our controller as dead. The core then stops both copies, and restarts ours. */
     if (checks_leader)
         event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
                                                             .ended = {.parts_left = true, .dead = true}});

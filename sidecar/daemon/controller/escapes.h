@@ -1,11 +1,8 @@
 #pragma once
 /*
- * Reports controllers that our supervisors do not track (R13, R32). The lease state machine finds a rogue
- * controller only while ours is confirmed stopped. This module also finds one at the sidecar's start, during
- * the promote hook, and beside the leader's own controller.
- *
- * A supervisor is our process above the promote hook, which tracks all that the hook starts. A rogue
- * controller is one that runs although the leader's sidecar has not started it (R13).
+ * Reports controllers that our supervisors do not track (R13, R32). The core finds a rogue controller only
+ * while ours is confirmed stopped. This module also finds one at the sidecar's start, during the promote
+ * hook, and beside the leader's own controller.
  */
 #include <stdbool.h>
 

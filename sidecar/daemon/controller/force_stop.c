@@ -78,8 +78,8 @@ static bool stop_once_stored(struct sidecar *sc, char outcome[TEXT_SIZE])
 /* ---- the verdict ---- */
 
 /*
- * Is the fence hook itself faulty? An ordinary failure does not count. The guardian process kills the
- * controller before the hook runs, so a correct hook may find nothing to kill, and fail, as pkill does.
+ * Is the fence hook itself faulty? An ordinary failure does not count. The guardian kills the controller
+ * before the hook runs, so a correct hook may find nothing to kill, and fail, as pkill does.
  */
 static bool is_broken(const struct page_hook *fence)
 {

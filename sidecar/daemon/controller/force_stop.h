@@ -1,8 +1,8 @@
 #pragma once
 /*
- * The leader's part of `drill --force-stop`, which tests the fence: the kill of the controller by our
- * guardian process (R33). The leader waits until the synced files are in the database. Then it asks the lease
- * state machine for a restart with such a kill. The guardian's first attempt decides the result.
+ * The leader's part of `drill --force-stop`, which tests the fence (R33). The leader waits until the synced
+ * files are in the database. Then it asks the core for a restart with a fence. The guardian's first attempt
+ * decides the result.
  */
 #include "database/sql/rows.h"
 
@@ -18,7 +18,7 @@ struct force_stop {
 void force_stop_begin(struct sidecar *sidecar); /* for the operator's request that is being executed */
 
 /*
- * Moves on to the next phase if possible. Call after each step of the state machine, and each callback of the
- * event loop. True: the forced stop has ended, with @ret_outcome.
+ * Moves on to the next phase if possible. Call after each step of the core, and each callback of the event
+ * loop. True: the forced stop has ended, with @ret_outcome.
  */
 bool force_stop_advance(struct sidecar *sidecar, char ret_outcome[ROWS_TEXT_MAX + 1]);

@@ -106,8 +106,8 @@ static void on_guardian_end(void *userdata)
 }
 
 /*
- * R7.7: takes the lease's lock file once it is free. False: the previous sidecar's guardian process still has
- * it, because it still tries to kill (fence) the controller.
+ * R7.7: takes the lease's lock file once it is free. False: the previous sidecar's guardian still has it,
+ * because it still tries to fence the controller.
  */
 static bool take_lock(struct sidecar *sc)
 {
@@ -135,7 +135,7 @@ void guardian_start(void *userdata)
     if (r == 0)
         r = loop_watch(sc->loop, sc->guardian.process.pidfd, on_guardian_end, sc);
     if (r < 0) {
-        /* If the guardian did start, kill it: neither the event loop nor the state machine knows of it. */
+        /* If the guardian did start, kill it: neither the event loop nor the core knows of it. */
         guardian_process_kill(&sc->guardian.process);
         errors_set_last(sc, "guardian: %s", strerror(-r));
         if (!errors_throttle(sc, errors_last(&sc->errors)))
@@ -243,7 +243,7 @@ void guardian_supervise(struct sidecar *sc)
     kill(sc->guardian.process.pid, SIGKILL);
 }
 
-/* ---------------------------------------------------------------- the state machine's commands */
+/* ---------------------------------------------------------------- the core's commands */
 
 void guardian_arm(struct sidecar *sc, const struct lease_command *c)
 {

@@ -1,10 +1,5 @@
 #pragma once
-/*
- * The sidecar's link to its guardian: starts and restarts it, passes on commands, and reports its fences.
- *
- * Both processes share one page of memory. The guardian is a second process that kills (fences) the
- * controller before the lease ends.
- */
+/* The sidecar's link to its guardian: starts and restarts it, passes on commands, and reports its fences. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -41,7 +36,7 @@ void guardian_start(void *sidecar);
  */
 bool guardian_read_report(struct sidecar *sidecar);
 void guardian_queue_fencing(struct sidecar *sidecar);
-/* Reports the stop to the state machine once the guardian has confirmed it and the floating IPs are gone. */
+/* Reports the stop to the core once the guardian has confirmed it and the floating IPs are gone. */
 void guardian_queue_if_stopped(struct sidecar *sidecar);
 
 /*

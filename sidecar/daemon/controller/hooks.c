@@ -1,9 +1,4 @@
-/*
- * Runs hooks for the core, which is the lease state machine. A hook may be a directory of several programs,
- * its parts. Extra hooks are the user's additions to promote and demote. A quick check answers a check
- * without running the hook. The tracked processes are those that the promote hook has started. A rogue
- * controller is one that runs although the leader's sidecar has not started it (R13).
- */
+/* Runs hooks for the core. */
 #include "daemon/controller/hooks.h"
 
 #include <stdio.h>

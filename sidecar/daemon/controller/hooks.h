@@ -1,9 +1,8 @@
 #pragma once
 /*
- * Runs the promote, demote and check hooks for the core (the lease state machine), one at a time.
+ * Runs the promote, demote and check hooks for the core, one at a time.
  *
- * Extra hooks are the user's additions: they run before the promote hook, and after the demote hook. A quick
- * check answers a check inside the sidecar, without the hook.
+ * Extra hooks are the user's additions: they run before the promote hook, and after the demote hook.
  */
 #include <stdbool.h>
 #include <stdint.h>

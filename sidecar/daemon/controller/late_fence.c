@@ -62,9 +62,9 @@ static void report_if_overdue(struct sidecar *sc, bool overdue)
 }
 
 /*
- * R7.8: handles a stop that the previous sidecar left unconfirmed. That sidecar's guardian process still
- * tries to kill the controller, and measures how long the controller outlives the lease. We may still renew
- * the lease, so we pass each new deadline to that guardian in a file.
+ * R7.8: handles a stop that the previous sidecar left unconfirmed. That sidecar's guardian still tries to
+ * kill the controller, and measures how long the controller outlives the lease. We may still renew the lease,
+ * so we pass each new deadline to that guardian in a file.
  */
 static void follow_inherited_fence(struct sidecar *sc)
 {

@@ -1,9 +1,5 @@
 #pragma once
-/*
- * The alarm for a stop that was not confirmed before the lease ended (R5.14, R5.15).
- *
- * The guardian is a second process that kills (fences) the controller before the lease ends.
- */
+/* The alarm for a stop that was not confirmed before the lease ended (R5.14, R5.15). */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -25,7 +21,7 @@ struct lost_holder {
     uint64_t epoch;
 };
 
-/* Raises the alarm if our controller's stop is late. Call after each step of the lease state machine. */
+/* Raises the alarm if our controller's stop is late. Call after each step of the core. */
 void late_fence_update(struct sidecar *sidecar);
 /* Raises the alarm that the previous guardian has saved in state_dir. Call when the sidecar starts. */
 void late_fence_report_record(struct sidecar *sidecar);

@@ -30,11 +30,11 @@ struct packages {
 void packages_start(struct sidecar *sidecar);
 void packages_end(struct packages *packages);
 
-/* Begin and end the wait for the upgrade. fitness_report_if_changed() tells the lease state machine. */
+/* Begin and end the wait for the upgrade. fitness_report_if_changed() tells the core. */
 void packages_begin_wait(struct sidecar *sidecar);
 void packages_end_wait(struct sidecar *sidecar);
 
-/* Ends the wait once the controller starts. Call after each step of the state machine. */
+/* Ends the wait once the controller starts. Call after each step of the core. */
 void packages_update(struct sidecar *sidecar);
 bool packages_wait_is_overdue(const struct sidecar *sidecar);
 

@@ -229,9 +229,8 @@ static bool is_failure(const struct sidecar *sc, const struct lease_command *c)
 }
 
 /*
- * R22.3: a start has failed, the controller has started again, and a drill (a test of the failover) now moves
- * the lease away. True if that second run was shorter than the failed one. It then proves nothing, even if it
- * passed a check.
+ * R22.3: a start has failed, the controller has started again, and a drill now moves the lease away. True if
+ * that second run was shorter than the failed one. It then proves nothing, even if it passed a check.
  */
 static bool drill_cuts_retry_short(const struct sidecar *sc, const struct lease_command *c)
 {
@@ -243,8 +242,8 @@ static bool drill_cuts_retry_short(const struct sidecar *sc, const struct lease_
 }
 
 /*
- * If our guardian process must kill the controller, the stop counts as an outage. Records that the outage
- * began when the controller last worked, so that the next heartbeat can report that time.
+ * If our guardian must kill the controller, the stop counts as an outage. Records that the outage began when
+ * the controller last worked, so that the next heartbeat can report that time.
  */
 static void track_failed_stop(struct sidecar *sc)
 {

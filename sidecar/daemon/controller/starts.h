@@ -1,8 +1,8 @@
 #pragma once
 /*
  * Records each start of the controller on this host, and the cause of a failed start or stop (R22). Once the
- * controller runs, the lease state machine decides whether its start was good. A start that is stopped on
- * request before its first check has no result.
+ * controller runs, the core decides whether its start was good. A start that is stopped on request before its
+ * first check has no result.
  */
 #include "controller/hook/hook.h"
 #include "database/sql/member_detail.h"
@@ -28,7 +28,7 @@ struct starts {
 };
 
 void starts_apply_note(struct sidecar *sidecar, const struct lease_command *note);
-/* Records a good start, and that our controller still works. Call after the state machine has run. */
+/* Records a good start, and that our controller still works. Call after the core has run. */
 void starts_update(struct sidecar *sidecar);
 /* Records when a controller last worked on another host. Call after each read of the member table. */
 void starts_observe_members(struct sidecar *sidecar);

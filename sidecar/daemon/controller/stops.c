@@ -16,9 +16,8 @@
 #include "util/utf8.h"
 
 /*
- * How long the tracked processes, which the promote hook has started, may remain after the check hook says
- * "stopped". Workers may outlive their daemon for a moment, but a helper that never ends must not use up all
- * of stop_timeout.
+ * How long the tracked processes may remain after the check hook says "stopped". Workers may outlive their
+ * daemon for a moment, but a helper that never ends must not use up all of stop_timeout.
  */
 #define LEFTOVERS_NS (5 * NS_PER_S)
 #define LOG_WAIT_NS  (1 * NS_PER_S)

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Tells the lease state machine when the leader's units have died, or were stopped on request. Each epoch
- * gets its own thread (controller/systemd/watch.h), because systemd may hang.
+ * Tells the core when the leader's units have died, or were stopped on request. Each epoch gets its own
+ * thread (controller/systemd/watch.h), because systemd may hang.
  *
  * All functions run in the event loop's thread, and none blocks.
  */
@@ -17,12 +17,12 @@ struct unit_watch {
     bool stopping; /* systemd is stopping one of the units on request */
 };
 
-/* Starts the thread when this member leads, and ends it otherwise. Call after each state machine step. */
+/* Starts the thread when this member leads, and ends it otherwise. Call after each step of the core. */
 void unit_watch_update(struct sidecar *sidecar);
 
 /*
- * If a requested stop has cancelled the units' start, tells the state machine so, and the start does not
- * count as failed. Call before the promote hook's failure is reported to it.
+ * If a requested stop has cancelled the units' start, tells the core so, and the start does not count as
+ * failed. Call before the promote hook's failure is reported to it.
  */
 void unit_watch_explain_failed_start(struct sidecar *sidecar);
 

@@ -13,8 +13,8 @@
 #include "util/macro.h"
 
 /*
- * The controller may be frozen for SYNC_PAUSE_MAX_NS at most. The sidecar thaws it, or else a second process,
- * the guardian, does. Both set their timers earlier, because they may have to wait for a CPU.
+ * The controller may be frozen for SYNC_PAUSE_MAX_NS at most. The sidecar thaws it, or else the guardian
+ * does. Both set their timers earlier, because they may have to wait for a CPU.
  */
 #define OWN_LIMIT_NS      (SYNC_PAUSE_MAX_NS - 50 * NS_PER_MS)
 #define GUARDIAN_LIMIT_NS (SYNC_PAUSE_MAX_NS - 30 * NS_PER_MS)

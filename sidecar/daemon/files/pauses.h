@@ -19,8 +19,8 @@ int pauses_connect(struct sidecar *sidecar);
 void pauses_disconnect(struct sidecar *sidecar);
 
 /*
- * Thaws the controller if a stop or handover has begun, or if the guardian process, which thaws it when the
- * sidecar hangs, is gone. Call after each step of the lease state machine.
+ * Thaws the controller if a stop or handover has begun, or if the guardian, which thaws it when the sidecar
+ * hangs, is gone. Call after each step of the core.
  */
 void pauses_update(struct sidecar *sidecar);
 

@@ -1,7 +1,4 @@
-/*
- * The sidecar's side of file sync. A push writes the changed files to the database. Until then they are
- * unstored. The owner of the synced files is the host where the controller started last.
- */
+/* The sidecar's side of file sync. */
 #include "daemon/files/sync_child.h"
 
 #include <errno.h>
@@ -307,9 +304,7 @@ void sync_child_init(struct sidecar *sc)
 
 /* ------------------------------------------------------------------ orders for the worker */
 
-/*
- * Raises an alarm if the lease state machine stopped waiting before the worker stored or prepared the files.
- */
+/* Raises an alarm if the core stopped waiting before the worker stored or prepared the files. */
 static void report_missed_task(struct sidecar *sc)
 {
     static const struct problem late = {"The worker for files did not finish in time",

@@ -1,9 +1,7 @@
 #pragma once
 /*
- * Starts and watches the worker that syncs files (sync_messages.h). Passes the lease state machine's orders
- * to it, and its answers, events and status back. The event loop never waits for it.
- *
- * Files are unstored while the database lacks their latest changes.
+ * Starts and watches the worker that syncs files (sync_messages.h). Passes the core's orders to it, and its
+ * answers, events and status back. The event loop never waits for it.
  */
 #include "daemon/child_process.h"
 #include "daemon/files/sync_messages.h"
@@ -28,7 +26,7 @@ struct sync_child {
 };
 
 void sync_child_init(struct sidecar *sidecar);
-/* Sends the order to the worker if it has changed. Call after each step of the state machine. */
+/* Sends the order to the worker if it has changed. Call after each step of the core. */
 void sync_child_update(struct sidecar *sidecar);
 /* Restarts a worker that has ended, and reports a silent one. Call once a second. */
 void sync_child_supervise(struct sidecar *sidecar);

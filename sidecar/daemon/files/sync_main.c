@@ -3,9 +3,7 @@
  * its sidecar. It may block on the disk or the database for any time. The kernel kills it when the sidecar
  * dies.
  *
- * The files are stored in the database as snapshots. The head is the row that names the newest one. The usage
- * is what the snapshots cost the database, in space and writes. The owner of the synced files is the host
- * where the controller started last.
+ * The usage is what the snapshots cost the database, in space and writes.
  */
 #include <errno.h>
 #include <fcntl.h>

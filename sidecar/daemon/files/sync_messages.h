@@ -5,9 +5,6 @@
  *
  * The sidecar sends a struct lease_sync_order (the worker's task, and the controller's state) whenever it
  * changes. The worker sends a struct sync_report.
- *
- * Changes are unstored until the worker has written them to the database. The owner of the synced files is
- * the host where the controller started last.
  */
 #include "database/facts/sync_summary.h"
 #include "optional/files/protocol.h"

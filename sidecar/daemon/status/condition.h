@@ -1,10 +1,8 @@
 #pragma once
 /*
  * Changes this member's list of conditions (database/sql/conditions.h). A call that changes nothing is cheap.
- * A change is logged, and reaches the lease state machine, the status and the other members after the event
- * loop's current callback.
- *
- * A condition is one thing that is wrong with a member (R35).
+ * A change is logged, and reaches the core, the status and the other members after the event loop's current
+ * callback.
  */
 #include "database/sql/conditions.h"
 

@@ -1,7 +1,4 @@
-/*
- * Builds the details that this member publishes for the other members. A condition is one thing that is wrong
- * with a member (R35).
- */
+/* Builds the details that this member publishes for the other members. */
 #include "daemon/status/detail.h"
 
 #include <errno.h>

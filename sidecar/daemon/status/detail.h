@@ -1,9 +1,5 @@
 #pragma once
-/*
- * Publishes this member's settings, its conditions and its last start (database/sql/member_detail.h).
- *
- * A condition is one thing that is wrong with a member (R35).
- */
+/* Publishes this member's settings, its conditions and its last start (database/sql/member_detail.h). */
 #include "config/config.h"
 #include "database/sql/member_detail.h"
 

@@ -1,7 +1,4 @@
-/*
- * Finds out whether this member is fit to lead. The start check looks for anything that would surely make the
- * controller's start fail. A condition is one thing that is wrong with a member (R35).
- */
+/* Finds out whether this member is fit to lead. */
 #include "daemon/status/fitness.h"
 
 #include <stdio.h>
@@ -30,7 +27,7 @@
 
 /*
  * Updates the conditions that say what this member waits for: a package upgrade, the synced files, or its
- * first checks. Any step of the lease state machine may change them.
+ * first checks. Any step of the core may change them.
  */
 static void update_waits(struct sidecar *sc)
 {

@@ -1,12 +1,8 @@
 #pragma once
 /*
- * Tells the lease state machine whether this member may be elected, and could start the controller (R9, R11).
- * It also finds the conditions that belong to no other module: those of the controller's database node, the
- * watchdog, the precheck hook and the start check, which looks for anything that would make the controller's
- * start fail.
- *
- * A condition is one thing that is wrong with a member (R35). A poller is a thread that repeats a blocking
- * test, and passes each result to the event loop.
+ * Tells the core whether this member may be elected, and could start the controller (R9, R11). It also finds
+ * the conditions that belong to no other module: those of the controller's database node, the watchdog, the
+ * precheck hook and the start check.
  */
 #include "daemon/controller/start_check.h"
 #include "database/sql/rows.h"
@@ -16,7 +12,7 @@ struct sidecar;
 
 struct fitness {
     bool started;
-    struct lease_fitness reported; /* as last reported to the state machine */
+    struct lease_fitness reported; /* as last reported to the core */
     struct poller *precheck;       /* NULL: none is configured */
 
     struct poller *start_poller;
@@ -38,8 +34,8 @@ void fitness_report_if_changed(struct sidecar *sidecar);
  */
 void fitness_update_endpoint(struct sidecar *sidecar);
 /*
- * Sets or clears the condition for an unusable watchdog. Call after each message from the guardian, the
- * process that feeds the watchdog.
+ * Sets or clears the condition for an unusable watchdog. Call after each message from the guardian, which
+ * feeds the watchdog.
  */
 void fitness_update_watchdog(struct sidecar *sidecar);
 /* Makes the next start check test state_dir. Call when the state file could not be written. */

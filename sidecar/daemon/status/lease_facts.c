@@ -73,10 +73,7 @@ void lease_facts_record_answer(struct sidecar *sc, const struct client_answer *a
         copy_watch_observe_alarms(sc, table ? &k->summary.alarms : NULL);
 }
 
-/*
- * Corrects @hold, the operator's extension of the lease (R12) as last read from the database. We hold the
- * lease, so our own state in @v is newer.
- */
+/* Corrects @hold, as last read from the database. We hold the lease, so our own state in @v is newer. */
 static void update_own_hold(const struct view *v, struct rows_hold *hold)
 {
     if (v->hold_left_ns == 0)

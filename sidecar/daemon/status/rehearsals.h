@@ -1,9 +1,5 @@
 #pragma once
-/*
- * Tells the database client how often to rehearse, and reports failures as problems of this member.
- *
- * A rehearsal is a trial claim that tests whether a member could take the lease over (R36).
- */
+/* Tells the database client how often to rehearse, and reports failures as problems of this member (R36). */
 
 struct sidecar;
 

@@ -1,7 +1,4 @@
-/*
- * Detects and logs write stalls. While Galera stalls writes, the holder extends its lease by pulses: on each
- * node, it raises a counter that is not replicated (R15).
- */
+/* Detects and logs write stalls (R15). */
 #include "daemon/status/stall_status.h"
 
 #include <inttypes.h>

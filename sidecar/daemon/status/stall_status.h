@@ -1,10 +1,5 @@
 #pragma once
-/*
- * What this sidecar knows about a write stall, for its status, HTTP and the log. It decides nothing.
- *
- * While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter that
- * is not replicated (R15).
- */
+/* What this sidecar knows about a write stall, for its status, HTTP and the log. It decides nothing. */
 #include "database/facts/freshness.h"
 
 struct client_answer;
@@ -20,7 +15,7 @@ struct stall_status {
     bool holder_pulsing;               /* the holder leads by pulses (R15), as last reported in the status */
 };
 
-/* Records when our writes last got through. Call after the lease state machine has handled @answer. */
+/* Records when our writes last got through. Call after the core has handled @answer. */
 void stall_status_track_writes(struct sidecar *sidecar, const struct client_answer *answer);
 void stall_status_track_holder(struct sidecar *sidecar);
 void stall_status_update(struct sidecar *sidecar);

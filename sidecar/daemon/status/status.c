@@ -68,8 +68,8 @@ static void collect_stall(const struct sidecar *sc, struct view *v)
     v->stall_timeout_ns = l->config.settings.stall_timeout_ns;
     v->stall_cover = lease_stall_cover(l);
     /*
-     * In a write stall, the holder extends its lease by unreplicated writes (pulses, R15). Count the last of
-     * these as an answer of the database.
+     * In a write stall, the holder extends its lease by pulses (R15). Count the last of these as an answer of
+     * the database.
      */
     if (l->stall.deadline_ns > v->db_answered_fast_ns + valid_ns)
         v->db_answered_fast_ns = l->stall.deadline_ns - valid_ns;
@@ -152,7 +152,7 @@ static void collect_details(struct sidecar *sc, struct view_details *d)
     d->receiver_count = notifications_status(&sc->notifications, d->receivers);
 }
 
-/* Updates the status snapshot (the view), and copies it to the HTTP process, if there is one. */
+/* Updates the view, and copies it to the HTTP process, if there is one. */
 static void collect_and_post(struct sidecar *sc, bool with_details)
 {
     struct view *v = &sc->status.view;
@@ -176,8 +176,8 @@ static void collect_and_post(struct sidecar *sc, bool with_details)
 
 /*
  * R34: writes the time when our leadership ends into the file for `status --is-leader`. We create the file
- * before we test whether the guardian process has begun to kill the controller. So either we see the kill, or
- * the guardian finds our file and replaces it.
+ * before we test whether the guardian has begun to kill the controller. So either we see the kill, or the
+ * guardian finds our file and replaces it.
  */
 static void update_leader_file(struct sidecar *sc)
 {

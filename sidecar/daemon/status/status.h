@@ -1,11 +1,9 @@
 #pragma once
 /*
- * Collects the status snapshot, called the view, and passes it to the HTTP process, status.json and the
- * service manager. Nothing here waits for the HTTP process.
+ * Collects the view, and passes it to the HTTP process, status.json and the service manager. Nothing here
+ * waits for the HTTP process.
  *
  * Collecting view.details takes locks and formats texts, so status_post(), which runs often, skips it.
- *
- * The view's findings are the results of judging the lease's health.
  */
 #include "report/view.h"
 

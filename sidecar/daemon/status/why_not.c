@@ -1,7 +1,4 @@
-/*
- * Builds the reason and the remedy for each status of the lease state machine. A hold is a longer lease that
- * an operator asks for (R12). A condition is one thing that is wrong with a member (R35).
- */
+/* Builds the reason and the remedy for each status of the core. */
 #include "daemon/status/why_not.h"
 
 #include <stdio.h>
@@ -161,8 +158,8 @@ static const struct {
 /* ---------------------------------------------------------------- in any status */
 
 /*
- * Says why the controller's stop is not confirmed, from the hooks that the sidecar has run. The guardian, the
- * process that kills the controller, runs hooks too, but their results are only in its log.
+ * Says why the controller's stop is not confirmed, from the hooks that the sidecar has run. The guardian runs
+ * hooks too, but their results are only in its log.
  */
 static void explain_failed_stop(const struct sidecar *sc, struct why_not *w)
 {

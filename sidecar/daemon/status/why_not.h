@@ -1,9 +1,7 @@
 #pragma once
 /*
- * Explains why this member does not lead, from the status of the lease state machine and the first condition
- * that causes that status.
- *
- * A condition is one thing that is wrong with a member (R35).
+ * Explains why this member does not lead, from the status of the core and the first condition that causes
+ * that status.
  */
 #include "database/sql/rows.h"
 

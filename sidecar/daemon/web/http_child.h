@@ -16,7 +16,7 @@ struct sidecar;
 struct http_child {
     struct double_buffer *double_buffer; /* NULL: HTTP is off */
     struct double_buffer *mapped;        /* the same buffer; it stays mapped while HTTP is off */
-    int buffer_fd, page_fd;              /* read-only: that buffer; memory shared with the guardian process */
+    int buffer_fd, page_fd;              /* read-only: that buffer; the guardian's page */
     struct keypair_reader *keypair;
 
     struct child_process process;

@@ -1,10 +1,5 @@
 #pragma once
-/*
- * Polls the controller's health URL and hashes its files, outside the loop.
- *
- * Drift means that this member's files differ from the leader's. A poller is a thread that repeats a blocking
- * test, and passes each result to the event loop.
- */
+/* Polls the controller's health URL and hashes its files, outside the loop. */
 #include <stdatomic.h>
 
 #include "report/view.h"
@@ -33,7 +28,7 @@ void monitors_reload_health(struct sidecar *sidecar);
 void monitors_reload_drift(struct sidecar *sidecar);
 void monitors_end(struct monitors *monitors);
 
-/* Call after each step of the lease state machine. Tells the pollers whether this member leads. */
+/* Call after each step of the core. Tells the pollers whether this member leads. */
 void monitors_update_epoch(struct sidecar *sidecar);
 
 /*

@@ -2,8 +2,6 @@
 /*
  * Sends role changes and alarms to the notify hook and the webhooks. Each receiver has a delivery queue with
  * its own thread. The lease never waits for a delivery. Failures are only logged and counted.
- *
- * A note is a message in which the core (the lease state machine) reports an event, such as a role change.
  */
 #include "report/view.h"
 

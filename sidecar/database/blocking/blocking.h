@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Blocking database access for the subcommands of galera-lease and for file sync; the daemon's loop never
- * uses it. A worker thread runs each statement, and the caller waits for it until a time limit.
+ * Blocking database access for the verbs and for file sync; the daemon's loop never uses it. A worker thread
+ * runs each statement, and the caller waits for it until a time limit.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -15,9 +15,8 @@
 #define WATCH_PAUSE_MS  100
 
 /*
- * The ages in ms of the last renewal, the newest heartbeat and the last *pulse*, which is a leader's sign of
- * life while writes hang (database/sql/pulse.h). If the clock was set back, the pulse's age may be negative.
- * Below -1 s it is decoded as "no pulse".
+ * The ages in ms of the last renewal, the newest heartbeat and the last pulse. If the clock was set back, the
+ * pulse's age may be negative. Below -1 s it is decoded as "no pulse".
  */
 #define AGES_SQL                                                                                             \
     "SELECT (SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, renewed_at, UTC_TIMESTAMP(3)) DIV 1000) "         \

@@ -1,9 +1,4 @@
-/*
- * Runs the statements on the lease row. The *spare* is a second connection that can replace the lease
- * connection. A *causal* read first waits until its node has applied all earlier commits. A row that is
- * *marked for pulses* lets its holder extend the lease by a counter on each node, which is not replicated
- * (R15).
- */
+/* Runs the statements on the lease row. */
 #include "database/client/client.h"
 
 #include <errno.h>

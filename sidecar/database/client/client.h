@@ -171,7 +171,7 @@ struct client_status {
     size_t queued;
 };
 
-/* Decides when and how this member *rehearses*: tests that it could log in and claim the lease (R36). */
+/* Decides when and how this member rehearses (R36). */
 struct client_rehearsal_plan {
     bool paused, holds;
     bool often; /* rehearse often, because this member leads or is among the next in line for the lease */
@@ -231,9 +231,8 @@ const char *client_cancel(struct client *client, uint32_t id, enum answer_stage 
 
 /*
  * Sends a *probe* (R15) to @endpoints (one bit each). With the @nonce that the leader wrote into the lease
- * row, it raises each node's *pulse*, a counter that extends the lease while writes hang. With NULL, it only
- * asks each node for its view of the cluster. It replaces the last probe. Each endpoint gives at most one
- * callback. Returns 0 or -errno.
+ * row, it raises each node's pulse. With NULL, it only asks each node for its view of the cluster. It
+ * replaces the last probe. Each endpoint gives at most one callback. Returns 0 or -errno.
  */
 int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
 
@@ -299,8 +298,8 @@ uint64_t client_overload_pause_ns(const struct client *client);
 bool client_connected(const struct client *client);
 
 /*
- * Why causal reads, which wait for all earlier commits, fail on the database node that the controller uses;
- * no controller can start here then (R9). Returns "" if not tested yet, NULL if they work.
+ * Why causal reads fail on the database node that the controller uses; no controller can start here then
+ * (R9). Returns "" if not tested yet, NULL if they work.
  */
 const char *client_unreachable_reason(const struct client *client);
 const char *client_unreachable_remedy(const struct client *client); /* may be NULL */

@@ -1,9 +1,9 @@
 #pragma once
 /*
  * Checks whether this member could start its controller now. The *controller's endpoint* is the database node
- * that the controller uses. Before each start, a *causal read*, which waits for all earlier commits, must see
- * the new epoch there (R9). So such a read is tried there every few seconds. If it fails, an elected member
- * would keep the lease for a whole ttl and start nothing.
+ * that the controller uses. Before each start, a causal read must see the new epoch there (R9). So such a
+ * read is tried there every few seconds. If it fails, an elected member would keep the lease for a whole ttl
+ * and start nothing.
  *
  * No extra read is needed while heartbeats use that endpoint. Galera commits in one order, so a node that has
  * committed a heartbeat has applied all earlier writes. A causal read waits for the same thing.

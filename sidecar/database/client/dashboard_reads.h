@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Reads the handovers (changes of leader) and the history for the dashboard. These reads get slower as the
- * history grows, so they have their own connection. No heartbeat waits for them, and their errors and delays
- * do not affect the choice of endpoints.
+ * Reads the handovers and the history for the dashboard. These reads get slower as the history grows, so they
+ * have their own connection. No heartbeat waits for them, and their errors and delays do not affect the
+ * choice of endpoints.
  *
  * The connection exists only while the dashboard is open. It goes to a node that another connection has
  * reached, and it is the first to close on a stalled or full server. Thread: the loop's.

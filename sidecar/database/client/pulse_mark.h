@@ -1,9 +1,5 @@
 #pragma once
-/*
- * Tracks whether the lease row is *marked*, and whether all nodes reject our writes. While writes are
- * stalled, the mark lets the holder extend its lease by *pulses*: it raises a counter on each node, which is
- * not replicated (R15). Pure.
- */
+/* Tracks whether the lease row is marked, and whether all nodes reject our writes (R15). Pure. */
 #include "database/client/client.h"
 
 struct pulse_mark {

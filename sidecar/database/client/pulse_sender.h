@@ -1,8 +1,7 @@
 #pragma once
 /*
  * Sends the two kinds of probe (R15), on one connection for each endpoint. A *survey* asks which node is
- * behind each endpoint. A *round* raises a counter on each node, the *pulse*. That is not replicated, so it
- * can extend the lease while writes are stalled.
+ * behind each endpoint. A *round* raises the pulse on each node.
  *
  * Connections stay open between surveys. In a stall we might get no new ones, because waiting applications
  * may fill max_connections. A round uses one endpoint for each node, and closes the other connections.

@@ -1,7 +1,3 @@
-/*
- * A *rehearsal* logs in to an endpoint and tries the statements that claim the lease, without a commit (R36).
- * It shows whether a takeover would work. A member's *rank* is its place in the line for the lease.
- */
 #include "database/client/rehearsal.h"
 
 #include <stdio.h>

@@ -1,8 +1,4 @@
-/*
- * The *lease connection* reads and writes the lease row, and the *spare* stands by to replace it. In a
- * *race*, the first of the two to answer becomes the lease connection. A *failback* here is the return of
- * that connection to the first endpoint, which is the preferred one.
- */
+/* A *failback* here is the return of the lease connection to the first endpoint. */
 #include "database/client/route.h"
 
 #include <errno.h>

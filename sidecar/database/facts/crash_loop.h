@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Finds a crash loop of the controller in the history, for the subcommands and the metrics. A loop moves from
- * host to host, so no single member can count it.
+ * Finds a crash loop of the controller in the history, for the verbs and the metrics. A loop moves from host
+ * to host, so no single member can count it.
  *
  * A series is a run of crashes, each within the option restart_window of the next, and the last one within
  * restart_window of now. A series of CRASH_LOOP_MIN crashes is a loop, until a controller has run for clearly

@@ -19,7 +19,7 @@ enum holder_evidence {
     EVIDENCE_NONE,
     EVIDENCE_RENEWAL, /* it has just renewed */
     EVIDENCE_LOCAL,   /* it runs on this host, and reports that it leads */
-    EVIDENCE_PULSE,   /* its renewals hang, but it raises an unreplicated counter, the pulse (R15) */
+    EVIDENCE_PULSE,   /* its renewals hang, but it pulses (R15) */
 };
 
 struct freshness {

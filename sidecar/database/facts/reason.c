@@ -53,10 +53,7 @@ static bool has_label(const char *reason, enum action_origin origin)
     return found && found + strlen(label) == strstr(reason, ": ");
 }
 
-/*
- * Recognises a failback (a preferred member asks for the lease) by its text, because a leader of version
- * 0.3.0 writes no label " (failback)".
- */
+/* Recognises a failback by its text, because a leader of version 0.3.0 writes no label " (failback)". */
 static bool is_unlabelled_failback(const char *reason)
 {
     static const char prefix[] = ": " ACTION_FAILBACK_PREFIX;

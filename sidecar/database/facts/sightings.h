@@ -6,9 +6,9 @@
  * their wall clocks differ. But we know that the row changed between two of our reads. That gives its least
  * and greatest possible age, and we clamp the stamp's age to that range.
  *
- * A sidecar stores its sightings in run_dir, so a subcommand on its host has them at once. Elsewhere, a
- * subcommand watches the rows itself. The ages are used for display and to refuse commands, never for the
- * lease's expiry.
+ * A sidecar stores its sightings in run_dir, so a verb on its host has them at once. Elsewhere, a verb
+ * watches the rows itself. The ages are used for display and to refuse commands, never for the lease's
+ * expiry.
  *
  * Times are ms of CLOCK_BOOTTIME. Only loading and saving do I/O. Thread: one at a time.
  */
@@ -48,8 +48,8 @@ void sightings_correct_member(const struct sightings *sightings, struct rows_mem
 uint64_t sightings_lease_age_ms(const struct sightings *sightings, uint64_t stamp_age_ms);
 
 /*
- * These write and read the file in @run_dir. Errors are ignored: without the file, a subcommand only has to
- * watch the rows itself.
+ * These write and read the file in @run_dir. Errors are ignored: without the file, a verb only has to watch
+ * the rows itself.
  */
 void sightings_save(const struct sightings *sightings, const char *run_dir);
 void sightings_load(struct sightings *sightings, const char *run_dir);

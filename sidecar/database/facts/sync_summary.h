@@ -1,8 +1,8 @@
 #pragma once
 /*
- * The state of the synced files (R18), for the subcommands and the dashboard. Nothing here is authenticated,
- * so it is only for display. A *snapshot* is a version of the files in the database. Its age is no problem by
- * itself: a failover loses only the changes that are not stored yet. Pure. Thread: any.
+ * The state of the synced files (R18), for the verbs and the dashboard. Nothing here is authenticated, so it
+ * is only for display. A snapshot's age is no problem by itself: a failover loses only the changes that are
+ * not stored yet. Pure. Thread: any.
  */
 #include "database/sql/rows.h"
 
@@ -11,10 +11,7 @@
 /* Unstored changes count as late after this time. Storing them usually takes much less. */
 #define SYNC_SUMMARY_LATE_MS 10000
 
-/*
- * The *owner* is the member that last started the controller. It reports changes only once they are unstored
- * for this long.
- */
+/* The owner reports changes only once they are unstored for this long. */
 #define SYNC_SUMMARY_USUAL_MS 3000
 
 #define SYNC_SUMMARY_SEED_REMEDY "run {files seed} on the host that has the right files"

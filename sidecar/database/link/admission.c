@@ -1,7 +1,4 @@
-/*
- * A *lane* is a group of our connections. Their statements carry the same *tag*, an SQL comment. A statement
- * waits until SHOW PROCESSLIST, "the list", shows no other one with its tag (admission.h).
- */
+/* Below, "the list" is SHOW PROCESSLIST. */
 #include "database/link/admission.h"
 
 #include <inttypes.h>

@@ -2,12 +2,11 @@
 /*
  * Limits the server threads that a member leaves behind in a write stall.
  *
- * A write waits for the cluster, and so does a *causal read*, which must see all earlier commits. In a stall,
- * the statement's server thread stays when we close the connection, and KILL does not end it. So each such
- * statement carries a *tag*, an SQL comment that identifies the member and the *lane*, which is a group of
- * its connections. The statement is sent only when SHOW PROCESSLIST shows no statement with that tag. The
- * server keeps that list, so the limit also holds across restarts, commands, and endpoints that lead to one
- * node.
+ * A write waits for the cluster, and so does a causal read. In a stall, the statement's server thread stays
+ * when we close the connection, and KILL does not end it. So each such statement carries a *tag*, an SQL
+ * comment that identifies the member and the *lane*, which is a group of its connections. The statement is
+ * sent only when SHOW PROCESSLIST shows no statement with that tag. The server keeps that list, so the limit
+ * also holds across restarts, commands, and endpoints that lead to one node.
  *
  * A write skips SHOW PROCESSLIST if the previous write of its connection has just succeeded. So the limit
  * costs no extra query in normal operation. In a stall, a member has at most these waiting threads on a node:

@@ -11,9 +11,9 @@
  * sidecar, and commands all share it. A process that cannot write the record still obeys it. No process waits
  * for another one: a race between two costs one more try.
  *
- * *Rehearsals*, the test logins that check whether a takeover would work, have records of their own, so they
- * pause no real connection (R36.5). No takeover waits for them, so their pauses are longer: up to a day for a
- * handshake, and an hour for a refused password. A real login that succeeds ends those pauses.
+ * Rehearsals have records of their own, so they pause no real connection (R36.5). No takeover waits for them,
+ * so their pauses are longer: up to a day for a handshake, and an hour for a refused password. A real login
+ * that succeeds ends those pauses.
  *
  * A reload, or a change of a TLS or password file, allows one try at once. Only a success resets the pause.
  *

@@ -1,6 +1,5 @@
 /*
- * Changes the *layout* of the lease table: with triggers, where an UPDATE claims the lease, or plain, where
- * only the procedure write_lease may (R31). init may be killed at any time: after each statement, a claim
+ * Changes the layout of the lease table (R31). init may be killed at any time: after each statement, a claim
  * still makes the former leader's transactions fail. No DDL here can fail on a valid row. That matters
  * because Galera's nodes vote on a failed DDL, and evict those that disagree.
  *

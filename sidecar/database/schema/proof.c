@@ -1,8 +1,7 @@
 /*
  * Before installing, init tests that its rows are replicated. Otherwise each node has its own lock row, and
- * several inits could change the schema at once. Afterwards it tests guard(), the procedure that rejects the
- * transactions of a former leader. Creating it proves nothing: a server accepts a procedure even if it calls
- * a missing function.
+ * several inits could change the schema at once. Afterwards it tests guard(). Creating it proves nothing: a
+ * server accepts a procedure even if it calls a missing function.
  */
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /*
- * Creates the table for a lease's *pulse*: a counter that the leader raises to keep the lease while writes
- * hang (database/sql/pulse.h). The files in sql/ cannot create it, because its name depends on the lease.
+ * Creates the table for a lease's pulse (database/sql/pulse.h). The files in sql/ cannot create it, because
+ * its name depends on the lease.
  *
  * Also adds the column for offers (database/sql/offer.h), but only for a lease with a quick ttl: it makes
  * the renewals of all leases larger.

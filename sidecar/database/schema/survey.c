@@ -34,9 +34,8 @@
     "'galera_lease'" EXCEPT_PULSE_TABLES
 
 /*
- * A *protected* table is a user's table with our triggers. These queries find those on which the triggers'
- * definer, galera_lease_owner, lacks the TRIGGER privilege, as after that account was dropped. All writes to
- * such a table fail.
+ * These queries find the protected tables on which the triggers' definer, galera_lease_owner, lacks the
+ * TRIGGER privilege, as after that account was dropped. All writes to such a table fail.
  */
 #define WRITERS_SQL "SELECT 1 FROM galera_lease.writer LIMIT 1" /* empty if no table is protected */
 #define UNGRANTED_TABLES_SQL                                                                                 \

@@ -2,8 +2,7 @@
 /*
  * Compares the schema in a database with the schema that this program would create.
  *
- * A *part* is one statement of sql/. A *protected* table is a user's table with our triggers. The *owner* is
- * the account that our views, routines and triggers run as.
+ * The *owner* is the account that our views, routines and triggers run as.
  */
 #include "database/blocking/blocking.h"
 #include "database/schema/layout.h"

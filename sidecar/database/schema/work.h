@@ -2,8 +2,7 @@
 /*
  * Finds and runs the schema statements that init needs. Only for apply.c and layout.c.
  *
- * A *part* is one statement of sql/. *Code* means views, routines and triggers. The *layout* says whether the
- * lease table has triggers (layout.h).
+ * *Code* means views, routines and triggers.
  */
 #include "database/schema/internal.h"
 #include "database/schema/survey.h"

@@ -1,10 +1,8 @@
 /*
- * Plays one round of each test case. Node A writes first, and node B is tested. The caller rolls back what a
- * round leaves open. If the run has stopped, the caller ignores the round, unless its failure is certain.
+ * Plays one round of each test case. The caller rolls back what a round leaves open. If the run has stopped,
+ * the caller ignores the round, unless its failure is certain.
  *
- * A *control* is a control experiment. It takes the same steps as its case, but leaves out the step that
- * causes the expected result, and must get the opposite result. That shows that the case can fail. One
- * function plays both.
+ * One function plays both a case and its control.
  */
 #include <stdarg.h>
 #include <stdio.h>

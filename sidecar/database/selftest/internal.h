@@ -2,7 +2,7 @@
 /*
  * The state of a run, and the steps that its cases share.
  *
- * A *round* plays a test case once, on two nodes: A writes first, and B is tested.
+ * A *round* plays a test case once.
  */
 #include "database/selftest/selftest.h"
 #include "database/sql/selftest_sql.h"

@@ -6,7 +6,8 @@
  * A case uses two nodes: A writes first, and B is tested. Each node is B once. Most cases need a B that
  * *lags*: A commits its change in one transaction behind many other row changes, and B acts while it still
  * applies those. A round in which B was too quick proves nothing, and is repeated with more row changes. Each
- * case has a *control*: the same steps without the protection, which must give the opposite result.
+ * case has a *control*: the same steps without the protection, which must give the opposite result. That
+ * shows that the case can fail.
  */
 #include "database/blocking/blocking.h"
 #include "database/facts/selftest_record.h"

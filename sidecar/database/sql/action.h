@@ -80,8 +80,8 @@ static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop"
                                                               "start"};
 
 /*
- * In a *failback*, a preferred member asks for the lease (R20). Its request has the reason "failback: NAME is
- * preferred". Before schema revision 12, only this text identifies such a request.
+ * The request of a failback (R20) has the reason "failback: NAME is preferred". Before schema revision 12,
+ * only this text identifies such a request.
  */
 #define ACTION_FAILBACK_PREFIX "failback: "
 #define ACTION_FAILBACK_SUFFIX " is preferred"

@@ -6,8 +6,6 @@
  *
  * To add a condition, give it a name here and a row in conditions.c, and call condition_set()
  * (daemon/status/condition.h). Pure. Thread: any.
- *
- * A *rehearsal* is a member's regular test that it could claim the lease (R36).
  */
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,8 +2,6 @@
 /*
  * All that differs between the kinds of server, except the schema (sql/) and the error numbers
  * (database/link/answer.c). A connection detects the kind of its server when it logs in. Pure. Thread: any.
- *
- * PXC is Percona XtraDB Cluster. A *causal read* first waits until its node has applied all earlier commits.
  */
 #include <stdbool.h>
 

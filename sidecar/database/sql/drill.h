@@ -2,8 +2,7 @@
 /*
  * The statements of `galera-lease drill`. They need SCHEMA_REVISION_FOR_DRILL. Pure. Thread: any.
  *
- * A *drill* moves the controller between the members, to test the failover. In a *forced stop* it has the
- * controller killed, to test the fence hook.
+ * In a *forced stop*, a drill has the controller killed, to test the fence hook.
  */
 #include <inttypes.h>
 

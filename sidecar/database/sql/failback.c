@@ -14,10 +14,7 @@
     "OR EXISTS (SELECT 1 FROM galera_lease.request r WHERE lease = l.name AND asked_at > " LAST_DAY          \
     " AND " DRILL_UNTIL " > UTC_TIMESTAMP(3))"
 
-/*
- * The epochs that *drills*, the test handovers of `galera-lease drill`, have caused. With DISTINCT, the
- * server reads the requests only once.
- */
+/* The epochs that drills have caused. With DISTINCT, the server reads the requests only once. */
 #define DRILLS_SQL                                                                                           \
     "SELECT DISTINCT " ACTION_EPOCH_SQL " + 1 AS first_epoch, " DRILL_EPOCH                                  \
     " AS last_epoch FROM galera_lease.request r "                                                            \

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The statements of a failback, in which a preferred member asks the leader for the lease (R20). The reasons
- * against a failback are read from the requests and events, so a member still knows them after a reboot.
+ * The statements of a failback (R20). The reasons against a failback are read from the requests and events,
+ * so a member still knows them after a reboot.
  */
 #include "database/sql/rows.h"
 

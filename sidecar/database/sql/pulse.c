@@ -1,4 +1,3 @@
-/* The *pulse* is a counter on each node. A leader raises it to keep its lease while writes hang (pulse.h). */
 #include "database/sql/pulse.h"
 
 #include <errno.h>

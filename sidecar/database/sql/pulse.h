@@ -45,9 +45,8 @@ struct pulse_answer {
 };
 
 /*
- * Builds a statement that raises the pulse if the lease row's column `mark` equals @nonce, the holder's
- * random id. A holder sets `mark` to allow its pulses. If @nonce is NULL, the statement only tests that a
- * pulse would be allowed. Returns its length, or -errno.
+ * Builds a statement that raises the pulse if the lease row's column `mark` equals @nonce. If @nonce is NULL,
+ * the statement only tests that a pulse would be allowed. Returns its length, or -errno.
  */
 int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce,
                     bool has_quick_ttl);

@@ -119,7 +119,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
     decode_block(table_text(table, row, 10), &out);
     out.syncs = table_equals(table, row, 11, "1");
     out.offer = offer_decode(table_text(table, row, 12));
-    /* The nonce is the holder's random id. A row with a nonce is held, even if it was edited to "free". */
+    /* A row with a nonce is held, even if it was edited to "free". */
     if (!rows_nonce_is_zero(&out.version.nonce) && out.state == LEASE_ROW_FREE)
         out.state = LEASE_ROW_HELD;
     *ret_row = out;

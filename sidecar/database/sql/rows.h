@@ -2,9 +2,6 @@
 /*
  * Converts between database rows and C values. Rows are untrusted: if one column is out of bounds, the whole
  * row is malformed. Pure. Thread: any.
- *
- * A *hold* is a longer lease that an operator has asked for. A *rehearsal* is a member's regular test that it
- * could claim the lease. The *pulse* is a counter by which a leader extends its lease while writes hang.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -33,7 +30,7 @@
 /* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
 bool rows_name_ok(const char *name);
 
-/* A nonce is a random id. It is zero in a free lease row, and in the row of a member that has ended. */
+/* A nonce is zero in a free lease row, and in the row of a member that has ended. */
 bool rows_nonce_is_zero(const struct lease_nonce *nonce);
 
 /* What this host has seen of a member's heartbeat (database/facts/sightings.h). */

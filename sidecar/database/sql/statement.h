@@ -6,9 +6,7 @@
  *
  * All builders return the length, or -E2BIG / -EINVAL. Pure. Thread: any.
  *
- * An *incarnation* is the random id of one run of a sidecar. A *hold* is a longer lease that an operator has
- * asked for. The *pulse* is a counter by which a leader extends its lease while writes hang (pulse.h). A
- * leader may pulse only after it has set the lease row's column `mark`.
+ * An *incarnation* is the random id of one run of a sidecar.
  */
 #include <stdarg.h>
 #include <stdbool.h>
@@ -66,10 +64,7 @@ struct statement_event {
     const char *request_origin, *last_push;
 };
 
-/*
- * A *sync report*: which changes of its synced files a member has not stored, and why. It is a row of the
- * table file_member.
- */
+/* A sync report: a row of the table file_member. */
 struct statement_sync_report {
     unsigned preference;
     uint64_t epoch, number;
@@ -116,7 +111,7 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
                           const struct lease_version *expected, const struct lease_row *wanted,
                           const char *hold_reason, unsigned flags);
 
-/* The statements of a *rehearsal*, which tests that a takeover would work (R36). None commits a change. */
+/* The statements of a rehearsal (R36). None commits a change. */
 enum statement_rehearsal {
     REHEARSE_UPDATE, /* tests that the account may send the UPDATE of a renewal */
     REHEARSE_CALL,   /* claims a scratch lease; before schema revision 20, this matches no row */

@@ -1,10 +1,5 @@
 #pragma once
-/*
- * The statements of file sync (R18), as formats. The caller completes those that end with _PREFIX.
- *
- * File sync stores the controller's files in the database as *snapshots*, which consist of encrypted
- * *chunks*. The *head* is the row that names the newest snapshot.
- */
+/* The statements of file sync (R18), as formats. The caller completes those that end with _PREFIX. */
 #include <inttypes.h>
 
 #include "database/sql/member_detail.h"
@@ -75,7 +70,7 @@
 
 #define SYNC_WRITE_PREFIX "CALL galera_lease.files_write('%s', %" PRIu64 ", %" PRIu64 ", %" PRIu64 ", %d, "
 
-/* ---- for the subcommands of galera-lease ---- */
+/* ---- for the verbs ---- */
 
 #define SYNC_READABLE_SQL "SELECT 1 FROM galera_lease.files LIMIT 1"
 

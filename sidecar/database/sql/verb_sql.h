@@ -1,7 +1,7 @@
 #pragma once
 /*
- * The statements of the verbs (the subcommands of galera-lease), as printf formats. Each %s is a validated
- * name of a lease or member, unless a comment says otherwise.
+ * The statements of the verbs, as printf formats. Each %s is a validated name of a lease or member, unless a
+ * comment says otherwise.
  */
 #include <inttypes.h>
 
@@ -48,10 +48,7 @@
     "COALESCE(" SHARED_TIME_QUERY(SHARED_TIME_OF("l.renewed_at"),                                            \
                                   HOLDER_ROW_SQL) ", l.renewed_at, l.created_at)"
 
-/*
- * Reads the milliseconds since the last renewal, and the end and reason of the *hold*, which is a longer
- * lease that an operator has asked for.
- */
+/* Reads the milliseconds since the last renewal, and the end and reason of the hold. */
 #define RENEWAL_SQL                                                                                          \
     "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, " RENEWED_AT_SQL ", " SHARED_TIME_NOW_SQL                 \
     ") DIV 1000), hold_until, hold_reason FROM galera_lease.lease_and_epoch l WHERE name = '%s'"
@@ -114,6 +111,6 @@
 #define NEWEST_MEMBER_ADDRESS_SQL                                                                            \
     "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1"
 
-/* Queries about the *protected* tables of the lease %s: those of the user's tables that have our triggers. */
+/* Queries about the protected tables of the lease %s. */
 #define LEASE_WRITERS_SQL  "SELECT 1 FROM galera_lease.writer WHERE lease = '%s' LIMIT 1"
 #define UNACKED_TABLES_SQL "CALL galera_lease.count_unacked_tables('%s')"

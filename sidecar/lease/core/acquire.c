@@ -1,17 +1,9 @@
-/*
- * The role ACQUIRING: from the claim to the promote hook (R3, R8, R9).
- *
- * Terms:
- *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
- *  - In a resume, a restarted sidecar continues the lease of the previous one (R7).
- *  - In an adoption, a sidecar takes the lease for a controller that already runs (R14).
- *  - A lease is blocked if an operator has stopped or retired it, so that we may not claim it (R16).
- */
+/* The role ACQUIRING: from the claim to the promote hook (R3, R8, R9). */
 #include "lease/core/internal.h"
 
 /*
- * Starts the promote hook. The guardian, a second process, first gets our deadline (the end of our lease). So
- * it can kill the controller in time even if the sidecar dies (R5, R9).
+ * Starts the promote hook. The guardian first gets our deadline. So it can kill the controller in time even
+ * if the sidecar dies (R5, R9).
  */
 static void promote(struct lease *l, struct lease_commands *out)
 {

@@ -4,10 +4,6 @@
  * Until the claim is sent, the sidecar stays in its first role, BOOT. If it refuses the adoption there, it
  * stops the controller, as at an ordinary start. From the claim on, the guardian enforces our deadline, and
  * the role ACQUIRING takes its usual steps. Only the promote hook is left out.
- *
- * The claim is the write that takes the lease. A retired lease is one that an operator has switched off while
- * its controller keeps running (R16). The guardian is a second process that kills (fences) the controller
- * before the lease ends.
  */
 #include "lease/core/internal.h"
 

@@ -1,11 +1,4 @@
-/*
- * Records an event in the state of the lease state machine. Other files then decide what to do.
- *
- * Terms:
- *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
- *  - A hold is a longer lease that an operator asks for (R12).
- *  - In a resume, a restarted sidecar continues the lease of the previous one (R7).
- */
+/* Records an event in the state of the core. Other files then decide what to do. */
 #include "lease/core/internal.h"
 
 /* Ignores an epoch above the limit: it comes from a row that was edited by hand. */
@@ -50,7 +43,7 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
         return;
     }
     /*
-     * R7: try to resume the lease. Give the stored deadline to the guardian process now, so that it kills the
+     * R7: try to resume the lease. Give the stored deadline to the guardian now, so that it kills the
      * controller in time if the resume fails.
      */
     l->resume.pending = true;

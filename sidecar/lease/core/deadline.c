@@ -1,8 +1,4 @@
-/*
- * The deadline, at which our lease ends (R1), and the guardian that enforces it (R5).
- *
- * The guardian is a second process that kills (fences) the controller before the lease ends.
- */
+/* The deadline, at which our lease ends (R1), and the guardian that enforces it (R5). */
 #include "lease/core/internal.h"
 
 uint64_t deadline_demote_fast_ns(const struct lease *l)
@@ -15,10 +11,7 @@ bool deadline_demote_due(const struct lease *l)
     return l->deadline_ns == 0 || l->now.fast_ns >= deadline_demote_fast_ns(l);
 }
 
-/*
- * Is the deadline more than a ttl away? That happens only if an operator has extended the lease (a hold,
- * R12).
- */
+/* Is the deadline more than a ttl away? That happens only in a hold (R12). */
 bool deadline_outlasts_ttl(const struct lease *l)
 {
     return l->deadline_ns > from_now(l, l->config.timing.ttl_ns);

@@ -1,13 +1,4 @@
-/*
- * The role FOLLOWER: polling the row, and competing for the lease (R4, R8, R11).
- *
- * Terms:
- *  - The members that could lead are the candidates. They go in the order of their rank, from 0.
- *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
- *  - A causal read first waits until its node has applied all earlier commits.
- *  - A hold is a longer lease that an operator asks for (R12).
- *  - A back-off is a time in which a member lets the others lead first.
- */
+/* The role FOLLOWER: polling the row, and competing for the lease (R4, R8, R11). */
 #include "lease/core/internal.h"
 
 #define RELEASE_POLL_NS (2 * LEASE_NS_PER_MS)   /* while a release is expected at any moment */
@@ -285,7 +276,7 @@ static bool stop_awaits_our_release(const struct lease *l)
 void follow_decide(struct lease *l, struct lease_commands *out)
 {
     sync_end_backoff_if_corrected(l);
-    if (l->guardian.deaths >= GUARDIAN_DEATHS_MAX) { /* our guardian process keeps dying: back off */
+    if (l->guardian.deaths >= GUARDIAN_DEATHS_MAX) { /* our guardian keeps dying: back off */
         l->guardian.deaths = 0;
         l->election.backoff_until_fast_ns =
             max_u64(l->election.backoff_until_fast_ns, from_now(l, l->config.timing.ttl_ns));

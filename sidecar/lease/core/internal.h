@@ -1,5 +1,5 @@
 #pragma once
-/* What the files of the lease state machine share. Nothing outside sidecar/lease/core includes this. */
+/* What the files of the core share. Nothing outside sidecar/lease/core includes this. */
 #include <string.h>
 
 #include "lease/core/lease.h"
@@ -68,8 +68,8 @@ static inline uint64_t give_up_fast_ns(const struct lease *l)
 }
 
 /*
- * R12.3: has an operator extended the lease with the SQL procedure start_with_hold? Until that extension (a
- * hold) ends, the controller's start has no time limits.
+ * R12.3: has an operator asked for a hold with the SQL procedure start_with_hold? Until that hold ends, the
+ * controller's start has no time limits.
  */
 static inline bool in_start_hold(const struct lease *l)
 {

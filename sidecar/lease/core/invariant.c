@@ -1,4 +1,4 @@
-/* What must be true after the lease state machine has handled any event. Release builds assert it, too. */
+/* What must be true after the core has handled any event. Release builds assert it, too. */
 #include "lease/core/internal.h"
 
 static void check_promoting_or_leader(const struct lease *l)

@@ -1,4 +1,4 @@
-/* The lease state machine: its entry point lease_step(), legal role changes, timers, and shared helpers. */
+/* The core: its entry point lease_step(), legal role changes, timers, and shared helpers. */
 #include "lease/core/internal.h"
 
 #define EDGE(to) (1u << (to))
@@ -192,9 +192,9 @@ static bool is_guardian_command(enum lease_command_type type)
 }
 
 /*
- * Moves the commands for the guardian process to the front, so that it can kill the controller at once (R2).
- * Keeps the order within both groups. Other commands may block: logging writes to a disk that can hang, and
- * killing a hook scans /proc.
+ * Moves the commands for the guardian to the front, so that it can kill the controller at once (R2). Keeps
+ * the order within both groups. Other commands may block: logging writes to a disk that can hang, and killing
+ * a hook scans /proc.
  */
 static void put_guardian_first(struct lease_commands *out)
 {

@@ -1,10 +1,9 @@
 #pragma once
 /*
- * The contract of the lease state machine: one member's view of one lease.
+ * The contract of the core: one member's view of one lease. docs/internals/rules.md has the rules R1, R2, ...
  *
  * It promises that two controllers of one lease never act at the same time, if the shell (the code around the
- * core) meets the duties below. In the following cases only the epoch guard protects, an optional SQL check
- * that rejects the transactions of a controller with an old epoch:
+ * core) meets the duties below. In the following cases only the guard protects:
  *  - A hypervisor freezes a whole guest, and so its clocks.
  *  - A hypervisor starts a guest twice during a hold. The second copy assumes that the first is dead.
  *  - The database loses commits, and no member can observe the loss.
@@ -26,16 +25,6 @@
  *    read before the send (R1).
  *  - Send the claim that follows a READ on that read's connection. A new connection could lead to a server
  *    that has restarted since (R4).
- *
- * Terms (docs/internals/rules.md has more, and the rules R1, R2, ...):
- *  - controller: the service that must run on only one host at a time.
- *  - guardian: a second process. It kills (fences) the controller before the lease ends.
- *  - claim: the write that takes the lease. It puts a new random id, the nonce, into the lease row.
- *  - epoch: a number that rises with each start of the controller.
- *  - watch: the time for which a follower (a challenger) must see the row unchanged before its claim.
- *  - causal read: a read that first waits until its node has applied all earlier commits.
- *  - hold: a longer lease that an operator asks for.
- *  - pulse: raising a counter that is not replicated. Pulses replace renewals while Galera stalls writes.
  *
  * Thread: any, but one at a time.
  */

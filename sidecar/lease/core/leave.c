@@ -1,8 +1,5 @@
 /*
  * The roles DEMOTING and FENCED: we release the lease only once the controller is confirmed stopped (R6, R7).
- *
- * A hold is a longer lease that an operator asks for (R12). The guardian is a second process that kills
- * (fences) the controller before the lease ends.
  */
 #include "lease/core/internal.h"
 

@@ -1,15 +1,7 @@
 #pragma once
 /*
- * Events (from the shell to the lease state machine), commands (the other way), and the values in both. Their
- * rules are in lease.h.
- *
- * Terms:
- *  - The core is that state machine. The shell is the code around it that does all I/O.
- *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
- *  - A hold is a longer lease that an operator asks for (R12).
- *  - While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
- *    that is not replicated (R15).
- *  - The guardian is a second process that kills (fences) the controller before the lease ends.
+ * Events (from the shell to the core), commands (the other way), and the values in both. Their rules are in
+ * lease.h.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -164,7 +156,7 @@ enum lease_reason {
     LEASE_REASON_UNHEALTHY,      /* the controller died or its check failed */
     LEASE_REASON_GUARDIAN,       /* the guardian died again and again, or fenced */
     LEASE_REASON_ROGUE,          /* a controller ran although this member does not lead */
-    LEASE_REASON_HOLD,           /* an operator asked for a longer lease, or for its end */
+    LEASE_REASON_HOLD,           /* an operator asked for a hold, or for its end */
     LEASE_REASON_DUPLICATE,      /* another live sidecar uses this member's name */
     LEASE_REASON_ADOPT,          /* the lease is taken for a controller that already runs */
     LEASE_REASON_RESTART,        /* an operator or the host asked for a stop or restart of the controller */
@@ -174,7 +166,7 @@ enum lease_reason {
     LEASE_REASONS
 };
 
-/* Notes for operators. They change no state. */
+/* A *note* reports an event to operators, such as a role change. It changes no state. */
 enum lease_note {
     LEASE_NOTE_ROLE,          /* the role has changed; note.reason says why */
     LEASE_NOTE_ACQUIRED,      /* the lease is ours, with the epoch note.epoch */
@@ -185,7 +177,7 @@ enum lease_note {
     LEASE_NOTE_REGRESSION,    /* lasting alarm: the epoch or counter went back (R8) */
     LEASE_NOTE_NO_ROW,        /* the lease row does not exist */
     LEASE_NOTE_UNSTOPPED,     /* the stop was not confirmed in time: the guardian now fences */
-    LEASE_NOTE_HOLD,          /* the database has confirmed the longer lease that an operator asked for */
+    LEASE_NOTE_HOLD,          /* the database has confirmed the hold */
     LEASE_NOTE_UNHOLD,        /* the hold is over; leases are as long as configured again */
     LEASE_NOTE_DUPLICATE,     /* alarm: another live sidecar uses our name (R10) */
     LEASE_NOTE_STARTING,      /* the controller is not healthy yet; it is given time */

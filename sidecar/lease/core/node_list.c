@@ -1,13 +1,4 @@
-/*
- * The node list has one endpoint for each node of the cluster. A survey of the endpoints builds
- * it, and each round of pulses goes to all of them (R15).
- *
- * Terms:
- *  - A survey asks each endpoint which node it connects to, and how many nodes the cluster has.
- *  - While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
- *    that is not replicated (R15).
- *  - A mark in the lease row tells the followers to read that counter.
- */
+/* The node list (R15). A survey of the endpoints builds it, and each round of pulses uses it. */
 #include "lease/core/internal.h"
 
 static bool node_list_equal(const struct lease_node_list *a, const struct lease_node_list *b)

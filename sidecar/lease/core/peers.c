@@ -1,9 +1,7 @@
 /*
  * The member table: which members are alive, our rank among them (R11), and who owns our name (R10).
  *
- * A candidate is a member that could lead. Candidates try to take the lease in the order of their rank, from
- * 0. While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
- * that is not replicated (R15).
+ * Candidates try to take the lease in the order of their rank, from 0.
  */
 #include "lease/core/internal.h"
 

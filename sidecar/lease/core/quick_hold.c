@@ -1,7 +1,7 @@
 /*
  * The holder's side of the quick ttl (R15.17 to R15.19).
  *
- * A renewal may carry an *offer*, which lets a challenger claim after the quick ttl. So the holder is *bound*
+ * A renewal may carry an offer, which lets a challenger claim after the quick ttl. So the holder is bound
  * from before its first offer until no row can have one any more. While it is bound, it has two deadlines,
  * and obeys the earlier one:
  *

@@ -4,11 +4,6 @@
  * A confirmed write moves the deadline to its send time + ttl(1-epsilon). A write with an unknown outcome
  * moves nothing. If the row did not have the expected version, a causal read decides whether the lease is
  * lost.
- *
- * Terms:
- *  - The deadline is the end of our lease, and epsilon is the allowed clock error of 1 %.
- *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
- *  - A causal read first waits until its node has applied all earlier commits.
  */
 #include "lease/core/internal.h"
 

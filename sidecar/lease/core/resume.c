@@ -1,11 +1,6 @@
 /*
- * The role BOOT: a starting sidecar stops the controller, or resumes (continues) the lease of the previous
- * sidecar on this host (R7).
- *
- * Terms:
- *  - The nonce is the holder's random id in the lease row.
- *  - A causal read first waits until its node has applied all earlier commits.
- *  - A hold is a longer lease that an operator asks for (R12).
+ * The role BOOT: a starting sidecar stops the controller, or resumes the lease of the previous sidecar on
+ * this host (R7).
  */
 #include "lease/core/internal.h"
 

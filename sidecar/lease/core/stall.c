@@ -1,9 +1,7 @@
 /*
- * Keeps the lease while Galera stalls all writes, so that renewals hang (R15). The holder then pulses: it
- * raises a counter that is not replicated, and that followers read as a sign of life. A round sends a pulse
- * to each node of the cluster. If all succeed, it extends the deadline as a renewal would.
- *
- * A hold is a longer lease that an operator asks for (R12).
+ * Keeps the lease while Galera stalls all writes, so that renewals hang (R15). The holder then pulses. A
+ * round sends a pulse to each node of the cluster. If all succeed, it extends the deadline as a renewal
+ * would.
  */
 #include "lease/core/internal.h"
 

@@ -1,18 +1,5 @@
 #pragma once
-/*
- * The state of the core, the lease state machine. The shell may read it, and only the core changes it.
- * lease.h is the contract.
- *
- * Terms:
- *  - The shell is the code around the core that does all I/O.
- *  - The fast clock never runs too slowly, and times our own deadlines. The slow clock never runs too fast,
- *    and times our waits for other members.
- *  - A claim is the write that takes the lease. It puts a new random id, the nonce, into the lease row.
- *  - A causal read first waits until its node has applied all earlier commits.
- *  - While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
- *    that is not replicated (R15).
- *  - In a resume, a restarted sidecar continues the lease of the previous one (R7).
- */
+/* The state of the core. The shell may read it, and only the core changes it. lease.h is the contract. */
 #include "lease/core/message.h"
 #include "lease/core/timing.h"
 
@@ -222,7 +209,7 @@ struct lease_abandoned {
     bool release_sent;                 /* repeat the release only if a read still shows the nonce */
 };
 
-/* A hold: an operator has made the lease last longer than its ttl, for maintenance (R12). */
+/* A hold (R12). */
 struct lease_hold {
     uint64_t until_fast_ns; /* until then renewals request more than the configured ttl; 0: none */
     uint64_t request;
@@ -260,7 +247,7 @@ struct lease_resume {
     bool pending;                  /* a resume is possible, and not yet decided */
     bool mid_promote;              /* the previous sidecar ended during a promote */
     struct lease_nonce next_nonce; /* the nonce of that sidecar's unanswered resume; zero: none */
-    bool fencing;                  /* its guardian process was still killing the controller when we started */
+    bool fencing;                  /* its guardian was still killing the controller when we started */
     struct lease_nonce left_nonce; /* the nonce of its lease, even if we cannot resume; zero: none */
 };
 
@@ -290,7 +277,7 @@ struct lease_verdict {
 struct lease_stop {
     enum lease_stop_phase phase;
     bool required; /* this or the previous sidecar started a controller; stop not confirmed */
-    uint64_t fence_ordered_fast_ns; /* when we told the guardian process to kill the controller */
+    uint64_t fence_ordered_fast_ns; /* when we told the guardian to kill the controller */
     uint64_t wait_since_fast_ns;    /* when the demote hook returned */
     uint64_t wait_until_fast_ns;    /* until then the controller may stop by itself; 0: we do not wait */
 };
@@ -339,7 +326,7 @@ struct lease_sync {
 struct lease_guardian {
     bool up, armed, fencing;
     uint32_t deaths;
-    uint64_t epoch; /* the epoch of the controller that the guardian process guards, or kills */
+    uint64_t epoch; /* the epoch of the controller that the guardian guards, or kills */
     uint64_t died_fast_ns;
 };
 

@@ -1,8 +1,4 @@
-/*
- * Stopping the controller, and confirming that it is and stays stopped (R5, R6, R9, R13).
- *
- * The guardian is a second process that kills (fences) the controller before the lease ends.
- */
+/* Stopping the controller, and confirming that it is and stays stopped (R5, R6, R9, R13). */
 #include "lease/core/internal.h"
 
 #define MIN_DEMOTE_NS       (1 * LEASE_NS_PER_S)  /* a shell script needs this long on a busy host */

@@ -7,8 +7,7 @@
  *
  * Units are nanoseconds. Pure: no clock, no allocation.
  *
- * The deadline is the end of the holder's lease. R, D, K and M stand for the fields of struct lease_timing
- * that are labelled so.
+ * R, D, K and M stand for the fields of struct lease_timing that are labelled so.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -79,8 +78,8 @@ uint64_t lease_timing_ttl_for_ns(uint64_t valid_ns);
 uint64_t lease_timing_watch_ns(uint64_t ttl_ns);
 
 /*
- * How long before the deadline the controller's stop begins (R5). The guardian, a second process, kills
- * (fences) it kill_budget + margin before. The sidecar runs the demote hook another demote_budget earlier.
+ * How long before the deadline the controller's stop begins (R5). The guardian fences it kill_budget + margin
+ * before. The sidecar runs the demote hook another demote_budget earlier.
  */
 uint64_t lease_timing_fence_lead_ns(const struct lease_timing *t);
 uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t);

@@ -1,14 +1,4 @@
-/*
- * Works out from our reads of the lease row when we may claim (take) the lease (R4, R15, R16). To watch the
- * row means to see it unchanged for a whole ttl, so that any holder's lease has expired.
- *
- * Terms:
- *  - Waits are timed on the slow clock, which never runs too fast.
- *  - A hold is a longer lease that an operator asks for (R12).
- *  - While Galera stalls writes, the holder extends its lease by pulses: on each node, it raises a counter
- *    that is not replicated (R15).
- *  - A mark in the lease row tells the followers to read that counter.
- */
+/* Works out from our reads of the lease row when we may claim the lease (R4, R15, R16). */
 #include "lease/core/internal.h"
 
 /* ------------------------------------------------------------------ blocked leases */
@@ -149,8 +139,8 @@ void watch_set_held_ttl(struct lease *l, uint64_t ttl_ns)
 }
 
 /*
- * R11: polls quickly if @row shows a new handover or release. Ends our back-off (the time in which we let
- * others lead first) if @row shows that it is no longer needed.
+ * R11: polls quickly if @row shows a new handover or release. Ends our back-off if @row shows that it is no
+ * longer needed.
  */
 static void update_election(struct lease *l, const struct lease_row *row)
 {
@@ -228,8 +218,8 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
     l->watch.row_known = true;
     l->watch.row_missing = false;
     /*
-     * Forget the lease that we gave up without a release, once the row has another nonce (the holder's random
-     * id). We must not release that lease if it reappears.
+     * Forget the lease that we gave up without a release, once the row has another nonce. We must not release
+     * that lease if it reappears.
      */
     if (!nonce_equal(&row->version.nonce, &l->abandoned.nonce))
         l->abandoned.nonce = NO_NONCE;

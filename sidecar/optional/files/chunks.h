@@ -1,7 +1,7 @@
 #pragma once
 /*
- * A hash table of chunks. A *chunk* is a piece of a file or of a snapshot's file list, and its id is a keyed
- * hash of its data. The table can hold an id without the data, so it also serves as a set of ids.
+ * A hash table of chunks. A chunk's id is a keyed hash of its data. The table can hold an id without the
+ * data, so it also serves as a set of ids.
  */
 
 #include "optional/files/types.h"

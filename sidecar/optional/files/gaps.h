@@ -1,10 +1,5 @@
 #pragma once
-/*
- * Finds a *gap*: data that the next leader would not get, because of the sync settings (R18).
- *
- * The *head* is the newest snapshot of the synced files. Its *owner* is the host on which the controller was
- * started last.
- */
+/* Finds a *gap*: data that the next leader would not get, because of the sync settings (R18). */
 
 #include "optional/files/disk/disk.h"
 

@@ -2,11 +2,8 @@
 /*
  * What the database and each host remember of the synced files (R18), and how both are encoded. Pure.
  *
- * The *head* names the newest snapshot and its *owner*, the host of the last start. Each start and each push
- * gives it a higher *position*. A host's *record* has the position that this host wrote last.
- *
- * A *start* is a start of the controller. A *push* stores a snapshot of the files in the database, and an
- * *apply* writes one to this host's disk. The *epoch* is a number that rises with each start.
+ * Each start and each push *moves* the head: it gives it a higher *position*. A host's *record* has the
+ * position that this host wrote last.
  */
 
 #include "optional/files/types.h"
@@ -100,7 +97,7 @@ struct sync_record {
     bool emptied;
 };
 
-/* A *seed*: an operator's request to store this host's files as the source for all other hosts. */
+/* An operator's request for a seed. */
 struct sync_seed {
     bool present;
     bool replace;   /* seeds all paths; false: only those that the head lacks */

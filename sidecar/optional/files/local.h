@@ -1,11 +1,5 @@
 #pragma once
-/*
- * What file sync keeps on this host: the key, and in state_dir the record and the seed. All calls block.
- *
- * The *key* encrypts the stored files. The *record* says what this host has last written to the database. A
- * *seed* is an operator's request to store this host's files as the source for all other hosts. The *worker*
- * is the sidecar's child process that syncs the files.
- */
+/* What file sync keeps on this host: the key, and in state_dir the record and the seed. All calls block. */
 
 #include <limits.h>
 
@@ -16,8 +10,8 @@
 
 /*
  * The command line tool writes one of these bytes to this FIFO in run_dir. The worker then stores the files
- * now (a push), or loads a new seed. The result of a push appears in status.json. Any other byte only wakes
- * the worker; controller/libexec/unit_hold.c uses that.
+ * now, or loads a new seed. The result of a push appears in status.json. Any other byte only wakes the
+ * worker; controller/libexec/unit_hold.c uses that.
  */
 #define SYNC_FIFO      "sync.fifo"
 #define SYNC_FIFO_PUSH 'p'

@@ -1,9 +1,8 @@
 #pragma once
 /*
- * Tracks file changes that were not in the database yet when a host's sync worker ended (R18). That host is
- * the *owner*: the controller was started there last. Its row in the table file_member reports the changes.
- * So a restarted worker knows their age, and a start on another host can warn that its files are outdated.
- * Performs no I/O.
+ * Tracks file changes that were not in the database yet when the owner's worker ended (R18). The owner's sync
+ * report has the changes. So a restarted worker knows their age, and a start on another host can warn that
+ * its files are outdated. Performs no I/O.
  */
 
 #include "optional/files/protocol.h"

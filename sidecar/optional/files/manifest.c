@@ -1,4 +1,4 @@
-/* Builds, searches and compares manifests in memory. A manifest lists the files of one snapshot. */
+/* Builds, searches and compares manifests in memory. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -2,10 +2,9 @@
 /*
  * A manifest lists one snapshot: the synced paths, the excluded patterns, and each entry below those paths.
  *
- * It is stored as *chunks*: pieces that are named by a hash of their data. Its encoded text is split into
- * *pages*. The hash of an entry's path decides where a page ends, so a new entry does not shift all later
- * pages, and a small change gives one new page. The *root* chunk lists the pages. Equal file trees give the
- * same root id.
+ * It is stored as chunks. Its encoded text is split into *pages*. The hash of an entry's path decides where a
+ * page ends, so a new entry does not shift all later pages, and a small change gives one new page. The *root*
+ * chunk lists the pages. Equal file trees give the same root id.
  */
 
 #include "optional/files/chunks.h"

@@ -1,7 +1,6 @@
 /*
- * The stored layout of a manifest (a snapshot's file list). Later releases must read it. A number after a
- * field is its size in bytes. An id names a stored chunk. The parents are the directories above the synced
- * paths.
+ * The stored layout of a manifest. Later releases must read it. A number after a field is its size in bytes.
+ * An id names a stored chunk. The parents are the directories above the synced paths.
  *
  *   root     "GLM", version:1, count:4, then for each page: id:16, size:4
  *   page     whole records: first all paths, then all excludes, then all parents, then all entries

@@ -1,5 +1,5 @@
 #pragma once
-/* Builds and encodes manifests, which list the files of a snapshot. For the code in disk/ and its tests. */
+/* Builds and encodes manifests. For the code in disk/ and its tests. */
 
 #include <limits.h>
 

@@ -1,12 +1,4 @@
-/*
- * Chooses the next step of file sync (R18).
- *
- * The *head* is the database row that names the newest snapshot. Its *owner* is the host where the controller
- * was started last. To *move* the head is to write it with a higher *position*: the lease's epoch, and the
- * snapshot's number. A *lineage* lists the positions that led to a head. This host's *record* is a local file
- * with the lineage that it wrote last. To *apply* is to write a snapshot to the disk. A *seed* is an
- * operator's request to store this host's files for all hosts.
- */
+/* Chooses the next step of file sync (R18). */
 #include "optional/files/protocol_internal.h"
 #include "util/macro.h"
 

@@ -7,10 +7,9 @@
  * sidecar's sync process performs the steps on the disk and the database. The tests' simulator uses models of
  * both.
  *
- * An *order* comes from the sidecar's election logic. It gives the controller's state, and may carry a
- * *task*: prepare the files for a start of the controller, or *flush* them, that is, store all changes now. A
- * *push* stores a snapshot. An *apply* writes one to this host's disk. A *causal* read waits until the
- * database node has all earlier commits. In a field's comment, READ stands for the step SYNC_READ, and so on.
+ * An *order* comes from the core. It gives the controller's state, and may carry a *task*: prepare the files
+ * for a start of the controller, or *flush* them, that is, store all changes now. In a field's comment, READ
+ * stands for the step SYNC_READ, and so on.
  *
  * The caller must:
  *  - Begin with the record on the disk, or with an empty one that has a new random id.
@@ -18,10 +17,7 @@
  *    the head since the last READ.
  *  - Let one protocol run at a time on a host.
  *
- * The *head* is the database row that names the newest snapshot, and its *owner* is the host where the
- * controller was started last. A host's *record* is a local file that says what this host has written to the
- * head. A *seed* is an operator's request to store this host's files for all hosts. A snapshot is *torn* if
- * the files changed while they were read. To *stage* is to prepare an apply. A *scan* reads the synced files.
+ * A scan or a snapshot is *torn* if the files changed while they were read, and otherwise *whole*.
  */
 
 #include "lease/core/message.h"
@@ -159,7 +155,7 @@ struct sync_preflight {
     struct problem problem;
 };
 
-/* The search for *edits*: changes of the synced files while no controller runs on this host (R24). */
+/* The search for edits (R24). */
 struct sync_edits {
     uint64_t due_ns, rested_ns; /* rested_ns: the earliest search that a change may trigger */
     bool changed;               /* a change was reported since the last search */

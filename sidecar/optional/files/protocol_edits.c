@@ -2,12 +2,10 @@
  * Decides when a host keeps its own files although another host owns the head (R24). This lets an operator
  * fix a bad setting that makes each start fail.
  *
- * An *edit* is a change that is made while no controller runs on this host. An edit is a *correction* if
- * the latest start was not good, and the controller has failed on this host. Any other edit is only
- * reported, because the next start overwrites it.
+ * An edit is a *correction* if the latest start was not good, and the controller has failed on this host. Any
+ * other edit is only reported, because the next start overwrites it.
  *
- * The *head* is the database row that names the newest snapshot. Each start of the controller *moves* the
- * head: it writes its epoch there, and makes its host the *owner*. A *search* looks for edits on the disk.
+ * A *search* looks for edits on the disk.
  */
 #include "optional/files/protocol_internal.h"
 #include "util/macro.h"
@@ -129,9 +127,8 @@ struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_p
     if (e->changed && needs_set_aside(p, plan) && may_correct(p))
         e->due_ns = 0;
     /*
-     * Do not search while the sidecar's election logic has given us a task, such as to prepare a start. Once
-     * we report that task as done, the controller may run before we hear of it. Its writes would then look
-     * like edits.
+     * Do not search while the core has given us a task, such as to prepare a start. Once we report that task
+     * as done, the controller may run before we hear of it. Its writes would then look like edits.
      */
     return searches(p, plan) && p->order.task == LEASE_SYNC_NONE && !p->order.stalled &&
                    p->now_ns >= e->due_ns

@@ -1,10 +1,5 @@
 #pragma once
-/*
- * What the protocol*.c files share. They decide the steps of file sync.
- *
- * The *head* is the database row that names the newest snapshot, and the host that owns it. The *record* is a
- * local file that says what this host has written to the head.
- */
+/* What the protocol*.c files share. They decide the steps of file sync. */
 
 #include "optional/files/protocol.h"
 

@@ -1,12 +1,4 @@
-/*
- * Applies orders and the outcomes of steps to the state of file sync, and derives its status (R18).
- *
- * An *order* comes from the sidecar's election logic: it gives the controller's state, and may carry a task.
- * The *head* is the database row that names the newest snapshot, and the *record* is a local file that says
- * what this host has written to the head. A *scan* reads the synced files, and a *push* stores them. A
- * *flush* is a push for which an operator or a stop of the controller waits. A snapshot is *torn* if the
- * files changed while they were read.
- */
+/* Applies orders and the outcomes of steps to the state of file sync, and derives its status (R18). */
 #include "optional/files/protocol_internal.h"
 #include "util/advice.h"
 #include "util/macro.h"

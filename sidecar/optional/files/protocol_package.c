@@ -1,9 +1,8 @@
 /*
  * File sync while the package manager has stopped the controller, as in an upgrade (R25).
  *
- * That stop waits for one last *push*, which stores the files in the database. That push is the *capture*.
- * All later changes are *withheld*: they are stored only once the controller is healthy again, or on an
- * operator's request.
+ * That stop waits for one last push, the *capture*. All later changes are *withheld*: they are stored only
+ * once the controller is healthy again, or on an operator's request.
  */
 #include "optional/files/protocol_internal.h"
 #include "util/advice.h"

@@ -1,10 +1,8 @@
 /*
  * Chooses the steps that store the files of a running controller (R18).
  *
- * A *push* scans the files, and commits them to the database as a snapshot. The *head* is the newest
- * snapshot, and its *owner* is the host where the controller was started last. A scan is *torn* if files
- * changed during it, and otherwise *whole*. To get a whole scan, we may ask the sidecar for a *pause*, which
- * freezes the controller briefly. A pause is *missed* if it did not cover the whole read.
+ * To get a whole scan, we may ask the sidecar for a pause. A pause is *missed* if it did not cover the whole
+ * read.
  */
 #include "optional/files/protocol_internal.h"
 #include "util/advice.h"

@@ -2,9 +2,6 @@
  * Records the controller's last good start, and the snapshot with which it began (R24). A start is *good* if
  * the controller becomes healthy, and does not crash soon afterwards. Most controllers read their settings
  * only once. So a healthy controller does not prove that a start on a later snapshot would work.
- *
- * The *head* is the newest snapshot in the database. A snapshot is *whole* if no file changed while it was
- * read.
  */
 #include "optional/files/protocol_internal.h"
 
@@ -43,8 +40,8 @@ void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *comm
 }
 
 /*
- * The sidecar's election logic decides whether the start was good (R22.3), and tells us in @order. Saves that
- * result, because the next order may lack it.
+ * The core decides whether the start was good (R22.3), and tells us in @order. Saves that result, because the
+ * next order may lack it.
  */
 void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns)
 {

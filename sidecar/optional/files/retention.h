@@ -2,9 +2,8 @@
 /*
  * Decides which snapshots a prune keeps (R18). Pure.
  *
- * A *prune* deletes old snapshots. The *head* is the newest snapshot, and its *owner* is the host where the
- * controller was started last. A snapshot is *whole* if no file changed while it was read. It is *proven* if
- * the controller then stayed healthy for a minute.
+ * A *prune* deletes old snapshots. A whole snapshot is *proven* if the controller then stayed healthy for a
+ * minute.
  */
 
 #include "optional/files/head.h"
@@ -26,10 +25,10 @@ uint64_t retention_last_whole(const struct sync_snapshot *snapshots, size_t coun
  * Sets @ret[i] to what a prune does with @snapshots[i]. Always keeps the last whole snapshot, and the last
  * one before the owner changed (R23).
  *
- * Also keeps the head, the proven snapshot, the snapshot with which the controller last started successfully,
- * the one that a pending restore asks for, and @candidate, which may become the proven one. If there is room,
- * keeps the snapshot of the successful start before that, the newest ten, and the newest whole one of each of
- * the last 24 hours and 7 days that have one. @snapshots: the newest first.
+ * Also keeps the head's snapshot, the proven one, the one with which the controller last started
+ * successfully, the one that a pending restore asks for, and @candidate, which may become the proven one. If
+ * there is room, keeps the snapshot of the successful start before that, the newest ten, and the newest whole
+ * one of each of the last 24 hours and 7 days that have one. @snapshots: the newest first.
  */
 void retention_choose(const struct sync_snapshot *snapshots, size_t count, const struct sync_stored *stored,
                       uint64_t candidate, enum retention *ret);

@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Encrypts and authenticates what file sync stores, with AES-256-GCM and a random nonce. A chunk (a piece of
- * a snapshot) is named by its HMAC-SHA256. The keys for both derive from the key file and the name of the
- * lease. So the database learns no name and no content, and a row of another lease or kind fails to decrypt.
+ * Encrypts and authenticates what file sync stores, with AES-256-GCM and a random nonce. A chunk is named by
+ * its HMAC-SHA256. The keys for both derive from the key file and the name of the lease. So the database
+ * learns no name and no content, and a row of another lease or kind fails to decrypt.
  */
 
 #include "optional/files/types.h"

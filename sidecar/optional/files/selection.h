@@ -1,8 +1,5 @@
 #pragma once
-/*
- * A partial restore takes the selected paths from an older snapshot, and the rest from the newest snapshot,
- * the *head* (R18).
- */
+/* A partial restore takes the selected paths from an older snapshot, and the rest from the newest (R18). */
 
 #include "optional/files/head.h"
 #include "optional/files/manifest.h"

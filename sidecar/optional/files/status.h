@@ -1,11 +1,5 @@
 #pragma once
-/*
- * What the *worker*, the sidecar's child process for file sync, tells the sidecar about the synced files.
- * Times are on CLOCK_BOOTTIME. Plain data.
- *
- * The *head* is the newest snapshot in the database. Its *owner* is the host where the controller was started
- * last. A *push* stores a snapshot, and an *apply* writes one to this host's disk.
- */
+/* What the worker tells the sidecar about the synced files. Times are on CLOCK_BOOTTIME. Plain data. */
 
 #include "optional/files/types.h"
 

@@ -1,8 +1,4 @@
-/*
- * Performs the steps that protocol.c chooses. The *head* is the newest snapshot in the database, and its
- * *owner* is the host where the controller was started last. A *manifest* lists a snapshot's files, and its
- * *root* is its hash. A snapshot is *torn* if the files changed while they were read.
- */
+/* Performs the steps that protocol.c chooses. */
 #include "optional/files/steps.h"
 
 #include <inttypes.h>
@@ -188,9 +184,9 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, cons
     o->unsteady = s->scan.unsteady;
     o->pause = step->pause ? s->pause : (struct sync_pause){0};
     /*
-     * The controller was frozen (a *pause*) for this scan. If files change even then, the protocol concludes
-     * that another program writes them. But here the changed entry was read outside the pause, so the
-     * controller may have changed it. Report that there was no pause (R23.10).
+     * The controller was paused for this scan. If files change even then, the protocol concludes that another
+     * program writes them. But here the changed entry was read outside the pause, so the controller may have
+     * changed it. Report that there was no pause (R23.10).
      */
     if (s->scan.guessed_wrong && o->pause.result == SYNC_PAUSE_HELD)
         o->pause.result = SYNC_PAUSE_NONE;

@@ -1,8 +1,4 @@
-/*
- * Reads the synced files from the database. The *head* is the row that names the newest snapshot, and its
- * *owner* is the host where the controller was started last. Each write of the head or of snapshots gives
- * that row a new random *token*, and fails unless the writer knows the previous token.
- */
+/* Reads the synced files from the database. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/random.h>

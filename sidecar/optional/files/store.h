@@ -3,10 +3,9 @@
  * The synced files in the database (sql/70_sync.sql). Encrypts what it writes, and trusts only what it can
  * authenticate. All calls block, each statement for at most limit_ns.
  *
- * The *head* is the row that names the newest snapshot, and its *owner* is the host where the controller was
- * started last. That row has a random *token*. A write of the head or of snapshots succeeds only if the token
- * is still the one that we last read or wrote, and it sets a new token. After SYNC_RETRY, call store_read()
- * again. The field `broken` says whether the connection must be replaced.
+ * The head has a random *token*. A write of the head or of snapshots succeeds only if the token is still the
+ * one that we last read or wrote, and it sets a new token. After SYNC_RETRY, call store_read() again. The
+ * field `broken` says whether the connection must be replaced.
  */
 
 #include "database/blocking/blocking.h"
@@ -102,8 +101,8 @@ enum sync_result store_send_sync_report(struct store *store, const struct statem
 /* ------------------------------------------------------------------ mixed versions */
 
 /*
- * Finds another member, even one that is down, with a version before 0.4.0, which cannot read a manifest (a
- * snapshot's file list) with ACLs or parent directories. An empty @ret: none.
+ * Finds another member, even one that is down, with a version before 0.4.0, which cannot read a manifest with
+ * ACLs or parent directories. An empty @ret: none.
  */
 enum sync_result store_find_old_reader(struct store *store, char ret[LEASE_NAME_MAX + 1],
                                        struct problem *ret_problem);

@@ -1,10 +1,4 @@
-/*
- * Writes snapshots and the head, and prunes. The database accepts these writes only in the current epoch.
- *
- * The *head* is the row that names the newest snapshot. The *epoch* is a number that rises with each new
- * leader, so a former leader cannot write. A *prune* deletes old snapshots. A *chunk* is a piece of a file or
- * of a snapshot's file list.
- */
+/* Writes snapshots and the head, and prunes. The database accepts these writes only in the current epoch. */
 #include <inttypes.h>
 #include <poll.h>
 
@@ -199,7 +193,7 @@ static enum sync_result keep_for_drills(struct store *s, const struct sync_snaps
         const char *outcome = table_text(t, row, 0);
         /*
          * A drill that is still under way has not named its snapshot yet. Keep the last consistent one before
-         * the head: the head itself may have been stored after the drill killed the controller.
+         * the head's snapshot, which may have been stored after the drill killed the controller.
          */
         uint64_t number = outcome[0] ? drill_answer_decode(outcome).snapshot
                                      : retention_last_whole(list, count, list[0].number - 1);

@@ -7,7 +7,7 @@
 bool suspects_is_editor_file(const char *path);
 
 /*
- * Lists the files that differ between @good, the snapshot of the last successful start, and @head, the newest
- * snapshot. A new mtime alone is no difference. The caller sets ret->since.
+ * Lists the files that differ between @good, the snapshot of the last successful start, and @head, that of
+ * the head. A new mtime alone is no difference. The caller sets ret->since.
  */
 void suspects_find(const struct manifest *good, const struct manifest *head, struct sync_suspects *ret);

@@ -19,7 +19,7 @@
 
 #define SYNC_COPY_REMEDY "Copy to the leader what is still needed, but never over a database that is in use"
 
-/* The keyed hash of a chunk (a piece of a snapshot), or the random id of a host. All zero: none. */
+/* The keyed hash of a chunk, or the random id of a host. All zero: none. */
 struct sync_id {
     uint8_t bytes[SYNC_ID_SIZE];
 };
@@ -67,7 +67,7 @@ struct sync_found_edits {
     uint64_t touched; /* a bit for each file changed since the last start began; set only once per start */
 };
 
-/* The kinds of *gap*: data that the next leader would not get, because of the sync settings. */
+/* The kinds of gap (gaps.h). */
 enum sync_gap_kind { SYNC_GAP_LINK, SYNC_GAP_PATH, SYNC_GAP_EXCLUDE, SYNC_GAP_DATABASE, SYNC_GAP_KINDS };
 
 /* The first gap of each kind; empty: none. A sentence, or for SYNC_GAP_PATH the path that is not stored. */

@@ -2,8 +2,8 @@
 /*
  * Owners, ACLs and labels of the synced files (R18). An int result is a negative errno on failure.
  *
- * A *scan* reads the synced files, and an *apply* writes a snapshot to the disk. A *place* is one configured
- * path, with its links resolved. A *dynamic user* is one that systemd makes for DynamicUser=.
+ * A *place* is one configured path, with its links resolved. A *dynamic user* is one that systemd makes for
+ * DynamicUser=.
  */
 
 #include "optional/files/acl.h"

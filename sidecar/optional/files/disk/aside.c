@@ -1,7 +1,6 @@
 /*
- * Moves local files out of the way of an *apply*, which writes a snapshot to the disk. The *survey* lists the
- * local files. The *plan* says which of them the apply replaces or removes. A partial survey lists only the
- * snapshot's paths. The other local files are *surplus*.
+ * Moves local files out of the way of an apply. A partial survey lists only the snapshot's paths. The other
+ * local files are *surplus*.
  */
 #include "optional/files/disk/aside.h"
 

@@ -4,7 +4,7 @@
  * (R18). They are renamed within their mount, so their size does not matter. galera-lease never deletes the
  * moved files.
  *
- * An *apply* writes a snapshot to the disk. A *survey* first lists the local files.
+ * Before an apply, a *survey* lists the local files.
  */
 
 #include "optional/files/disk/internal.h"

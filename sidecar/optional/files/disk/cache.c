@@ -1,7 +1,7 @@
 /*
  * Remembers the ids of each file's chunks, so the next scan of the synced paths need not read the file.
  *
- * A file counts as unchanged while it has the same *stamp*: its inode, size, link count, mtime and ctime.
+ * A file counts as unchanged while it has the same stamp.
  */
 #include <stdlib.h>
 #include <time.h>

@@ -13,7 +13,7 @@
  *
  * All calls block. They return SYNC_OK, or fill @ret_problem.
  *
- * A *manifest* lists the files of a snapshot. An *apply* writes a snapshot to the synced paths.
+ * A *scan* reads the synced paths into a manifest.
  */
 
 #include <limits.h>
@@ -112,7 +112,7 @@ struct disk_start {
 };
 
 /*
- * Finds local changes at the paths of @head, the newest snapshot. The first call for each @start saves the
+ * Finds local changes at the paths of @head, the head's manifest. The first call for each @start saves the
  * state of the files, and later calls compare with it, even after a reboot. Call only while no controller
  * runs here. Watches the paths, as DISK_WATCH does.
  */

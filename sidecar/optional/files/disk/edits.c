@@ -5,8 +5,6 @@
  * joined. If it is missing or not valid, a new one is made. So it needs no fsync().
  *
  *   tag:8, for each entry: path, whole:8, shared:8; then the FNV-1a hash of all that:8
- *
- * The *head* is the newest snapshot. The next start *applies* it, that is, writes it to this host's disk.
  */
 #include <errno.h>
 

@@ -1,8 +1,4 @@
-/*
- * Proves that a scan shows all files at one instant (R23). A *pause* freezes the controller during the scan.
- * *Quiet* entries have not changed for some seconds, and are read outside the pause. A *stamp* is an entry's
- * inode, size, link count, mtime and ctime.
- */
+/* Proves that a scan shows all files at one instant (R23). */
 #include "optional/files/disk/instant.h"
 
 #include <errno.h>

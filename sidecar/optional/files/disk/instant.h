@@ -49,10 +49,9 @@ void instant_release(struct instant *instant, const uint8_t *end);
 /* ------------------------------------------------------------------ quiet entries */
 
 /*
- * Shortens a *pause*, in which the controller is frozen while its files are read (R23). *Quiet* entries,
- * which have not changed for some seconds, are noted before the pause, and compared after it. The other
- * entries are noted and compared within it. If nothing differs, the notes show all entries at one moment of
- * the pause.
+ * Shortens a pause (R23). *Quiet* entries, which have not changed for some seconds, are noted before the
+ * pause, and compared after it. The other entries are noted and compared within it. If nothing differs, the
+ * notes show all entries at one moment of the pause.
  *
  * That an entry is quiet is only a guess. If it changes after all, the scan must be repeated. Nothing relies
  * on inotify.

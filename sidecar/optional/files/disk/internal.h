@@ -2,11 +2,6 @@
 /*
  * Declarations shared by the files that implement disk.h. A function that returns an int gives a negative
  * errno on failure.
- *
- * A *manifest* lists the files of a snapshot. A *scan* reads the synced paths into one. An *apply* writes a
- * snapshot to the disk, and a *stage* prepares that: it makes a *plan*, with one *step* for each path.
- * *Known* files are safe to replace, because a snapshot or a backup has them. A host's *own lines* match the
- * option ignore_lines, and an apply keeps them.
  */
 
 #include <fcntl.h>

@@ -11,8 +11,8 @@
  * `list` says whether the entry was on the disk, or was about to be written. A scan needs only the head. The
  * body is read on demand, and does not stay in memory.
  *
- * The body lists the files that a snapshot or a backup has. An *apply*, which writes a snapshot to the disk,
- * may replace those without another backup.
+ * The body lists the files that a snapshot or a backup has. An apply may replace those without another
+ * backup.
  */
 #include <errno.h>
 #include <malloc.h>

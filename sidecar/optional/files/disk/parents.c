@@ -2,9 +2,8 @@
  * The directories above the synced paths. They decide who can access the files, so a snapshot records their
  * owners, modes and ACLs.
  *
- * An *apply*, which writes a snapshot to the disk, sets these on a directory that is missing, or that holds
- * only synced paths. Other programs may depend on any other directory, so it stays unchanged, and we only
- * warn if it differs from the snapshot.
+ * An apply sets these on a directory that is missing, or that holds only synced paths. Other programs may
+ * depend on any other directory, so it stays unchanged, and we only warn if it differs from the snapshot.
  */
 #include <errno.h>
 

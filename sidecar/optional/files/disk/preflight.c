@@ -1,7 +1,6 @@
 /*
- * Finds what would make an *apply* fail, that is, the writing of a snapshot to the disk. Runs before the
- * controller starts, and when a follower tests whether it could take over. Reads no file's content, and lists
- * no directory.
+ * Finds what would make an apply fail. Runs before the controller starts, and when a follower tests whether
+ * it could take over. Reads no file's content, and lists no directory.
  */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,10 +1,9 @@
 /*
- * A *scan* lists the synced files in a manifest. It walks them once, or several times to prove that it shows
- * all files as of one instant (R23).
+ * A scan walks the synced files once, or several times to prove that it shows all files as of one instant
+ * (R23).
  *
- * A scan is *unsteady* if a file changed during it. A *pause* freezes the controller to prevent that. To keep
- * the pause short, *quiet* entries, which have not changed for some seconds, are read outside the pause. If
- * one of them changes after all, that was a *wrong guess*.
+ * A scan is *unsteady* if a file changed during it. If a quiet entry (instant.h) changes, that was a *wrong
+ * guess*.
  */
 #include <time.h>
 

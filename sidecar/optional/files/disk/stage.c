@@ -1,6 +1,6 @@
 /*
- * *Stages* a snapshot: plans the changes, fetches the contents, and backs up local files. Then *applies* it:
- * writes it to the synced paths. A *dry run* only checks that this would work.
+ * Stages a snapshot: plans the changes, fetches the contents, and backs up local files. Then applies it. A
+ * *dry run* only checks that this would work.
  */
 #include "optional/files/disk/stage.h"
 

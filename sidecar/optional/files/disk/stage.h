@@ -1,10 +1,7 @@
 #pragma once
 /*
- * A *stage* is an apply that is planned, but has not changed a synced path yet. Only the files stage*.c use
- * this header.
- *
- * An *apply* writes a snapshot to the disk. Its *plan* has one *step* for each path. The *known manifest*
- * lists the local files that are safe to replace, because a snapshot or a backup has them.
+ * A *stage* is an apply that is planned, but has not changed a synced path yet. Its *plan* has one *step* for
+ * each path. Only the files stage*.c use this header.
  */
 #include "optional/files/disk/access.h"
 #include "optional/files/disk/aside.h"

@@ -1,9 +1,4 @@
-/*
- * Keeps the local files that an apply would lose, and records which files are safe to replace.
- *
- * An *apply* writes a snapshot to the disk. A file is *known*, and safe to replace, if a snapshot or a backup
- * has it.
- */
+/* Keeps the local files that an apply would lose, and records which files are safe to replace. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -56,7 +51,7 @@ static int compare_with_step(const void *path, const void *step)
     return sync_path_compare(path, ((const struct step *)step)->want.path);
 }
 
-/* Is the local entry @path *unstored*: does it need a backup, or was it removed on this host? */
+/* Is the local entry @path unstored: does it need a backup, or was it removed on this host? */
 static bool is_unstored(struct stage *s, const char *path)
 {
     const struct step *step = bsearch(path, s->plan.steps, s->plan.count, sizeof *step, compare_with_step);

@@ -1,4 +1,4 @@
-/* Compares a snapshot's file list (its manifest) with the disk, and plans one step for each path. */
+/* Compares a manifest with the disk, and plans one step for each path. */
 #include <errno.h>
 
 #include "optional/files/disk/stage.h"

@@ -1,6 +1,6 @@
 /*
- * One walk over the synced paths. A file's *stamp* is its inode, size, link count, mtime and ctime. While the
- * stamp is unchanged, a walk can take the ids of the file's chunks from a cache.
+ * One walk over the synced paths. While a file's stamp is unchanged, a walk can take the ids of its chunks
+ * from a cache.
  */
 #include "optional/files/disk/walk.h"
 

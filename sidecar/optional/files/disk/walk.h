@@ -1,5 +1,5 @@
 #pragma once
-/* A *walk* visits each entry of the synced paths once. A *scan* lists them in one or several walks. */
+/* A *walk* visits each entry of the synced paths once. */
 #include "optional/files/disk/access.h"
 #include "optional/files/disk/instant.h"
 

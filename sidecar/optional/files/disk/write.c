@@ -1,6 +1,5 @@
 /*
- * Carries out a *plan*, which has one *step* for each path to write or remove. The plan writes a backup,
- * exports a snapshot to a directory, or *applies* a snapshot: writes it to the synced paths.
+ * Carries out a plan. The plan writes a backup, exports a snapshot to a directory, or applies a snapshot.
  *
  * No file changes in place, because it may be a hard link to a file that we must not touch. New files are
  * written in batches: one commit of the file system's journal then serves many of them. We avoid syncfs(),

@@ -125,8 +125,8 @@ int raw_acl_to_text(const struct raw_acl *acl, struct owners *owners, char ret[A
 
 /*
  * Reads the ACL of the entry @name. For inodes without an ACL, disk->without_acl caches a hash of their
- * *stamp*: inode number, size and times. A hit saves four system calls. It cannot be stale, because setting
- * an ACL changes the ctime, and so the stamp.
+ * stamp. A hit saves four system calls. It cannot be stale, because setting an ACL changes the ctime, and so
+ * the stamp.
  */
 int xattr_see_acl(struct disk *disk, const struct folder *folder, const char *name, const struct statx *st,
                   struct owners *owners, struct seen_acl *ret)
