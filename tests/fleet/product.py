@@ -10,6 +10,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 def install_section():
     """Returns three lists of commands: to build and install, for the first host, and for each other host."""
     text = (ROOT / "docs/guides/install.md").read_text().split("\n## From source\n")[0]
+    text = text.replace("app.service", "cmon.service")  # the controller of every fleet
     blocks, last_was_code = [], False
     for line in text.splitlines():
         code = line.startswith("    ")

@@ -40,7 +40,7 @@ def assert_refused(machine, command, code, *texts):
 def test_enable_needs_only_the_sidecars_account(unconfigured_hosts, endpoints):
     hosts = unconfigured_hosts
     first, *others = hosts.machines
-    print_sql, run_sql, enable = dba_page.commands(HEADING)
+    print_sql, run_sql, enable = (line.replace(" app", " cmon") for line in dba_page.commands(HEADING))
     first.run("systemctl enable --now cmon; umask 077; echo From-the-DBA-1 >/root/password")
     pid = controller_pid(first)
     assert_refused(first, enable, 4, ADVICE)

@@ -477,14 +477,14 @@ def man_page_examples():
 
 def test_man_page_examples_run(group, lab):
     root = lab.nodes[0].connect()
-    group.lease = "cmon"
+    group.lease = "app"
     group.add(1)
     group.init()
-    assert claim(root, "cmon", 42, "node1") == ()
+    assert claim(root, "app", 42, "node1") == ()
     for sql in (
         *(
             "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, "
-            f"seen_at) VALUES ('cmon', '{name}', '', 1, 42, UTC_TIMESTAMP(3))"
+            f"seen_at) VALUES ('app', '{name}', '', 1, 42, UTC_TIMESTAMP(3))"
             for name in ("node1", "node2")
         ),
         "CREATE DATABASE IF NOT EXISTS app",
