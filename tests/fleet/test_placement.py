@@ -140,7 +140,7 @@ def test_preferred_host_gets_the_controller_back(restored_config, drill_hosts, e
     lines = PREFER.replace("node2", best.name).replace("node1", second.name).replace("5m", "3s")
     for machine in hosts.machines:
         write(machine, drills.CONFIG, (machine.root / drills.CONFIG).read_text() + lines)
-        run_lines(machine, RELOAD)
+        run_lines(machine, RELOAD.replace("@app", "@cmon"))
     wait_for("the failback", lambda: hosts.leader() is best, 30)
     drills.cut_leader_off(hosts, endpoints)
     wait_for("the failback after the cut", lambda: hosts.leader() is best, 60)
