@@ -6,6 +6,7 @@ last = -1
 inc_tests = include_directories('.')
 
 subdir('lib')
+subdir('lint')
 subdir('unit')
 subdir('integration')
 subdir('scenario')

@@ -44,26 +44,22 @@ struct cli_options {
     char other_flags[CLI_FLAGS_SIZE]; /* all but --sync and --sync-exclude, quoted for a shell */
     const char *trace;
     const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host, *lease_table;
-    char units[CONFIG_UNITS_SIZE], excluded_units[CONFIG_UNITS_SIZE]; /* of enable: util/wordlist.h */
-    char tracked_units[CONFIG_UNITS_SIZE];                            /* the same */
-    const char *command, *tls_ca, *tls_fingerprint, *extra_hooks;     /* of enable */
-    struct config_list sync, sync_exclude, floating_ip, neighbours, endpoints; /* of enable */
-    const char *scripts[SCRIPT_OPTIONS];                                       /* of enable */
-    uint64_t quick_ttl_ns; /* of enable, if quick_ttl_given */
-    bool quick_ttl_given;
+    const struct config
+        *given; /* the options that flags of enable have set; the others have their defaults */
+    const char *const
+        *given_texts;    /* by row of option_rows[]: the flag's last argument, or ""; NULL: not given */
     uint64_t timeout_ns; /* the verb's default, unless timeout_given */
     bool timeout_given;
     uint64_t hold_ns;               /* 0: not given */
     uint64_t since_ns, interval_ns; /* 0: not given */
     bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, run_check_hook,
         watch, handovers;
-    bool change_password, accept_cluster, restored, accept_risk, dry_run, no_tls, force, all, yes;
-    bool experimental_pxc, no_selftest, reload, untracked, recycles; /* of enable */
-    const char *dialect;                                             /* of init --print-sql */
-    bool bulk;          /* connect for file sync: see struct blocking_config */
-    enum action action; /* of the verb */
+    bool change_password, accept_cluster, restored, dry_run, force, all, yes;
+    bool adopt, no_selftest, reload; /* of enable */
+    const char *dialect;             /* of init --print-sql */
+    bool bulk;                       /* connect for file sync: see struct blocking_config */
+    enum action action;              /* of the verb */
     bool ignore_rehearsal, after_job;
-    bool adopt;           /* of enable */
     bool start_as_before; /* of disable */
     bool force_stop;      /* of drill */
     bool is_leader;       /* of status */
@@ -71,7 +67,14 @@ struct cli_options {
 
 static inline bool cli_names_controller(const struct cli_options *o)
 {
-    return o->units[0] || o->command || o->scripts[SCRIPT_PROMOTE];
+    return o->given->controller_unit[0] || o->given->controller_command[0] ||
+           o->given->scripts.promote_command[0];
+}
+
+/* Do the flags suffice for a new lease? */
+static inline bool cli_describes_lease(const struct cli_options *o)
+{
+    return cli_names_controller(o) || o->given->track_unit[0];
 }
 
 /* Finds the verb, reads its options and runs it. Returns the exit code of the process. */

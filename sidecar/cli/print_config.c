@@ -97,7 +97,8 @@ static const struct times_derived_row times_derived[] = {
     {"watch", "ttl + ttl/100", watch_ns,
      "how long the lease must stay unchanged before another member takes it"},
     {"takeover", "watch + poll + 300ms", takeover_ns,
-     "the longest time from a dead leader's last renewal until the controller starts elsewhere"},
+     "from a dead leader's last renewal until the controller starts elsewhere, if the database answers at "
+     "once"},
     {"quick_silence", "quick_ttl - quick_ttl/100 - (demote_budget + kill_budget + margin) - renew",
      quick_silence_ns,
      "how long a leader may reach no majority of the nodes before the controller is stopped"},
@@ -175,14 +176,9 @@ static void times_substitute_values(const char *formula, const struct lease_timi
 
 /* ---- values: both outputs take them as JSON ---- */
 
-static const void *field_of(const void *base, const struct option_row *o)
-{
-    return (const char *)base + o->offset;
-}
-
 static uint64_t number_of(const void *base, const struct option_row *o)
 {
-    return *(const uint64_t *)field_of(base, o);
+    return *(const uint64_t *)option_value(base, o);
 }
 
 static json_t *duration_json(uint64_t ns)
@@ -247,7 +243,7 @@ static json_t *webhooks_json(const struct config_webhooks *all)
 
 static json_t *value_json(const void *base, const struct option_row *o)
 {
-    const void *value = field_of(base, o);
+    const void *value = option_value(base, o);
 
     switch (o->type) {
     case OPTION_NAME:
@@ -306,15 +302,23 @@ static int put_value(FILE *out, json_t *value)
 }
 /* NOLINTEND(misc-no-recursion) */
 
+int print_config_option(FILE *out, const struct config *c, const struct option_row *o)
+{
+    json_auto_t *value = value_json(c, o);
+    int width = fprintf(out, "%s = ", o->name);
+
+    width += put_value(out, value);
+    return width + fprintf(out, ";");
+}
+
 static void put_option(FILE *out, const struct config *c, size_t i)
 {
     const struct option_row *o = &option_rows[i];
     const struct config_origin *origin = &c->origins[i];
-    json_auto_t *value = value_json(c, o);
-    int width = fprintf(out, "%s%s = ", origin->line ? "" : "# ", o->name);
+    int width = fprintf(out, "%s", origin->line ? "" : "# ");
 
-    width += put_value(out, value);
-    fprintf(out, "%-*s # ", width < ORIGIN_COLUMN ? ORIGIN_COLUMN - width : 0, ";");
+    width += print_config_option(out, c, o);
+    fprintf(out, "%*s # ", width < ORIGIN_COLUMN ? ORIGIN_COLUMN - width : 0, "");
     if (origin->line)
         fprintf(out, "%s:%u\n", origin->file, origin->line);
     else

@@ -14,13 +14,14 @@
 #include "util/macro.h"
 #include "util/spelling.h"
 #include "util/unreadable.h"
+#include "util/wordlist.h"
 
-#define CONFIG_FLAGS (FLAG_CONFIG | FLAG_LEASE)
-#define QUERY_FLAGS  (CONFIG_FLAGS | FLAG_TIMEOUT | FLAG_JSON)
-#define WAIT_FLAGS   (FLAG_WAIT | FLAG_NO_WAIT)
-#define STOP_FLAGS   (QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON | FLAG_AFTER_JOB | FLAG_YES)
-#define ADMIN_FLAGS  (FLAG_SOCKET | FLAG_USER | FLAG_PASSWORD_FILE)
-#define INIT_FLAGS   (ADMIN_FLAGS | FLAG_ACCOUNT_HOST | FLAG_CHANGE_PASSWORD | FLAG_ACCEPT_CLUSTER | FLAG_YES)
+#define CONFIG_FLAGS "config lease "
+#define QUERY_FLAGS  CONFIG_FLAGS "timeout json "
+#define WAIT_FLAGS   "wait no-wait "
+#define STOP_FLAGS   QUERY_FLAGS WAIT_FLAGS "reason after-job yes "
+#define ADMIN_FLAGS  "socket user password-file "
+#define INIT_FLAGS   ADMIN_FLAGS "account-host change-password accept-cluster yes "
 
 static int verb_version(const struct cli_options *o)
 {
@@ -32,33 +33,28 @@ static int verb_version(const struct cli_options *o)
 }
 
 static const struct cli_verb verbs[] = {
-    {"enable",
-     CONFIG_FLAGS | INIT_FLAGS | FLAG_UNIT | FLAG_EXCLUDE_UNIT | FLAG_ACCEPT_RISK | FLAG_COMMAND |
-         FLAG_SCRIPTS | FLAG_TIMEOUT | FLAG_ENDPOINT | FLAG_TLS_CA | FLAG_NO_TLS | FLAG_I_STOPPED_IT |
-         FLAG_DRY_RUN | FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS |
-         FLAG_EXPERIMENTAL_PXC | FLAG_TLS_FINGERPRINT | FLAG_NO_SELFTEST | FLAG_TRACK_UNIT | FLAG_NEIGHBOUR |
-         FLAG_QUICK_TTL | FLAG_RELOAD | FLAG_JSON,
-     30, verb_enable, "put a controller under the lease, or add this host to it", .group = "Set up",
+    {"enable", QUERY_FLAGS INIT_FLAGS "adopt i-stopped-it dry-run no-selftest reload", 30, verb_enable,
+     "put a controller under the lease, or add this host to it", .takes_options = true, .group = "Set up",
      .example = "--unit app --sync /srv/app --floating-ip 10.0.0.100/24"},
-    {"disable", CONFIG_FLAGS | ADMIN_FLAGS | FLAG_START_AS_BEFORE | FLAG_YES | FLAG_DRY_RUN | FLAG_JSON, 10,
-     verb_disable, "undo enable: the controller moves to another member", .example = "--dry-run"},
-    {"init", QUERY_FLAGS | INIT_FLAGS | FLAG_RESTORED | FLAG_PRINT_SQL | FLAG_DIALECT | FLAG_LEASE_TABLE, 60,
-     verb_init, "create schema, lease row and account; safe to repeat", .example = "--print-sql"},
+    {"disable", CONFIG_FLAGS ADMIN_FLAGS "start-as-before yes dry-run json", 10, verb_disable,
+     "undo enable: the controller moves to another member", .example = "--dry-run"},
+    {"init", QUERY_FLAGS INIT_FLAGS "restored print-sql dialect lease-table", 60, verb_init,
+     "create schema, lease row and account; safe to repeat", .example = "--print-sql"},
     {"selftest", QUERY_FLAGS, SELFTEST_LIMIT_S, verb_selftest,
      "prove on scratch rows that this cluster behaves as leases need",
      .exit_codes_help = "0 passed, 1 failed, 2 usage or configuration, 3 inconclusive",
      .example = "--timeout 5m"},
-    {"list", QUERY_FLAGS | FLAG_ALL | FLAG_LONG | FLAG_WATCH | FLAG_INTERVAL, 10, verb_list,
-     "the members of the lease, and who leads", .group = "See what happens", .example = "--watch"},
-    {"check", QUERY_FLAGS | FLAG_ALL | FLAG_LONG | FLAG_HOOKS, 10, verb_check,
+    {"list", QUERY_FLAGS "all long watch interval", 10, verb_list, "the members of the lease, and who leads",
+     .group = "See what happens", .example = "--watch"},
+    {"check", QUERY_FLAGS "all long hooks", 10, verb_check,
      "find current and future problems, and show how to fix them",
      .exit_codes_help = "0 no problems, 1 warnings, 2 failures, 3 the check could not run",
      .usage_exit_code = CHECK_UNKNOWN, .example = "--all"},
-    {"history", QUERY_FLAGS | FLAG_SINCE | FLAG_HANDOVERS, 10, verb_history,
+    {"history", QUERY_FLAGS "since handovers", 10, verb_history,
      "what happened to the lease, who asked for it and why", .example = "--handovers"},
-    {"status", QUERY_FLAGS | FLAG_IS_LEADER, 10, verb_status,
+    {"status", QUERY_FLAGS "is-leader", 10, verb_status,
      "this host's sidecar: role, time left, why it does not lead", .example = "--json"},
-    {"files", QUERY_FLAGS | FLAG_REASON | FLAG_PATH, 30, verb_files,
+    {"files", QUERY_FLAGS "reason path", 30, verb_files,
      "show, compare and restore the files that move with the lease",
      .actions_help = "  show                   the snapshots, and what is not stored (the default)\n"
                      "  show N                 the files in snapshot N\n"
@@ -71,48 +67,48 @@ static const struct cli_verb verbs[] = {
                      "  seed                   store this host's files, whatever is stored\n"
                      "  off                    each member leads with its own files; needs --reason\n",
      .example = "restore 12 --path /etc/app/app.conf"},
-    {"switchover", STOP_FLAGS | FLAG_TO | FLAG_FORCE | FLAG_IGNORE_REHEARSAL, 30, verb_request,
+    {"switchover", STOP_FLAGS "to force ignore-rehearsal", 30, verb_request,
      "ask the leader to hand the lease to the member named by --to", .stops_controller = true,
      .action = ACTION_SWITCHOVER, .group = "Move, restart or stop the controller",
      .example = "--to node2 --reason 'new kernel'"},
-    {"step-down", STOP_FLAGS | FLAG_ALL | FLAG_FORCE | FLAG_IGNORE_REHEARSAL, 30, verb_request,
+    {"step-down", STOP_FLAGS "all force ignore-rehearsal", 30, verb_request,
      "ask the leader to stop its controller and let another lead", .stops_controller = true,
      .action = ACTION_STEP_DOWN, .example = "--reason 'new kernel'"},
-    {"drill", QUERY_FLAGS | FLAG_YES | FLAG_FORCE_STOP, 0, verb_drill,
+    {"drill", QUERY_FLAGS "yes force-stop", 0, verb_drill,
      "prove the standbys: move the controller to each one, and back",
      .timeout_help = "for each start (the configured limits if not given)",
      .exit_codes_help = "0 all hosts passed, 1 a host failed, or refused or interrupted,\n"
                         "      2 usage or configuration, 3 no leader, 4 no database, 5 no answer in time",
      .example = "--yes"},
-    {"restart", STOP_FLAGS | FLAG_IGNORE_REHEARSAL, 30, verb_request,
+    {"restart", STOP_FLAGS "ignore-rehearsal", 30, verb_request,
      "ask the leader to restart its controller on the same host", .stops_controller = true,
      .action = ACTION_RESTART, .example = "--reason 'new certificate'"},
     {"stop", STOP_FLAGS, 30, verb_stop, "stop the controller, and keep it stopped on all hosts",
      .stops_controller = true, .example = "--reason 'data migration'"},
-    {"start", QUERY_FLAGS | WAIT_FLAGS | FLAG_HOLD | FLAG_REASON, 30, verb_start,
+    {"start", QUERY_FLAGS WAIT_FLAGS "hold reason", 30, verb_start,
      "end a stop: a member starts the controller again", .example = "--timeout 5m"},
-    {"hold", QUERY_FLAGS | WAIT_FLAGS | FLAG_FOR | FLAG_REASON, 10, verb_request,
+    {"hold", QUERY_FLAGS WAIT_FLAGS "for reason", 10, verb_request,
      "extend the lease, so that the database may be down for a time", .action = ACTION_HOLD,
      .group = "Maintain and repair", .example = "--for 30m --reason 'database upgrade'"},
-    {"unhold", QUERY_FLAGS | WAIT_FLAGS, 10, verb_request, "end a hold early", .action = ACTION_UNHOLD,
+    {"unhold", QUERY_FLAGS WAIT_FLAGS, 10, verb_request, "end a hold early", .action = ACTION_UNHOLD,
      .example = "--no-wait"},
-    {"alarm ack", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON, 10, verb_request,
+    {"alarm ack", QUERY_FLAGS WAIT_FLAGS "reason", 10, verb_request,
      "acknowledge the open alarms of the lease", .action = ACTION_ACK,
      .example = "--reason 'the files are copied back'"},
-    {"release", QUERY_FLAGS | WAIT_FLAGS | FLAG_I_STOPPED_IT | FLAG_REASON, 10, verb_request,
+    {"release", QUERY_FLAGS WAIT_FLAGS "i-stopped-it reason", 10, verb_request,
      "free the lease of a controller that you stopped yourself", .action = ACTION_RELEASE,
      .example = "--i-stopped-it --reason 'node1 is off'"},
-    {"forget", QUERY_FLAGS | FLAG_MEMBER | FLAG_REASON, 40, verb_forget,
+    {"forget", QUERY_FLAGS "member reason", 40, verb_forget,
      "remove a member that will not come back from the list", .example = "--member node3"},
-    {"run", CONFIG_FLAGS | FLAG_TRACE | FLAG_CHECK_CONFIG | FLAG_PRINT_CONFIG | FLAG_JSON, 0, verb_run,
+    {"run", CONFIG_FLAGS "trace check-config print-config json", 0, verb_run,
      "run the sidecar until SIGTERM; with -- COMMAND: run that once", .group = "Other verbs",
      .takes_command = true,
      .exit_codes_help = "0 ended as told, 1 failed, 2 usage or configuration, 6 the name is in use\n"
                         "      with a COMMAND: its own code, 124 the lease was lost, 125 it was not started",
      .example = "--check-config"},
-    {"replay", FLAG_SCENARIO | FLAG_JSON, 0, verb_replay,
-     "replay a trace through the core, and compare the results", "FILE", .example = "/var/tmp/app.trace"},
-    {"version", FLAG_JSON, 0, verb_version, "the version of this program", .example = "--json"},
+    {"replay", "scenario json", 0, verb_replay, "replay a trace through the core, and compare the results",
+     "FILE", .example = "/var/tmp/app.trace"},
+    {"version", "json", 0, verb_version, "the version of this program", .example = "--json"},
 };
 
 /* The names that other programs use for our verbs. */
@@ -238,9 +234,8 @@ static int flush_output(int r)
 
 static void choose_config(const struct cli_verb *v, struct cli_options *o)
 {
-    bool names_controller = cli_names_controller(o) || o->tracked_units[0];
-
-    if (!o->all && !o->config_path[0] && (v->flags & FLAG_CONFIG) && !names_controller && !o->has_command)
+    if (!o->all && !o->config_path[0] && wordlist_has(v->flags, "config") && !cli_describes_lease(o) &&
+        !o->has_command)
         strcpy(o->config_path, session_default_config());
     if (o->config_path[0])
         advice_set_config(o->config_path);

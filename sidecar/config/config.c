@@ -45,12 +45,19 @@ static void peek_duration(struct config_reader *r, const char *name, uint64_t *n
         parse_duration_ns(config_setting_get_string(given), ns);
 }
 
+void config_set_fixed_defaults(struct config *c)
+{
+    struct config_reader r = {.config = c, .base = c}; /* a default gives no message */
+
+    OPTION_FOREACH (o)
+        config_store_default(&r, o);
+}
+
 static void set_defaults(struct config_reader *r)
 {
     struct lease_timing *t = &r->config->timing;
 
-    for (size_t i = 0; i < option_row_count; i++)
-        config_store_default(r, &option_rows[i]);
+    config_set_fixed_defaults(r->config);
     /* Set the defaults for the ttl first. The times in the file then override them. */
     peek_duration(r, "ttl", &t->ttl_ns);
     peek_duration(r, "quick_ttl", &t->quick_ttl_ns);

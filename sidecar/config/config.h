@@ -151,6 +151,9 @@ int config_load_any(const char *path, config_verify_hook_fn verify, struct confi
                     struct config_errors *errors);
 bool config_is_for_run(const char *path); /* is it such a file, and without errors? */
 
+/* Gives a zeroed @config the defaults that depend neither on the host nor on other options. */
+void config_set_fixed_defaults(struct config *config);
+
 #define CONFIG_ONCE_VERSION     "run --"             /* what such a member publishes as controller_version */
 #define CONFIG_ONCE_SHARED_BASE "/tmp/galera-lease-" /* and the uid: for a user without a home */
 

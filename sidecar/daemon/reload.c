@@ -104,11 +104,6 @@ static void *read_file(void *userdata)
 
 /* ---------------------------------------------------------------- in the loop's thread */
 
-static const void *option_value(const struct config *c, const struct option_row *o)
-{
-    return (const char *)c + o->offset;
-}
-
 static const char *format_option(const struct option_row *o, const struct config *c, char *buf, size_t size)
 {
     uint64_t value = 0;

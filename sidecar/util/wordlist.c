@@ -41,20 +41,3 @@ bool wordlist_add(char *list, size_t size, const char *word)
     snprintf(list + used, size - used, "%s%s", used > 0 ? " " : "", word);
     return true;
 }
-
-const char *wordlist_quote(const char *list, char *buf, size_t size)
-{
-    bool several = wordlist_count(list) > 1;
-    size_t used = (size_t)snprintf(buf, size, several ? "(\"" : "\"");
-
-    for (; *list && used + sizeof "\", \"\")" < size; list++) {
-        if (*list == '"' || *list == '\\')
-            buf[used++] = '\\';
-        if (*list == ' ' && several)
-            used += (size_t)snprintf(buf + used, size - used, "\", \"");
-        else
-            buf[used++] = *list;
-    }
-    snprintf(buf + used, size - used, several ? "\")" : "\"");
-    return buf;
-}

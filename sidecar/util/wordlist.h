@@ -22,6 +22,3 @@ size_t wordlist_count(const char *list);
 
 /* Appends @word, unless the list has it. False: it does not fit. */
 bool wordlist_add(char *list, size_t size, const char *word);
-
-/* As a configuration writes it: "a" for one word or none, ("a", "b") for more. Returns @buf. */
-const char *wordlist_quote(const char *list, char *buf, size_t size);

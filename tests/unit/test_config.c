@@ -407,46 +407,6 @@ static void test_sample_shows_the_defaults(void **state)
     }
 }
 
-/*
- * The sample has every option exactly once, with the text from the option table. Only required options are
- * not commented out.
- */
-static void test_sample_has_every_option(void **state)
-{
-    static char text[16384];
-
-    (void)state;
-    read_sample(text, sizeof text);
-    for (size_t i = 0; i < option_row_count; i++) {
-        const struct option_row *o = &option_rows[i];
-        char active_prefix[128], commented_prefix[128], value[256] = "";
-        unsigned lines = 0;
-
-        snprintf(active_prefix, sizeof active_prefix, "%s = ", o->name);
-        snprintf(commented_prefix, sizeof commented_prefix, "# %s = ", o->name);
-        for (char *line = text; line && *line; line = strchr(line, '\n') ? strchr(line, '\n') + 1 : NULL) {
-            const char *start =
-                o->flags & (OPTION_REQUIRED | OPTION_SET_IN_SAMPLE) ? active_prefix : commented_prefix;
-
-            if (!starts_with(line, start))
-                continue;
-            lines++;
-            snprintf(value, sizeof value, "%.*s", (int)strcspn(line + strlen(start), "\n"),
-                     line + strlen(start));
-        }
-        if (lines != 1)
-            fail_msg("%s stands in the sample %u times", o->name, lines);
-        if (o->default_text && !(o->flags & OPTION_SET_IN_SAMPLE)) {
-            char expected[256];
-
-            snprintf(expected, sizeof expected,
-                     o->type == OPTION_NUMBER || o->type == OPTION_BOOL ? "%s;%s" : "\"%s\";%s",
-                     o->default_text, o->flags & OPTION_RELOADABLE ? " # reload" : "");
-            assert_string_equal(value, expected);
-        }
-    }
-}
-
 /* Each row of the table can be used: its field has the size of its type, its name is unique, its text is
  * there. */
 static void test_option_table_is_consistent(void **state)
@@ -465,6 +425,12 @@ static void test_option_table_is_consistent(void **state)
             assert_int_equal(o->size, LEASE_NAME_MAX + 1);
         if (o->type == OPTION_NUMBER)
             assert_true(o->min < o->max);
+        if (o->flag.name)
+            assert_true((o->type == OPTION_BOOL) == !o->flag.argument && o->flag.help &&
+                        o->type != OPTION_WEBHOOKS);
+        if (option_is_list(o)) /* enable can append only to these lists, and replace none */
+            assert_true(o->flag.rule == RULE_REFUSE ||
+                        (o->flag.rule == RULE_APPEND && o->type != OPTION_UNITS));
         if (o->flags & OPTION_TIMING)
             assert_true(o->offset >= offsetof(struct config, timing) &&
                         o->offset < offsetof(struct config, timing) + sizeof(struct lease_timing));
@@ -500,7 +466,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_hooks_and_password_are_verified),
         cmocka_unit_test(test_unit_needs_no_hooks),
         cmocka_unit_test(test_unit_list_is_validated),
-        cmocka_unit_test(test_sample_has_every_option),
         cmocka_unit_test(test_sample_shows_the_defaults),
         cmocka_unit_test(test_old_floating_ip_is_not_the_hosts_address_as_root),
     };

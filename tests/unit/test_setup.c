@@ -11,8 +11,12 @@
 
 #include <cmocka.h>
 
+#include "cli/arguments.h"
+#include "cli/setup/enable_options.h"
 #include "cli/setup/setup.h"
 #include "config/config.h"
+#include "config/running.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 
@@ -124,36 +128,108 @@ static void test_lease_name_derives_from_controller(void **state)
     (void)state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        struct cli_options o = {.command = cases[i].command};
+        static struct config given;
 
-        assert_true(!cases[i].unit || unit_name_complete(cases[i].unit, o.units));
-        setup_derive_lease_name(&o, name, sizeof name);
+        given.controller_unit[0] = '\0';
+        strcpy(given.controller_command, cases[i].command ?: "");
+        assert_true(!cases[i].unit || unit_name_complete(cases[i].unit, given.controller_unit));
+        setup_derive_lease_name(&(struct cli_options){.given = &given}, name, sizeof name);
         assert_string_equal(name, cases[i].name);
     }
 }
 
 static void test_written_config_can_be_loaded(void **state)
 {
-    struct setup s = {.name = "jobs",
-                      .command = "sh -c \"run \\\"all\\\"\"",
-                      .endpoints = {SERVER, "192.0.2.1:3306"},
-                      .endpoint_count = 2,
-                      .tls_ca = "/etc/galera-lease/ca.pem",
-                      .network = "127.0.0.0/8",
-                      .ttl_s = 10};
+    static struct config s;
     char text[2048];
     (void)state;
 
+    config_set_fixed_defaults(&s);
+    strcpy(s.name, "jobs");
+    strcpy(s.user, SETUP_USER);
+    strcpy(s.password_file, SETUP_PASSWORD_FILE);
+    strcpy(s.controller_command, "sh -c \"run \\\"all\\\"\"");
+    strcpy(s.endpoints[s.endpoint_count++], SERVER);
+    strcpy(s.endpoints[s.endpoint_count++], "192.0.2.1:3306");
+    strcpy(s.tls_ca, "/etc/galera-lease/ca.pem");
+    strcpy(s.address, "127.0.0.0/8");
+    s.own_node_first = true;
+    s.timing.ttl_ns = 10 * LEASE_NS_PER_S;
     assert_true(setup_format_config(&s, text, sizeof text));
     load(text);
     assert_string_equal(config.name, "jobs");
-    assert_string_equal(config.controller_command, s.command);
+    assert_string_equal(config.controller_command, s.controller_command);
     assert_non_null(strstr(config.promote, "/hooks/process"));
     assert_string_equal(config.tls_ca, s.tls_ca);
     assert_string_equal(config.address, "127.0.0.1");
     assert_true(config.own_node_first);
     assert_int_equal(config.timing.ttl_ns, 10 * LEASE_NS_PER_S);
+    assert_null(strstr(text, "quick_ttl")); /* older sidecars refuse the options that they do not know */
     assert_false(setup_format_config(&s, text, 100));
+}
+
+/* An argument that differs from the default, and from the file of the next test. */
+static const char *sample_argument(const struct option_row *o)
+{
+    static char number[24];
+
+    if (o->type == OPTION_NUMBER || o->type == OPTION_DURATION) {
+        snprintf(number, sizeof number, o->type == OPTION_NUMBER ? "%u" : "%ums",
+                 o->flags & OPTION_TIMING ? 4000 : o->max - 1);
+        return number;
+    }
+    if (o->type == OPTION_ADDRESSES)
+        return o->flags & OPTION_NEIGHBOURS ? "192.0.2.9" : "192.0.2.9/24";
+    return o->type == OPTION_ENDPOINTS ? "unix:/new" : o->type == OPTION_UNITS ? "new" : "/new";
+}
+
+static struct cli_options parse_flag(const struct option_row *o)
+{
+    static const struct cli_verb verb = {"enable", "", .takes_options = true};
+    static char name[] = "enable", flag[64], argument[64];
+    char *argv[] = {name, flag, argument, NULL};
+    struct cli_options options = {0};
+
+    snprintf(flag, sizeof flag, "--%s", o->flag.name);
+    strcpy(argument, sample_argument(o));
+    assert_int_equal(arguments_parse(&verb, o->flag.argument ? 3 : 2, argv, &options), CLI_OK);
+    return options;
+}
+
+/* No flag parses and then does nothing: a new file has it, and an existing one gets it or refuses it. */
+static void test_each_flag_follows_its_row(void **state)
+{
+    static const char old[] =
+        "name = \"a\"; user = \"u\"; member = \"m\"; controller_command = \"c\";\n"
+        "endpoints = (\"unix:/s\"); sync = (\"/old\"); floating_ip = \"192.0.2.1/24\";\n";
+    static struct enable_config edit;
+    static struct units units;
+    char text[2048], path[] = "/tmp/test_setup.XXXXXX";
+    (void)state;
+
+    assert_int_equal(close(mkstemp(path)), 0);
+    assert_int_equal(fsio_replace(path, old, strlen(old), 0600, false), 0);
+    OPTION_FOREACH (o) {
+        if (!o->flag.name)
+            continue;
+        const struct cli_options options = parse_flag(o);
+
+        assert_true(setup_format_config(options.given, text, sizeof text));
+        assert_non_null(strstr(text, FORMAT(64, "\n%s = ", o->name)));
+        load(old);
+        strcpy(config.file, path);
+        const uint64_t before = config_option_digest(&config, o);
+
+        assert_int_equal(enable_options_match_config(&options, &config, &units),
+                         o->flag.rule == RULE_REFUSE ? CLI_USAGE : CLI_OK);
+        edit = (struct enable_config){&options, &config};
+        assert_int_equal(enable_config_edit(&edit), CLI_OK);
+        assert_string_equal(edit.added, o->flag.rule == RULE_REFUSE ? "" : o->name);
+        load(edit.text);
+        assert_int_equal(config_option_digest(&config, o) == before, o->flag.rule == RULE_REFUSE);
+        free(edit.text);
+    }
+    unlink(path);
 }
 
 static void test_only_a_plain_address_goes_into_a_command(void **state)
@@ -196,6 +272,7 @@ int main(void)
         cmocka_unit_test(test_socket_of_another_user_is_not_trusted),
         cmocka_unit_test(test_lease_name_derives_from_controller),
         cmocka_unit_test(test_written_config_can_be_loaded),
+        cmocka_unit_test(test_each_flag_follows_its_row),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

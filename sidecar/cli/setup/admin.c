@@ -28,7 +28,7 @@ void admin_advise_dba(const struct cli_options *o)
         arguments_append_flag(flags, sizeof flags, "account-host", o->account_host);
     if (o->change_password)
         arguments_append_flag(flags, sizeof flags, "change-password", NULL);
-    if (o->experimental_pxc)
+    if (o->given->experimental_pxc)
         arguments_append_flag(flags, sizeof flags, "dialect", "pxc");
     fprintf(
         stderr,

@@ -7,6 +7,8 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
+#include "cli/print_config.h"
+#include "config/running.h"
 #include "config/tokens.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -34,11 +36,12 @@ static void print_whole_lines(FILE *f, const char *text)
     fprintf(f, "%s%s", text, text[0] && text[strlen(text) - 1] != '\n' ? "\n" : "");
 }
 
-void config_edit_print_string(FILE *f, const char *name, const char *value)
+bool config_edit_is_default(const struct config *c, const struct option_row *o)
 {
-    fprintf(f, "%s = ", name);
-    print_quoted(f, value);
-    fprintf(f, ";\n");
+    static struct config defaults;
+
+    config_set_fixed_defaults(&defaults);
+    return config_option_digest(c, o) == config_option_digest(&defaults, o);
 }
 
 void config_edit_print_list(FILE *f, const char *name, const struct config_list *list)
@@ -144,16 +147,17 @@ char *config_edit_remove(const char *text, const char *name)
     return asprintf(&edited, "%.*s%s", (int)(first.at - text), text, rest) < 0 ? NULL : edited;
 }
 
-char *config_edit_add_string(const char *text, const char *name, const char *value)
+char *config_edit_add(const char *text, const struct config *c, const struct option_row *o)
 {
     _cleanup_(freep) char *edited = NULL;
     size_t size = 0;
-    FILE *f = find_value(text, name).kind == TOKEN_END ? open_memstream(&edited, &size) : NULL;
+    FILE *f = find_value(text, o->name).kind == TOKEN_END ? open_memstream(&edited, &size) : NULL;
 
     if (!f)
         return NULL;
     print_whole_lines(f, text);
-    config_edit_print_string(f, name, value);
+    print_config_option(f, c, o);
+    fputc('\n', f);
     return fclose(f) == 0 ? steal_ptr(edited) : NULL;
 }
 

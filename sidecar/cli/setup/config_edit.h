@@ -3,9 +3,12 @@
 #include <stdio.h>
 
 #include "config/config.h"
+#include "config/options.h"
 
-/* These print the line `name = "a";` or `name = ("a", "b");`. */
-void config_edit_print_string(FILE *file, const char *name, const char *value);
+/* Has @option the value that config_set_fixed_defaults() gives it? A file then need not have it. */
+bool config_edit_is_default(const struct config *config, const struct option_row *option);
+
+/* Prints the line `name = ("a", "b");`. */
 void config_edit_print_list(FILE *file, const char *name, const struct config_list *list);
 
 /*
@@ -14,8 +17,8 @@ void config_edit_print_list(FILE *file, const char *name, const struct config_li
  */
 char *config_edit_append(const char *text, const char *name, const struct config_list *entries);
 
-/* Adds the option at the end. NULL: the text has it already, or there is no memory. */
-char *config_edit_add_string(const char *text, const char *name, const char *value);
+/* Adds @option of @config at the end. NULL: the text has it already, or there is no memory. */
+char *config_edit_add(const char *text, const struct config *config, const struct option_row *option);
 
 /* Removes an option that has one value, with its line if nothing else is there. NULL: there is no memory. */
 char *config_edit_remove(const char *text, const char *name);

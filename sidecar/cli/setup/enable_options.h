@@ -7,10 +7,13 @@
 #include "cli/setup/plan.h"
 #include "cli/setup/units.h"
 
+/* Was the flag of the option @name given? */
+bool enable_options_has(const struct cli_options *options, const char *name);
+
 /* Refuses options that contradict each other. */
 int enable_options_verify_usage(const struct cli_options *options);
 
-/* Refuses options that differ from an existing configuration. But see enable_config_edit(). */
+/* Refuses the flags with RULE_REFUSE that differ from an existing configuration. */
 int enable_options_match_config(const struct cli_options *options, const struct config *config,
                                 const struct units *units);
 
@@ -23,7 +26,7 @@ int enable_options_plan_init(struct plan *plan, struct cli_options *options, con
 
 /* ---------------------------------------------------------------- additions to the configuration */
 
-/* Adds the flags of enable that may extend an existing configuration to that file. */
+/* Brings the flags with RULE_APPEND and RULE_REPLACE into an existing configuration. */
 
 /* The caller sets the first block. The rest begins as zero. */
 struct enable_config {

@@ -151,8 +151,8 @@ static int verify_databases(struct enable_sync *s)
     if (r != CLI_OK)
         return r;
     v = (struct verdict){.sync = s,
-                         .paths = s->by_hand ? s->config->sync : s->options->sync,
-                         .excludes = s->by_hand ? s->config->sync_exclude : s->options->sync_exclude};
+                         .paths = s->by_hand ? s->config->sync : s->options->given->sync,
+                         .excludes = s->by_hand ? s->config->sync_exclude : s->options->given->sync_exclude};
     enum sync_result result = disk_find_hazards(&f->settings.disk, on_hazard, &v, &problem);
 
     if (v.refusals == 0)
@@ -266,7 +266,8 @@ static const struct config_list *paths_to_seed(const struct enable_sync *s)
     bool holds = s->service->running && s->lease->held && !membership_other_holds(s->lease, s->config);
     bool may_seed = files_are_on(&s->files) || (s->edited && !s->files.store.stored.closed);
 
-    return s->options->sync.count == 0 && holds && may_seed ? &s->config->sync : &s->options->sync;
+    return s->options->given->sync.count == 0 && holds && may_seed ? &s->config->sync
+                                                                   : &s->options->given->sync;
 }
 
 /* ------------------------------------------------------------------ refusals */
@@ -372,7 +373,7 @@ static int decide_seed(struct enable_sync *s)
 
     if (r != CLI_OK || given->count == 0 || (r = files_load_head(f)) != CLI_OK)
         return r;
-    if (f->head.path_count == 0 && s->options->sync.count == 0 && !s->edited)
+    if (f->head.path_count == 0 && s->options->given->sync.count == 0 && !s->edited)
         return CLI_OK;
     if (f->head.path_count == 0)
         return output_fail(CLI_FAILED,

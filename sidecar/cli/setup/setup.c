@@ -3,13 +3,13 @@
 #include <ctype.h>
 #include <errmsg.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 
 #include "cli/arguments.h"
+#include "cli/print_config.h"
 #include "cli/service.h"
 #include "cli/setup/ca_file.h"
 #include "cli/setup/config_edit.h"
@@ -22,7 +22,6 @@
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/wait.h"
-#include "util/wordlist.h"
 
 #define TEXT_MAX         131072
 #define PROBE_TIMEOUT_NS (5 * LEASE_NS_PER_S)
@@ -44,17 +43,18 @@ static void extract_program(const char *command, char *buf, size_t size)
 
 void setup_derive_lease_name(const struct cli_options *o, char *buf, size_t size)
 {
-    const char *units = o->units[0] ? o->units : o->tracked_units;
+    const char *units = o->given->controller_unit[0] ? o->given->controller_unit : o->given->track_unit;
+    const char *command = o->given->controller_command;
     char program[CONFIG_TEXT_MAX];
 
-    if (!o->command)
+    if (!command[0])
         snprintf(program, sizeof program, "%.*s", (int)strcspn(units, " "), units);
     else
-        extract_program(o->command, program, sizeof program);
+        extract_program(command, program, sizeof program);
     const char *slash = strrchr(program, '/');
 
     snprintf(buf, size, "%s", slash ? slash + 1 : program);
-    char *suffix = o->command ? NULL : strrchr(buf, '.');
+    char *suffix = command[0] ? NULL : strrchr(buf, '.');
 
     if (suffix)
         *suffix = '\0';
@@ -116,7 +116,7 @@ static int make_password(void *context)
     return service_write_file(SETUP_PASSWORD_FILE, text, 0600);
 }
 
-static bool format_config_or_fail(const struct setup *s, const char *path, char ret[TEXT_MAX])
+static bool format_config_or_fail(const struct config *s, const char *path, char ret[TEXT_MAX])
 {
     bool fits = setup_format_config(s, ret, TEXT_MAX);
 
@@ -125,7 +125,7 @@ static bool format_config_or_fail(const struct setup *s, const char *path, char 
     return fits;
 }
 
-static int write_config(const struct setup *s, const char *path)
+static int write_config(const struct config *s, const char *path)
 {
     char text[TEXT_MAX];
 
@@ -167,8 +167,9 @@ bool setup_probe_node(const struct config *c, const char *text, const char *clus
     return strcmp(blocking_facts(db)->cluster, cluster) == 0;
 }
 
-static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const char *cluster)
+static int keep_usable_nodes(struct first_host *f, const struct cli_options *o)
 {
+    struct config *s = &f->values;
     static struct config config;
     struct blocking_error error;
     size_t count = 0;
@@ -178,28 +179,31 @@ static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const
         return r;
     for (size_t i = 0; i < s->endpoint_count; i++)
         if (starts_with(s->endpoints[i], "unix:") ||
-            setup_probe_node(&config, s->endpoints[i], cluster, &error))
+            setup_probe_node(&config, s->endpoints[i], f->cluster, &error))
             memmove(s->endpoints[count++], s->endpoints[i], sizeof s->endpoints[0]);
         else
             printf("%s is left out: %s\n", s->endpoints[i], error.text);
-    s->has_left_out = count < s->endpoint_count;
+    f->has_left_out = count < s->endpoint_count;
     s->endpoint_count = count;
+    s->own_node_first = count > 1;
     if (count == 0)
         return output_fail(CLI_UNREACHABLE, "no node of the cluster is left");
-    if (count == 1 && starts_with(s->endpoints[0], "unix:") && !o->tls_ca) {
-        s->tls_ca = NULL;
+    if (count == 1 && starts_with(s->endpoints[0], "unix:") && !o->given->tls_ca[0]) {
+        s->tls_ca[0] = s->tls_fingerprint[0] = '\0';
         s->tls_by_password = false;
     }
     return CLI_OK;
 }
 
-static void warn_about_missing_nodes(const struct setup *s, const struct config *c, const char *path)
+static void warn_about_missing_nodes(const struct first_host *f)
 {
-    if (s->has_left_out)
+    const struct config *s = &f->values, *c = f->config;
+
+    if (f->has_left_out)
         printf("To add a node that is left out, list it in endpoints in %s, by the name or address in its "
                "certificate.%s%s Then repeat this command.\n",
-               path, s->endpoint_count == 1 ? " Set own_node_first = true." : "",
-               s->tls_ca || s->tls_by_password || s->unencrypted ? "" : " Set tls_ca or tls_by_password.");
+               f->options->config_path, s->endpoint_count == 1 ? " Set own_node_first = true." : "",
+               s->tls_ca[0] || s->tls_by_password || !s->tls ? "" : " Set tls_ca or tls_by_password.");
     else if (s->endpoint_count == 1)
         printf(
             "Each host uses its own database server only: when that server is stopped, %s moves to another "
@@ -233,17 +237,15 @@ static int prepare_database(void *context)
         return CLI_USAGE;
     if (!init.timeout_given)
         init.timeout_ns = INIT_TIMEOUT_NS;
-    struct setup unproven = f->setup;
-
-    unproven.keeps_order = true; /* init uses the first endpoint, and only that one is known to work */
-    int r = write_config(&unproven, init.config_path);
+    f->values.own_node_first = false; /* init uses the first endpoint, and only that one is known to work */
+    int r = write_config(&f->values, init.config_path);
 
     if (r == CLI_OK && !dba_has_prepared(&init))
         r = verb_init_previewed(&init);
     if (r == CLI_FAILED)
         r = handle_init_failure(f);
     if (r == CLI_OK)
-        r = keep_usable_nodes(&f->setup, &init, f->cluster);
+        r = keep_usable_nodes(f, &init);
     if (r == CLI_OK && f->warns_of_dumps)
         puts("Note: if a backup job uses --system=users, let it also dump the database galera_lease, with "
              "--routines. Otherwise its load stops at our grants (docs/dba.md).");
@@ -254,9 +256,9 @@ static int prepare_database(void *context)
 static int install_config(void *context)
 {
     struct first_host *f = context;
-    int r = write_config(&f->setup, f->options->config_path);
+    int r = write_config(&f->values, f->options->config_path);
 
-    warn_about_missing_nodes(&f->setup, f->config, f->options->config_path);
+    warn_about_missing_nodes(f);
     return r == CLI_OK ? service_load_config(f->options, true, f->config) : r;
 }
 
@@ -287,7 +289,7 @@ static int plan_database_and_config(struct plan *plan, struct first_host *f)
     const struct cli_options *o = f->options;
     char text[TEXT_MAX];
 
-    if (!format_config_or_fail(&f->setup, o->config_path, text))
+    if (!format_config_or_fail(&f->values, o->config_path, text))
         return CLI_FAILED;
     if (dba_has_prepared(o))
         plan_call_quietly(plan, prepare_database, f);
@@ -318,39 +320,29 @@ static int warn_about_binlog_readers(struct blocking *db)
 int setup_plan(struct plan *plan, struct first_host *f, const struct units *units)
 {
     const struct cli_options *o = f->options;
-    struct setup *s = &f->setup;
+    struct config *s = &f->values;
     char ca[CONFIG_PATH_MAX] = "";
 
     if (!name_from_path(o, f->name, sizeof f->name))
         return output_fail(CLI_USAGE, "\"%s\" is not a valid lease name: give one with --lease NAME",
                            f->name);
-    *s = (struct setup){.name = f->name,
-                        .unit = o->units[0] ? units->names : NULL,
-                        .excluded_units = o->excluded_units,
-                        .accept_risk = o->accept_risk,
-                        .experimental_pxc = o->experimental_pxc,
-                        .tls_fingerprint = o->tls_fingerprint,
-                        .extra_hooks = o->extra_hooks,
-                        .floating_ip = &o->floating_ip,
-                        .neighbours = &o->neighbours,
-                        .tracked_units = o->tracked_units,
-                        .sync = &o->sync,
-                        .sync_exclude = &o->sync_exclude,
-                        .scripts = o->scripts,
-                        .untracked = o->untracked,
-                        .recycles = o->recycles,
-                        .has_timer = o->units[0] && unit_set_has_timer(&units->set),
-                        .quick_ttl_ns = o->quick_ttl_ns,
-                        .command = o->command};
-    pid_directory_choose_owner(o->scripts[SCRIPT_PID_FILE], o->scripts[SCRIPT_RUN_AS], s->pid_dir_owner,
-                               sizeof s->pid_dir_owner);
+    *s = *o->given;
+    strcpy(s->name, f->name);
+    strcpy(s->user, SETUP_USER);
+    strcpy(s->password_file, SETUP_PASSWORD_FILE);
+    if (s->controller_unit[0]) {
+        strcpy(s->controller_unit, units->names);
+        s->timer_catch_up = unit_set_has_timer(&units->set);
+    }
+    pid_directory_choose_owner(s->scripts.pid_file, s->scripts.run_as, s->scripts.pid_dir_owner,
+                               sizeof s->scripts.pid_dir_owner);
     int r = setup_probe(o, s, &f->db, ca, sizeof ca);
 
     if (r == CLI_OK)
         r = plan_password(plan, f);
     if (r != CLI_OK)
         return r;
-    if (!s->tls_fingerprint && ca_file_is_generated(ca))
+    if (!s->tls_fingerprint[0] && ca_file_is_generated(ca))
         return output_fail(
             CLI_FAILED,
             "the server has generated its own certificates (%s), and they name no host. Nothing was changed\n"
@@ -362,48 +354,15 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
     strcpy(f->cluster, blocking_facts(f->db)->cluster);
     if (f->warns_of_dumps && !dba_has_prepared(o) && warn_about_binlog_readers(f->db) != CLI_OK)
         return CLI_FAILED;
-    if (o->tls_ca || (ca[0] && s->endpoint_count > 1 && !s->unencrypted)) {
-        r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, f->ca_path);
-        s->tls_ca = f->ca_path;
-    }
+    if (s->tls_ca[0] || (ca[0] && s->endpoint_count > 1 && s->tls))
+        r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, s->tls_ca);
+    else
+        s->tls_fingerprint[0] = '\0'; /* it needs tls_ca */
+    s->own_node_first = s->endpoint_count > 1;
     return r == CLI_OK ? plan_database_and_config(plan, f) : CLI_FAILED;
 }
 
-/* ---------------------------------------------------------------- the text of the configuration */
-
-static void add_units(FILE *f, const char *option, const char *units)
-{
-    char text[3 * CONFIG_UNITS_SIZE];
-
-    if (units && units[0])
-        fprintf(f, "%s = %s;\n", option, wordlist_quote(units, text, sizeof text));
-}
-
-static void add_controller(FILE *f, const struct setup *s)
-{
-    add_units(f, "controller_unit", s->unit);
-    add_units(f, "controller_exclude", s->excluded_units);
-    if (s->accept_risk)
-        fprintf(f, "controller_accept_risk = true;\n");
-    add_units(f, "track_unit", s->tracked_units);
-    if (s->command)
-        config_edit_print_string(f, "controller_command", s->command);
-    for (enum script_option o = 0; s->scripts && o < SCRIPT_OPTIONS; o++)
-        if (s->scripts[o])
-            config_edit_print_string(f, script_options[o].name, s->scripts[o]);
-    if (s->pid_dir_owner[0])
-        config_edit_print_string(f, "pid_dir_owner", s->pid_dir_owner);
-    if (s->recycles)
-        fprintf(f, "controller_recycles = true;\n");
-    if (s->has_timer)
-        fprintf(f, "timer_catch_up = true;\n");
-    if (s->untracked)
-        fprintf(f, "controller_untracked = true;\n");
-    if (s->extra_hooks)
-        config_edit_print_string(f, "extra_hooks", s->extra_hooks);
-}
-
-bool setup_format_config(const struct setup *s, char *buf, size_t size)
+bool setup_format_config(const struct config *values, char *buf, size_t size)
 {
     _cleanup_(fclosep) FILE *f = fmemopen(buf, size, "w");
 
@@ -411,38 +370,11 @@ bool setup_format_config(const struct setup *s, char *buf, size_t size)
         return false;
     fprintf(f, "# Written by galera-lease enable. The same file serves every host. All options: "
                "galera-lease.conf(5)\n");
-    config_edit_print_string(f, "name", s->name);
-    add_controller(f, s);
-    if (s->floating_ip && s->floating_ip->count > 0)
-        config_edit_print_list(f, "floating_ip", s->floating_ip);
-    if (s->neighbours && s->neighbours->count > 0)
-        config_edit_print_list(f, "neighbours", s->neighbours);
-    if (s->sync && s->sync->count > 0)
-        config_edit_print_list(f, "sync", s->sync);
-    if (s->sync_exclude && s->sync_exclude->count > 0)
-        config_edit_print_list(f, "sync_exclude", s->sync_exclude);
-    fprintf(f, "endpoints = (");
-    for (size_t i = 0; i < s->endpoint_count; i++)
-        fprintf(f, "%s\"%s\"", i > 0 ? ", " : "", s->endpoints[i]);
-    fprintf(f, ");\n");
-    if (s->endpoint_count > 1 && !s->keeps_order)
-        fprintf(f, "own_node_first = true;\n");
-    fprintf(f, "user = \"" SETUP_USER "\";\n"
-               "password_file = \"" SETUP_PASSWORD_FILE "\";\n");
-    if (s->tls_ca)
-        config_edit_print_string(f, "tls_ca", s->tls_ca);
-    if (s->tls_by_password)
-        fprintf(f, "tls_by_password = true;\n");
-    if (s->tls_ca && s->tls_fingerprint)
-        config_edit_print_string(f, "tls_fingerprint", s->tls_fingerprint);
-    if (s->experimental_pxc)
-        fprintf(f, "experimental_pxc = true; # " DIALECT_PXC_LABEL "\n");
-    if (s->unencrypted)
-        fprintf(f, "tls = false;\n");
-    if (s->network[0])
-        config_edit_print_string(f, "address", s->network);
-    fprintf(f, "ttl = \"%" PRIu64 "s\";\n", s->ttl_s);
-    if (s->quick_ttl_ns != 0)
-        config_edit_print_string(f, "quick_ttl", FORMAT_DURATION(s->quick_ttl_ns));
+    OPTION_FOREACH (o) {
+        if (config_edit_is_default(values, o) && o != option_find("ttl"))
+            continue;
+        print_config_option(f, values, o);
+        fputs(o == option_find("experimental_pxc") ? " # " DIALECT_PXC_LABEL "\n" : "\n", f);
+    }
     return fflush(f) == 0;
 }

@@ -21,37 +21,17 @@ const char *setup_subject(const struct config *config);
 void setup_print_command(const struct cli_options *options, const struct config_list *paths,
                          const struct config_list *excludes);
 
-/* The values for a new configuration. */
-struct setup {
-    const char *name, *unit, *command; /* at most one of the last two is set */
-    const char *excluded_units;        /* a list, like unit */
-    const char *tracked_units;         /* the same; may be NULL */
-    const char *const *scripts;        /* as in struct cli_options; may be NULL */
-    char pid_dir_owner[64];            /* empty: not needed */
-    bool accept_risk, untracked, recycles, has_timer, experimental_pxc;
-    const char *extra_hooks;                                                  /* may be NULL */
-    const struct config_list *sync, *sync_exclude, *floating_ip, *neighbours; /* may be NULL */
-    char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
-    size_t endpoint_count;
-    bool has_left_out; /* a node has failed its probe */
-    bool keeps_order;  /* leave own_node_first out */
-    bool unencrypted;  /* connect to other hosts without TLS */
-    bool tls_by_password;
-    const char *tls_ca, *tls_fingerprint; /* NULL: none */
-    char network[CONFIG_TEXT_MAX];        /* of the members' addresses; empty: not known */
-    uint64_t ttl_s, quick_ttl_ns;
-};
-
 /* The text of the file; false: it does not fit. */
-bool setup_format_config(const struct setup *setup, char *buf, size_t size);
+bool setup_format_config(const struct config *values, char *buf, size_t size);
 
 /* The state of the steps. The caller sets the first two fields, and closes @db. */
 struct first_host {
     const struct cli_options *options;
     struct config *config;
-    struct blocking *db; /* as the administrator, or see dba.h */
-    struct setup setup;
-    char name[LEASE_NAME_MAX + 1], ca_path[CONFIG_PATH_MAX], cluster[WORKER_CLUSTER_UUID_SIZE];
+    struct blocking *db;  /* as the administrator, or see dba.h */
+    struct config values; /* for the new file: those of the flags, and what the server has shown */
+    bool has_left_out;    /* a node has failed its probe */
+    char name[LEASE_NAME_MAX + 1], cluster[WORKER_CLUSTER_UUID_SIZE];
     bool made_password;
     bool warns_of_dumps; /* only for the first lease */
 };
@@ -69,8 +49,8 @@ bool setup_probe_node(const struct config *config, const char *text, const char 
 
 /* The rest is in setup_probe.c. */
 
-/* Finds the server, and fills in endpoints, network and ttl. @ca: the file with the servers' CA; "": none. */
-int setup_probe(const struct cli_options *options, struct setup *setup, struct blocking **ret_db, char *ca,
+/* Finds the server, and fills in endpoints, address and ttl. @ca: the file with the servers' CA; "": none. */
+int setup_probe(const struct cli_options *options, struct config *values, struct blocking **ret_db, char *ca,
                 size_t size);
 
 /* The accounts of @user: how many log in with the password on this host, and how many with another one. */

@@ -10,6 +10,7 @@
 #include "cli/setup/admin.h"
 #include "cli/setup/dba.h"
 #include "cli/setup/setup.h"
+#include "config/reader.h"
 #include "database/blocking/cluster.h"
 #include "database/link/password_tls.h"
 #include "database/schema/login.h"
@@ -34,7 +35,7 @@ bool setup_socket_is_trusted(const char *path)
 /* Several --endpoint flags are the full list of nodes. With only one, we ask that node for the others. */
 static bool lists_all_nodes(const struct cli_options *o)
 {
-    return o->endpoints.count > 1;
+    return o->given->endpoint_count > 1;
 }
 
 /* Loopback does not count: it may be a tunnel. */
@@ -66,9 +67,9 @@ static bool is_on_this_host(const char *text)
 static bool prefers_socket(const struct cli_options *o)
 {
     if (!lists_all_nodes(o))
-        return o->endpoints.count == 0;
-    for (size_t i = 0; !o->user && i < o->endpoints.count; i++)
-        if (is_on_this_host(o->endpoints.text[i]))
+        return o->given->endpoint_count == 0;
+    for (size_t i = 0; !o->user && i < o->given->endpoint_count; i++)
+        if (is_on_this_host(o->given->endpoints[i]))
             return true;
     return o->socket != NULL;
 }
@@ -79,7 +80,7 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
     static const char *const sockets[] = {"/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock",
                                           "/tmp/mysql.sock"};
 
-    snprintf(buf, size, "%s", o->endpoints.text[0]);
+    snprintf(buf, size, "%s", o->given->endpoints[0]);
     if (!prefers_socket(o))
         return true;
     if (o->socket) {
@@ -97,7 +98,7 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
                      sockets[i], sockets[i]);
         return false;
     }
-    if (o->endpoints.count > 0)
+    if (o->given->endpoint_count > 0)
         return true;
     output_error("no database server runs on this host: start it, or name a node of the Galera cluster: "
                  "--endpoint HOST:3306 [--tls-ca FILE]");
@@ -165,7 +166,7 @@ int setup_refuse_second_host(const struct cli_options *o, struct blocking *db)
                  "    scp -rp %s:/etc/galera-lease /etc/",
                  setup_format_scp_host(address, host));
     fputs("    ", stderr);
-    setup_print_command(o, &o->sync, &o->sync_exclude);
+    setup_print_command(o, &o->given->sync, &o->given->sync_exclude);
     fputs("If this service has a lease with another name there, give that name with --lease. If no host uses "
           "that password any more, add --change-password here\n",
           stderr);
@@ -198,14 +199,12 @@ static int verify_cluster(const struct cli_options *o, struct blocking *db)
                                  "cannot tell which cluster the leases belong to, so nothing was changed");
 }
 
-static void add_endpoint(struct setup *s, const char *text)
+static void add_endpoint(struct config *s, const char *text)
 {
     struct endpoint e;
 
-    for (size_t i = 0; i < s->endpoint_count; i++)
-        if (strcmp(s->endpoints[i], text) == 0)
-            return;
-    if (s->endpoint_count < CONFIG_ENDPOINTS_MAX && endpoint_parse(text, &e) == ENDPOINT_OK)
+    if (!config_has_endpoint(s, text) && s->endpoint_count < CONFIG_ENDPOINTS_MAX &&
+        endpoint_parse(text, &e) == ENDPOINT_OK)
         strcpy(s->endpoints[s->endpoint_count++], text);
 }
 
@@ -213,31 +212,31 @@ static void add_endpoint(struct setup *s, const char *text)
  * If all nodes are in one network, each member finds its own address by that network. The first endpoint may
  * be a socket or a name: the cluster lists that node again.
  */
-static void find_network(struct setup *s)
+static void find_network(struct config *s)
 {
     struct endpoint e;
     struct address network, node;
     unsigned bits = 0;
 
-    for (size_t i = 0; i < s->endpoint_count && !s->network[0]; i++) {
+    for (size_t i = 0; i < s->endpoint_count && !s->address[0]; i++) {
         endpoint_parse(s->endpoints[i], &e);
         if (!e.socket[0])
-            address_format_network(e.host, s->network, sizeof s->network);
+            address_format_network(e.host, s->address, sizeof s->address);
     }
-    if (!address_parse_network(s->network, &network, &bits))
+    if (!address_parse_network(s->address, &network, &bits))
         return;
     for (size_t i = 0; i < s->endpoint_count; i++) {
         endpoint_parse(s->endpoints[i], &e);
         if (address_parse(e.host, &node) ? !address_in_network(&node, &network, bits) : i > 0)
-            s->network[0] = '\0';
+            s->address[0] = '\0';
     }
 }
 
 /* The CA that the server trusts has usually signed the certificates of the other nodes too. */
 static int find_ca(const struct cli_options *o, struct blocking *db, char *buf, size_t size)
 {
-    if (o->tls_ca) {
-        snprintf(buf, size, "%s", o->tls_ca);
+    if (o->given->tls_ca[0]) {
+        snprintf(buf, size, "%s", o->given->tls_ca);
         return CLI_OK;
     }
     return query_text(db, NODE_CA_FILE_SQL, 0, buf, size);
@@ -259,7 +258,7 @@ static bool has_short_password(const struct cli_options *o)
 /* Does an earlier lease use an account that cannot log in from other hosts? Only a flag may widen that. */
 static bool keeps_local_account(const struct cli_options *o, struct blocking *db)
 {
-    if (o->account_host || o->endpoints.count > 0 || dba_has_prepared(o))
+    if (o->account_host || o->given->endpoint_count > 0 || dba_has_prepared(o))
         return false;
     _cleanup_(table_freep) struct table *hosts =
         blocking_query_or_null(db, blocking_dialect(db)->accounts->hosts, SETUP_USER);
@@ -277,11 +276,11 @@ static const char *why_no_tls_by_password(const struct cli_options *o, struct bl
     return keeps_local_account(o, db) ? "the sidecars' account may log in only from localhost" : NULL;
 }
 
-static int choose_tls_by_password(const struct cli_options *o, struct blocking *db, struct setup *s)
+static int choose_tls_by_password(const struct cli_options *o, struct blocking *db, struct config *s)
 {
     char makes_certificate[4];
 
-    if (blocking_facts(db)->server != SERVER_MARIADB || o->tls_fingerprint)
+    if (blocking_facts(db)->server != SERVER_MARIADB || o->given->tls_fingerprint[0])
         return CLI_OK;
     int r = query_text(db, NODE_MAKES_CERTIFICATE_SQL, 0, makes_certificate, sizeof makes_certificate);
 
@@ -295,7 +294,7 @@ static int choose_tls_by_password(const struct cli_options *o, struct blocking *
     return session_require_reads(db, "cannot read the sidecars' accounts, so nothing was changed");
 }
 
-static int find_endpoints(const struct cli_options *o, struct blocking *db, struct setup *s, char *ca,
+static int find_endpoints(const struct cli_options *o, struct blocking *db, struct config *s, char *ca,
                           size_t size)
 {
     char addresses[TABLE_CELL_MAX], port[16], text[CONFIG_TEXT_MAX];
@@ -305,18 +304,17 @@ static int find_endpoints(const struct cli_options *o, struct blocking *db, stru
         r = query_text(db, NODE_PORT_SQL, 0, port, sizeof port);
     if (r == CLI_OK)
         r = find_ca(o, db, ca, size);
-    if (r == CLI_OK && !ca[0] && !o->no_tls)
+    if (r == CLI_OK && !ca[0] && o->given->tls)
         r = choose_tls_by_password(o, db, s);
     if (r != CLI_OK)
         return r;
-    if (!ca[0] && !o->no_tls && !s->tls_by_password)
+    if (!ca[0] && o->given->tls && !s->tls_by_password)
         return CLI_OK;
-    if (o->no_tls && !blocking_facts(db)->auth_restricted)
+    if (!o->given->tls && !blocking_facts(db)->auth_restricted)
         return output_fail(CLI_FAILED,
                            "--no-tls needs Connector/C 3.3 or later: an older one would give the password to "
                            "a fake server. Nothing was changed\n"
                            "      do: give the database servers certificates, or leave out --no-tls");
-    s->unencrypted = o->no_tls;
     for (char *rest = addresses, *address; (address = strsep(&rest, ", "));) {
         char *end = strrchr(address, ':');
 
@@ -332,7 +330,7 @@ static int find_endpoints(const struct cli_options *o, struct blocking *db, stru
     return CLI_OK;
 }
 
-static int find_ttl(struct blocking *db, struct setup *s)
+static int find_ttl(struct blocking *db, struct config *s)
 {
     static const struct config defaults;
     char options[2 * TABLE_CELL_MAX];
@@ -341,13 +339,15 @@ static int find_ttl(struct blocking *db, struct setup *s)
 
     if (r == CLI_OK)
         r = query_text(db, NODE_PROVIDER_OPTIONS_SQL, 1, options + strlen(options), TABLE_CELL_MAX);
+    uint64_t ttl_s =
+        check_node_death_stall_ns(options, &stall_ns) ? check_ttl_needed_s(&defaults, stall_ns) : 0;
 
-    s->ttl_s = check_node_death_stall_ns(options, &stall_ns) ? check_ttl_needed_s(&defaults, stall_ns) : 0;
-    s->ttl_s = s->ttl_s == 0 ? SETUP_DEFAULT_TTL_S : max_u64(s->ttl_s, TTL_MIN_S);
+    s->timing.ttl_ns = (ttl_s == 0 ? SETUP_DEFAULT_TTL_S : max_u64(ttl_s, TTL_MIN_S)) * LEASE_NS_PER_S;
     return r;
 }
 
-int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **ret_db, char *ca, size_t size)
+int setup_probe(const struct cli_options *o, struct config *s, struct blocking **ret_db, char *ca,
+                size_t size)
 {
     static struct config login;
 
@@ -355,10 +355,10 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
         return CLI_USAGE;
     s->endpoint_count = 1;
     strcpy(login.endpoints[0], s->endpoints[0]);
-    login.tls = !o->no_tls;
-    snprintf(login.tls_fingerprint, sizeof login.tls_fingerprint, "%s", o->tls_fingerprint ?: "");
-    login.experimental_pxc = o->experimental_pxc;
-    snprintf(login.tls_ca, sizeof login.tls_ca, "%s", o->tls_ca ? o->tls_ca : "");
+    login.tls = o->given->tls;
+    strcpy(login.tls_fingerprint, o->given->tls_fingerprint);
+    login.experimental_pxc = o->given->experimental_pxc;
+    strcpy(login.tls_ca, o->given->tls_ca);
     int r = admin_open(o, &login, ret_db);
 
     if (r != CLI_OK)
@@ -371,7 +371,7 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
                            "cluster: name one of its nodes with --endpoint HOST:3306 [--tls-ca FILE]",
                            blocking_endpoint(db),
                            cli_names_controller(o) ? "The controller's own database" : "The lease");
-    if (o->experimental_pxc && blocking_facts(db)->server != SERVER_PXC)
+    if (o->given->experimental_pxc && blocking_facts(db)->server != SERVER_PXC)
         return output_fail(
             CLI_USAGE, "%s is not Percona XtraDB Cluster: leave out --experimental-pxc. Nothing was changed",
             blocking_endpoint(db));
@@ -382,7 +382,7 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
         r = find_endpoints(o, db, s, ca, size);
     if (lists_all_nodes(o))
         s->endpoint_count = 1;
-    for (size_t i = 0; i < o->endpoints.count; i++)
-        add_endpoint(s, o->endpoints.text[i]);
+    for (size_t i = 0; i < o->given->endpoint_count; i++)
+        add_endpoint(s, o->given->endpoints[i]);
     return r == CLI_OK ? find_ttl(db, s) : r;
 }

@@ -100,18 +100,19 @@ int units_expand_and_verify(const struct cli_options *o, struct units *units)
 {
     _cleanup_(manager_close) struct manager m = new_manager();
     char named[UNIT_SET_NAMES_SIZE];
-    struct shape shape = {.set = &units->set, .excluded = o->excluded_units, .unit_arguments = named};
+    struct shape shape = {
+        .set = &units->set, .excluded = o->given->controller_exclude, .unit_arguments = named};
     struct shape_problems problems;
 
     strcpy(named, units->names);
-    int r = update_names(units, &m, unit_set_expand(&units->set, &m, o->excluded_units));
+    int r = update_names(units, &m, unit_set_expand(&units->set, &m, o->given->controller_exclude));
 
     if (r != CLI_OK)
         return r;
     printf("the controller is: %s\n", units->names);
     fflush(stdout);
     find_problems(&shape, "/run/galera-lease", &problems);
-    r = refuse_problems(&problems, o->accept_risk, "add --accept-risk");
+    r = refuse_problems(&problems, o->given->controller_accept_risk, "add --accept-risk");
     if (r == CLI_OK)
         warn_about_problems(&problems);
     return r;

@@ -139,8 +139,8 @@ static int choose_config(struct enable *e)
     char name[CONFIG_TEXT_MAX], lease[CONFIG_PATH_MAX];
     int r = enable_options_verify_usage(o);
 
-    if (r == CLI_OK && o->units[0])
-        r = units_read(o, o->units, &e->requested_units);
+    if (r == CLI_OK && o->given->controller_unit[0])
+        r = units_read(o, o->given->controller_unit, &e->requested_units);
     if (r != CLI_OK)
         return r;
     if (o->config_path[0] == '\0' && !units_find_in_configs(&e->requested_units, "", o->config_path)) {
@@ -148,7 +148,7 @@ static int choose_config(struct enable *e)
         snprintf(o->config_path, sizeof o->config_path, SERVICE_CONFIG_DIR "%s.conf", name);
     }
     advice_set_config(o->config_path);
-    e->is_first_host = !fsio_exists(o->config_path) && (cli_names_controller(o) || o->tracked_units[0]) &&
+    e->is_first_host = !fsio_exists(o->config_path) && cli_describes_lease(o) &&
                        starts_with(o->config_path, SERVICE_CONFIG_DIR);
     r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
     if (r == CLI_OK && !e->is_first_host && session_lease_is_new(o, lease))
@@ -159,7 +159,7 @@ static int choose_config(struct enable *e)
             "--unit, --command or --promote. A lease that only chooses a host needs --command 'sleep "
             "infinity'",
             o->config_path, lease);
-    if (r == CLI_OK && e->is_first_host && o->units[0])
+    if (r == CLI_OK && e->is_first_host && o->given->controller_unit[0])
         r = units_expand_and_verify(o, &e->requested_units);
     return r == CLI_OK ? verify_other_leases(o, &e->requested_units) : r;
 }
@@ -215,8 +215,9 @@ static int read_and_verify_host(struct enable *e)
     if (r == CLI_OK && !e->is_first_host)
         r = enable_config_edit(&e->edit);
     e->sync.edited = is_changed(e, "sync") || is_changed(e, "sync_exclude");
-    e->reload.changes_quick_ttl = wordlist_has(e->edit.added, "quick_ttl") ||
-                                  (o->quick_ttl_given && wordlist_has(e->edited.need_restart, "quick_ttl"));
+    e->reload.changes_quick_ttl =
+        wordlist_has(e->edit.added, "quick_ttl") ||
+        (enable_options_has(o, "quick_ttl") && wordlist_has(e->edited.need_restart, "quick_ttl"));
     if (r == CLI_OK && !o->reload)
         r = verify_watchdog(c);
     if (r == CLI_OK)
@@ -301,7 +302,7 @@ static int run_init(void *context)
 
 static bool lacks_offers(const struct enable *e, struct blocking *db)
 {
-    if (e->options.quick_ttl_ns == 0 || e->is_first_host || e->config.standalone ||
+    if (e->options.given->timing.quick_ttl_ns == 0 || e->is_first_host || e->config.standalone ||
         !blocking_dialect(db)->has_pulses)
         return false;
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, OFFER_HAS_COLUMN_SQL, e->config.name);
@@ -615,7 +616,7 @@ static void warn_about_database(const struct config *c)
 
 static void print_result(const struct enable *e, bool changed)
 {
-    bool new_paths = e->sync.seeds && (e->options.sync.count > 0 || !e->sync.was_seeded);
+    bool new_paths = e->sync.seeds && (e->options.given->sync.count > 0 || !e->sync.was_seeded);
     const struct enable_result result = {.config = &e->config,
                                          .lease = &e->lease,
                                          .key_file =

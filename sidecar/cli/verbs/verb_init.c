@@ -205,7 +205,7 @@ static int verify_server(const struct config *c, struct blocking *db)
  */
 static bool is_called_by_enable(const struct cli_options *o)
 {
-    return cli_names_controller(o) || o->tracked_units[0];
+    return cli_describes_lease(o);
 }
 
 /* The remedy avoids GRANT: run by the wrong account, a GRANT would take effect only on the other nodes. */
@@ -418,7 +418,8 @@ static struct schema_plan make_plan(const struct cli_options *o, const struct co
                                 .change_logins = o->change_password,
                                 .accept_cluster = o->accept_cluster,
                                 .standalone = c->standalone,
-                                .has_quick_ttl = c->timing.quick_ttl_ns != 0 || o->quick_ttl_ns != 0,
+                                .has_quick_ttl =
+                                    c->timing.quick_ttl_ns != 0 || o->given->timing.quick_ttl_ns != 0,
                                 .layout = parse_layout(o->lease_table)};
 }
 

@@ -91,6 +91,6 @@ void pid_directory_choose_owner(const char *pid_file, const char *run_as, char *
 {
     struct stat st;
 
-    if (pid_file && !runs_as_user(run_as) && is_directly_in_run(PID_FILE_DIRECTORY(pid_file)))
+    if (pid_file[0] && !runs_as_user(run_as) && is_directly_in_run(PID_FILE_DIRECTORY(pid_file)))
         user_format(stat(PID_FILE_DIRECTORY(pid_file), &st) == 0 ? st.st_uid : 0, ret, size);
 }

@@ -16,13 +16,13 @@
 #define FIELD(field) offsetof(struct hook_scripts, field), sizeof(((struct hook_scripts *)0)->field)
 
 const struct script_option_row script_options[SCRIPT_OPTIONS] = {
-    [SCRIPT_PROMOTE] = {"promote_command", "promote", "GALERA_LEASE_PROMOTE_COMMAND", FIELD(promote_command)},
-    [SCRIPT_DEMOTE] = {"demote_command", "demote", "GALERA_LEASE_DEMOTE_COMMAND", FIELD(demote_command)},
-    [SCRIPT_CHECK] = {"check_command", "check", "GALERA_LEASE_CHECK_COMMAND", FIELD(check_command)},
-    [SCRIPT_FENCE] = {"fence_command", "fence", "GALERA_LEASE_FENCE_COMMAND", FIELD(fence_command)},
-    [SCRIPT_PID_FILE] = {"pid_file", "pid-file", "GALERA_LEASE_PID_FILE", FIELD(pid_file)},
-    [SCRIPT_RUN_AS] = {"run_as", "run-as", "GALERA_LEASE_RUN_AS", FIELD(run_as)},
-    [SCRIPT_PID_DIR_OWNER] = {"pid_dir_owner", NULL, "GALERA_LEASE_PID_DIR_OWNER", FIELD(pid_dir_owner)},
+    [SCRIPT_PROMOTE] = {"promote_command", "GALERA_LEASE_PROMOTE_COMMAND", FIELD(promote_command)},
+    [SCRIPT_DEMOTE] = {"demote_command", "GALERA_LEASE_DEMOTE_COMMAND", FIELD(demote_command)},
+    [SCRIPT_CHECK] = {"check_command", "GALERA_LEASE_CHECK_COMMAND", FIELD(check_command)},
+    [SCRIPT_FENCE] = {"fence_command", "GALERA_LEASE_FENCE_COMMAND", FIELD(fence_command)},
+    [SCRIPT_PID_FILE] = {"pid_file", "GALERA_LEASE_PID_FILE", FIELD(pid_file)},
+    [SCRIPT_RUN_AS] = {"run_as", "GALERA_LEASE_RUN_AS", FIELD(run_as)},
+    [SCRIPT_PID_DIR_OWNER] = {"pid_dir_owner", "GALERA_LEASE_PID_DIR_OWNER", FIELD(pid_dir_owner)},
 };
 
 void scripts_take_from_environment(struct hook_scripts *ret)

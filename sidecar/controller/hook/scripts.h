@@ -37,7 +37,7 @@ enum script_option {
 };
 
 extern const struct script_option_row {
-    const char *name, *flag /* of enable; NULL: none */, *variable;
+    const char *name, *variable;
     size_t offset, size;
 } script_options[SCRIPT_OPTIONS];
 
