@@ -1,24 +1,28 @@
 """The commands of docs/guides/upgrade.md, on released hosts with files, an address and guarded writes."""
 
+import contextlib
 import re
 import shutil
 
 import activity
 import drills
+import machines
 import pytest
 from cmon_hosts import controller_pid
-from cmon_site import code_blocks, run_lines
+from cmon_site import code_blocks, page_section, run_lines
 from floating_lease import CLIENT
-from machines import ADDRESS
 from members import released
 from product import ROOT
 from steps import wait_for, write
 
-pytestmark = pytest.mark.bookworm
+pytestmark = pytest.mark.slice
 
-PAGE = (ROOT / "docs/guides/upgrade.md").read_text().split("\n## Bring the triggers back\n")[0]
-_, INSTALL, CHECK_CONFIG, RESTART, MOVE, ENABLE, INIT, VERSIONS, STOP, MAKE_PLAIN, START = code_blocks(PAGE)
-FLOATING = f"{ADDRESS}142"
+GUIDE = "docs/guides/upgrade.md"
+(AFFECTED,) = code_blocks(page_section(GUIDE, "Faults of older versions"))
+_, INSTALL, CHECK_CONFIG, RESTART, MOVE, ENABLE, INIT = code_blocks(page_section(GUIDE, "From 0.2.0"))
+VERSIONS, STOP, MAKE_PLAIN, START = code_blocks(page_section(GUIDE, "Make the lease table plain"))
+(INSTALL_OLDER,) = code_blocks(page_section(GUIDE, "Downgrade"))
+FLOATING = f"{machines.ADDRESS}142"
 SYNCED, LOGS = "var/lib/jobs", "var/log/jobs"
 FILES = {
     "usr/local/sbin/guarded-job": """#!/bin/sh
@@ -40,6 +44,16 @@ ACCOUNT = """CREATE DATABASE jobs; CREATE TABLE jobs.done (job VARCHAR(40) PRIMA
     GRANT galera_lease_controller TO jobs@localhost;
     SET DEFAULT ROLE galera_lease_controller FOR jobs@localhost"""
 TRIGGERS = "SELECT trigger_name FROM information_schema.triggers WHERE event_object_table = 'lease'"
+OFFERS = "SHOW COLUMNS FROM galera_lease.lease LIKE 'quick_offer'"
+
+# Release.package() builds for this host's release. /src in that root has the package under test.
+BUILD_ON_TRIXIE = f"""root='{released.BUILD}/bare-trixie'
+    '{ROOT}/tests/runner/debian' make "$root" trixie
+    rm -rf "$root/released"
+    cp -a src "$root/released"
+    env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEB_CFLAGS_SET=-O0 unshare --mount --pid --fork --kill-child \\
+        --root="$root" --mount-proc /released/packaging/deb
+    cp "$root"/released/build-deb/galera-lease_*.deb ."""
 
 
 def sql(machine, text):
@@ -47,7 +61,7 @@ def sql(machine, text):
 
 
 def run(machine, block):
-    said = run_lines(machine, "exec 2>&1\n" + block.replace("node2", "h2"))
+    said = run_lines(machine, "exec 2>&1\n" + block.replace("node2", "h2").replace("@app", "@cmon"))
     print(f"{machine.name}# {block}{said}")
     return said
 
@@ -97,17 +111,17 @@ def wait_check(machine):
     return said
 
 
-@pytest.fixture
-def old_hosts(hosts, package, release):
+@contextlib.contextmanager
+def running_older(hosts, package, older_package):
     first, *others = hosts.machines
     hosts.purge()
     try:
         for machine in hosts.machines:
-            shutil.copy(release.package(), machine.root / "root/released.deb")
+            shutil.copy(older_package, machine.root / "root/older.deb")
             shutil.copy(package, machine.root / "root/galera-lease.deb")
             for path, text in {**FILES, f"{LOGS}/done": "", f"{LOGS}/errors": ""}.items():
                 write(machine, path, text, 0o755 if text.startswith("#!") else 0o644)
-        hosts.on_all(lambda m: m.run("apt-get install -qy /root/released.deb && systemctl daemon-reload"))
+        hosts.on_all(lambda m: m.run("apt-get install -qy /root/older.deb && systemctl daemon-reload"))
         write(first, f"{SYNCED}/done", "")
         first.run(f"galera-lease enable --unit cmon.service --sync /{SYNCED} --floating-ip {FLOATING}/24")
         sql(first, ACCOUNT)
@@ -118,7 +132,7 @@ def old_hosts(hosts, package, release):
         write(first, f"{LOGS}/errors", "")  # from the time without the account
         write(others[1], CLIENT, (ROOT / "tests/fleet/address_client.py").read_text())
         others[1].run(f"systemd-run --collect -u jobs-client python3 /{CLIENT} /{LOGS}/arp 0.1 {FLOATING}")
-        yield hosts
+        yield
     finally:
         for machine in hosts.machines:
             print(machine.run("journalctl -q -n 60 -u galera-lease@cmon").stdout)
@@ -148,10 +162,14 @@ def upgrade(hosts, release):
     pid = controller_pid(second)
     for machine in hosts.machines:
         run(machine, ENABLE)
-    assert first.run("galera-lease check", check=False).returncode == (release in released.BREAK_DUMPS)
+    checked = first.run("galera-lease check", check=False)
+    assert checked.returncode == (release in released.BREAK_DUMPS)
+    assert ("can crash a node" in checked.stdout) == (machines.RELEASE == "trixie")
     assert "lease cmon is ready" in run(first, INIT)
     for machine in hosts.machines:
-        assert ("the table has triggers" in wait_check(machine)) == (release.form == "triggers")
+        said = wait_check(machine)
+        assert ("the table has triggers" in said) == (release.form == "triggers")
+        assert "can crash a node" not in said
     assert_serves(hosts, second)
     assert controller_pid(second) == pid
 
@@ -170,10 +188,8 @@ def make_plain(hosts):
         assert sql(machine, TRIGGERS) == []
 
 
-@pytest.mark.slice
-@released.each((released.FIFTH, released.SIXTH, released.LATEST))
-def test_files_address_and_guard_survive_the_upgrade(old_hosts, release):
-    hosts, (first, _, third) = old_hosts, old_hosts.machines
+def follow_the_guide(hosts, release):
+    first, _, third = hosts.machines
     assert_serves(hosts, first)
     starts = len(activity.spans(hosts.machines))
 
@@ -192,3 +208,53 @@ def test_files_address_and_guard_survive_the_upgrade(old_hosts, release):
     drills.cut_leader_off(hosts, "all")
     assert_serves(hosts, hosts.wait_leader(other_than=leader), jobs)
     hosts.assert_exclusive()
+
+
+def add_quick_ttl(hosts):
+    assert sql(hosts.machines[0], OFFERS) == [], "the upgrade itself adds no column to the lease table"
+    for machine in hosts.machines:
+        run(machine, "galera-lease enable --quick-ttl 3200ms\n")
+        hosts.wait_settled()
+    assert sql(hosts.machines[0], OFFERS)
+    leader = hosts.leader()
+    run(leader, "galera-lease switchover\n")
+    assert_serves(hosts, hosts.wait_leader(other_than=leader))
+    wait_for("an offer", lambda: sql(leader, "SELECT quick_offer FROM galera_lease.lease"), 60, 0.5)
+
+
+def downgrade(hosts):
+    hosts.wait_settled()
+    leader, followers = hosts.leader(), hosts.followers()
+    for machine in hosts.machines:
+        machine.run("sed -i '/^quick_ttl /d' /etc/galera-lease/cmon.conf")
+        assert "no mistakes found" in run(machine, INSTALL_OLDER)
+    for machine in followers:
+        run(machine, RESTART)
+        wait_follower(machine)
+    run(leader, MOVE.replace("node2", followers[0].name))
+    wait_follower(leader)
+    assert_serves(hosts, followers[0])
+    for machine in hosts.machines:
+        wait_check(machine)
+
+
+@pytest.mark.bookworm
+@released.each((released.FIFTH, released.SIXTH, released.LATEST))
+def test_files_address_and_guard_survive_the_upgrade(hosts, package, release):
+    with running_older(hosts, package, release.package()):
+        follow_the_guide(hosts, release)
+
+
+@pytest.fixture(scope="session")
+def latest_for_trixie():
+    return next(released.LATEST.build("package-trixie", BUILD_ON_TRIXIE).glob("galera-lease_*.deb"))
+
+
+@pytest.mark.trixie
+def test_upgrade_and_downgrade_on_mariadb_11(latest_for_trixie, hosts, package):
+    with running_older(hosts, package, latest_for_trixie):
+        for machine in hosts.machines:
+            assert "MariaDB 11" in run(machine, AFFECTED)
+        follow_the_guide(hosts, released.LATEST)
+        add_quick_ttl(hosts)
+        downgrade(hosts)
