@@ -210,6 +210,11 @@ def follow_the_guide(hosts, release):
     hosts.assert_exclusive()
 
 
+def assert_moved(hosts, old, new):
+    """A planned move keeps all of the old leader's file. An earlier failover may have lost other jobs."""
+    assert_serves(hosts, new, set(lines(old, f"{SYNCED}/done")))
+
+
 def add_quick_ttl(hosts):
     assert sql(hosts.machines[0], OFFERS) == [], "the upgrade itself adds no column to the lease table"
     for machine in hosts.machines:
@@ -218,7 +223,7 @@ def add_quick_ttl(hosts):
     assert sql(hosts.machines[0], OFFERS)
     leader = hosts.leader()
     run(leader, "galera-lease switchover\n")
-    assert_serves(hosts, hosts.wait_leader(other_than=leader))
+    assert_moved(hosts, leader, hosts.wait_leader(other_than=leader))
     wait_for("an offer", lambda: sql(leader, "SELECT quick_offer FROM galera_lease.lease"), 60, 0.5)
 
 
@@ -233,7 +238,7 @@ def downgrade(hosts):
         wait_follower(machine)
     run(leader, MOVE.replace("node2", followers[0].name))
     wait_follower(leader)
-    assert_serves(hosts, followers[0])
+    assert_moved(hosts, leader, followers[0])
     for machine in hosts.machines:
         wait_check(machine)
 
