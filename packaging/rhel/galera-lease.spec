@@ -61,7 +61,7 @@ xargs cp -r -t examples <packaging/debian/examples
 
 %files
 %license LICENSE
-%doc README.md ARCHITECTURE.md CHANGELOG.md docs examples
+%doc README.md ARCHITECTURE.md CONTRIBUTING.md CHANGELOG.md docs examples
 %{_bindir}/galera-lease
 %{_libexecdir}/galera-lease/
 %{_prefix}/lib/systemd/system/galera-lease@.service

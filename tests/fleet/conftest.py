@@ -281,7 +281,7 @@ def install(fleet):
 
 @pytest.fixture
 def scripts(install):
-    """Installs the README's scripts under a name."""
+    """Installs the scripts of docs/hooks.md under a name."""
     return lambda name: install(name, ScriptLease)
 
 

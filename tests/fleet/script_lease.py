@@ -1,21 +1,21 @@
-"""The README's controller: a daemon with a start script, a stop script and a pid file."""
+"""The example of docs/hooks.md: a daemon with a start script, a stop script and a pid file."""
 
 import re
 
-from cmon_site import code_blocks
 from leases import Lease
 from product import ROOT
 from shapes import WORK, Shape
 
 README = (ROOT / "README.md").read_text()
-[CTL] = re.findall(r"(?ms)^```sh\n(.*?)^```", README)
-[ENABLE] = [block for block in code_blocks(README) if "--promote" in block]
+PAGE = (ROOT / "docs/hooks.md").read_text()
+[CTL] = re.findall(r"(?ms)^```sh\n(#!/bin/sh\n# /opt/app/ctl\n.*?)^```", PAGE)
+[ENABLE] = re.findall(r"(?m)^ +(galera-lease enable --lease app --promote .*\\\n.*\n)", PAGE)
 [JOIN] = re.findall(r"(?m)^    (scp .*?) +#", README)
 STOP_S = 2  # how long the daemon needs after SIGTERM
 
 
 class ScriptLease(Lease):
-    """Each test has its own name in place of the README's "app"."""
+    """Each test has its own name in place of the page's "app"."""
 
     def __init__(self, fleet, name):
         self.name = name

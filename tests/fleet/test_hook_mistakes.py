@@ -1,4 +1,4 @@
-"""Ordinary mistakes in the README's example. Each is harmless, or enable, check or the drill names it."""
+"""Ordinary mistakes in the example of docs/hooks.md. Each is harmless, or one of our verbs names it."""
 
 import shlex
 

@@ -1,4 +1,4 @@
-"""The README's hook example, word for word, beside copies of its daemon that others start (R13.5, R32)."""
+"""The example of docs/hooks.md, word for word, beside copies of its daemon that others start (R13.5, R32)."""
 
 import re
 import time

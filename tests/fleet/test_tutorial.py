@@ -40,6 +40,7 @@ def empty_hosts(hosts):
 
 @pytest.mark.slice
 @drill(
+    "README.md: An example",
     "tutorial.md: 4. Enable the three hosts",
     "tutorial.md: 6. Move the controller back",
     "tutorial.md: 7. Undo it",
