@@ -217,7 +217,7 @@ bool identity_has_program(const struct identity *id)
     return strcmp(id->file, NO_PROGRAM) != 0;
 }
 
-void identity_learn(const char *run_dir, uint64_t process, uint64_t age_ms, enum identity_writer writer)
+void identity_record(const char *run_dir, uint64_t process, uint64_t age_ms, enum identity_writer writer)
 {
     char text[IDENTITY_TEXT_SIZE], known[IDENTITY_TEXT_SIZE];
     const char *own = load(run_dir, IDENTITY_OWN_FILE, known);
@@ -242,7 +242,7 @@ void identity_learn(const char *run_dir, uint64_t process, uint64_t age_ms, enum
 }
 
 /* A lease that only chooses a host runs `sleep infinity`. Other programs run that, too, and do no harm. */
-void identity_learn_command(const char *run_dir)
+void identity_record_command(const char *run_dir)
 {
     _cleanup_(pids_deinit) struct pids children = {0};
     uint64_t process = process_read_main(run_dir);
@@ -254,7 +254,7 @@ void identity_learn_command(const char *run_dir)
         identity_read_executable(pidref_pid(process), &id);
     }
     if (strcmp(id.file, "sleep") != 0 && pidref_alive(process))
-        identity_learn(run_dir, process, pidref_age_ms(process), IDENTITY_WRITER_UNKNOWN);
+        identity_record(run_dir, process, pidref_age_ms(process), IDENTITY_WRITER_UNKNOWN);
 }
 
 /* ---------------------------------------------------------------- for messages */

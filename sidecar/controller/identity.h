@@ -69,8 +69,8 @@ struct identities identity_load_known(const char *run_dir, const char *holder_te
  * A process younger than IDENTITY_MIN_AGE_MS may be only the shell of a start that will fail. It is recorded
  * only if no identity is known, and without its executable and arguments.
  */
-void identity_learn(const char *run_dir, uint64_t process, uint64_t age_ms, enum identity_writer writer);
-void identity_learn_command(const char *run_dir); /* the same for controller_command, if it runs */
+void identity_record(const char *run_dir, uint64_t process, uint64_t age_ms, enum identity_writer writer);
+void identity_record_command(const char *run_dir); /* the same for controller_command, if it runs */
 bool identity_has_program(const struct identity *identity);
 
 /* "process 7 (appd, user app), started by the unit cron.service". Returns @ret. */

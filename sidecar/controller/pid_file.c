@@ -154,7 +154,7 @@ static bool runs_as_user(const char *run_as)
 
 /* ---------------------------------------------------------------- the verdict */
 
-enum pid_owner pid_file_judge(struct pid_evidence e)
+enum pid_owner pid_file_classify(struct pid_evidence e)
 {
     bool is_program = e.program >= PID_PROGRAM_VERSION;
     bool is_unknown = e.program == PID_PROGRAM_UNKNOWN;
@@ -264,7 +264,7 @@ struct pid_file pid_file_probe(const char *path, const char *run_as, const char 
             compare(&f, &known.list[i]);
     compare_users(&f, author, run_as, run_dir);
     f.evidence.start_fits = younger_ms <= START_SLACK_MS;
-    f.owner = younger_ms > CLOCK_STEP_MAX_MS ? PID_FOREIGN : pid_file_judge(f.evidence);
+    f.owner = younger_ms > CLOCK_STEP_MAX_MS ? PID_FOREIGN : pid_file_classify(f.evidence);
     return f;
 }
 

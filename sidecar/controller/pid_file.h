@@ -46,7 +46,7 @@ struct pid_evidence {
 };
 
 /* Decides from @evidence whose process it is. Pure. */
-enum pid_owner pid_file_judge(struct pid_evidence evidence);
+enum pid_owner pid_file_classify(struct pid_evidence evidence);
 
 struct pid_file {
     enum pid_owner owner;

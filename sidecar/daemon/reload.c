@@ -276,7 +276,7 @@ static bool has_any(const char *list, const char *wanted)
  * Notifies the modules that use one of the changed options in @applied. Modules that are not listed here read
  * the configuration each time they need it.
  */
-static void tell_parts(struct sidecar *sc, const char *applied)
+static void notify_parts(struct sidecar *sc, const char *applied)
 {
     static const struct {
         const char *options;
@@ -333,7 +333,7 @@ static void apply_config(struct reload *r)
     log_info("reload", "The configuration was reloaded", NULL, "lease=%s file=%s taken=%zu waiting=%zu",
              c->name, c->file, wordlist_count(applied), wordlist_count(waiting));
     record_refusal(r);
-    tell_parts(sc, applied);
+    notify_parts(sc, applied);
     config_running_save(c, r->refusal.options[0] ? NULL : &r->loaded, r->real_path);
 }
 

@@ -48,7 +48,7 @@ static bool next_host_may_succeed(const struct lease_facts *f, const struct rows
     return false;
 }
 
-static void judge_suspects(const struct lease_facts *f, struct lease_report *report)
+static void add_suspect_findings(const struct lease_facts *f, struct lease_report *report)
 {
     const struct rows_member *m = find_witness(f);
     char paths[2 * DETAIL_TEXT_SIZE] = "";
@@ -74,7 +74,7 @@ static void judge_suspects(const struct lease_facts *f, struct lease_report *rep
                files->suspects_since, files->suspects);
 }
 
-static void judge_access(const struct lease_facts *f, struct lease_report *report)
+static void add_access_findings(const struct lease_facts *f, struct lease_report *report)
 {
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.files.access[0] && facts_member_is_alive(f, m))
@@ -85,10 +85,10 @@ static void judge_access(const struct lease_facts *f, struct lease_report *repor
                        "%s", m->detail.files.access);
 }
 
-static void judge_edits(const struct lease_facts *f, struct lease_report *report)
+static void add_edit_findings(const struct lease_facts *f, struct lease_report *report)
 {
-    judge_suspects(f, report);
-    judge_access(f, report);
+    add_suspect_findings(f, report);
+    add_access_findings(f, report);
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.files.edited[0] && facts_member_is_alive(f, m))
             report_add(report, REPORT_SYNC_EDITED, m->member.name,
@@ -117,8 +117,8 @@ static void add_cut_off(const struct lease_facts *f, const struct rows_member *m
                holds ? "clients may not reach the floating IP" : "it ranks last");
 }
 
-static void judge_holder(const struct lease_facts *f, const struct rows_member *m,
-                         struct lease_report *report)
+static void add_address_findings(const struct lease_facts *f, const struct rows_member *m,
+                                 struct lease_report *report)
 {
     const struct member_network *network = &m->detail.network;
 
@@ -147,7 +147,7 @@ static void add_withheld(const struct rows_member *m, struct lease_report *repor
                m->detail.pending.what);
 }
 
-static void judge_network(const struct lease_facts *f, struct lease_report *report)
+static void add_network_findings(const struct lease_facts *f, struct lease_report *report)
 {
     FACTS_FOREACH_MEMBER (m, f) {
         if (!facts_member_is_alive(f, m))
@@ -163,14 +163,14 @@ static void judge_network(const struct lease_facts *f, struct lease_report *repo
                 "%s gets no answer from %s. No other member reports one, so nothing moves", m->member.name,
                 m->detail.network.neighbours);
         if (member_status_is_holder(&f->context, m))
-            judge_holder(f, m, report);
+            add_address_findings(f, m, report);
     }
 }
 
 /* ---------------------------------------------------------------- the lease */
 
 /* Reports a write stall. Without pulses it is more severe: the controller stops when the lease runs out. */
-static void judge_stall(const struct lease_facts *f, struct lease_report *report)
+static void add_stall_findings(const struct lease_facts *f, struct lease_report *report)
 {
     const struct lease_row *row = f->context.row;
     struct freshness freshness = f->context.freshness;
@@ -187,7 +187,7 @@ static void judge_stall(const struct lease_facts *f, struct lease_report *report
                f->stall_cause ? f->stall_cause : "");
 }
 
-static void judge_stop(const struct lease_facts *f, struct lease_report *report)
+static void add_stop_findings(const struct lease_facts *f, struct lease_report *report)
 {
     const struct lease_row *row = f->context.row;
     const struct lease_summary *s = f->summary;
@@ -205,7 +205,7 @@ static void judge_stop(const struct lease_facts *f, struct lease_report *report)
                    "%s has not confirmed the stop: its controller may still run", row->holder);
 }
 
-static void judge_retirement(const struct lease_facts *f, struct lease_report *report)
+static void add_retirement_findings(const struct lease_facts *f, struct lease_report *report)
 {
     char text[STOP_TEXT_SIZE], remedy[STOP_TEXT_SIZE];
 
@@ -223,7 +223,7 @@ static void judge_retirement(const struct lease_facts *f, struct lease_report *r
  * Skips the rules about leader and failover in two cases. A stopped or retired lease has no leader on
  * purpose. In a write stall the rows are too old to show who is alive.
  */
-static void judge_leadership(const struct lease_facts *f, struct lease_report *report)
+static void add_leadership_findings(const struct lease_facts *f, struct lease_report *report)
 {
     if (member_status_blocked_by_mark(&f->context, f->members, f->member_count))
         report_add(report, REPORT_BLOCKED_BY_MARK, NULL, advise(MEMBER_STATUS_MARK_REMEDY),
@@ -238,8 +238,8 @@ static void judge_leadership(const struct lease_facts *f, struct lease_report *r
 }
 
 /* Reports a push that has failed or is late. In a write stall all pushes are late, so that is left out. */
-static void judge_unstored_files(const struct lease_facts *f, const struct sync_member *m,
-                                 struct lease_report *report)
+static void add_unstored_findings(const struct lease_facts *f, const struct sync_member *m,
+                                  struct lease_report *report)
 {
     char age[FORMAT_AGE_SIZE];
 
@@ -257,14 +257,14 @@ static void judge_unstored_files(const struct lease_facts *f, const struct sync_
 }
 
 /* R18: would the next leader get the current files? */
-static void judge_sync(const struct lease_facts *f, struct lease_report *report)
+static void add_sync_findings(const struct lease_facts *f, struct lease_report *report)
 {
     if (!f->files || f->files->mode == SYNC_MODE_UNKNOWN)
         return;
     const struct sync_member *unstored = sync_summary_unstored(f->files, f->context.row);
 
     if (unstored)
-        judge_unstored_files(f, unstored, report);
+        add_unstored_findings(f, unstored, report);
     else if (f->files->mode == SYNC_MODE_UNSEEDED)
         report_add(
             report, REPORT_SYNC_UNSEEDED, NULL, advise(SYNC_SUMMARY_SEED_REMEDY),
@@ -280,7 +280,7 @@ static void judge_sync(const struct lease_facts *f, struct lease_report *report)
                    "journal or WAL. A controller without a cgroup cannot be paused",
                    "the newest snapshot is torn: the files kept changing while they were read, so they may "
                    "not fit together");
-    sync_cost_judge_limits(f->files, report);
+    sync_cost_add_findings(f->files, report);
 }
 
 static bool has_run_since(const struct lease_facts *f, uint64_t epoch)
@@ -291,7 +291,7 @@ static bool has_run_since(const struct lease_facts *f, uint64_t epoch)
     return rules_controller_runs(f) && f->context.row->version.epoch > epoch;
 }
 
-static void judge_crash_loop(const struct lease_facts *f, struct lease_report *report)
+static void add_crash_loop_findings(const struct lease_facts *f, struct lease_report *report)
 {
     const struct crash_loop *loop = &f->summary->crash_loop;
     char text[CRASH_LOOP_TEXT_SIZE];
@@ -307,7 +307,7 @@ static void judge_crash_loop(const struct lease_facts *f, struct lease_report *r
                "%s", text);
 }
 
-static void judge_alarms(const struct lease_facts *f, struct lease_report *report)
+static void add_alarm_findings(const struct lease_facts *f, struct lease_report *report)
 {
     const struct open_alarms *alarms = &f->summary->alarms;
     char kinds[FINDING_TEXT_SIZE / 2] = "";
@@ -322,7 +322,7 @@ static void judge_alarms(const struct lease_facts *f, struct lease_report *repor
         report_add(report, REPORT_UNREAD, NULL, NULL, "it is unknown whether alarms are open");
 }
 
-static void judge_hold(const struct lease_facts *f, struct lease_report *report)
+static void add_hold_findings(const struct lease_facts *f, struct lease_report *report)
 {
     const struct rows_hold *hold = &f->summary->hold;
 
@@ -340,22 +340,22 @@ void lease_report_make(const struct lease_facts *f, struct lease_report *ret)
                    "the state of the lease is unknown: its row cannot be read");
         return;
     }
-    judge_stall(f, ret);
-    judge_stop(f, ret);
-    judge_retirement(f, ret);
+    add_stall_findings(f, ret);
+    add_stop_findings(f, ret);
+    add_retirement_findings(f, ret);
     if (f->members_unknown)
         report_add(ret, REPORT_UNREAD, NULL, NULL,
                    "it is unknown whether a failover would work: the state of the members is not known");
     else
-        judge_leadership(f, ret);
-    judge_sync(f, ret);
-    judge_crash_loop(f, ret);
+        add_leadership_findings(f, ret);
+    add_sync_findings(f, ret);
+    add_crash_loop_findings(f, ret);
     if (!f->members_unknown)
-        judge_edits(f, ret);
-    judge_alarms(f, ret);
-    judge_hold(f, ret);
+        add_edit_findings(f, ret);
+    add_alarm_findings(f, ret);
+    add_hold_findings(f, ret);
     if (f->members_unknown)
         return;
-    judge_network(f, ret);
+    add_network_findings(f, ret);
     rules_members(f, ret);
 }

@@ -5,8 +5,8 @@
 
 #define REMEDY(...) FORMAT(FINDING_TEXT_SIZE, __VA_ARGS__)
 
-static void judge_program(const struct lease_facts *f, const struct rows_member *m,
-                          struct lease_report *report)
+static void add_program_findings(const struct lease_facts *f, const struct rows_member *m,
+                                 struct lease_report *report)
 {
     if (m->detail.old_program[0] && member_status_is_holder(&f->context, m))
         report_add(report, REPORT_OLD_PROGRAM, m->member.name, advise("{restart}"),
@@ -94,8 +94,8 @@ static void add_gap(const struct lease_facts *f, const struct rows_member *m, co
                    "%s: the next leader gets only the link", what);
 }
 
-static void judge_pending(const struct lease_facts *f, const struct rows_member *m, const struct condition *c,
-                          struct lease_report *report)
+static void add_pending_findings(const struct lease_facts *f, const struct rows_member *m,
+                                 const struct condition *c, struct lease_report *report)
 {
     const char *name = m->member.name, *what = c->text;
     const char *enable = REMEDY("on %s: galera-lease enable --lease %s", name, f->lease);
@@ -149,9 +149,9 @@ void rules_changes(const struct lease_facts *f, const struct rows_member *m, str
 {
     struct conditions all;
 
-    judge_program(f, m, report);
+    add_program_findings(f, m, report);
     compare_version(f, m, report);
     member_detail_conditions(&m->detail, &all);
     CONDITIONS_FOREACH (c, &all)
-        judge_pending(f, m, c, report);
+        add_pending_findings(f, m, c, report);
 }

@@ -114,7 +114,7 @@ static void add_outage_without_start(const struct lease_facts *f, struct lease_r
 }
 
 /* R25: returns true if the holder keeps its controller stopped while a package manager, such as apt, runs. */
-static bool judge_upgrade(const struct lease_facts *f, struct lease_report *report)
+static bool add_upgrade_findings(const struct lease_facts *f, struct lease_report *report)
 {
     const struct rows_member *m = facts_find_holder(f);
     enum rows_reason reason = m && facts_member_is_alive(f, m) ? rows_member_reason(m) : ROWS_REASON_OTHER;
@@ -139,8 +139,8 @@ static bool judge_upgrade(const struct lease_facts *f, struct lease_report *repo
  * R26: reports a tracked unit that is down on the leader. Such a leader hands over, unless no member is ready
  * or the lease is in a hold. The remedies are for these two cases.
  */
-static void judge_tracked_units(const struct lease_facts *f, const struct rows_member *leader,
-                                struct lease_report *report)
+static void add_tracked_unit_findings(const struct lease_facts *f, const struct rows_member *leader,
+                                      struct lease_report *report)
 {
     const char *remedy = f->summary->hold.until[0] ? advise("start that unit, or end the hold: {unhold}")
                                                    : "start that unit, there or on another member";
@@ -240,8 +240,8 @@ void rules_leader(const struct lease_facts *f, struct lease_report *report)
         return;
     }
     if (leader)
-        judge_tracked_units(f, leader, report);
-    if (!rules_controller_runs(f) && !judge_upgrade(f, report)) {
+        add_tracked_unit_findings(f, leader, report);
+    if (!rules_controller_runs(f) && !add_upgrade_findings(f, report)) {
         find_outage(f, report);
         find_change_in_time(f, report);
     }

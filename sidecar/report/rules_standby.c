@@ -61,7 +61,8 @@ static bool needs_node(const struct rows_member *m, uint64_t node)
 #define HOST_LOSS_TEXT "no other member could lead if the host of %s were lost, with its database node: "
 
 /* R22.8: the standbys are ready now. But a host is mostly lost together with its node. */
-static void judge_loss_of_host(const struct lease_facts *f, uint64_t limit_ms, struct lease_report *report)
+static void add_host_loss_findings(const struct lease_facts *f, uint64_t limit_ms,
+                                   struct lease_report *report)
 {
     const struct rows_member *leader = facts_find_holder(f), *bound = NULL;
     const struct member_nodes *lost = &leader->detail.nodes;
@@ -113,7 +114,7 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
     if (!report_has(report, REPORT_LEADER))
         return;
     if (has_ready_follower(f, limit_ms))
-        judge_loss_of_host(f, limit_ms, report);
+        add_host_loss_findings(f, limit_ms, report);
     else if (!best)
         add_no_standby(f, report);
     else if (best->member.cannot_claim)
@@ -145,7 +146,7 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
  * Adds a note about the ready standbys that have no good start on record. It skips the leader, whose
  * controller runs, and the members that are not ready, which get other findings.
  */
-static void note_unproven_starts(const struct lease_facts *f, struct lease_report *report)
+static void add_unproven_findings(const struct lease_facts *f, struct lease_report *report)
 {
     char names[FINDING_TEXT_SIZE / 2] = "";
 
@@ -165,7 +166,8 @@ static void note_unproven_starts(const struct lease_facts *f, struct lease_repor
 
 /* ---------------------------------------------------------------- one member */
 
-static void judge_seen(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
+static void add_heartbeat_findings(const struct lease_facts *f, const struct rows_member *m,
+                                   struct lease_report *report)
 {
     bool may_be_gone = f->all_nodes_current && m->seen_ms > LEASE_REPORT_FORGET_AFTER_MS &&
                        !(f->local.runs && facts_member_is_local(f, m));
@@ -182,8 +184,8 @@ static void judge_seen(const struct lease_facts *f, const struct rows_member *m,
                "not seen since %s (UTC)", m->seen_at);
 }
 
-static void judge_last_start(const struct lease_facts *f, const struct rows_member *m,
-                             struct lease_report *report)
+static void add_last_start_findings(const struct lease_facts *f, const struct rows_member *m,
+                                    struct lease_report *report)
 {
     const struct member_start *start = &m->detail.start;
 
@@ -204,7 +206,8 @@ static void judge_last_start(const struct lease_facts *f, const struct rows_memb
  * True: the member's files explain why it is not eligible. A failing push, and a lease without a seed, have
  * one finding for all members.
  */
-static bool judge_sync(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
+static bool add_sync_findings(const struct lease_facts *f, const struct rows_member *m,
+                              struct lease_report *report)
 {
     const struct sync_member *files = f->files ? sync_summary_find(f->files, m->member.name) : NULL;
     bool unseeded = f->files && f->files->mode == SYNC_MODE_UNSEEDED, unfit = m->member.priority == 0;
@@ -233,8 +236,8 @@ static bool judge_sync(const struct lease_facts *f, const struct rows_member *m,
  * Reports why @m cannot lead. Most reasons are temporary or intended, so those are reported only while no
  * member leads.
  */
-static void judge_electable(const struct lease_facts *f, const struct rows_member *m,
-                            struct lease_report *report)
+static void add_eligibility_findings(const struct lease_facts *f, const struct rows_member *m,
+                                     struct lease_report *report)
 {
     enum rows_reason reason = rows_member_reason(m);
     bool local = facts_member_is_local(f, m) && f->local.reason;
@@ -294,8 +297,8 @@ static bool rogue_is_acknowledged(const struct lease_facts *f)
     return !f->alarms_unknown && !open_alarms_have(&f->summary->alarms, "rogue");
 }
 
-static void judge_conditions(const struct lease_facts *f, const struct rows_member *m,
-                             struct lease_report *report)
+static void add_condition_findings(const struct lease_facts *f, const struct rows_member *m,
+                                   struct lease_report *report)
 {
     char sentence[FINDING_TEXT_SIZE];
     struct conditions all;
@@ -365,19 +368,19 @@ static void compare_with_others(const struct lease_facts *f, const struct rows_m
 void rules_members(const struct lease_facts *f, struct lease_report *report)
 {
     FACTS_FOREACH_MEMBER (m, f) {
-        judge_seen(f, m, report);
-        judge_last_start(f, m, report);
+        add_heartbeat_findings(f, m, report);
+        add_last_start_findings(f, m, report);
         if (m->member.drifted)
             report_add(report, REPORT_DRIFT, m->member.name,
                        "make the controller's files the same on every host",
                        "its controller's files differ from the leader's");
         if (!facts_member_is_alive(f, m))
             continue;
-        if (!judge_sync(f, m, report))
-            judge_electable(f, m, report);
-        judge_conditions(f, m, report);
+        if (!add_sync_findings(f, m, report))
+            add_eligibility_findings(f, m, report);
+        add_condition_findings(f, m, report);
         compare_with_others(f, m, report);
         rules_changes(f, m, report);
     }
-    note_unproven_starts(f, report);
+    add_unproven_findings(f, report);
 }

@@ -77,7 +77,7 @@ const char *sync_cost_describe(const struct sync_summary *s, const struct lease_
     return ret;
 }
 
-void sync_cost_judge_limits(const struct sync_summary *s, struct lease_report *report)
+void sync_cost_add_findings(const struct sync_summary *s, struct lease_report *report)
 {
     uint64_t percent;
 

@@ -28,4 +28,4 @@ const char *sync_cost_describe(const struct sync_summary *summary, const struct 
                                uint64_t stall_ms, char ret[SYNC_SUMMARY_TEXT_SIZE]);
 
 /* Adds a warning to @report for each limit that is used to SYNC_COST_WARN_PERCENT or more. */
-void sync_cost_judge_limits(const struct sync_summary *summary, struct lease_report *report);
+void sync_cost_add_findings(const struct sync_summary *summary, struct lease_report *report);

@@ -71,7 +71,7 @@ static int set_up(void **state)
     ready_fd = open("ready", O_RDWR | O_CLOEXEC);
     pid_t pid = start("exec " AS_USER DAEMON);
 
-    identity_learn(dir, pidref_from_pid(pid), IDENTITY_MIN_AGE_MS, IDENTITY_WRITER_USER);
+    identity_record(dir, pidref_from_pid(pid), IDENTITY_MIN_AGE_MS, IDENTITY_WRITER_USER);
     stop(pid);
     search = (struct copy_search){dir, "pid", ""};
     return 0;
@@ -224,10 +224,10 @@ static void test_shell_of_a_failed_start_hides_no_copy(void **state)
 
     (void)state;
     start("echo $$ >pid; exec " AS_USER DAEMON);
-    identity_learn(dir, shell_process, 0, IDENTITY_WRITER_USER);
+    identity_record(dir, shell_process, 0, IDENTITY_WRITER_USER);
     assert_int_equal(pid_file_probe("pid", "", dir, "").owner, PID_COPY);
     shell("rm " IDENTITY_OWN_FILE);
-    identity_learn(dir, shell_process, 0, IDENTITY_WRITER_USER);
+    identity_record(dir, shell_process, 0, IDENTITY_WRITER_USER);
     assert_int_equal(pid_file_probe("pid", "", dir, "").owner, PID_PROBABLE);
     assert_int_equal(identity_load_known(dir, "").list[0].writer, IDENTITY_WRITER_USER);
 }

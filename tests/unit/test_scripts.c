@@ -40,7 +40,7 @@ static void test_only_full_evidence_allows_a_signal(void **state)
             const struct pid_evidence e = {
                 program, i >= 2, i % 2, .same_name = true, .file_fits = true, .scripts_may_use = true};
 
-            assert_int_equal(pid_file_judge(e), expected[program][i]);
+            assert_int_equal(pid_file_classify(e), expected[program][i]);
         }
 }
 
@@ -50,20 +50,21 @@ static void test_process_of_root_needs_equal_arguments_and_a_file_of_root(void *
                              .scripts_may_use = true};
 
     (void)state;
-    assert_int_equal(pid_file_judge(e), PID_PROBABLE);
+    assert_int_equal(pid_file_classify(e), PID_PROBABLE);
     e.same_arguments = true;
     e.user_fits = false;
-    assert_int_equal(pid_file_judge(e), PID_COPY);
+    assert_int_equal(pid_file_classify(e), PID_COPY);
     e.file_fits = false;
-    assert_int_equal(pid_file_judge(e), PID_PROBABLE);
+    assert_int_equal(pid_file_classify(e), PID_PROBABLE);
     e.scripts_may_use = false;
-    assert_int_equal(pid_file_judge(e), PID_UNKNOWN);
+    assert_int_equal(pid_file_classify(e), PID_UNKNOWN);
 }
 
 static void test_younger_user_of_the_interpreter_is_foreign(void **state)
 {
     (void)state;
-    assert_int_equal(pid_file_judge((struct pid_evidence){PID_PROGRAM_SAME, .user_fits = true}), PID_FOREIGN);
+    assert_int_equal(pid_file_classify((struct pid_evidence){PID_PROGRAM_SAME, .user_fits = true}),
+                     PID_FOREIGN);
 }
 
 static struct pid_file probe(void)
@@ -107,7 +108,7 @@ static void test_process_is_judged_by_its_start_and_program(void **state)
     assert_int_equal(probe().owner, PID_PROBABLE);
     assert_int_equal(utime(FSIO_PATH(dir, "pid"), &before), 0);
     assert_int_equal(probe().owner, PID_UNKNOWN);
-    identity_learn(dir, pidref_from_pid(pid), IDENTITY_MIN_AGE_MS, IDENTITY_WRITER_ROOT);
+    identity_record(dir, pidref_from_pid(pid), IDENTITY_MIN_AGE_MS, IDENTITY_WRITER_ROOT);
     assert_int_equal(probe().owner, PID_UNKNOWN);
     assert_int_equal(utime(FSIO_PATH(dir, "pid"), &(struct utimbuf){.modtime = 1}), 0);
     assert_int_equal(probe().owner, PID_FOREIGN);

@@ -170,7 +170,7 @@ static void check_hook_result(const struct check_facts *facts, struct findings *
 /*
  * R33: notes the fences that no drill has tested. A switchover uses no fence, so a broken one stays hidden.
  */
-static void note_unproven_fences(const struct check_facts *facts, struct findings *f)
+static void check_unproven_fences(const struct check_facts *facts, struct findings *f)
 {
     if (facts->database.unproven_fences[0])
         findings_add(f, FINDING_NOTE, "hooks", NULL,
@@ -208,7 +208,7 @@ void check_host(const struct check_facts *facts, struct findings *f)
     check_boot(facts, f);
     check_hook_result(facts, f);
     check_health_url(facts, f);
-    note_unproven_fences(facts, f);
+    check_unproven_fences(facts, f);
 }
 
 /* ---------------------------------------------------------------- the watchdog */

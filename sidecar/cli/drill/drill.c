@@ -394,7 +394,7 @@ static void prove_start(struct drill *d, const struct drill_view *v)
 /*
  * Passes or fails the current start, but only right after a renewal: a lost host's row still says "leader".
  */
-static void judge_start(struct drill *d, const struct drill_view *v)
+static void evaluate_start(struct drill *d, const struct drill_view *v)
 {
     struct drill_start *s = &d->start;
 
@@ -636,7 +636,7 @@ static bool observe_and_decide(struct drill *d, const struct drill_view *v)
     if (d->ended)
         return false;
     follow_holder(d, v);
-    judge_start(d, v);
+    evaluate_start(d, v);
     /* Without a leader, no request can bring the controller back. */
     if (d->returning && !d->start.host && d->now_ns - d->renewed_ns > d->times.failover_ns)
         drill_abandon(d, advise("no member takes the lease. See {list}"));

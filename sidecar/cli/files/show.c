@@ -97,7 +97,7 @@ static int read_cost(struct blocking *db, const struct config *c, const struct l
 
     lease_facts_read_sync(db, c, &summary);
     findings.count = 0;
-    sync_cost_judge_limits(&summary, &findings);
+    sync_cost_add_findings(&summary, &findings);
     view_json_add_sync_cost(overview, &summary, row, stall_ms);
     view_json_add_report(overview, &findings, REPORT_FINDINGS_MAX);
     sync_cost_describe(&summary, row, stall_ms, text);

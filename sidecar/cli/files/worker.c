@@ -91,7 +91,7 @@ int files_await_seed(struct files *f)
                               .fixed = o->timeout_given};
     uint64_t before = files_head_number(f), well_ns = clocks_boot_ns();
 
-    local_tell_worker(c->run_dir, SYNC_FIFO_SEED); /* a new worker reads the seed anyway */
+    local_notify_worker(c->run_dir, SYNC_FIFO_SEED); /* a new worker reads the seed anyway */
     for (;;) {
         struct sync_seed seed;
 
@@ -132,7 +132,7 @@ int files_push(const struct config *c, uint64_t timeout_ns, bool fixed)
     struct local_sync v;
 
     while ((v = local_status_running(c).sync).runs && v.push_ns < asked_ns) {
-        if (strcmp(read_worker_id(c, id), told) != 0 && local_tell_worker(c->run_dir, SYNC_FIFO_PUSH))
+        if (strcmp(read_worker_id(c, id), told) != 0 && local_notify_worker(c->run_dir, SYNC_FIFO_PUSH))
             strcpy(told, id);
         if (!told[0] && session_require_readable_files("the sidecar got no order") != CLI_OK)
             return CLI_FAILED;

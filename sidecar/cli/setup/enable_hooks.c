@@ -448,7 +448,7 @@ static int record_identity(void *context)
     const struct enable_hooks *h = context;
 
     if (fsio_mkdir_p(h->config->run_dir, 0755) == 0)
-        identity_learn(h->config->run_dir, h->pid_file.process, IDENTITY_MIN_AGE_MS, h->pid_file.writer);
+        identity_record(h->config->run_dir, h->pid_file.process, IDENTITY_MIN_AGE_MS, h->pid_file.writer);
     return CLI_OK;
 }
 
@@ -500,8 +500,8 @@ static int print_failure(const struct enable_hooks *h, enum hook_kind hook, cons
 }
 
 /* -1: there is no result yet. *@good_ns: when the first good start was seen. */
-static int judge_start(const struct enable_hooks *h, const struct rows_member *self, uint64_t *good_epoch,
-                       uint64_t *good_ns)
+static int evaluate_start(const struct enable_hooks *h, const struct rows_member *self, uint64_t *good_epoch,
+                          uint64_t *good_ns)
 {
     const struct member_start *start = &self->detail.start;
 
@@ -559,7 +559,7 @@ static int await_first_start(void *context)
 
         if (self && is_stuck)
             return print_failure(h, HOOK_DEMOTE, self->why_not);
-        int verdict = self ? judge_start(h, self, &good_epoch, &good_ns) : -1;
+        int verdict = self ? evaluate_start(h, self, &good_epoch, &good_ns) : -1;
 
         if (verdict >= 0)
             return verdict;

@@ -458,7 +458,7 @@ static int await_stored(void *context)
     if (r != CLI_OK || !s->seeds)
         return r;
     if (!files_seed_is_due(f, s->lease)) {
-        local_tell_worker(s->config->run_dir, SYNC_FIFO_SEED);
+        local_notify_worker(s->config->run_dir, SYNC_FIFO_SEED);
         printf("the files are stored when the controller next starts on this host\n");
         return CLI_OK;
     }

@@ -119,12 +119,12 @@ static enum controller_state find_daemon(const struct config *c, char ret_reason
 /*
  * Records the daemon's identity for the next enable. The database may have a wrong one, from a failed start.
  */
-static void learn_daemon(const struct config *c)
+static void record_daemon(const struct config *c)
 {
     const struct pid_file f = pid_file_probe(c->scripts.pid_file, c->scripts.run_as, c->run_dir, "");
 
     if (f.owner == PID_PROBABLE && f.evidence.user_fits && f.evidence.file_fits)
-        identity_learn(c->run_dir, f.process, IDENTITY_MIN_AGE_MS, f.writer);
+        identity_record(c->run_dir, f.process, IDENTITY_MIN_AGE_MS, f.writer);
 }
 
 /*
@@ -138,7 +138,7 @@ static int await_daemon(const struct config *c, pid_t script)
 
     while (wait_again(&wait)) {
         if (hook_probe_without_sidecar(c, reason) == CONTROLLER_RUNNING) {
-            learn_daemon(c);
+            record_daemon(c);
             start_context_forget(c->run_dir);
             return CLI_OK;
         }

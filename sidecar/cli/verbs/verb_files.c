@@ -224,7 +224,7 @@ static int seed(struct files_job *job)
         r = files_await_seed(f);
         return r == CLI_OK ? print_stored(f) : r;
     }
-    local_tell_worker(c->run_dir, SYNC_FIFO_SEED);
+    local_notify_worker(c->run_dir, SYNC_FIFO_SEED);
     if (f->options->json)
         return output_json(stdout, json_pack("{s:s, s:b, s:n, s:n, s:n}", "lease", c->name, "done", false,
                                              "snapshot", "files", "bytes"));

@@ -253,7 +253,7 @@ static bool script_left_process(void)
 
 static int accept_tracked(const struct scripts *s, const struct pid_file *f)
 {
-    identity_learn(s->command->run_dir, f->process, pidref_age_ms(f->process), f->writer);
+    identity_record(s->command->run_dir, f->process, pidref_age_ms(f->process), f->writer);
     process_set_main(s->command->run_dir, f->process);
     return EXIT_SUCCESS;
 }
@@ -263,7 +263,7 @@ static int accept_tracked(const struct scripts *s, const struct pid_file *f)
  * a daemon, so the start fails. With a fence_command it may succeed, and the sidecar reports the daemon as
  * untracked.
  */
-static int judge_untracked(const struct scripts *s, const struct pid_file *f)
+static int untracked_exit_code(const struct scripts *s, const struct pid_file *f)
 {
     char text[PROBLEM_TEXT_SIZE];
 
@@ -293,7 +293,7 @@ static int await_daemon(struct scripts *s)
         if (!is_copy(&f) && pause_until(s, until_ns, 0))
             continue;
         if (is_copy(&f) || (!tracked && !(o->fence_command[0] && o->pid_file[0])))
-            return judge_untracked(s, &f);
+            return untracked_exit_code(s, &f);
         notice("the daemon has not written its pid to %s. Correct pid_file, or raise promote_budget, or let "
                "the daemon's user write there",
                o->pid_file);
@@ -390,7 +390,7 @@ static void refresh_identity(const struct scripts *s, const struct pid_file *f)
     uint64_t daemon = left.count == 1 ? pidref_from_pid(left.list[0]) : f->process;
 
     if (left.count == 1 || f->owner == PID_TRACKED)
-        identity_learn(run_dir, daemon, pidref_age_ms(daemon), f->writer);
+        identity_record(run_dir, daemon, pidref_age_ms(daemon), f->writer);
 }
 
 static int check_leader(const struct scripts *s, const struct pid_file *f)

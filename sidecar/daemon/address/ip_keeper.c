@@ -360,7 +360,7 @@ static bool has_rights(struct ip_keeper *k)
 }
 
 /* Fills in the report of address @i. True: the controller's start need not wait for it. */
-static bool settle_address(struct ip_keeper *k, size_t i, const struct interfaces *host)
+static bool reconcile_address(struct ip_keeper *k, size_t i, const struct interfaces *host)
 {
     struct ip_keeper_report *report = &k->report;
     struct ip_keeper_address *a = &report->addresses[i];
@@ -443,7 +443,7 @@ static void run_pass(struct ip_keeper *k)
 
         a->address = k->order.ips.list[i].address;
         a->undecided = r < 0;
-        all_settled = r == 0 && settle_address(k, i, &host) && all_settled;
+        all_settled = r == 0 && reconcile_address(k, i, &host) && all_settled;
         report->lost = report->lost || (!a->present && find_owned(k, &a->address));
     }
     find_kept(k, r == 0 ? &host : NULL);

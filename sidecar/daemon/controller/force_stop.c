@@ -27,7 +27,7 @@ void force_stop_begin(struct sidecar *sc)
 {
     sc->force_stop = (struct force_stop){.phase = FORCE_STOP_STORING, .since_ns = clocks_boot_ns()};
     if (syncs(sc))
-        local_tell_worker(sc->config->run_dir, SYNC_FIFO_PUSH); /* if no worker runs, the drill times out */
+        local_notify_worker(sc->config->run_dir, SYNC_FIFO_PUSH); /* if no worker runs, the drill times out */
 }
 
 static bool refuse(char outcome[TEXT_SIZE], const char *why, const char *detail)
@@ -87,7 +87,7 @@ static bool is_broken(const struct page_hook *fence)
            fence->code >= EXIT_TIMEOUT;
 }
 
-static enum drill_verdict judge(const struct page_fence *f, bool in_time)
+static enum drill_verdict classify_fence(const struct page_fence *f, bool in_time)
 {
     if (f->fence.outcome == HOOK_TIMED_OUT)
         return VERDICT_FENCE_SLOW;
@@ -116,7 +116,7 @@ static void report_verdict(const struct sidecar *sc, char outcome[TEXT_SIZE])
     const struct page_fence *f = &guardian_page(&sc->guardian)->last_fence;
     uint64_t took_ns = sub_u64(f->ended_ns, sc->force_stop.since_ns);
     uint64_t budget_ns = guardian_page(&sc->guardian)->config.kill_budget_ns;
-    struct drill_answer a = {.verdict = judge(f, took_ns <= budget_ns),
+    struct drill_answer a = {.verdict = classify_fence(f, took_ns <= budget_ns),
                              .snapshot = sc->force_stop.snapshot,
                              .hooks = config_fence_digest(sc->config)};
     const struct page_hook *blamed = a.verdict == VERDICT_CHECK_FAILED ? &f->check : &f->fence;

@@ -17,7 +17,7 @@ static bool pid_file_agrees(const struct quick_check *q)
         pid_file_probe(q->scripts->pid_file, q->scripts->run_as, q->command.run_dir, "");
 
     if (f.owner == PID_TRACKED)
-        identity_learn(q->command.run_dir, f.process, pidref_age_ms(f.process), f.writer);
+        identity_record(q->command.run_dir, f.process, pidref_age_ms(f.process), f.writer);
     if (q->outcome == HOOK_OK)
         return f.owner == PID_TRACKED;
     return f.owner == PID_NONE && !fsio_exists(FSIO_PATH(q->command.run_dir, PID_FILE_COPY_RECORD));
@@ -37,7 +37,7 @@ static bool is_as_expected(const struct quick_check *q)
         if (q->driver == DRIVER_SCRIPTS && !pid_file_agrees(q))
             return false;
         if (q->driver == DRIVER_COMMAND && q->outcome == HOOK_OK)
-            identity_learn_command(c->run_dir);
+            identity_record_command(c->run_dir);
         return q->outcome == HOOK_OK ? command_known_running(c) : command_known_stopped(c);
     case DRIVER_HOOKS:
     case DRIVERS: break;

@@ -195,7 +195,7 @@ static void run_start_check(void *userdata, struct poller_result *ret)
     pthread_mutex_lock(&sc->config_lock);
     sc->fitness.listed_extra_hooks = extra_hooks;
     pthread_mutex_unlock(&sc->config_lock);
-    own_address_look(sc);
+    own_address_find(sc);
     ret->ok = !start_check_fails(&sc->fitness.start_check, sc->config, &problem);
     if (!ret->ok)
         snprintf(ret->text, sizeof ret->text, "%s\n%s", problem.reason, problem.remedy);

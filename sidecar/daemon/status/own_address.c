@@ -17,7 +17,7 @@ void own_address_reset(struct own_address *own, struct config *config)
     strcpy(own->found, config->address);
 }
 
-void own_address_look(struct sidecar *sc)
+void own_address_find(struct sidecar *sc)
 {
     struct own_address *own = &sc->own_address;
     const struct config *c = sc->config;

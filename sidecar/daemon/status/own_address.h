@@ -7,21 +7,21 @@ struct sidecar;
 struct own_address {
     char *active;                   /* points to `address` in the active configuration */
     char found[CONFIG_TEXT_MAX];    /* the result of the last lookup; protected by config_lock */
-    uint64_t due_ns;                /* when the next lookup is due; only own_address_look() uses it */
+    uint64_t due_ns;                /* when the next lookup is due; only own_address_find() uses it */
     char promoted[CONFIG_TEXT_MAX]; /* the address that the last promote hook got */
     bool hooks_got_it;              /* that promote ran a user's hook, which may have used the address */
 };
 
 /*
  * Starts over with the address in @config, the active configuration. Call after that was read or reloaded.
- * Hold config_lock if another thread may be in own_address_look().
+ * Hold config_lock if another thread may be in own_address_find().
  */
 void own_address_reset(struct own_address *own, struct config *config);
 
 /* Looks up this host's address. A background thread of fitness.c calls it regularly. */
-void own_address_look(struct sidecar *sidecar);
+void own_address_find(struct sidecar *sidecar);
 
-/* Applies the address that own_address_look() has found. Call it in the loop's thread. */
+/* Applies the address that own_address_find() has found. Call it in the loop's thread. */
 void own_address_update(struct sidecar *sidecar);
 
 /* The address for a promote hook that starts now. */

@@ -111,7 +111,8 @@ static void set_verdict(struct rehearsal *r, struct rehearsal_endpoint *e, enum 
     r->route->servers[e->connection.endpoint].refuses_logins = verdict == REHEARSAL_FAILED && e->lost_ns != 0;
 }
 
-static void judge(struct rehearsal *r, struct rehearsal_endpoint *e, const struct worker_result *result)
+static void record_result(struct rehearsal *r, struct rehearsal_endpoint *e,
+                          const struct worker_result *result)
 {
     bool lost = answer_connection_lost(result->error), refused = rehearsal_is_refusal(result);
     bool confirmed = lost ? answers_only_old_connections(r, e) : refused && e->failure.error != 0;
@@ -148,7 +149,7 @@ static void finish(struct rehearsal *r, struct rehearsal_endpoint *e, const stru
     if (is_conflict(result->error) || (reused && answer_disconnected(result->error)))
         e->retry_ns = NEXT_TICK_NS;
     else
-        judge(r, e, result);
+        record_result(r, e, result);
     if (!keeps_connection(r, e))
         route_close(r->route, &e->connection);
 }
@@ -165,7 +166,7 @@ static void time_out(struct rehearsal *r, struct rehearsal_endpoint *e, bool pau
 
     if (!paused && worker_stage(worker) == ANSWER_STAGE_CONNECT &&
         worker_login_silence_ns(worker) == UINT64_MAX) {
-        judge(r, e, &silent);
+        record_result(r, e, &silent);
         if (e->retry_ns == LOGIN_RETRY_NS)
             e->began_ns = r->route->now_ns;
     } else {

@@ -66,7 +66,7 @@ static uint64_t restart_pause_ns(uint32_t used)
 }
 
 /* R22.3: records when the controller first counts as healthy. Call after lease_start_check_if_due(). */
-static void judge_running_controller(struct lease *l)
+static void record_good_start(struct lease *l)
 {
     bool checked =
         sub_ns(l->now.fast_ns, l->role_since_fast_ns) > l->config.timing.check_interval_ns && l->hook.id == 0;
@@ -76,7 +76,7 @@ static void judge_running_controller(struct lease *l)
         l->verdict.good_fast_ns = l->now.fast_ns;
 }
 
-static void judge_failed_controller(struct lease *l)
+static void record_failure(struct lease *l)
 {
     struct lease_verdict *v = &l->verdict;
 
@@ -87,7 +87,7 @@ static void judge_failed_controller(struct lease *l)
 
 static void handle_controller_failure(struct lease *l, struct lease_commands *out)
 {
-    judge_failed_controller(l);
+    record_failure(l);
     l->restart.wanted = l->restart.used < l->config.settings.max_restarts;
     if (l->restart.wanted)
         l->restart.due_fast_ns = from_now(l, restart_pause_ns(l->restart.used++));
@@ -244,7 +244,7 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
         return;
     }
     lease_start_check_if_due(l, out);
-    judge_running_controller(l);
+    record_good_start(l);
     send_renewal_if_due(l, out);
 }
 

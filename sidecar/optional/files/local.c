@@ -175,7 +175,7 @@ enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct prob
     return write_file(state_dir, SEED_FILE, "", 0, problem);
 }
 
-bool local_tell_worker(const char *run_dir, char command)
+bool local_notify_worker(const char *run_dir, char command)
 {
     _cleanup_(closep) int fd = open(FSIO_PATH(run_dir, SYNC_FIFO), O_WRONLY | O_NONBLOCK | O_CLOEXEC);
 

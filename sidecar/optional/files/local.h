@@ -46,4 +46,4 @@ enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *
 enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct problem *ret_problem);
 
 /* Writes @command to the worker's FIFO. False: no worker runs. */
-bool local_tell_worker(const char *run_dir, char command);
+bool local_notify_worker(const char *run_dir, char command);

@@ -66,8 +66,8 @@ void protocol_publish_withheld(struct sync_protocol *p);
 
 /* protocol_verdict.c */
 void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *commit);
-void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns);
-void protocol_judge_stored(struct sync_protocol *p);
+void protocol_record_health(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns);
+void protocol_record_first_snapshot(struct sync_protocol *p);
 struct sync_step protocol_record_start_if_due(struct sync_protocol *p);
 
 /* Do all local file changes come from a controller that failed without ever running well (R24)? */

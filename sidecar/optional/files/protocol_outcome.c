@@ -63,7 +63,7 @@ void protocol_set_order(struct sync_protocol *p, const struct lease_sync_order *
         p->candidate = 0;
     if (order->crashed && !p->order.crashed)
         record_end(p, SYNC_END_FAILED);
-    protocol_judge_order(p, order, now_ns);
+    protocol_record_health(p, order, now_ns);
     p->order = *order;
 }
 
@@ -142,7 +142,7 @@ void protocol_set_stored(struct sync_protocol *p)
     protocol_note_unstored(p, p->scan.change_ns);
     p->problem = p->store_problem = no_problem;
     p->failed_commits = 0;
-    protocol_judge_stored(p);
+    protocol_record_first_snapshot(p);
     p->seed_spent = p->seed.present && p->scan.has_all_paths;
     if (p->flush_ns != 0 && p->scan.began_ns >= p->flush_ns && !preparing(p))
         protocol_end_flush(p, true);

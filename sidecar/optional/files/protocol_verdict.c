@@ -43,7 +43,7 @@ void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *comm
  * The core decides whether the start was good (R22.3), and tells us in @order. Saves that result, because the
  * next order may lack it.
  */
-void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns)
+void protocol_record_health(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns)
 {
     struct sync_verdict *v = &p->verdict;
 
@@ -59,7 +59,7 @@ void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order
  * Records the head as the start's snapshot, if the start began on files that were in no snapshot. The first
  * whole snapshot is the closest to those files. Call when the head equals the files on the disk.
  */
-void protocol_judge_stored(struct sync_protocol *p)
+void protocol_record_first_snapshot(struct sync_protocol *p)
 {
     struct sync_verdict *v = &p->verdict;
 
