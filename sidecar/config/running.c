@@ -114,6 +114,7 @@ bool config_running_compare(const struct config *c, struct config_changes *ret)
         if (!option_differs(c, o, saved))
             continue;
         strbuf_append_item(names, CONFIG_NAMES_SIZE, o->name);
+        ret->address_needs_reload |= names == ret->need_reload && strcmp(o->name, "address") == 0;
         if (o->flags & OPTION_SETUP)
             wordlist_add(ret->need_setup, sizeof ret->need_setup, o->name);
     }

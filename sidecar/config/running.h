@@ -39,6 +39,7 @@ void config_running_save(const struct config *active, const struct config *loade
 struct config_changes {
     char need_reload[CONFIG_NAMES_SIZE], need_restart[CONFIG_NAMES_SIZE];
     char need_setup[CONFIG_NAMES_SIZE]; /* changed or refused, with OPTION_SETUP; as in util/wordlist.h */
+    bool address_needs_reload;
     bool reloaded; /* the sidecar has accepted this very file, so another reload would not help */
 };
 

@@ -94,7 +94,7 @@ static bool own_address_is_unknown(const struct check_facts *facts)
 
     return h->sidecar_running &&
            (!h->running_member[0] || strcmp(h->running_member, facts->config->member) == 0) &&
-           (facts->config->address_network[0] || strstr(h->changes.need_reload, "address"));
+           (facts->config->address_network[0] || h->changes.address_needs_reload);
 }
 
 /* Two live sidecars with the same name share one row. A foreign address in the row shows the duplicate. */

@@ -64,8 +64,8 @@ static const char *extract_line(char *entry, enum hook_kind hook)
     const char *line = unquote(field + strlen(FIELD));
     bool is_other = strstr(entry, " hook=") && !strstr(entry, FORMAT(32, " hook=%s ", hook_kind_name(hook)));
 
-    return is_other || starts_with(line, SCRIPTS_NOTICE) || strstr(line, " is stale, and was removed") ? NULL
-                                                                                                       : line;
+    return is_other || starts_with(line, SCRIPTS_NOTICE) || strstr(line, SCRIPTS_STALE_PID_FILE) ? NULL
+                                                                                                 : line;
 }
 
 struct last_lines {

@@ -253,12 +253,13 @@ static int print_failure(const struct cli_options *o, int r, bool timed_out, boo
             "loaded. Nothing was changed; set password_file, or load the plugin on every node",
             step);
     case SCHEMA_NO_PRIVILEGE:
+    case SCHEMA_NO_SUPER:
         output_error("init must change the database, and account %s may not do that: it lacks "
                      "%s. Nothing was changed; run init as an administrator (--user)%s",
                      o->user ? o->user : "root", step,
-                     strstr(step, "SUPER") ? ". SUPER is not needed while the server has "
-                                             "log_bin_trust_function_creators = 1"
-                                           : "");
+                     r == SCHEMA_NO_SUPER ? ". SUPER is not needed while the server has "
+                                            "log_bin_trust_function_creators = 1"
+                                          : "");
         admin_advise_dba(o);
         return CLI_FAILED;
     case SCHEMA_ROLE_DENIED:

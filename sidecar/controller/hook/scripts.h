@@ -10,9 +10,10 @@
  * Prefixes of the lines that hooks/scripts itself prints. Only such lines go into the database, because the
  * user's scripts may print secrets.
  */
-#define SCRIPTS_NOTICE        "galera-lease: "
-#define SCRIPTS_ROGUE_NOTICE  SCRIPTS_NOTICE "rogue: "
-#define SCRIPTS_LOST_PID_FILE "the pid file does not name the daemon" /* follows SCRIPTS_NOTICE */
+#define SCRIPTS_NOTICE         "galera-lease: "
+#define SCRIPTS_ROGUE_NOTICE   SCRIPTS_NOTICE "rogue: "
+#define SCRIPTS_STALE_PID_FILE " is stale, and was removed"            /* follows the path */
+#define SCRIPTS_LOST_PID_FILE  "the pid file does not name the daemon" /* follows SCRIPTS_NOTICE */
 
 /* Empty: not given. The commands are lines for /bin/sh. */
 struct hook_scripts {

@@ -159,7 +159,8 @@ static void remove_if_stale(const struct scripts *s)
 
     if (pid == 0)
         _exit(pid_file_remove(s->options->pid_file) < 0);
-    printf("%s is stale, %s\n", s->options->pid_file, await_exit(pid) == 0 ? "and was removed" : "but stays");
+    printf("%s%s\n", s->options->pid_file,
+           await_exit(pid) == 0 ? SCRIPTS_STALE_PID_FILE : " is stale, but stays");
 }
 
 /*

@@ -42,12 +42,13 @@ struct schema_plan {
 enum schema_result {
     SCHEMA_OK = 0,
     SCHEMA_FAILED, /* see the error and @ret_step */
-    /* The next eight results mean that nothing was changed. */
+    /* The next nine results mean that nothing was changed. */
     SCHEMA_TOO_NEW,         /* the database has a version that this program does not know */
     SCHEMA_FOREIGN_ACCOUNT, /* the account in @ret_step is used for something else */
     SCHEMA_LOGIN_DIFFERS,   /* the account in @ret_step has other credentials */
     SCHEMA_NO_SOCKET_LOGIN, /* the account in @ret_step needs a plugin that is not loaded */
     SCHEMA_NO_PRIVILEGE,    /* parts are missing, and the account lacks what @ret_step names */
+    SCHEMA_NO_SUPER,        /* the same, and SUPER is among them */
     SCHEMA_ROLE_DENIED,     /* our account lacks the right to grant the role that @ret_step names */
     SCHEMA_ROLE_ORPHANED,   /* no account at all has the right to grant that role */
     SCHEMA_ROLES_UNSAFE,    /* this Percona XtraDB Cluster node might not replicate CREATE ROLE */

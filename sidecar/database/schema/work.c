@@ -10,9 +10,9 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
-/* Lists the privileges that sql/ needs and that neither the account nor its active role has. */
-static void list_missing_privileges(enum server server, const struct table *grants, const struct table *facts,
-                                    char *buf, size_t size)
+/* Lists the privileges that sql/ needs and that the account and its active role lack. Returns the refusal. */
+static int list_missing_privileges(enum server server, const struct table *grants, const struct table *facts,
+                                   char *buf, size_t size)
 {
     bool super_defines = table_equals(facts, 0, 0, "1"), needs_super = table_equals(facts, 0, 1, "1"),
          exists = table_equals(facts, 0, 2, "1");
@@ -57,6 +57,7 @@ static void list_missing_privileges(enum server server, const struct table *gran
                                  privileges[i].schema && privileges[i].schema != ours
                                      ? FORMAT(16, " ON %s.*", privileges[i].schema)
                                      : "");
+    return needs_super && !has_super ? SCHEMA_NO_SUPER : SCHEMA_NO_PRIVILEGE;
 }
 
 int schema_work_survey(struct schema_work *w)
@@ -129,11 +130,11 @@ int schema_work_check_privileges(struct schema_work *w)
     facts = blocking_query_or_null(w->sink->db, "%s", sink_dialect(w->sink)->schema->privilege_facts);
     if (!grants || !facts)
         return sink_require_reads(w->sink);
-    list_missing_privileges(w->sink->server, grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
+    r = list_missing_privileges(w->sink->server, grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])
         return 0;
     if (w->parts_missing || schema_layout_must_change(w))
-        return SCHEMA_NO_PRIVILEGE;
+        return r;
     w->skip_schema = true; /* the schema works without the update */
     report_skip_once(w, "left as it is: this account lacks ", w->sink->step);
     return 0;

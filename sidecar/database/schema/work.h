@@ -28,7 +28,7 @@ struct schema_work {
 /* Reads the schema, and sets the fields from `survey` to `skip_schema`, and `wanted_layout`. */
 int schema_work_survey(struct schema_work *work);
 
-/* Checks our account's privileges. SCHEMA_NO_PRIVILEGE: it lacks one for a required change. */
+/* Checks our account's privileges. SCHEMA_NO_PRIVILEGE, SCHEMA_NO_SUPER: it lacks a required one. */
 int schema_work_check_privileges(struct schema_work *work);
 
 /* Like the above, for what a complete schema may still need: the lease's row and the accounts. */

@@ -174,7 +174,7 @@ static void test_init_without_super_changes_nothing(void **state)
     struct blocking *dba = open_as("dba", "d", false, &error);
 
     assert_non_null(dba);
-    assert_int_equal(schema_apply(dba, &plan, step, &error), SCHEMA_NO_PRIVILEGE);
+    assert_int_equal(schema_apply(dba, &plan, step, &error), SCHEMA_NO_SUPER);
     assert_string_equal(step, "SUPER");
     exec_expect(root, "SELECT 1 FROM galera_lease.alarms", ER_NO_SUCH_TABLE);
     exec_expect(root, "SET GLOBAL log_bin_trust_function_creators = 1", 0);
