@@ -13,8 +13,8 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
-#define FILE_NAME "options"
 #define FILE_SIZE 16384
 #define LINE_SIZE 128
 
@@ -66,7 +66,7 @@ const char *config_real_path(const struct config *c, char ret[PATH_MAX])
 /* After the header, a line has the name, the digest, and "set" or "default". */
 void config_running_save(const struct config *c, const struct config *loaded, const char *real_path)
 {
-    const char *path = FSIO_PATH(c->run_dir, FILE_NAME);
+    const char *path = FSIO_PATH(c->run_dir, RUN_OPTIONS);
     char buffer[FILE_SIZE];
     struct strbuf text;
 
@@ -101,7 +101,7 @@ bool config_running_compare(const struct config *c, struct config_changes *ret)
     const char *header = FORMAT(FILE_SIZE, "%s %s\n", build_version, config_real_path(c, path));
 
     *ret = (struct config_changes){0};
-    if (fsio_read(FSIO_PATH(c->run_dir, FILE_NAME), saved, sizeof saved, NULL) < 0 ||
+    if (fsio_read(FSIO_PATH(c->run_dir, RUN_OPTIONS), saved, sizeof saved, NULL) < 0 ||
         !starts_with(saved, header))
         return false;
     ret->reloaded = strtoull(saved + strlen(header), NULL, 16) == whole_digest(c);

@@ -10,19 +10,6 @@
 
 #define CONFIG_NAMES_SIZE 1024
 
-/*
- * In run_dir: asks the sidecar to restart for a changed sandbox. It waits until that would stop no
- * controller.
- */
-#define CONFIG_RESTART_FILE "restart-as-follower"
-
-/*
- * In run_dir: locked during a reload of the sidecar's service. If `enable` holds the lock, the reload skips
- * the steps that `enable` has just done. The sidecar does not restart during the lock, because systemd would
- * report the reload as failed.
- */
-#define CONFIG_RELOAD_LOCK "reload.lock"
-
 /* Equal values have equal digests. */
 uint64_t config_option_digest(const struct config *config, const struct option_row *option);
 

@@ -13,6 +13,7 @@
 #include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 struct command command_from_environment(void)
 {
@@ -33,7 +34,7 @@ struct command_start command_read_start(const char *run_dir)
     uint64_t ticks = 0;
     const char *rest;
 
-    if (fsio_read(FSIO_PATH(run_dir, COMMAND_STARTED_FILE), text, sizeof text, NULL) < 0 ||
+    if (fsio_read(FSIO_PATH(run_dir, RUN_PROCESS_STARTED), text, sizeof text, NULL) < 0 ||
         !(rest = clocks_skip_boot_id(text)))
         return start;
     if (strcmp(rest, " - - none\n") == 0)
@@ -65,7 +66,7 @@ static int write_started(const char *run_dir, const char *fields)
     if (r < 0)
         return r;
     snprintf(line, sizeof line, "%s %s", boot, fields);
-    return write_line(run_dir, COMMAND_STARTED_FILE, line);
+    return write_line(run_dir, RUN_PROCESS_STARTED, line);
 }
 
 int command_record_start(const char *run_dir, uint64_t first, int part, const char *log)
@@ -78,9 +79,9 @@ int command_record_start(const char *run_dir, uint64_t first, int part, const ch
              number);
     int r = write_started(run_dir, fields);
 
-    write_line(run_dir, COMMAND_LOG_PATH_FILE, log);
+    write_line(run_dir, RUN_LOG_PATH, log);
     if (log[0])
-        write_line(run_dir, COMMAND_UNREPORTED_LOG_FILE, log);
+        write_line(run_dir, RUN_UNREPORTED_LOG, log);
     return r;
 }
 
@@ -91,15 +92,15 @@ void command_record_stop(const char *run_dir)
 
 void command_read_log_path(const char *run_dir, char *ret, size_t size)
 {
-    if (fsio_read(FSIO_PATH(run_dir, COMMAND_LOG_PATH_FILE), ret, size, NULL) == 0 && ret[0] == '/')
+    if (fsio_read(FSIO_PATH(run_dir, RUN_LOG_PATH), ret, size, NULL) == 0 && ret[0] == '/')
         ret[strcspn(ret, "\n")] = '\0';
     else
-        snprintf(ret, size, "%s/controller.log", run_dir);
+        snprintf(ret, size, "%s/" RUN_CONTROLLER_LOG, run_dir);
 }
 
 bool command_take_log_path(const char *run_dir, char ret_log[PATH_MAX])
 {
-    const char *path = FSIO_PATH(run_dir, COMMAND_UNREPORTED_LOG_FILE);
+    const char *path = FSIO_PATH(run_dir, RUN_UNREPORTED_LOG);
 
     if (fsio_read(path, ret_log, PATH_MAX, NULL) < 0 || unlink(path) < 0)
         return false;
@@ -152,7 +153,7 @@ static bool exit_is_reported(const char *run_dir)
 {
     struct stat st;
 
-    return stat(FSIO_PATH(run_dir, COMMAND_UNREPORTED_LOG_FILE), &st) < 0 ? errno == ENOENT : st.st_size == 0;
+    return stat(FSIO_PATH(run_dir, RUN_UNREPORTED_LOG), &st) < 0 ? errno == ENOENT : st.st_size == 0;
 }
 
 bool command_known_stopped(const struct command *c)

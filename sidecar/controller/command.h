@@ -11,15 +11,6 @@
 #include "controller/scan.h"
 #include "controller/state.h"
 
-/* "BOOT PID START PART". PART is the tree's number, empty without a supervisor, or "none" after the stop. */
-#define COMMAND_STARTED_FILE "process.started"
-/*
- * Holds the path of the command's log. A hook removes this file when it stops the command or reports its end.
- */
-#define COMMAND_UNREPORTED_LOG_FILE "process.output"
-/* Holds the same path, but is not removed at a stop, so that the sidecar can name the log in its reports. */
-#define COMMAND_LOG_PATH_FILE "process.log"
-
 struct command {
     const char *run_dir, *state_dir, *lease, *member;
     const char *cgroup; /* only for the hook; empty: none */

@@ -9,6 +9,7 @@
 #include "controller/unit.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
+#include "util/run_dir.h"
 
 #define POLL_MAX_MS 20 /* a stop that cannot be confirmed must not keep a CPU busy */
 
@@ -68,11 +69,11 @@ bool controller_confirm_stop(const struct controller_ref *ref)
 void controller_record_exit(const char *run_dir, uint64_t epoch, const char *text)
 {
     /* A failure is ignored: the sidecar's warning then only lacks the cause of the exit. */
-    fsio_replace_printf(FSIO_PATH(run_dir, CONTROLLER_EXIT_FILE), 0644, "%" PRIu64 " %.200s\n", epoch, text);
+    fsio_replace_printf(FSIO_PATH(run_dir, RUN_CONTROLLER_EXIT), 0644, "%" PRIu64 " %.200s\n", epoch, text);
 }
 
 void controller_record_force(const char *run_dir, const char *why)
 {
     /* If this fails, only the hook's output tells of the kill. */
-    fsio_replace_printf(FSIO_PATH(run_dir, CONTROLLER_FORCE_FILE), 0644, "%.200s", why);
+    fsio_replace_printf(FSIO_PATH(run_dir, RUN_CONTROLLER_FORCED), 0644, "%.200s", why);
 }

@@ -15,14 +15,8 @@
 #include "controller/proc/tree.h"
 #include "controller/state.h"
 
-#define CONTROLLER_EXIT_FILE  "controller.exit"   /* in run_dir: "EPOCH TEXT" */
-#define CONTROLLER_FORCE_FILE "controller.forced" /* in run_dir: "TEXT" */
-
 /* R9.4: a controller that recycles has crashed if it exits sooner than this. */
 #define CONTROLLER_RECYCLE_MIN_S 5
-
-/* In run_dir: see lease/state/leader_file.h. */
-#define CONTROLLER_LEADER_FILE "leads"
 
 /* Only run_dir is required. The rest finds the controller even if its records are missing. */
 struct controller_ref {

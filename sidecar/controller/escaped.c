@@ -12,6 +12,7 @@
 #include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/parse.h"
+#include "util/run_dir.h"
 
 /*
  * The directory's name includes the boot id, because pidrefs and inode numbers mean nothing in another boot.
@@ -21,7 +22,7 @@ static const char *links_path(const char *run_dir, char ret[PATH_MAX])
     char boot[CLOCKS_BOOT_ID_SIZE] = "";
 
     clocks_boot_id(boot);
-    snprintf(ret, PATH_MAX, "%s/unit.escaped.%s", run_dir, boot);
+    snprintf(ret, PATH_MAX, "%s/" RUN_ESCAPED_PREFIX "%s", run_dir, boot);
     return ret;
 }
 

@@ -7,6 +7,7 @@
 #include "controller/unit.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/run_dir.h"
 
 #define CGROUPS_MAX 65 /* 64 units, and the promote hook */
 
@@ -19,7 +20,7 @@ static bool is_ours_to_freeze(const struct record_entry *e)
 static int list_cgroups(const char *run_dir, const char *cgroup, struct record_entry ret[CGROUPS_MAX])
 {
     _cleanup_(fclosep) FILE *units = NULL;
-    int r = unit_is_detached(run_dir) ? -ENOENT : record_open(run_dir, UNIT_RECORD, &units);
+    int r = unit_is_detached(run_dir) ? -ENOENT : record_open(run_dir, RUN_UNIT_RECORD, &units);
 
     ret[0] = (struct record_entry){.name = "promote"};
     snprintf(ret[0].cgroup, sizeof ret[0].cgroup, "%s", cgroup);
@@ -34,7 +35,7 @@ int freezer_freeze(const char *run_dir, const char *cgroup)
 {
     _cleanup_(freep) struct record_entry *entries = malloc(CGROUPS_MAX * sizeof *entries);
     int count = entries ? list_cgroups(run_dir, cgroup, entries) : -ENOMEM;
-    int r = count > 0 ? record_write(run_dir, FREEZER_RECORD, entries, (size_t)count) : 0;
+    int r = count > 0 ? record_write(run_dir, RUN_PAUSED, entries, (size_t)count) : 0;
 
     if (r < 0)
         return r;
@@ -48,7 +49,7 @@ static bool for_all(const char *run_dir, bool (*visit)(const char *cgroup))
 {
     _cleanup_(fclosep) FILE *record = NULL;
     struct record_entry entry;
-    int r = record_open(run_dir, FREEZER_RECORD, &record);
+    int r = record_open(run_dir, RUN_PAUSED, &record);
     bool all = true;
 
     while (record && (r = record_next(record, &entry)) > 0)
@@ -75,6 +76,6 @@ bool freezer_end(const char *run_dir)
 {
     if (!freezer_thaw(run_dir))
         return false;
-    unlink(FSIO_PATH(run_dir, FREEZER_RECORD));
+    unlink(FSIO_PATH(run_dir, RUN_PAUSED));
     return true;
 }

@@ -10,8 +10,6 @@
  */
 #include <stdbool.h>
 
-#define FREEZER_RECORD "paused" /* record.h */
-
 /*
  * Freezes the units, and the promote hook's @cgroup, which may be empty. It leaves out a cgroup that has no
  * process, that we may not freeze, or that another program has frozen. Returns the number of cgroups, or a

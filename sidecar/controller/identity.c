@@ -17,6 +17,7 @@
 #include "util/fsio.h"
 #include "util/hash.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 #define YOUNG_MS    60000
 #define UNREAD_FILE "-"
@@ -202,8 +203,8 @@ static const char *load(const char *run_dir, const char *name, char ret[IDENTITY
 struct identities identity_load_known(const char *run_dir, const char *holder_text)
 {
     char own[IDENTITY_TEXT_SIZE], holder[IDENTITY_TEXT_SIZE];
-    const char *const texts[] = {load(run_dir, IDENTITY_OWN_FILE, own),
-                                 load(run_dir, IDENTITY_HOLDER_FILE, holder), holder_text};
+    const char *const texts[] = {load(run_dir, RUN_IDENTITY, own), load(run_dir, RUN_HOLDER_IDENTITY, holder),
+                                 holder_text};
     struct identities known = {0};
 
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
@@ -220,7 +221,7 @@ bool identity_has_program(const struct identity *id)
 void identity_record(const char *run_dir, uint64_t process, uint64_t age_ms, enum identity_writer writer)
 {
     char text[IDENTITY_TEXT_SIZE], known[IDENTITY_TEXT_SIZE];
-    const char *own = load(run_dir, IDENTITY_OWN_FILE, known);
+    const char *own = load(run_dir, RUN_IDENTITY, known);
     struct identity id;
 
     if (age_ms >= YOUNG_MS && identity_parse(own, &id) && id.arguments != 0)
@@ -238,7 +239,7 @@ void identity_record(const char *run_dir, uint64_t process, uint64_t age_ms, enu
     }
     identity_format(&id, text);
     if (strcmp(text, own) != 0) /* if this fails, the next check tries again */
-        fsio_replace_printf(FSIO_PATH(run_dir, IDENTITY_OWN_FILE), 0644, "%s", text);
+        fsio_replace_printf(FSIO_PATH(run_dir, RUN_IDENTITY), 0644, "%s", text);
 }
 
 /* A lease that only chooses a host runs `sleep infinity`. Other programs run that, too, and do no harm. */

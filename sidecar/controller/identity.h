@@ -16,10 +16,8 @@
 
 #include "util/problem.h"
 
-#define IDENTITY_TEXT_SIZE   160
-#define IDENTITY_MIN_AGE_MS  2000
-#define IDENTITY_OWN_FILE    "identity" /* in run_dir */
-#define IDENTITY_HOLDER_FILE "identity.holder"
+#define IDENTITY_TEXT_SIZE  160
+#define IDENTITY_MIN_AGE_MS 2000
 
 enum identity_writer { IDENTITY_WRITER_UNKNOWN, IDENTITY_WRITER_ROOT, IDENTITY_WRITER_USER };
 

@@ -8,8 +8,7 @@
 #include <sys/un.h>
 
 #include "util/cleanup.h"
-
-#define SOCKET_FILE "once.socket"
+#include "util/run_dir.h"
 
 /* The path goes through /proc, because that of run_dir may be too long for a socket. */
 static int open_socket(const char *run_dir, bool listens)
@@ -20,9 +19,9 @@ static int open_socket(const char *run_dir, bool listens)
 
     if (fd < 0)
         return -errno;
-    snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" SOCKET_FILE, directory);
+    snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" RUN_ONCE_SOCKET, directory);
     if (listens)
-        unlinkat(directory, SOCKET_FILE, 0);
+        unlinkat(directory, RUN_ONCE_SOCKET, 0);
     if (listens ? bind(fd, (struct sockaddr *)&address, sizeof address) < 0 || listen(fd, 1) < 0
                 : connect(fd, (struct sockaddr *)&address, sizeof address) < 0)
         return -errno;

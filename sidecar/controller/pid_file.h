@@ -11,8 +11,6 @@
 
 #include "controller/identity.h"
 
-#define PID_FILE_COPY_RECORD "copy.record" /* record.h: a probable copy that is being stopped */
-
 /* With the slash at its end. Needs util/format.h. */
 #define PID_FILE_DIRECTORY(path) FORMAT(PATH_MAX, "%.*s", (int)(basename(path) - (path)), path)
 

@@ -8,13 +8,14 @@
 #include "controller/record.h"
 #include "controller/scan.h"
 #include "util/cleanup.h"
+#include "util/run_dir.h"
 
 int process_write_record(const char *run_dir, const char *cgroup, uint64_t main_process)
 {
     struct record_entry entry = {.kind = RECORD_DAEMON, .name = "promote", .main = main_process};
 
     snprintf(entry.cgroup, sizeof entry.cgroup, "%s", cgroup ? cgroup : "");
-    return record_write(run_dir, PROCESS_RECORD, &entry, 1);
+    return record_write(run_dir, RUN_PROCESS_RECORD, &entry, 1);
 }
 
 /* The entry is empty if there is no record, as after a promote by an earlier version. */
@@ -23,7 +24,7 @@ static struct record_entry read_record(const char *run_dir)
     _cleanup_(fclosep) FILE *record = NULL;
     struct record_entry entry;
 
-    if (record_open(run_dir, PROCESS_RECORD, &record) < 0 || record_next(record, &entry) <= 0)
+    if (record_open(run_dir, RUN_PROCESS_RECORD, &record) < 0 || record_next(record, &entry) <= 0)
         return (struct record_entry){0};
     return entry;
 }

@@ -7,7 +7,6 @@
 #include "controller/controller.h"
 
 #define PROCESS_PROGRAM "galera-lease-process"
-#define PROCESS_RECORD  "process.record" /* record.h: the cgroup, and the main process of a command */
 
 /* @cgroup may be NULL or empty, and @main_process 0. Returns 0 or a negative errno. */
 int process_write_record(const char *run_dir, const char *cgroup, uint64_t main_process);

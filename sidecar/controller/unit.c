@@ -16,10 +16,8 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
+#include "util/run_dir.h"
 
-#define SUSPENDED_GATE "unit.suspended-gate"
-#define CANCELLED_FILE "unit.cancelled"
-#define DETACHED_FILE  "unit.detached"
 /* The time limit of the search for escaped processes, which delays a kill. */
 #define TRACK_MAX_NS UINT64_C(100000000)
 
@@ -44,11 +42,12 @@ static struct cursor cursor_open(const char *run_dir)
      * Test for the record before opening it. That shows that there are no units even if descriptors have run
      * out.
      */
-    int r =
-        fsio_exists(FSIO_PATH(run_dir, UNIT_RECORD)) ? record_open(run_dir, UNIT_RECORD, &c.record) : -errno;
+    int r = fsio_exists(FSIO_PATH(run_dir, RUN_UNIT_RECORD))
+                ? record_open(run_dir, RUN_UNIT_RECORD, &c.record)
+                : -errno;
 
     c.incomplete = r < 0 && !is_missing(r);
-    r = fsio_read(FSIO_PATH(run_dir, UNIT_LEGACY_RECORD), c.legacy_cgroup, sizeof c.legacy_cgroup, NULL);
+    r = fsio_read(FSIO_PATH(run_dir, RUN_LEGACY_RECORD), c.legacy_cgroup, sizeof c.legacy_cgroup, NULL);
     c.legacy_cgroup[r < 0 ? 0 : strcspn(c.legacy_cgroup, "\n")] = '\0';
     return c;
 }
@@ -117,7 +116,7 @@ bool unit_has_record(const char *run_dir)
 {
     _cleanup_(fclosep) FILE *record = NULL;
 
-    return record_open(run_dir, UNIT_RECORD, &record) == 0;
+    return record_open(run_dir, RUN_UNIT_RECORD, &record) == 0;
 }
 
 bool unit_known_stopped(const char *run_dir)
@@ -181,8 +180,8 @@ void unit_remove_records(const char *run_dir)
     unit_gate_close(run_dir);
     if (unit_probe(run_dir) != CONTROLLER_STOPPED)
         return;
-    unlink(FSIO_PATH(run_dir, UNIT_LEGACY_RECORD));
-    unlink(FSIO_PATH(run_dir, UNIT_RECORD));
+    unlink(FSIO_PATH(run_dir, RUN_LEGACY_RECORD));
+    unlink(FSIO_PATH(run_dir, RUN_UNIT_RECORD));
     escaped_clear(run_dir);
     unit_attach(run_dir);
 }
@@ -191,41 +190,41 @@ int unit_detach(const char *run_dir)
 {
     int r = fsio_mkdir_public(run_dir);
 
-    return r < 0 ? r : fsio_replace(FSIO_PATH(run_dir, DETACHED_FILE), "", 0, 0644, false);
+    return r < 0 ? r : fsio_replace(FSIO_PATH(run_dir, RUN_UNIT_DETACHED), "", 0, 0644, false);
 }
 
 bool unit_is_detached(const char *run_dir)
 {
-    return fsio_exists(FSIO_PATH(run_dir, DETACHED_FILE));
+    return fsio_exists(FSIO_PATH(run_dir, RUN_UNIT_DETACHED));
 }
 
 void unit_attach(const char *run_dir)
 {
-    unlink(FSIO_PATH(run_dir, DETACHED_FILE));
+    unlink(FSIO_PATH(run_dir, RUN_UNIT_DETACHED));
 }
 
 int unit_gate_open(const char *run_dir, uint64_t epoch)
 {
-    fsio_empty_dir(FSIO_PATH(run_dir, UNIT_STARTED_DIR));
-    return fsio_replace_printf(FSIO_PATH(run_dir, UNIT_GATE), 0600, "epoch %" PRIu64 "\n", epoch);
+    fsio_empty_dir(FSIO_PATH(run_dir, RUN_STARTED_DIR));
+    return fsio_replace_printf(FSIO_PATH(run_dir, RUN_GATE), 0600, "epoch %" PRIu64 "\n", epoch);
 }
 
 bool unit_gate_is_open(const char *run_dir)
 {
-    return fsio_exists(FSIO_PATH(run_dir, UNIT_GATE));
+    return fsio_exists(FSIO_PATH(run_dir, RUN_GATE));
 }
 
 /* Removes the suspended gate first, so that a concurrent unit_gate_resume() cannot reopen the gate. */
 void unit_gate_close(const char *run_dir)
 {
-    unlink(FSIO_PATH(run_dir, SUSPENDED_GATE));
-    unlink(FSIO_PATH(run_dir, UNIT_GATE));
+    unlink(FSIO_PATH(run_dir, RUN_SUSPENDED_GATE));
+    unlink(FSIO_PATH(run_dir, RUN_GATE));
 }
 
 void unit_record_start_cancelled(const char *run_dir, uint64_t epoch)
 {
     /* If this fails, the start counts as failed. */
-    fsio_replace_printf(FSIO_PATH(run_dir, CANCELLED_FILE), 0644, "%" PRIu64, epoch);
+    fsio_replace_printf(FSIO_PATH(run_dir, RUN_UNIT_CANCELLED), 0644, "%" PRIu64, epoch);
 }
 
 bool unit_start_was_cancelled(const char *run_dir, uint64_t epoch)
@@ -233,13 +232,13 @@ bool unit_start_was_cancelled(const char *run_dir, uint64_t epoch)
     char wanted[32], found[32];
 
     snprintf(wanted, sizeof wanted, "%" PRIu64, epoch);
-    return fsio_read(FSIO_PATH(run_dir, CANCELLED_FILE), found, sizeof found, NULL) == 0 &&
+    return fsio_read(FSIO_PATH(run_dir, RUN_UNIT_CANCELLED), found, sizeof found, NULL) == 0 &&
            strcmp(found, wanted) == 0;
 }
 
 int unit_gate_record_started(const char *run_dir, const char *unit)
 {
-    const char *started = FSIO_PATH(run_dir, UNIT_STARTED_DIR);
+    const char *started = FSIO_PATH(run_dir, RUN_STARTED_DIR);
 
     mkdir(started, 0755);
     _cleanup_(closep) int fd = open(FSIO_PATH(started, unit), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
@@ -249,11 +248,11 @@ int unit_gate_record_started(const char *run_dir, const char *unit)
 
 void unit_gate_suspend(const char *run_dir)
 {
-    if (rename(FSIO_PATH(run_dir, UNIT_GATE), FSIO_PATH(run_dir, SUSPENDED_GATE)) < 0)
-        unlink(FSIO_PATH(run_dir, UNIT_GATE));
+    if (rename(FSIO_PATH(run_dir, RUN_GATE), FSIO_PATH(run_dir, RUN_SUSPENDED_GATE)) < 0)
+        unlink(FSIO_PATH(run_dir, RUN_GATE));
 }
 
 void unit_gate_resume(const char *run_dir)
 {
-    rename(FSIO_PATH(run_dir, SUSPENDED_GATE), FSIO_PATH(run_dir, UNIT_GATE));
+    rename(FSIO_PATH(run_dir, RUN_SUSPENDED_GATE), FSIO_PATH(run_dir, RUN_GATE));
 }

@@ -17,13 +17,6 @@
 
 #include "controller/state.h"
 
-/* In run_dir. */
-#define UNIT_RECORD        "unit.record"                 /* record.h */
-#define UNIT_ENV_FILE      "controller.env"              /* the lease variables for the units */
-#define UNIT_GATE          "only-galera-lease-starts-it" /* systemd shows this name if it refuses a start */
-#define UNIT_STARTED_DIR   "started-by-galera-lease"     /* a file for each daemon that may not start again */
-#define UNIT_LEGACY_RECORD "unit.cgroup" /* "CGROUP\nUNIT\n", for guardians and copied hooks of 0.1.0 */
-
 /* Is anything left, or can anything start? CONTROLLER_STOPPED also if the controller is not a unit. */
 enum controller_state unit_probe(const char *run_dir);
 
@@ -70,7 +63,7 @@ void unit_record_start_cancelled(const char *run_dir, uint64_t epoch);
 bool unit_start_was_cancelled(const char *run_dir, uint64_t epoch);
 
 /*
- * The drop-in of version 0.1.0 does not know UNIT_STARTED_DIR, so an open gate would let a daemon start twice
+ * The drop-in of version 0.1.0 does not know RUN_STARTED_DIR, so an open gate would let a daemon start twice
  * in an epoch. unit_gate_suspend() therefore renames the gate after the start. unit_gate_resume() renames it
  * back once that drop-in is replaced. After unit_gate_close() it does nothing.
  */

@@ -12,6 +12,7 @@
 #include "util/advice.h"
 #include "util/fsio.h"
 #include "util/log.h"
+#include "util/run_dir.h"
 
 #define HINT "Run {enable} again, and restart the sidecar"
 
@@ -54,7 +55,7 @@ bool confinement_allows_config(const struct config *c)
 static bool reload_is_unfinished(const struct sidecar *sc)
 {
     return condition_holds(sc, CONDITION_CORRECTION) || condition_holds(sc, CONDITION_ENABLE) ||
-           fsio_is_locked(FSIO_PATH(sc->config->run_dir, CONFIG_RELOAD_LOCK));
+           fsio_is_locked(FSIO_PATH(sc->config->run_dir, RUN_RELOAD_LOCK));
 }
 
 void confinement_restart_if_due(struct sidecar *sc)

@@ -42,6 +42,7 @@
 #include "util/log.h"
 #include "util/macro.h"
 #include "util/service.h"
+#include "util/run_dir.h"
 
 #define BOOT_ID_LENGTH   (CLOCKS_BOOT_ID_SIZE - 1)
 #define INCARNATION_SIZE (BOOT_ID_LENGTH + LEASE_NONCE_SIZE)
@@ -158,7 +159,7 @@ static int write_incarnation(const struct sidecar *sc, const char *path)
  */
 static void swap_incarnation(const struct sidecar *sc, struct lease_saved_state *saved)
 {
-    const char *path = FSIO_PATH(sc->config->run_dir, "incarnation");
+    const char *path = FSIO_PATH(sc->config->run_dir, RUN_INCARNATION);
     char boot[CLOCKS_BOOT_ID_SIZE];
     char previous[INCARNATION_SIZE + 1];
     size_t length = 0;

@@ -19,10 +19,9 @@
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/service.h"
+#include "util/run_dir.h"
 
 #define OWNER_LOCK_TRIES 50 /* 1 s: a child of a killed sidecar may have the lock until its exec */
-
-#define GUARDIAN_RECORD "guardian" /* in run_dir: the pid and start time of sidecar and guardian */
 
 static const struct timespec pause_20ms = {.tv_nsec = 20000000};
 
@@ -35,7 +34,7 @@ int directories_log_start_error(const struct config *c, const char *path, const 
 
 void directories_record_guardian(const struct config *c, uint64_t guardian)
 {
-    fsio_replace_printf(FSIO_PATH(c->run_dir, GUARDIAN_RECORD), 0600, "%" PRIu64 " %" PRIu64 "\n",
+    fsio_replace_printf(FSIO_PATH(c->run_dir, RUN_GUARDIAN), 0600, "%" PRIu64 " %" PRIu64 "\n",
                         pidref_from_pid(getpid()), guardian);
 }
 
@@ -45,7 +44,7 @@ static uint64_t find_old_guardian(const struct config *c)
     uint64_t sidecar, guardian;
     char text[64];
 
-    if (fsio_read(FSIO_PATH(c->run_dir, GUARDIAN_RECORD), text, sizeof text, NULL) < 0 ||
+    if (fsio_read(FSIO_PATH(c->run_dir, RUN_GUARDIAN), text, sizeof text, NULL) < 0 ||
         sscanf(text, "%" SCNu64 " %" SCNu64, &sidecar, &guardian) != 2)
         return 0;
     return sidecar != 0 && !pidref_alive(sidecar) && pidref_alive(guardian) ? guardian : 0;
@@ -133,7 +132,7 @@ static int lock_owner_file(const char *path)
  */
 static int claim_run_dir(const struct config *c)
 {
-    const char *path = FSIO_PATH(c->run_dir, "owner");
+    const char *path = FSIO_PATH(c->run_dir, RUN_OWNER);
     char own[PATH_MAX], other[PATH_MAX] = "";
 
     if (!realpath(c->state_dir, own))

@@ -31,6 +31,7 @@
 #include "util/thread.h"
 #include "util/utf8.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 /* Options that change together. */
 #define ENDPOINT_OPTIONS                                                                                     \
@@ -309,7 +310,7 @@ static void apply_config(struct reload *r)
     char applied[CONFIG_NAMES_SIZE] = "", *waiting = r->status.waits_for_restart;
 
     waiting[0] = '\0';
-    sc->wants_restart = fsio_exists(FSIO_PATH(c->run_dir, CONFIG_RESTART_FILE));
+    sc->wants_restart = fsio_exists(FSIO_PATH(c->run_dir, RUN_RESTART));
     clear_steps(sc);
     pthread_mutex_lock(&sc->config_lock);
     for (size_t i = 0; i < option_row_count; i++) {
@@ -426,7 +427,7 @@ int reload_start(struct sidecar *sc, struct config *config)
                     advise("Run {enable}: it says why"), "lease=%s options=%s", config->name,
                     LOG_QUOTE(r->refusal.options));
     config_running_save(config, r->refusal.options[0] ? NULL : config, r->real_path);
-    unlink(FSIO_PATH(config->run_dir, CONFIG_RESTART_FILE));
+    unlink(FSIO_PATH(config->run_dir, RUN_RESTART));
     r->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int error = r->fd < 0 ? -errno : loop_watch(sc->loop, r->fd, on_file_read, r);
 

@@ -11,6 +11,7 @@
 #include "lease/trace/replay.h"
 #include "util/fsio.h"
 #include "util/log.h"
+#include "util/run_dir.h"
 
 #define LOGGED_LINES_MAX 12
 #define LOGGED_LINE_SIZE 512
@@ -149,7 +150,7 @@ static void save_ring(const struct sidecar *sc, const char *expression, const ch
 {
     struct ring_assertion a = {
         .event = sc->tracing.current_event, .expression = expression, .file = file, .line = line};
-    const char *path = FSIO_PATH(sc->config->run_dir, "assert.trace");
+    const char *path = FSIO_PATH(sc->config->run_dir, RUN_ASSERT_TRACE);
     int r = ring_save(&sc->tracing.ring, &a, path);
 
     if (r < 0)

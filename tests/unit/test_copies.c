@@ -20,6 +20,7 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 /* The daemon is a copy of sh with a script. The script says when it runs, and then waits without a child. */
 #define DAEMON  "$PWD/sh $PWD/appd --password secret"
@@ -117,7 +118,7 @@ static void test_copy_is_found_however_it_was_called(void **state)
     };
 
     (void)state;
-    shell("! grep secret " IDENTITY_OWN_FILE);
+    shell("! grep secret " RUN_IDENTITY);
     for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
         finish_full_passes();
         pid_t pid = start(lines[i]);
@@ -214,7 +215,7 @@ static void test_user_cannot_have_a_foreign_file_changed(void **state)
 static void test_identity_of_0_5_0_still_proves_a_copy(void **state)
 {
     (void)state;
-    start("rm " IDENTITY_OWN_FILE "; echo $$ >pid; exec " AS_USER DAEMON);
+    start("rm " RUN_IDENTITY "; echo $$ >pid; exec " AS_USER DAEMON);
     assert_int_equal(pid_file_probe("pid", "", dir, "daemon sh sh").owner, PID_COPY);
 }
 
@@ -226,7 +227,7 @@ static void test_shell_of_a_failed_start_hides_no_copy(void **state)
     start("echo $$ >pid; exec " AS_USER DAEMON);
     identity_record(dir, shell_process, 0, IDENTITY_WRITER_USER);
     assert_int_equal(pid_file_probe("pid", "", dir, "").owner, PID_COPY);
-    shell("rm " IDENTITY_OWN_FILE);
+    shell("rm " RUN_IDENTITY);
     identity_record(dir, shell_process, 0, IDENTITY_WRITER_USER);
     assert_int_equal(pid_file_probe("pid", "", dir, "").owner, PID_PROBABLE);
     assert_int_equal(identity_load_known(dir, "").list[0].writer, IDENTITY_WRITER_USER);

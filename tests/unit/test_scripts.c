@@ -20,6 +20,7 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
+#include "util/run_dir.h"
 
 static char dir[] = "/tmp/galera-lease-scripts-XXXXXX";
 
@@ -129,7 +130,7 @@ static void test_recorded_user_needs_no_name_service(void **state)
 
     (void)state;
     assert_int_equal(
-        fsio_replace(FSIO_PATH(dir, USER_RECORD), (const char *)&recorded, sizeof recorded, 0644, false), 0);
+        fsio_replace(FSIO_PATH(dir, RUN_USER), (const char *)&recorded, sizeof recorded, 0644, false), 0);
     assert_int_equal(user_load(dir, recorded.name, &user), 0);
     assert_int_equal(user.uid, recorded.uid);
     assert_int_equal(user_load(dir, "root", &user), 0);

@@ -7,6 +7,7 @@
 #include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/wait.h"
+#include "util/run_dir.h"
 
 #define POLL_NS          (50 * NS_PER_MS)
 #define PROBLEM_LASTS_NS (4 * LEASE_NS_PER_S) /* the worker tries again after 2 s */
@@ -16,7 +17,7 @@
 /* Each new worker writes another id. */
 static const char *read_worker_id(const struct config *c, char ret[WORKER_ID_SIZE])
 {
-    if (fsio_read(FSIO_PATH(c->run_dir, SYNC_WORKER_FILE), ret, WORKER_ID_SIZE, NULL) < 0)
+    if (fsio_read(FSIO_PATH(c->run_dir, RUN_SYNC_WORKER), ret, WORKER_ID_SIZE, NULL) < 0)
         ret[0] = '\0';
     return ret;
 }

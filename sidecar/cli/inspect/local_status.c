@@ -14,6 +14,7 @@
 #include "util/strbuf.h"
 #include "util/unreadable.h"
 #include "util/utf8.h"
+#include "util/run_dir.h"
 
 #define COPY_TEXT(array, object, key) utf8_copy(array, sizeof(array), status_file_text(object, key))
 
@@ -143,7 +144,7 @@ struct local_status local_status_last(const struct config *config)
 static int load(const struct config *c, json_t **ret)
 {
     static char text[STATUS_FILE_MAX];
-    const char *path = FSIO_PATH(c->run_dir, "status.json");
+    const char *path = FSIO_PATH(c->run_dir, RUN_STATUS);
     int r = fsio_read(path, text, sizeof text, NULL);
 
     *ret = r < 0 ? NULL : json_loads(text, JSON_REJECT_DUPLICATES, NULL);
@@ -187,7 +188,7 @@ static void age_unstored(const json_t *status, struct timespec written)
 json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret_fresh)
 {
     struct stat st;
-    bool has_time = stat(FSIO_PATH(c->run_dir, "status.json"), &st) == 0;
+    bool has_time = stat(FSIO_PATH(c->run_dir, RUN_STATUS), &st) == 0;
     json_t *s = status_file_read_any(c);
     long long pid = number_of(s, "pid");
 

@@ -24,6 +24,7 @@
 #include "util/utf8.h"
 #include "util/wait.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 #define POLL_NS         (250 * NS_PER_MS)
 #define SETTLE_NS       (3 * LEASE_NS_PER_S) /* a daemon that lacks something often ends this soon */
@@ -332,7 +333,7 @@ unsigned enable_hooks_adoption_flags(const struct enable_hooks *h)
 {
     if (h->state == CONTROLLER_STOPPED || !can_ask_check_hook(h->config))
         return 0;
-    if (!uses_scripts(h->config) && fsio_exists(FSIO_PATH(h->config->run_dir, COMMAND_STARTED_FILE)))
+    if (!uses_scripts(h->config) && fsio_exists(FSIO_PATH(h->config->run_dir, RUN_PROCESS_STARTED)))
         /*
          * These hooks call hooks/process, which searches for a copy only if the sidecar starts without
          * adoption.

@@ -18,6 +18,7 @@
 #include "util/thread.h"
 #include "util/wait.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 #define RELOAD_TIMEOUT_NS (10 * LEASE_NS_PER_S)
 #define POLL_NS           (20 * NS_PER_MS)
@@ -26,7 +27,7 @@ static int write_restart_file(void *context)
 {
     const struct enable_reload *r = context;
 
-    return service_write_file(FSIO_PATH(r->config->run_dir, CONFIG_RESTART_FILE), "", 0600);
+    return service_write_file(FSIO_PATH(r->config->run_dir, RUN_RESTART), "", 0600);
 }
 
 /*
@@ -39,7 +40,7 @@ void enable_reload_plan_restart_file(struct plan *plan, struct enable_reload *r)
 
     if (!r->service->running)
         return;
-    r->restarts = fsio_exists(FSIO_PATH(c->run_dir, CONFIG_RESTART_FILE));
+    r->restarts = fsio_exists(FSIO_PATH(c->run_dir, RUN_RESTART));
     bool lacks_rights = !r->restarts && service_lacks_network_rights(c);
 
     if (r->changes_quick_ttl && !r->restarts) {
@@ -75,7 +76,7 @@ static bool needs_reload(const struct config *c)
 static int take_lock(const struct config *c)
 {
     _cleanup_(closep) int fd =
-        open(FSIO_PATH(c->run_dir, CONFIG_RELOAD_LOCK), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+        open(FSIO_PATH(c->run_dir, RUN_RELOAD_LOCK), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 
     return fd >= 0 && lockf(fd, F_TLOCK, 0) == 0 ? steal_fd(&fd) : -1;
 }
@@ -203,7 +204,7 @@ static bool needs_setup(const struct config *c, const struct config_errors *erro
     else if (!ret->need_setup[0])
         config_refusal_remove(c); /* the edit was undone */
     return !errors->comma_missing && ret->need_setup[0] &&
-           !fsio_is_locked(FSIO_PATH(c->run_dir, CONFIG_RELOAD_LOCK));
+           !fsio_is_locked(FSIO_PATH(c->run_dir, RUN_RELOAD_LOCK));
 }
 
 static bool record_refusal(const struct config *c, const struct config_changes *changes)

@@ -21,6 +21,7 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/wait.h"
+#include "util/run_dir.h"
 
 #define POLL_NS NS_PER_S
 #define LATE_NS (10 * NS_PER_S) /* for a pid file that comes after the script's end */
@@ -111,8 +112,8 @@ static enum controller_state find_daemon(const struct config *c, char ret_reason
 {
     if (hook_probe_without_sidecar(c, ret_reason) == CONTROLLER_RUNNING)
         return CONTROLLER_RUNNING;
-    unlink(FSIO_PATH(c->run_dir, IDENTITY_OWN_FILE));
-    unlink(FSIO_PATH(c->run_dir, IDENTITY_HOLDER_FILE));
+    unlink(FSIO_PATH(c->run_dir, RUN_IDENTITY));
+    unlink(FSIO_PATH(c->run_dir, RUN_HOLDER_IDENTITY));
     return hook_probe_without_sidecar(c, ret_reason);
 }
 

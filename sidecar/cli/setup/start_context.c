@@ -13,8 +13,8 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
-#define RECORD          "start-as-before"
 #define LIMITS_COLUMN   26 /* of the values in /proc/PID/limits */
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-%"
 #define WARNING         "galera-lease: warning: "
@@ -240,14 +240,14 @@ unsigned start_context_compare(const struct start_context *x, const struct confi
 
 void start_context_forget(const char *run_dir)
 {
-    unlink(FSIO_PATH(run_dir, RECORD));
+    unlink(FSIO_PATH(run_dir, RUN_START_CONTEXT));
 }
 
 int start_context_save(const char *run_dir, const struct start_context *x)
 {
     start_context_forget(run_dir);
     _cleanup_(closep) int fd =
-        open(FSIO_PATH(run_dir, RECORD), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        open(FSIO_PATH(run_dir, RUN_START_CONTEXT), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
     return fd < 0 ? -errno : fsio_write_all(fd, (const char *)x, sizeof *x);
 }
@@ -256,7 +256,7 @@ int start_context_save(const char *run_dir, const struct start_context *x)
 bool start_context_load(const char *run_dir, uid_t uid, struct start_context *ret)
 {
     _cleanup_(closep) int fd =
-        open(FSIO_PATH(run_dir, RECORD), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        open(FSIO_PATH(run_dir, RUN_START_CONTEXT), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     struct stat st;
 
     return fd >= 0 && fstat(fd, &st) == 0 && st.st_uid == geteuid() && st.st_size == sizeof *ret &&

@@ -16,6 +16,7 @@
 #include "util/parse.h"
 #include "util/unreadable.h"
 #include "util/utf8.h"
+#include "util/run_dir.h"
 
 #define UNCHANGED  "Nothing was changed"
 #define MANY_FILES 1000 /* from this count on, an export is slow and announces itself */
@@ -111,7 +112,7 @@ static int push(struct files_job *job)
     if (owner[0] && strcmp(owner, c->member) != 0 && !sidecar_may_store(c))
         return output_fail(CLI_FAILED, "%s owns the files, and only the owner stores them: run this there",
                            owner);
-    if (files_is_forbidden(FSIO_PATH(c->run_dir, SYNC_FIFO), W_OK))
+    if (files_is_forbidden(FSIO_PATH(c->run_dir, RUN_SYNC_FIFO), W_OK))
         return output_fail(CLI_FAILED, "this user may not give orders to the sidecar, so nothing was stored\n"
                                        "      do: run this as root");
     r = files_push(c, f->options->timeout_ns, f->options->timeout_given);

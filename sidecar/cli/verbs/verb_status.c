@@ -24,6 +24,7 @@
 #include "util/strbuf.h"
 #include "util/unreadable.h"
 #include "util/utf8.h"
+#include "util/run_dir.h"
 
 #define STATUS_TEXT_MAX 1024
 
@@ -44,7 +45,7 @@ static int find_run_dir(const struct cli_options *o, struct config *c)
         return CLI_OK;
     if (!c->name[0] && !session_lease_is_new(o, lease) && session_lease_of_config(o->config_path, lease))
         format_text(c->run_dir, sizeof c->run_dir, "/run/galera-lease/%s", lease);
-    if (c->run_dir[0] && access(FSIO_PATH(c->run_dir, "status.json"), F_OK) == 0)
+    if (c->run_dir[0] && access(FSIO_PATH(c->run_dir, RUN_STATUS), F_OK) == 0)
         return CLI_OK;
     return session_load_config(o, false, c); /* prints why */
 }
@@ -61,7 +62,7 @@ static bool status_says_leader(const struct config *c)
 static int ask_sidecar(const struct config *c)
 {
     static struct view view;
-    const char *path = FSIO_PATH(c->run_dir, CONTROLLER_LEADER_FILE);
+    const char *path = FSIO_PATH(c->run_dir, RUN_LEADS);
     struct leader_times times = {0};
     /*
      * If status.json says "leader", a missing leader file is an error. With a silent "no" on the leader, a
@@ -469,7 +470,8 @@ int verb_status(const struct cli_options *o)
     if (s)
         return show_local_status(o, &config, s, age_s, fresh);
     if (status_file_is_unreadable(&config)) {
-        output_error("%s/status.json cannot be read, so it is unknown whether a sidecar runs on this host; "
+        output_error("%s/" RUN_STATUS
+                     " cannot be read, so it is unknown whether a sidecar runs on this host; "
                      "asking the database",
                      config.run_dir);
         r = show_database_status(o, &config);

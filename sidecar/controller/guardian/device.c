@@ -13,12 +13,11 @@
 #include <unistd.h>
 
 #include "util/fsio.h"
+#include "util/run_dir.h"
 
-#define OWNERSHIP_FILE "watchdog"          /* in run_dir: the path of the device that was started */
-#define SETTINGS_FILE  "watchdog.settings" /* in run_dir: its "TIMEOUT PRETIMEOUT" before the start */
-#define MISC_MAJOR     10                  /* /dev/watchdog is another name of /dev/watchdog0 */
-#define MISC_MINOR     130
-#define MAX_TIMEOUT_S  60 /* some devices count longer times in minutes */
+#define MISC_MAJOR    10 /* /dev/watchdog is another name of /dev/watchdog0 */
+#define MISC_MINOR    130
+#define MAX_TIMEOUT_S 60 /* some devices count longer times in minutes */
 
 /*
  * Intel's TCO timer resets the host at its second expiry, and iTCO_wdt allows for that only on the oldest
@@ -49,7 +48,7 @@ static bool is_ours(const char *run_dir, const char *device)
 {
     char text[PATH_MAX];
 
-    return fsio_read(FSIO_PATH(run_dir, OWNERSHIP_FILE), text, sizeof text, NULL) >= 0 &&
+    return fsio_read(FSIO_PATH(run_dir, RUN_WATCHDOG), text, sizeof text, NULL) >= 0 &&
            strcmp(text, device) == 0;
 }
 
@@ -61,13 +60,13 @@ static bool is_ours(const char *run_dir, const char *device)
 static void save_settings(const char *run_dir, const struct device_facts *facts)
 {
     if (facts->pretimeout_s > 0)
-        fsio_replace_printf(FSIO_PATH(run_dir, SETTINGS_FILE), 0600, "%u %u", facts->timeout_s,
+        fsio_replace_printf(FSIO_PATH(run_dir, RUN_WATCHDOG_SETTINGS), 0600, "%u %u", facts->timeout_s,
                             facts->pretimeout_s);
 }
 
 static void restore_settings(int fd, const char *run_dir)
 {
-    const char *path = FSIO_PATH(run_dir, SETTINGS_FILE);
+    const char *path = FSIO_PATH(run_dir, RUN_WATCHDOG_SETTINGS);
     char text[32], *rest;
 
     if (fsio_read(path, text, sizeof text, NULL) < 0)
@@ -259,7 +258,7 @@ static enum device_state find_min_timeout(int fd, uint32_t limit_s, struct feed_
 int device_start(const char *device, const char *run_dir, uint32_t limit_s, struct device_facts *facts,
                  enum device_state *ret_state)
 {
-    const char *ownership = FSIO_PATH(run_dir, OWNERSHIP_FILE);
+    const char *ownership = FSIO_PATH(run_dir, RUN_WATCHDOG);
     /*
      * An earlier guardian may have left the device running. Then keep the ownership file even if open()
      * fails: without it, the device would count as another program's.
@@ -293,14 +292,14 @@ void device_stop(int fd, const char *run_dir)
     if (write(fd, "V", 1) != 1)
         errno = 0; /* the device is gone */
     close(fd);
-    unlink(FSIO_PATH(run_dir, OWNERSHIP_FILE));
+    unlink(FSIO_PATH(run_dir, RUN_WATCHDOG));
 }
 
 void device_stop_orphaned(const char *run_dir)
 {
     char device[PATH_MAX];
 
-    if (fsio_read(FSIO_PATH(run_dir, OWNERSHIP_FILE), device, sizeof device, NULL) < 0)
+    if (fsio_read(FSIO_PATH(run_dir, RUN_WATCHDOG), device, sizeof device, NULL) < 0)
         return;
     int fd = open(device, O_WRONLY | O_CLOEXEC);
 

@@ -44,6 +44,7 @@
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 #define RETRY_NS     200000000
 #define SLEEP_MIN_NS UINT64_C(500000)
@@ -295,7 +296,7 @@ static void log_fence(const struct guardian *g, unsigned long long epoch, const 
 static void write_fence_record(const struct guardian *g, unsigned long long epoch, const char *reason,
                                time_t at)
 {
-    const char *path = FSIO_PATH(g->page->config.run_dir, PAGE_FENCE_FILE);
+    const char *path = FSIO_PATH(g->page->config.run_dir, RUN_FENCED);
     int r = sidecar_has_died(g)
                 ? fsio_replace_printf(path, 0600, "%llu %lld %s\n", epoch, (long long)at, reason)
                 : 0;
@@ -311,7 +312,7 @@ static void count_renewals_of_next_sidecar(const struct guardian *g)
     char text[32];
 
     if (end_ns != 0 &&
-        fsio_read(FSIO_PATH(g->page->config.run_dir, PAGE_KEPT_FILE), text, sizeof text, NULL) == 0)
+        fsio_read(FSIO_PATH(g->page->config.run_dir, RUN_KEPT_UNTIL), text, sizeof text, NULL) == 0)
         atomic_store(&g->page->lease_end_ns, max_u64(end_ns, strtoull(text, NULL, 10)));
 }
 
@@ -465,7 +466,7 @@ static uint64_t thaw_if_due(const struct guardian *g)
  */
 static void void_leader_file(const struct guardian *g)
 {
-    const char *path = FSIO_PATH(g->page->config.run_dir, CONTROLLER_LEADER_FILE);
+    const char *path = FSIO_PATH(g->page->config.run_dir, RUN_LEADS);
 
     if (fsio_replace(path, "", 0, 0644, false) < 0)
         unlink(path);

@@ -37,15 +37,8 @@
 /* In a repeated fence, the fence hook and the check hook each get up to this many times their budget. */
 #define PAGE_BUDGET_FACTOR_MAX 4
 
-/* In run_dir: "EPOCH TIME REASON" of a fence that outlasted its sidecar. The next start reports it. */
-#define PAGE_FENCE_FILE "fenced"
 /* In state_dir: "EPOCH TIME_MS LATE_NS" of a late fence that no sidecar has reported (R5.14). */
 #define PAGE_LATE_FILE "late-fence"
-/*
- * In run_dir. A new sidecar may renew the lease while the old guardian still fences (R7.8). It writes the new
- * lease_end_ns here, so that the guardian does not report its fence as late.
- */
-#define PAGE_KEPT_FILE "kept-until"
 
 #define PAGE_SUPERVISORS_MAX 32 /* parts of a promote: HOOK_PARTS_MAX */
 

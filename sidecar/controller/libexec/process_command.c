@@ -19,6 +19,7 @@
 #include "controller/process.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/run_dir.h"
 
 static bool scan_is_empty(const struct scan *scan)
 {
@@ -48,7 +49,7 @@ static bool record_start(const struct command *c, uint64_t first, int part, cons
     int r = command_record_start(c->run_dir, first, part, log);
 
     if (r < 0)
-        printf("%s/" COMMAND_STARTED_FILE " cannot be written: %s\n", c->run_dir, strerror(-r));
+        printf("%s/" RUN_PROCESS_STARTED " cannot be written: %s\n", c->run_dir, strerror(-r));
     return r == 0;
 }
 
@@ -145,7 +146,7 @@ int process_hook_start(const struct command *c, const char *log, void (*run)(voi
     int r = process_write_record(c->run_dir, c->cgroup, first);
 
     if (r < 0)
-        printf("%s/" PROCESS_RECORD
+        printf("%s/" RUN_PROCESS_RECORD
                " cannot be written: %s. The controller counts as running while any of its processes lives\n",
                c->run_dir, strerror(-r));
     return EXIT_SUCCESS;

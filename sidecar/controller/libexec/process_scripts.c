@@ -27,6 +27,7 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 #define POLL_MAX_MS 250
 /*
@@ -186,7 +187,7 @@ static pid_t find_probable_copy(const struct scripts *s)
 {
     _cleanup_(fclosep) FILE *record = NULL;
     struct record_entry entry;
-    int r = record_open(s->command->run_dir, PID_FILE_COPY_RECORD, &record);
+    int r = record_open(s->command->run_dir, RUN_COPY_RECORD, &record);
 
     if (r < 0)
         return r == -ENOENT ? 0 : r;
@@ -194,7 +195,7 @@ static pid_t find_probable_copy(const struct scripts *s)
         if (pidref_alive(entry.main))
             return pidref_pid(entry.main);
     if (r == 0)
-        unlink(FSIO_PATH(s->command->run_dir, PID_FILE_COPY_RECORD));
+        unlink(FSIO_PATH(s->command->run_dir, RUN_COPY_RECORD));
     return r;
 }
 
@@ -214,7 +215,7 @@ static void record_probable_copy(const struct scripts *s, uint64_t process)
     for (size_t i = 0; entries && i < pids.count; i++)
         entries[i] = (struct record_entry){.name = "copy", .main = pidref_from_pid(pids.list[i])};
     if (entries && find_probable_copy(s) <= 0)
-        record_write(s->command->run_dir, PID_FILE_COPY_RECORD, entries, pids.count);
+        record_write(s->command->run_dir, RUN_COPY_RECORD, entries, pids.count);
     free(entries);
 }
 
@@ -229,8 +230,8 @@ static void follow_descendants(const struct scripts *s, const struct pid_file *f
     struct record_entry entry;
 
     if (f->owner != PID_PROBABLE || !f->evidence.user_fits || !f->evidence.file_fits ||
-        record_open(s->command->run_dir, PID_FILE_COPY_RECORD, &record) < 0 ||
-        record_next(record, &entry) <= 0 || entry.main != f->process)
+        record_open(s->command->run_dir, RUN_COPY_RECORD, &record) < 0 || record_next(record, &entry) <= 0 ||
+        entry.main != f->process)
         return;
     while (record_next(record, &entry) > 0)
         if (pidref_alive(entry.main))

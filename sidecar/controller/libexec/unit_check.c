@@ -9,9 +9,9 @@
 #include "util/advice.h"
 #include "util/fsio.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
-#define LEGACY_RECORD_SIZE  (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
-#define LEGACY_REMAINS_FILE "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
+#define LEGACY_RECORD_SIZE (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
 
 /*
  * `galera-lease check --hooks` must not change the records or the gate. It runs beside the sidecar, maybe
@@ -23,7 +23,7 @@ static bool is_read_only_check(const struct unit_hook *h)
 }
 
 /*
- * The text of UNIT_LEGACY_RECORD: the cgroup, and a line with the configured units. For one unit, it is the
+ * The text of RUN_LEGACY_RECORD: the cgroup, and a line with the configured units. For one unit, it is the
  * same as in version 0.1.0.
  */
 static void format_legacy_record(const struct unit_hook *h, const char *cgroup, char ret[LEGACY_RECORD_SIZE])
@@ -34,7 +34,7 @@ static void format_legacy_record(const struct unit_hook *h, const char *cgroup, 
 
 static int save_legacy_record(const struct unit_hook *h)
 {
-    const char *path = FSIO_PATH(h->run_dir, UNIT_LEGACY_RECORD);
+    const char *path = FSIO_PATH(h->run_dir, RUN_LEGACY_RECORD);
     char wanted[LEGACY_RECORD_SIZE], found[LEGACY_RECORD_SIZE];
 
     format_legacy_record(h, h->health.entries[0].cgroup, wanted);
@@ -45,14 +45,14 @@ static int save_legacy_record(const struct unit_hook *h)
 
 bool unit_hook_record_matches(const struct unit_hook *h)
 {
-    const char *path = FSIO_PATH(h->run_dir, UNIT_LEGACY_RECORD);
+    const char *path = FSIO_PATH(h->run_dir, RUN_LEGACY_RECORD);
     char wanted[LEGACY_RECORD_SIZE], found[LEGACY_RECORD_SIZE];
 
     format_legacy_record(h, "", wanted);
     if (fsio_read(path, found, sizeof found, NULL) < 0 || strcmp(strchrnul(found, '\n'), wanted) != 0)
         return false;
     return unit_has_record(h->run_dir) ||
-           (wordlist_count(h->unit_names) == 1 && !fsio_exists(FSIO_PATH(h->run_dir, LEGACY_REMAINS_FILE)));
+           (wordlist_count(h->unit_names) == 1 && !fsio_exists(FSIO_PATH(h->run_dir, RUN_LEGACY_REMAINS)));
 }
 
 int unit_hook_refresh(struct unit_hook *h)

@@ -16,10 +16,10 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
-#define HOLD_MAX_S  5
-#define POLL_MS     10
-#define WORKER_FIFO "sync.fifo" /* optional/files/local.h */
+#define HOLD_MAX_S 5
+#define POLL_MS    10
 
 /* Writes the names of the recorded units to @ret. True: a unit other than @own has a process. */
 static bool list_units(const char *run_dir, const char *own, char ret[UNIT_SET_NAMES_SIZE])
@@ -28,7 +28,7 @@ static bool list_units(const char *run_dir, const char *own, char ret[UNIT_SET_N
     struct record_entry e;
     bool others_run = false;
 
-    if (record_open(run_dir, UNIT_RECORD, &record) < 0)
+    if (record_open(run_dir, RUN_UNIT_RECORD, &record) < 0)
         return false;
     while (record_next(record, &e) > 0) {
         wordlist_add(ret, UNIT_SET_NAMES_SIZE, e.name);
@@ -43,7 +43,7 @@ static bool list_units(const char *run_dir, const char *own, char ret[UNIT_SET_N
  */
 static void await_worker(const char *run_dir, uint64_t deadline_ns)
 {
-    _cleanup_(closep) int fd = open(FSIO_PATH(run_dir, WORKER_FIFO), O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+    _cleanup_(closep) int fd = open(FSIO_PATH(run_dir, RUN_SYNC_FIFO), O_WRONLY | O_NONBLOCK | O_CLOEXEC);
     bool listens = fd >= 0 && write(fd, "\n", 1) == 1;
 
     while (!package_stop_has(run_dir, PACKAGE_RELEASED)) {

@@ -16,6 +16,7 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 #define STALL_MAX_NS (86400 * NS_PER_S) /* the largest stall_timeout */
 
@@ -57,7 +58,7 @@ static int reset_units(struct unit_hook *h)
 
 static int write_files_and_open_gate(struct unit_hook *h)
 {
-    int r = fsio_replace_printf(FSIO_PATH(h->run_dir, UNIT_ENV_FILE), 0600,
+    int r = fsio_replace_printf(FSIO_PATH(h->run_dir, RUN_UNIT_ENV), 0600,
                                 "GALERA_LEASE_NAME=%s\nGALERA_LEASE_MEMBER=%s\nGALERA_LEASE_EPOCH=%" PRIu64
                                 "\nGALERA_LEASE_NONCE=%s\n",
                                 getenv_or_empty("GALERA_LEASE_NAME"), getenv_or_empty("GALERA_LEASE_MEMBER"),

@@ -6,6 +6,7 @@
 #include "controller/systemd/timer_gap.h"
 #include "util/clocks.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 #define TIMERS_FOREACH(u, h)                                                                                 \
     UNIT_SET_FOREACH (u, &(h)->set)                                                                          \
@@ -31,7 +32,7 @@ int unit_hook_stamp_timers(struct unit_hook *h)
 {
     static struct timer_runs orders, starts;
 
-    timer_runs_load(h->run_dir, TIMER_ORDER_FILE, h->epoch, &orders);
+    timer_runs_load(h->run_dir, RUN_TIMERS_ORDER, h->epoch, &orders);
     TIMERS_FOREACH(u, h)
     {
         struct timer_run *start = &starts.list[starts.count++];
@@ -45,7 +46,7 @@ int unit_hook_stamp_timers(struct unit_hook *h)
     }
     /* If this fails, this epoch leaves no record, and the next leader reports its runs as unknown. */
     if (starts.count > 0)
-        timer_runs_save(h->run_dir, TIMER_START_FILE, h->epoch, &starts);
+        timer_runs_save(h->run_dir, RUN_TIMERS_START, h->epoch, &starts);
     return 0;
 }
 
@@ -87,6 +88,6 @@ void unit_hook_record_runs(struct unit_hook *h)
         run->covered_ms = max_u64(trigger_ms, run->started_ms);
         run->skipped = !run->running && run->ended_ms < trigger_ms;
     }
-    if (h->timers.count > 0 && !timer_runs_load(h->run_dir, TIMER_STOP_FILE, h->epoch, &recorded))
-        timer_runs_save(h->run_dir, TIMER_STOP_FILE, h->epoch, &h->timers);
+    if (h->timers.count > 0 && !timer_runs_load(h->run_dir, RUN_TIMERS_STOP, h->epoch, &recorded))
+        timer_runs_save(h->run_dir, RUN_TIMERS_STOP, h->epoch, &h->timers);
 }

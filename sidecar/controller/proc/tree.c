@@ -14,6 +14,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 #define RUNNING "running"
 #define STOPPED "stopped" /* same length as RUNNING: one write changes the record in place */
@@ -26,7 +27,7 @@
 
 const char *tree_record_path(const char *run_dir, unsigned part, char ret[PATH_MAX])
 {
-    snprintf(ret, PATH_MAX, "%s/" TREE_RECORD "%u", run_dir, part);
+    snprintf(ret, PATH_MAX, "%s/" RUN_TREE_PREFIX "%u", run_dir, part);
     return ret;
 }
 

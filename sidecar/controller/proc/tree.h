@@ -24,7 +24,6 @@
 #include "util/clocks.h"
 
 #define TREE_MAX         32 /* parts of a promote: HOOK_PARTS_MAX */
-#define TREE_RECORD      "controller."
 #define TREE_RECORD_SIZE (CLOCKS_BOOT_ID_SIZE + 100)
 #define TREE_KILL_SIGNAL SIGUSR1 /* tells the supervisor to kill its tree */
 

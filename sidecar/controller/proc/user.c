@@ -11,6 +11,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/unreadable.h"
+#include "util/run_dir.h"
 
 #define ENTRY_SIZE 4096
 
@@ -40,7 +41,7 @@ static bool read_record(const char *path, const char *name, struct user *ret)
 
 int user_load(const char *run_dir, const char *name, struct user *ret)
 {
-    const char *path = FSIO_PATH(run_dir, USER_RECORD);
+    const char *path = FSIO_PATH(run_dir, RUN_USER);
 
     if (read_record(path, name, ret))
         return 0;
@@ -57,7 +58,7 @@ int user_load(const char *run_dir, const char *name, struct user *ret)
 
 void user_forget(const char *run_dir)
 {
-    unlink(FSIO_PATH(run_dir, USER_RECORD));
+    unlink(FSIO_PATH(run_dir, RUN_USER));
 }
 
 int user_become(const struct user *u)

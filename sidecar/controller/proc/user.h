@@ -6,7 +6,6 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-#define USER_RECORD     "user"
 #define USER_GROUPS_MAX 1024
 
 struct user {

@@ -7,6 +7,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 /*
  * When a sidecar first used @run_dir, in wall time. The first sidecar writes the file "owner", and later ones
@@ -16,7 +17,7 @@ static uint64_t run_dir_first_use_us(const char *run_dir)
 {
     struct stat st;
 
-    if (stat(FSIO_PATH(run_dir, "owner"), &st) < 0)
+    if (stat(FSIO_PATH(run_dir, RUN_OWNER), &st) < 0)
         return 0;
     return (uint64_t)st.st_mtim.tv_sec * 1000000 + (uint64_t)st.st_mtim.tv_nsec / 1000;
 }

@@ -17,6 +17,7 @@
 #include "util/strbuf.h"
 #include "util/unreadable.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 #define ADMIN_UNIT_DIRECTORY "/etc/systemd/system/"
 #define SPARE_UNIT_DIRECTORY "/usr/lib/systemd/system/"
@@ -54,9 +55,9 @@ static void print_service_settings(FILE *f, const struct drop_in_settings *s, en
             "# At shutdown it ends first, while the lease is renewed.\n"
             "After=galera-lease@%s.service\n"
             "[Service]\n"
-            "EnvironmentFile=-%s/" UNIT_ENV_FILE "\n"
+            "EnvironmentFile=-%s/" RUN_UNIT_ENV "\n"
             "# Each new process reads the gate again, so a pending start fails once the gate is closed.\n"
-            "LoadCredential=galera-lease:%s/" UNIT_GATE "\n",
+            "LoadCredential=galera-lease:%s/" RUN_GATE "\n",
             s->lease, s->run_dir, s->run_dir);
     if (role == UNIT_DAEMON && s->recycles)
         fputs("# After a clean exit it starts again, in the same epoch.\n"
@@ -77,7 +78,7 @@ static void print_hold(FILE *f, const struct drop_in_settings *s, const struct u
                        enum unit_role role)
 {
     if (s->libexec_dir && (role == UNIT_DAEMON || role == UNIT_WORKER) &&
-        environment_is_safe_for_root(u, FSIO_PATH(s->run_dir, UNIT_ENV_FILE)))
+        environment_is_safe_for_root(u, FSIO_PATH(s->run_dir, RUN_UNIT_ENV)))
         fprintf(f,
                 "# A package's stop waits until the synced files are stored, for 5 s at most.\n"
                 "ExecStopPost=\"-+%s/galera-lease-unit\" " DROP_IN_HOLD_VERB " \"%s\" %%n\n",
@@ -97,8 +98,8 @@ void drop_in_format_gate(const struct drop_in_settings *s, const struct unit_set
                         "# Move it with galera-lease step-down. galera-lease disable undoes this.\n"
                         "[Unit]\n"
                         "Documentation=man:galera-lease(1)\n"
-                        "ConditionPathExists=!%s/" UNIT_STARTED_DIR "/%%n\n"
-                        "ConditionPathExists=%s/" UNIT_GATE "\n"
+                        "ConditionPathExists=!%s/" RUN_STARTED_DIR "/%%n\n"
+                        "ConditionPathExists=%s/" RUN_GATE "\n"
                         "%s",
             s->lease, s->run_dir, s->run_dir, s->accept_risk ? ACCEPT_RISK_LINE : "");
     if (unit_name_has_type(u->id, "service")) {
@@ -182,14 +183,14 @@ bool drop_in_has_unsafe_hold(const char *run_dir, const struct unit_info *u)
     char found[DROP_IN_SIZE];
 
     return unit_info_loaded(u) && read_drop_in(u->id, found) && strstr(found, "\" " DROP_IN_HOLD_VERB " ") &&
-           !environment_is_safe_for_root(u, FSIO_PATH(run_dir, UNIT_ENV_FILE));
+           !environment_is_safe_for_root(u, FSIO_PATH(run_dir, RUN_UNIT_ENV));
 }
 
 enum drop_in_state drop_in_state(const struct unit_info *u)
 {
-    if (!strstr(u->conditions, "/" UNIT_GATE))
+    if (!strstr(u->conditions, "/" RUN_GATE))
         return DROP_IN_NONE;
-    return strstr(u->conditions, "/" UNIT_STARTED_DIR "/") ? DROP_IN_CURRENT : DROP_IN_LEGACY;
+    return strstr(u->conditions, "/" RUN_STARTED_DIR "/") ? DROP_IN_CURRENT : DROP_IN_LEGACY;
 }
 
 bool drop_in_any_legacy(const struct unit_set *set)
@@ -202,7 +203,7 @@ bool drop_in_any_legacy(const struct unit_set *set)
 
 bool drop_in_has_credential(const struct unit_info *service)
 {
-    return strstr(service->load_credential, "/" UNIT_GATE) != NULL;
+    return strstr(service->load_credential, "/" RUN_GATE) != NULL;
 }
 
 bool drop_in_accepts_risk(const struct unit_info *u)

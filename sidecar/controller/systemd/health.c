@@ -19,6 +19,7 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 #define EXIT_PENDING_WAIT_NS UINT64_C(200000000)
 
@@ -305,7 +306,7 @@ static void load_entries(const struct unit_set *set, const char *run_dir, struct
     h->count = set->count;
     for (size_t i = 0; i < set->count; i++)
         h->entries[i] = (struct record_entry){.kind = RECORD_PASSIVE};
-    int r = record_open(run_dir, UNIT_RECORD, &record);
+    int r = record_open(run_dir, RUN_UNIT_RECORD, &record);
 
     h->record_outdated = false;
     while (r >= 0 && (r = record_next(record, &e)) > 0) {
@@ -383,5 +384,5 @@ int health_read(struct manager *m, const char *names, const char *run_dir, struc
 
 int health_save(const struct health *h, const char *run_dir)
 {
-    return h->record_outdated ? record_write(run_dir, UNIT_RECORD, h->entries, h->count) : 0;
+    return h->record_outdated ? record_write(run_dir, RUN_UNIT_RECORD, h->entries, h->count) : 0;
 }

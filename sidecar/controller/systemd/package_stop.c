@@ -5,11 +5,12 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 static const char *const files[] = {
-    [PACKAGE_STOPPED] = "package.stopped", [PACKAGE_OTHERS_RUN] = "package.others-run",
-    [PACKAGE_LOCK] = "package.lock",       [PACKAGE_RELEASED] = "package.released",
-    [PACKAGE_AWAITED] = "package.awaited",
+    [PACKAGE_STOPPED] = RUN_PACKAGE_STOPPED, [PACKAGE_OTHERS_RUN] = RUN_PACKAGE_OTHERS_RUN,
+    [PACKAGE_LOCK] = RUN_PACKAGE_LOCK,       [PACKAGE_RELEASED] = RUN_PACKAGE_RELEASED,
+    [PACKAGE_AWAITED] = RUN_PACKAGE_AWAITED,
 };
 
 /* A flag is an empty file, so it can be created even if run_dir is full. */

@@ -5,10 +5,6 @@
  */
 #include "controller/systemd/unit_set.h"
 
-#define TIMER_ORDER_FILE "timers.order" /* for the promote hook: covered_ms, quiet_ms, and the two flags */
-#define TIMER_START_FILE "timers.start" /* from it: covered_ms is the stamp, and the gaps are filled in */
-#define TIMER_STOP_FILE  "timers.stop"  /* from the demote or the fence hook: the last run */
-
 /* The times of a calendar from first_ms, which is one of them, until last_ms. Equal: there is only one. */
 struct timer_span {
     uint64_t first_ms, last_ms;

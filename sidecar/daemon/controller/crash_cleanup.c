@@ -16,15 +16,15 @@
 #include "daemon/sidecar.h"
 #include "util/fsio.h"
 #include "util/log.h"
+#include "util/run_dir.h"
 
 #define KILL_WAIT_NS LEASE_NS_PER_S /* far longer than the kill needs */
 
 #define FENCE_REASON_MAX 31
-#define PROMOTING_FILE   "promoting"
 
 void crash_cleanup_begin_promote(const struct sidecar *sc)
 {
-    const char *path = FSIO_PATH(sc->config->run_dir, PROMOTING_FILE);
+    const char *path = FSIO_PATH(sc->config->run_dir, RUN_PROMOTING);
     char boot[CLOCKS_BOOT_ID_SIZE];
     int r = clocks_boot_id(boot);
 
@@ -39,13 +39,13 @@ void crash_cleanup_begin_promote(const struct sidecar *sc)
 
 void crash_cleanup_end_promote(const struct sidecar *sc)
 {
-    unlink(FSIO_PATH(sc->config->run_dir, PROMOTING_FILE));
+    unlink(FSIO_PATH(sc->config->run_dir, RUN_PROMOTING));
 }
 
 bool crash_cleanup_kill_promote(const struct sidecar *sc)
 {
     char boot[CLOCKS_BOOT_ID_SIZE], this_boot[CLOCKS_BOOT_ID_SIZE];
-    int r = fsio_read(FSIO_PATH(sc->config->run_dir, PROMOTING_FILE), boot, sizeof boot, NULL);
+    int r = fsio_read(FSIO_PATH(sc->config->run_dir, RUN_PROMOTING), boot, sizeof boot, NULL);
 
     if (r == -ENOENT)
         return false;
@@ -69,7 +69,7 @@ bool crash_cleanup_kill_promote(const struct sidecar *sc)
 /* The event gets the time of the fence, because the history is sorted by time. */
 void crash_cleanup_report_fence(struct sidecar *sc)
 {
-    const char *path = FSIO_PATH(sc->config->run_dir, PAGE_FENCE_FILE);
+    const char *path = FSIO_PATH(sc->config->run_dir, RUN_FENCED);
     char text[128], reason[FENCE_REASON_MAX + 1];
     struct statement_event event = {.what = "fenced", .reason = reason};
     uint64_t at_s;

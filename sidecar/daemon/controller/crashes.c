@@ -10,10 +10,11 @@
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/utf8.h"
+#include "util/run_dir.h"
 
 void crashes_read_exit_status(const char *run_dir, uint64_t epoch, char *ret, size_t size)
 {
-    const char *path = FSIO_PATH(run_dir, CONTROLLER_EXIT_FILE);
+    const char *path = FSIO_PATH(run_dir, RUN_CONTROLLER_EXIT);
     char line[1024], prefix[32];
     size_t length, prefix_length = (size_t)snprintf(prefix, sizeof prefix, "%" PRIu64 " ", epoch);
 

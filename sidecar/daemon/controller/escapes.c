@@ -16,6 +16,7 @@
 #include "util/log.h"
 #include "util/macro.h"
 #include "util/utf8.h"
+#include "util/run_dir.h"
 
 /* ---------------------------------------------------------------- a promote that leaves no process */
 
@@ -173,7 +174,7 @@ bool escapes_observe_members(struct sidecar *sc)
 
     if (!config_driver(sc->config)->finds_copies || !identity[0] || strlen(identity) >= IDENTITY_TEXT_SIZE ||
         strcmp(identity, sc->escapes.holder_identity) == 0 ||
-        fsio_replace_printf(FSIO_PATH(sc->config->run_dir, IDENTITY_HOLDER_FILE), 0644, "%s", identity) < 0)
+        fsio_replace_printf(FSIO_PATH(sc->config->run_dir, RUN_HOLDER_IDENTITY), 0644, "%s", identity) < 0)
         return false;
     strcpy(sc->escapes.holder_identity, identity);
     return true;

@@ -14,6 +14,7 @@
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 #define TENTH_NS (NS_PER_S / 10)
 
@@ -73,7 +74,7 @@ static void follow_inherited_fence(struct sidecar *sc)
 
     if (guardian_predecessor(&sc->guardian) != 0 && l->holding && l->deadline_ns > f->kept_deadline_ns) {
         f->kept_deadline_ns = l->deadline_ns;
-        fsio_replace_printf(FSIO_PATH(sc->config->run_dir, PAGE_KEPT_FILE), 0600, "%" PRIu64 "\n",
+        fsio_replace_printf(FSIO_PATH(sc->config->run_dir, RUN_KEPT_UNTIL), 0600, "%" PRIu64 "\n",
                             sc->clocks.boot_ns + l->deadline_ns - sc->clocks.fast_ns);
     }
     f->epoch = l->epoch_started ?: l->guardian.epoch;
@@ -137,7 +138,7 @@ void late_fence_report_record(struct sidecar *sc)
 
     if (guardian_predecessor(&sc->guardian) != 0)
         return;
-    unlink(FSIO_PATH(sc->config->run_dir, PAGE_KEPT_FILE));
+    unlink(FSIO_PATH(sc->config->run_dir, RUN_KEPT_UNTIL));
     if (fsio_read(path, text, sizeof text, NULL) < 0)
         return;
     unlink(path);

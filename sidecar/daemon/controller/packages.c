@@ -20,6 +20,7 @@
 #include "util/thread.h"
 #include "util/utf8.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 #define STACK_SIZE ((size_t)512 * 1024)
 
@@ -139,7 +140,7 @@ static bool find_old_program(const char *run_dir, char ret[PATH_MAX])
     _cleanup_(fclosep) FILE *record = NULL;
     struct record_entry e;
 
-    if (record_open(run_dir, UNIT_RECORD, &record) < 0)
+    if (record_open(run_dir, RUN_UNIT_RECORD, &record) < 0)
         return runs_replaced_program(process_read_main(run_dir), ret);
     while (record_next(record, &e) > 0)
         if (e.kind == RECORD_DAEMON && runs_replaced_program(e.main, ret))

@@ -8,6 +8,7 @@
 #include "controller/unit.h"
 #include "util/fsio.h"
 #include "util/thread.h"
+#include "util/run_dir.h"
 
 #define STACK_SIZE ((size_t)256 * 1024)
 
@@ -20,7 +21,7 @@ static bool pid_file_agrees(const struct quick_check *q)
         identity_record(q->command.run_dir, f.process, pidref_age_ms(f.process), f.writer);
     if (q->outcome == HOOK_OK)
         return f.owner == PID_TRACKED;
-    return f.owner == PID_NONE && !fsio_exists(FSIO_PATH(q->command.run_dir, PID_FILE_COPY_RECORD));
+    return f.owner == PID_NONE && !fsio_exists(FSIO_PATH(q->command.run_dir, RUN_COPY_RECORD));
 }
 
 static bool is_as_expected(const struct quick_check *q)

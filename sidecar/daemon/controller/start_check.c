@@ -13,6 +13,7 @@
 #include "util/executable.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 #define AMPLE_FREE_BYTES  (UINT64_C(1) << 20)
 #define AMPLE_FREE_INODES 16
@@ -83,7 +84,7 @@ static bool run_dir_broken(const struct config *c, struct problem *ret)
  */
 static bool has_process_record(const struct config *c)
 {
-    const char *path = FSIO_PATH(c->run_dir, COMMAND_STARTED_FILE);
+    const char *path = FSIO_PATH(c->run_dir, RUN_PROCESS_STARTED);
     struct stat st;
 
     return stat(path, &st) == 0 && st.st_size > 0 && access(path, W_OK) == 0;
@@ -115,7 +116,7 @@ static bool command_would_fail(const struct config *c, struct problem *ret)
 
     if (access(conf, F_OK) == 0)
         return false;
-    if (log_unwritable(FSIO_PATH(c->run_dir, "controller.log"), ret))
+    if (log_unwritable(FSIO_PATH(c->run_dir, RUN_CONTROLLER_LOG), ret))
         return true;
     if (length == 0 || !strchr(" \t", line[length]))
         return false;

@@ -18,6 +18,7 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 /* ---------------------------------------------------------------- when a controller worked last */
 
@@ -152,8 +153,7 @@ static void name_controller_log(const struct sidecar *sc, char log[DETAIL_TEXT_S
         strbuf_add(&command, "journalctl -u galera-lease@%s", sc->config->name);
         WORDLIST_FOREACH (unit, sc->config->controller_unit)
             strbuf_add(&command, " -u %s", unit.word);
-    } else if (fsio_read(FSIO_PATH(sc->config->run_dir, COMMAND_LOG_PATH_FILE), path, sizeof path, NULL) ==
-                   0 &&
+    } else if (fsio_read(FSIO_PATH(sc->config->run_dir, RUN_LOG_PATH), path, sizeof path, NULL) == 0 &&
                path[0] == '/') {
         path[strcspn(path, "\n")] = '\0';
         utf8_copy(log, DETAIL_TEXT_SIZE, path);

@@ -14,6 +14,7 @@
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/utf8.h"
+#include "util/run_dir.h"
 
 /*
  * How long the tracked processes may remain after the check hook says "stopped". Workers may outlive their
@@ -26,7 +27,7 @@ void stops_begin_demote(struct sidecar *sc)
 {
     if (sc->stops.current.graceful || !lease_stop_is_graceful(&sc->lease))
         return;
-    unlink(FSIO_PATH(sc->config->run_dir, CONTROLLER_FORCE_FILE));
+    unlink(FSIO_PATH(sc->config->run_dir, RUN_CONTROLLER_FORCED));
     sc->stops.current = (struct current_stop){.epoch = sc->lease.own.epoch,
                                               .graceful = true,
                                               .untracked = !controller_watch_any_left(sc),
@@ -102,7 +103,7 @@ static void report_force(struct sidecar *sc, enum lease_reason reason)
         .at_ms = clocks_wall_ms(), .epoch = s->epoch, .what = "forced-stop", .reason = s->force};
     char why[DETAIL_TEXT_SIZE];
 
-    if (fsio_read(FSIO_PATH(sc->config->run_dir, CONTROLLER_FORCE_FILE), why, sizeof why, NULL) == 0)
+    if (fsio_read(FSIO_PATH(sc->config->run_dir, RUN_CONTROLLER_FORCED), why, sizeof why, NULL) == 0)
         record_force(sc, why);
     if (!s->force[0])
         return;

@@ -12,6 +12,7 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 #define READ_AGAIN_NS  (50 * NS_PER_MS)
 #define STOP_RECORD_NS NS_PER_S /* a release may overtake the last leader's rows by this much */
@@ -277,7 +278,7 @@ void timers_write_order(struct sidecar *sc)
     all->file.count = 0;
     TIMERS_FOREACH(t, all)
     make_order(sc, t, &all->file.list[all->file.count++]);
-    timer_runs_save(sc->config->run_dir, TIMER_ORDER_FILE, all->claim.epoch, &all->file); /* else none runs */
+    timer_runs_save(sc->config->run_dir, RUN_TIMERS_ORDER, all->claim.epoch, &all->file); /* else none runs */
 }
 
 static const char *describe_miss(const struct timer_run *start)
@@ -294,7 +295,7 @@ static bool take_gaps(struct sidecar *sc)
 {
     struct timers *all = sc->timers;
 
-    if (!timer_runs_load(sc->config->run_dir, TIMER_START_FILE, all->claim.epoch, &all->file))
+    if (!timer_runs_load(sc->config->run_dir, RUN_TIMERS_START, all->claim.epoch, &all->file))
         return false;
     TIMER_RUNS_FOREACH(start, &all->file)
     {
@@ -414,7 +415,7 @@ static void end_epoch(struct sidecar *sc)
     struct timers *all = sc->timers;
 
     if (all->phase == PHASE_RECORDING) {
-        timer_runs_load(sc->config->run_dir, TIMER_STOP_FILE, all->claim.epoch, &all->file);
+        timer_runs_load(sc->config->run_dir, RUN_TIMERS_STOP, all->claim.epoch, &all->file);
         TIMERS_FOREACH(t, all)
         if (t->row.epoch == all->claim.epoch)
             record_stop(sc, t, timer_runs_find(&all->file, t->row.name));

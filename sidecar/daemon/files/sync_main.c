@@ -35,9 +35,9 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
 
 #define CLOSE_WAIT_NS     (100 * NS_PER_MS)
-#define LOCK_FILE         "sync.lock"
 #define PROOF_NS          (60 * NS_PER_S)
 #define STATEMENT_MIN_NS  (3 * NS_PER_S)
 #define SETUP_RETRY_NS    (2 * NS_PER_S)
@@ -357,17 +357,17 @@ static void enter_process(struct sync_worker *w)
     advice_set_config(w->config.file);
     advice_set_user(w->config.user);
 
-    int lock_fd = open(FSIO_PATH(w->config.run_dir, LOCK_FILE), O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    int lock_fd = open(FSIO_PATH(w->config.run_dir, RUN_SYNC_LOCK), O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     struct pollfd sidecar = {.fd = SYNC_SOCKET_FD};
 
     /* poll() reports a hang-up if the sidecar has died. */
     if (lock_fd < 0 || flock(lock_fd, LOCK_EX) < 0 || poll(&sidecar, 1, 0) != 0)
         _exit(EXIT_FAILURE);
-    const char *fifo = FSIO_PATH(w->config.run_dir, SYNC_FIFO);
+    const char *fifo = FSIO_PATH(w->config.run_dir, RUN_SYNC_FIFO);
 
     mkfifo(fifo, 0600);
     w->fifo_fd = open(fifo, O_RDWR | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
-    fsio_replace_printf(FSIO_PATH(w->config.run_dir, SYNC_WORKER_FILE), 0644, "%" PRIx64 " %d\n",
+    fsio_replace_printf(FSIO_PATH(w->config.run_dir, RUN_SYNC_WORKER), 0644, "%" PRIx64 " %d\n",
                         config_sync_digest(&w->config), (int)getpid());
 }
 
@@ -483,7 +483,7 @@ static void take_input(struct sync_worker *w, uint64_t until_ns)
 static void retry_in_new_sandbox(struct sync_worker *w, const struct sync_step *step, struct sync_outcome *o)
 {
     if (step->kind != SYNC_STAGE || o->result != SYNC_FAILED ||
-        !fsio_exists(FSIO_PATH(w->config.run_dir, CONFIG_RESTART_FILE)))
+        !fsio_exists(FSIO_PATH(w->config.run_dir, RUN_RESTART)))
         return;
     w->needs_new_sandbox = true;
     o->result = SYNC_RETRY;

@@ -11,6 +11,7 @@
 #include "daemon/files/sync_messages.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/run_dir.h"
 
 /*
  * How long to wait until all of the controller's processes are frozen. One that takes longer is in a slow
@@ -61,7 +62,7 @@ static void restore_operators_freeze(const char *run_dir)
     _cleanup_(fclosep) FILE *units = NULL;
     struct record_entry unit;
 
-    if (record_open(run_dir, UNIT_RECORD, &units) < 0)
+    if (record_open(run_dir, RUN_UNIT_RECORD, &units) < 0)
         return;
     while (record_next(units, &unit) > 0) {
         if (!unit.cgroup[0] || cgroup_freeze_is_set(unit.cgroup) ||

@@ -24,6 +24,7 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
+#include "util/run_dir.h"
 
 #define PROGRAM_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
 
@@ -71,7 +72,7 @@ static void describe_controller(const struct config *c, struct member_setting *r
 static const char *find_identity(const struct sidecar *sc, char own[IDENTITY_TEXT_SIZE])
 {
     bool has_own =
-        fsio_read(FSIO_PATH(sc->config->run_dir, IDENTITY_OWN_FILE), own, IDENTITY_TEXT_SIZE, NULL) == 0;
+        fsio_read(FSIO_PATH(sc->config->run_dir, RUN_IDENTITY), own, IDENTITY_TEXT_SIZE, NULL) == 0;
 
     return has_own ? own : escapes_holder_identity(&sc->escapes);
 }

@@ -32,6 +32,7 @@
 #include "util/macro.h"
 #include "util/service.h"
 #include "util/utf8.h"
+#include "util/run_dir.h"
 
 _Static_assert(CONFIG_TEXT_MAX <= VIEW_TEXT_MAX && CONFIG_UNITS_SIZE <= VIEW_UNITS_MAX,
                "an option does not fit in the view");
@@ -186,7 +187,7 @@ static void update_leader_file(struct sidecar *sc)
 
     if (times.until_fast_ns == s->leader_until_ns)
         return;
-    const char *path = FSIO_PATH(sc->config->run_dir, CONTROLLER_LEADER_FILE);
+    const char *path = FSIO_PATH(sc->config->run_dir, RUN_LEADS);
 
     if (s->leader_until_ns == 0)
         s->leader_fd = leader_file_create(path);
@@ -196,7 +197,7 @@ static void update_leader_file(struct sidecar *sc)
     s->leader_until_ns = leads && r >= 0 ? times.until_fast_ns : 0;
     if (s->leader_until_ns == 0)
         closep(&s->leader_fd);
-    if (r < 0 && !errors_throttle(sc, CONTROLLER_LEADER_FILE))
+    if (r < 0 && !errors_throttle(sc, RUN_LEADS))
         log_warning("status",
                     "Cannot write a file in run_dir. This member leads, but status --is-leader says no",
                     "Check the space and the permissions of run_dir", "lease=%s path=%s error=\"%s\"",
@@ -296,7 +297,7 @@ void status_update_report(struct sidecar *sc)
 /* run_dir is in memory, so this write does not make the loop wait for a disk. */
 void status_write(struct sidecar *sc)
 {
-    const char *path = FSIO_PATH(sc->config->run_dir, "status.json");
+    const char *path = FSIO_PATH(sc->config->run_dir, RUN_STATUS);
 
     sc->status_due = false;
     collect_and_post(sc, true);

@@ -8,6 +8,7 @@
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/strbuf.h"
+#include "util/run_dir.h"
 
 #define TRANSIT_MS       250 /* allowed time from a row's timestamp until another node shows the row */
 #define EXTRA_WRITES_MAX 3   /* allowed writes beyond the periodic ones: a new role is written at once */
@@ -144,7 +145,7 @@ void sightings_save(const struct sightings *s, const char *run_dir)
     add_line(&text, LEASE_ENTRY, &s->lease);
     for (size_t i = 0; i < s->count; i++)
         add_line(&text, s->members[i].name, &s->members[i]);
-    fsio_replace(FSIO_PATH(run_dir, SIGHTINGS_FILE), buffer, text.length, 0644, false);
+    fsio_replace(FSIO_PATH(run_dir, RUN_SIGHTINGS), buffer, text.length, 0644, false);
 }
 
 static bool parse_line(char *line, struct sighting *ret)
@@ -164,7 +165,7 @@ void sightings_load(struct sightings *s, const char *run_dir)
     struct sighting entry;
     size_t length;
 
-    if (fsio_read(FSIO_PATH(run_dir, SIGHTINGS_FILE), buffer, sizeof buffer, &length) < 0 ||
+    if (fsio_read(FSIO_PATH(run_dir, RUN_SIGHTINGS), buffer, sizeof buffer, &length) < 0 ||
         !clocks_skip_boot_id(strsep(&rest, "\n")))
         return;
     s->count = 0;

@@ -14,8 +14,6 @@
  */
 #include "database/sql/rows.h"
 
-#define SIGHTINGS_FILE "sightings"
-
 /* When this host saw one value of a heartbeat or lease counter. */
 struct sighting {
     char name[LEASE_NAME_MAX + 1];

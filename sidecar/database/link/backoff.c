@@ -14,8 +14,8 @@
 #include "util/hash.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
+#include "util/run_dir.h"
 
-#define RECORD_PREFIX "backoff."
 /* The first pause is shorter than a server's restart, because a crash can also break a handshake. */
 #define FIRST_PAUSE_NS (250 * LEASE_NS_PER_MS)
 /*
@@ -79,7 +79,7 @@ static int open_endpoint_record(const struct worker_config *c, bool of_rehearsal
 {
     _cleanup_(closep) int dir_fd = open(c->backoff_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     char key[sizeof c->endpoint.text + sizeof c->tls + sizeof c->user + sizeof c->password_file + 8],
-        name[sizeof RECORD_PREFIX + 16];
+        name[sizeof RUN_BACKOFF_PREFIX + 16];
 
     snprintf(key, sizeof key, "%s\n%s\n%s\n%s%s%s%s", c->endpoint.text, c->tls.ca, c->tls.cert, c->tls.key,
              c->tls.fingerprint, c->experimental_pxc ? "\np" : "", c->standalone ? "\ns" : "");
@@ -87,7 +87,7 @@ static int open_endpoint_record(const struct worker_config *c, bool of_rehearsal
         strbuf_append_or_cut(key, sizeof key, "\nb");
     if (of_rehearsals)
         strbuf_append_or_cut(key, sizeof key, "\n%s\n%s", c->user, c->password_file);
-    snprintf(name, sizeof name, RECORD_PREFIX "%016" PRIx64, hash_text(key));
+    snprintf(name, sizeof name, RUN_BACKOFF_PREFIX "%016" PRIx64, hash_text(key));
     return open_record(dir_fd, name);
 }
 
@@ -251,7 +251,7 @@ void backoff_end_all_pauses(const char *run_dir)
     if (!dir)
         return;
     for (const struct dirent *entry = readdir(dir); entry; entry = readdir(dir))
-        if (starts_with(entry->d_name, RECORD_PREFIX))
+        if (starts_with(entry->d_name, RUN_BACKOFF_PREFIX))
             end_pauses(open_record(dirfd(dir), entry->d_name));
     closedir(dir);
 }

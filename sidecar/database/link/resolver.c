@@ -17,6 +17,7 @@
 #include "util/hash.h"
 #include "util/thread.h"
 #include "util/wordlist.h"
+#include "util/run_dir.h"
 
 #define ADDRESSES_SIZE 512
 #define PATIENCE_NS    (250 * NS_PER_MS)
@@ -63,7 +64,7 @@ int getaddrinfo(const char *host, const char *service, const struct addrinfo *hi
 /* ------------------------------------------------------------------ the record in run_dir */
 
 #define RECORD_PATH(name)                                                                                    \
-    FSIO_PATH((name)->run_dir, FORMAT(32, "addresses.%016" PRIx64, hash_text((name)->host)))
+    FSIO_PATH((name)->run_dir, FORMAT(32, RUN_ADDRESSES_PREFIX "%016" PRIx64, hash_text((name)->host)))
 
 /*
  * Only the owner of run_dir uses the file with the stored addresses. Root must not trust or write a file of

@@ -8,8 +8,8 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/parse.h"
+#include "util/run_dir.h"
 
-#define REQUEST_FILE "adopt"
 /* How long a request is valid. The sidecar's unit may wait two minutes for the network before it starts. */
 #define VALID_NS (180 * NS_PER_S)
 
@@ -22,13 +22,13 @@ int adoption_write_request(const char *run_dir, unsigned flags)
         r = fsio_mkdir_public(run_dir);
     if (r < 0)
         return r;
-    return fsio_replace_printf(FSIO_PATH(run_dir, REQUEST_FILE), 0600, "%s %" PRIu64 "%s", boot,
+    return fsio_replace_printf(FSIO_PATH(run_dir, RUN_ADOPT), 0600, "%s %" PRIu64 "%s", boot,
                                clocks_boot_ns(), flags != 0 ? FORMAT(16, " %u", flags) : "");
 }
 
 bool adoption_take_request(const char *run_dir, unsigned *ret_flags)
 {
-    const char *path = FSIO_PATH(run_dir, REQUEST_FILE);
+    const char *path = FSIO_PATH(run_dir, RUN_ADOPT);
     char text[80] = "";
     uint64_t written_ns, flags = 0;
     int r = fsio_read(path, text, sizeof text, NULL);

@@ -7,8 +7,9 @@
 
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/run_dir.h"
 
-#define DIRECTORY(run_dir)       FSIO_PATH(run_dir, "floating-ips")
+#define DIRECTORY(run_dir)       FSIO_PATH(run_dir, RUN_FLOATING_IPS)
 #define RECORD(run_dir, address) FSIO_PATH(DIRECTORY(run_dir), ADDRESS_TEXT(address))
 
 int owned_add(const char *run_dir, const struct address *address)

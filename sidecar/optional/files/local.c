@@ -18,6 +18,7 @@
 #include "util/fsio.h"
 #include "util/hash.h"
 #include "util/parse.h"
+#include "util/run_dir.h"
 
 #define RECORD_FILE  SYNC_DIRECTORY "/record"
 #define SEED_FILE    SYNC_DIRECTORY "/seed"
@@ -177,7 +178,7 @@ enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct prob
 
 bool local_notify_worker(const char *run_dir, char command)
 {
-    _cleanup_(closep) int fd = open(FSIO_PATH(run_dir, SYNC_FIFO), O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+    _cleanup_(closep) int fd = open(FSIO_PATH(run_dir, RUN_SYNC_FIFO), O_WRONLY | O_NONBLOCK | O_CLOEXEC);
 
     return fd >= 0 && write(fd, &command, 1) == 1;
 }

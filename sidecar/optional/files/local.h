@@ -9,19 +9,12 @@
 #define SYNC_DIRECTORY "files" /* in state_dir */
 
 /*
- * The command line tool writes one of these bytes to this FIFO in run_dir. The worker then stores the files
- * now, or loads a new seed. The result of a push appears in status.json. Any other byte only wakes the
- * worker; controller/libexec/unit_hold.c uses that.
+ * The command line tool writes one of these bytes to RUN_SYNC_FIFO. The worker then stores the files now, or
+ * loads a new seed. The result of a push appears in status.json. Any other byte only wakes the worker;
+ * controller/libexec/unit_hold.c uses that.
  */
-#define SYNC_FIFO      "sync.fifo"
 #define SYNC_FIFO_PUSH 'p'
 #define SYNC_FIFO_SEED 's'
-
-/*
- * A file in run_dir. A new worker writes config_sync_digest() in hex and its pid to this file, as soon as it
- * listens on the FIFO.
- */
-#define SYNC_WORKER_FILE "sync.worker"
 
 enum sync_result local_load_key(const char *path, const char *lease, struct seal_key *ret,
                                 struct problem *ret_problem);

@@ -7,6 +7,7 @@
 #include "fixture.h"
 #include "controller/proc/pidref.h"
 #include "controller/systemd/health.h"
+#include "util/run_dir.h"
 
 #define LEAVE_CGROUP "echo 0 >$CGROUPS/session-1.scope/cgroup.procs; "
 
@@ -18,7 +19,7 @@ static void write_record(enum record_kind kind_of_b, uint64_t main_of_b)
     cgroup_path("session-1.scope");
     strcpy(entries[1].cgroup, cgroup_path("a.service"));
     strcpy(entries[2].cgroup, cgroup_path("b.service"));
-    assert_int_equal(record_write(run_dir, UNIT_RECORD, entries, 3), 0);
+    assert_int_equal(record_write(run_dir, RUN_UNIT_RECORD, entries, 3), 0);
 }
 
 static void kill_until_stopped(void)
@@ -62,13 +63,13 @@ static void test_fenced_gate_cannot_be_resumed(void **state)
     (void)state;
     assert_int_equal(unit_gate_open(run_dir, 7), 0);
     unit_gate_suspend(run_dir);
-    assert_false(file_exists(UNIT_GATE));
+    assert_false(file_exists(RUN_GATE));
     unit_gate_resume(run_dir);
-    assert_true(file_exists(UNIT_GATE));
+    assert_true(file_exists(RUN_GATE));
     unit_gate_suspend(run_dir);
     unit_kill(run_dir);
     unit_gate_resume(run_dir);
-    assert_false(file_exists(UNIT_GATE));
+    assert_false(file_exists(RUN_GATE));
 }
 
 static void test_child_in_another_cgroup_is_killed(void **state)
@@ -157,7 +158,7 @@ static void test_damaged_record_is_unknown(void **state)
 {
     (void)state;
     write_record(RECORD_PASSIVE, 0);
-    wait_exit(spawn("c.service", "echo nonsense >>" UNIT_RECORD "; echo $$"));
+    wait_exit(spawn("c.service", "echo nonsense >>" RUN_UNIT_RECORD "; echo $$"));
     assert_int_equal(unit_probe(run_dir), CONTROLLER_UNKNOWN);
 }
 
@@ -180,7 +181,7 @@ static void test_hook_fences_by_the_old_record(void **state)
 {
     (void)state;
     uint64_t a =
-        spawn("a.service", "printf '%s\\n' $CGROUPS/a.service a+.service >" UNIT_LEGACY_RECORD "; " SLEEPER);
+        spawn("a.service", "printf '%s\\n' $CGROUPS/a.service a+.service >" RUN_LEGACY_RECORD "; " SLEEPER);
 
     assert_true(hook_exits_with("check", 0));
     assert_true(hook_exits_with("fence", 0));
@@ -194,7 +195,7 @@ static void test_check_fails_with_record_of_another_unit(void **state)
 {
     (void)state;
     assert_true(hook_exits_with("check", 1));
-    write_file(UNIT_LEGACY_RECORD, "/nowhere\nother.service\n");
+    write_file(RUN_LEGACY_RECORD, "/nowhere\nother.service\n");
     assert_true(hook_exits_with("check", 1));
 }
 

@@ -13,6 +13,7 @@
 #include "controller/systemd/track.h"
 #include "util/macro.h"
 #include "util/subprocess.h"
+#include "util/run_dir.h"
 
 static struct health health;
 
@@ -180,7 +181,7 @@ static void test_set_of_skipped_workers_is_dead(void **state)
 static void test_timer_with_old_drop_in_is_stopped_only_by_systemd(void **state)
 {
     (void)state;
-    add_unit("a.timer")->conditions = "ConditionPathExists /run/a/" UNIT_GATE;
+    add_unit("a.timer")->conditions = "ConditionPathExists /run/a/" RUN_GATE;
     assert_int_equal(assess(), HEALTH_RUNNING);
     assert_int_equal(unit_probe(run_dir), CONTROLLER_UNKNOWN);
 }
@@ -191,7 +192,7 @@ static void test_oneshot_with_old_drop_in_outlives_its_helper(void **state)
     struct unit_info *u = add_unit("address.service");
     uint64_t helper = spawn(u->id, SLEEPER);
 
-    u->conditions = "ConditionPathExists /run/a/" UNIT_GATE;
+    u->conditions = "ConditionPathExists /run/a/" RUN_GATE;
     u->type = "oneshot";
     u->remain_after_exit = true;
     assert_int_equal(assess(), HEALTH_RUNNING);

@@ -20,6 +20,7 @@
 #include "util/clocks.h"
 #include "util/fsio.h"
 #include "fixture.h"
+#include "util/run_dir.h"
 
 static pid_t start_session(const char *const argv[])
 {
@@ -129,7 +130,7 @@ static void record_lost_tree(void)
             pause();
     uint64_t pidref = pidref_from_pid(dead_pid);
 
-    snprintf(record, sizeof record, "%s", in_dir(TREE_RECORD "0"));
+    snprintf(record, sizeof record, "%s", in_dir(RUN_TREE_PREFIX "0"));
     int fd = tree_record_open(record);
 
     assert_int_equal(tree_record_commit(fd, record, &(struct tree){.supervisor = pidref, .outer = pidref}),
@@ -364,8 +365,8 @@ static pid_t start_unit(void)
     assert_int_equal(fsio_replace(in_dir("unit/cgroup.procs"), text, (size_t)length, 0644, false), 0);
     set_unit_events("populated 1\n");
     length = snprintf(text, sizeof text, "%s\n", in_dir("unit"));
-    assert_int_equal(fsio_replace(in_dir(UNIT_LEGACY_RECORD), text, (size_t)length, 0644, false), 0);
-    touch(UNIT_GATE);
+    assert_int_equal(fsio_replace(in_dir(RUN_LEGACY_RECORD), text, (size_t)length, 0644, false), 0);
+    touch(RUN_GATE);
     return controller;
 }
 
@@ -389,7 +390,7 @@ static void test_unit_is_killed(void **state)
     arm(7, 0);
     assert_process_exits(controller);
     wait_until("another try: the check hook says that it is stopped, and its cgroup does not", fenced_twice);
-    assert_false(exists(UNIT_GATE));
+    assert_false(exists(RUN_GATE));
     assert_false(is_stopped());
     set_unit_events("populated 0\n");
     wait_until("stopped", is_stopped);

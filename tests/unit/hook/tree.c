@@ -15,6 +15,7 @@
 #include "util/fsio.h"
 #include "util/parse.h"
 #include "fixture.h"
+#include "util/run_dir.h"
 
 /* Each script writes its pid to base_dir/escaped and keeps running. */
 static const struct {
@@ -246,7 +247,7 @@ static void test_lost_part_does_not_hide_running_part(void **state)
 
     (void)state;
     start_controller(daemon_forms[2].body);
-    snprintf(path, sizeof path, "%s/" TREE_RECORD "1", base_dir);
+    snprintf(path, sizeof path, "%s/" RUN_TREE_PREFIX "1", base_dir);
     int fd = tree_record_open(path);
 
     assert_int_equal(tree_record_commit(fd, path, &(struct tree){gone, gone}), 0);
