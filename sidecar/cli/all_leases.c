@@ -15,6 +15,7 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/utf8.h"
+#include "cli/inspect/json_field.h"
 
 #define SUFFIX ".conf"
 
@@ -128,16 +129,11 @@ static int print_json(const struct run *runs, size_t count)
 
 /* ---- list on a terminal: one row for each lease, made from the JSON of the children ---- */
 
-static const char *text_of(const json_t *object, const char *key)
-{
-    return json_string_value(json_object_get(object, key)) ?: "";
-}
-
 /* A missing leader alone gives WARN, not FAIL, because the lease may be stopped on purpose. */
 static const char *overview_level(const struct run *run, const json_t *warnings)
 {
     for (size_t i = 0; i < json_array_size(warnings); i++)
-        if (strcmp(text_of(json_array_get(warnings, i), "level"), "FAIL") == 0)
+        if (strcmp(json_field_text(json_array_get(warnings, i), "level"), "FAIL") == 0)
             return "FAIL";
     if (run->code != CLI_OK && run->code != CLI_NO_LEADER)
         return "FAIL";
@@ -147,8 +143,8 @@ static const char *overview_level(const struct run *run, const json_t *warnings)
 static bool add_overview_row(struct libscols_table *table, const struct run *run, const json_t *list)
 {
     const json_t *warnings = json_object_get(list, "warnings");
-    const char *addresses = text_of(list, "floating_ip");
-    const char *leader = run->code == CLI_OK          ? text_of(list, "holder")
+    const char *addresses = json_field_text(list, "floating_ip");
+    const char *leader = run->code == CLI_OK          ? json_field_text(list, "holder")
                          : run->code == CLI_NO_LEADER ? "-"
                                                       : "?";
     char comment[1024];
@@ -156,8 +152,8 @@ static bool add_overview_row(struct libscols_table *table, const struct run *run
     struct libscols_line *line = scols_table_new_line(table, NULL);
     bool ok = line != NULL;
 
-    snprintf(comment, sizeof comment, "%s%s%s", text_of(list, "controller"), addresses[0] ? " at " : "",
-             addresses);
+    snprintf(comment, sizeof comment, "%s%s%s", json_field_text(list, "controller"),
+             addresses[0] ? " at " : "", addresses);
     for (size_t c = 0; ok && c < ARRAY_SIZE(cells); c++)
         ok = scols_line_set_data(line, c, cells[c]) == 0;
     return ok;

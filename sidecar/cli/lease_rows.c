@@ -10,6 +10,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"
+#include "util/utf8.h"
 
 /* Reads the freshness first. If a stall ends in between, the members are then newer than reported. */
 static int read_members(const struct config *c, struct lease_rows *s, struct blocking_error *ret_error)
@@ -126,9 +127,9 @@ int lease_rows_make_report(const struct lease_rows *s, const struct config *c, s
     if (code != CLI_OK)
         return code;
     r->local = local_status_fresh(c);
-    lease_facts_add_host(
-        &r->facts, c,
-        (struct local_sidecar){r->local.exists, r->local.role, r->local.why_not, r->local.remedy});
+    utf8_copy(r->why_not, sizeof r->why_not, r->local.why_not);
+    lease_facts_add_host(&r->facts, c,
+                         (struct local_sidecar){r->local.exists, r->local.role, r->why_not, r->local.remedy});
     if (!listing_has_leader(&listing) && !listing_leader_unknown(&listing))
         find_obstacle(s->db, r);
     lease_report_make(&r->facts, &r->report);

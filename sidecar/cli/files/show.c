@@ -5,7 +5,6 @@
 
 #include "cli/files/job.h"
 #include "cli/inspect/lease_facts.h"
-#include "cli/inspect/local_status.h"
 #include "cli/listing.h"
 #include "database/blocking/report_read.h"
 #include "database/sql/sync_sql.h"
@@ -18,6 +17,7 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
+#include "cli/inspect/json_field.h"
 
 #define CHANGES_SHOWN 50
 
@@ -117,9 +117,7 @@ static int flag_started(struct blocking *db, const char *lease, json_t *snapshot
     for (size_t i = 0; i < json_array_size(snapshots); i++) {
         json_t *s = json_array_get(snapshots, i);
 
-        json_object_set_new(
-            s, "started",
-            json_boolean(json_integer_value(json_object_get(s, "snapshot")) == (json_int_t)started));
+        json_object_set_new(s, "started", json_boolean(json_field_int(s, "snapshot") == (json_int_t)started));
     }
     return session_require_reads(db, "cannot read the files");
 }
@@ -217,11 +215,6 @@ static const char *compare_with_head(struct files *f, bool holds, json_t *overvi
 
 /* ------------------------------------------------------------------ text */
 
-static uint64_t number_of(const json_t *object, const char *key)
-{
-    return (uint64_t)json_integer_value(json_object_get(object, key));
-}
-
 static bool is_set(const json_t *object, const char *key)
 {
     return json_is_true(json_object_get(object, key));
@@ -238,12 +231,12 @@ static bool add_line(struct libscols_table *t, const json_t *s)
 {
     static const char *const labels[] = {"head", "proven", "torn", "started"};
     char age[FORMAT_AGE_SIZE], size[FORMAT_BYTES_SIZE], comment[32] = "";
-    const char *cells[] = {FORMAT(24, "%" PRIu64, number_of(s, "snapshot")),
-                           FORMAT(24, "%.19s", status_file_text(s, "stored_at")),
-                           format_seconds(number_of(s, "age_s"), age),
-                           FORMAT(24, "%" PRIu64, number_of(s, "files")),
-                           format_bytes(number_of(s, "bytes"), size),
-                           status_file_text(s, "member"),
+    const char *cells[] = {FORMAT(24, "%" PRIu64, (uint64_t)json_field_int(s, "snapshot")),
+                           FORMAT(24, "%.19s", json_field_text(s, "stored_at")),
+                           format_seconds((uint64_t)json_field_int(s, "age_s"), age),
+                           FORMAT(24, "%" PRIu64, (uint64_t)json_field_int(s, "files")),
+                           format_bytes((uint64_t)json_field_int(s, "bytes"), size),
+                           json_field_text(s, "member"),
                            comment};
     struct libscols_line *line = scols_table_new_line(t, NULL);
     bool ok = line != NULL;
@@ -279,36 +272,37 @@ static void print_changes(const json_t *changes, bool has_new_paths)
     if (count > 0 || !has_new_paths)
         puts(count > 0 ? "Not stored yet:" : "All files of this host are stored");
     for (size_t i = 0; i < min_u64(count, CHANGES_SHOWN); i++)
-        printf("  %-8s %s\n", status_file_text(json_array_get(changes, i), "change"),
-               status_file_text(json_array_get(changes, i), "path"));
+        printf("  %-8s %s\n", json_field_text(json_array_get(changes, i), "change"),
+               json_field_text(json_array_get(changes, i), "path"));
     if (count > CHANGES_SHOWN)
         printf("  and %zu more: --json lists all\n", count - CHANGES_SHOWN);
 }
 
 static void print_member(const json_t *m)
 {
-    const char *problem = status_file_text(m, "problem"), *remedy = status_file_text(m, "remedy");
+    const char *problem = json_field_text(m, "problem"), *remedy = json_field_text(m, "remedy");
     char age[FORMAT_AGE_SIZE];
 
-    printf("%s", status_file_text(m, "member"));
+    printf("%s", json_field_text(m, "member"));
     if (json_is_integer(json_object_get(m, "unstored_s")))
-        printf(" has had unstored changes for %s", format_seconds(number_of(m, "unstored_s"), age));
+        printf(" has had unstored changes for %s",
+               format_seconds((uint64_t)json_field_int(m, "unstored_s"), age));
     printf("%s%s\n", problem[0] ? ": " : "", problem);
     if (remedy[0])
-        printf("      do: %s\n", REPORT_ATTRIBUTE(status_file_text(m, "member"), remedy));
+        printf("      do: %s\n", REPORT_ATTRIBUTE(json_field_text(m, "member"), remedy));
 }
 
 static void print_cost(const json_t *overview)
 {
     const json_t *warnings = json_object_get(overview, "warnings");
 
-    if (status_file_text(overview, "cost")[0])
-        puts(status_file_text(overview, "cost"));
-    if (status_file_text(overview, "busiest_file")[0])
-        printf("The busiest file is %s\n", status_file_text(overview, "busiest_file"));
+    if (json_field_text(overview, "cost")[0])
+        puts(json_field_text(overview, "cost"));
+    if (json_field_text(overview, "busiest_file")[0])
+        printf("The busiest file is %s\n", json_field_text(overview, "busiest_file"));
     for (size_t i = 0; i < json_array_size(warnings); i++)
-        printf("WARN  %s\n      do: %s\n", status_file_text(json_array_get(warnings, i), "text"),
-               status_file_text(json_array_get(warnings, i), "action"));
+        printf("WARN  %s\n      do: %s\n", json_field_text(json_array_get(warnings, i), "text"),
+               json_field_text(json_array_get(warnings, i), "action"));
 }
 
 static int print_overview(const json_t *overview, const struct config *c)
@@ -316,14 +310,14 @@ static int print_overview(const json_t *overview, const struct config *c)
     const json_t *snapshots = json_object_get(overview, "snapshots"),
                  *members = json_object_get(overview, "members"),
                  *new_paths = json_object_get(overview, "new_paths");
-    const char *sync = status_file_text(overview, "sync"),
-               *obstacle = status_file_text(overview, "local_problem");
+    const char *sync = json_field_text(overview, "sync"),
+               *obstacle = json_field_text(overview, "local_problem");
     char size[FORMAT_BYTES_SIZE];
 
     if (strcmp(sync, "on") == 0)
         printf("%s owns the files of the lease %s. The snapshots take %s in the database\n",
-               status_file_text(overview, "owner"), c->name,
-               format_bytes(number_of(overview, "table_bytes"), size));
+               json_field_text(overview, "owner"), c->name,
+               format_bytes((uint64_t)json_field_int(overview, "table_bytes"), size));
     else if (sync[0])
         printf(advise("File sync is off: each member leads with its own files. {files seed} turns it on\n"));
     else
@@ -332,10 +326,10 @@ static int print_overview(const json_t *overview, const struct config *c)
     if (json_array_size(snapshots) > 0 && !print_snapshots(snapshots))
         return output_fail(CLI_FAILED, "the table cannot be printed");
     print_cost(overview);
-    if (number_of(overview, "restore_snapshot") != 0)
+    if ((uint64_t)json_field_int(overview, "restore_snapshot") != 0)
         printf("A restore is requested: the next start applies %ssnapshot %" PRIu64 "\n",
                is_set(overview, "restore_partial") ? "a part of " : "",
-               number_of(overview, "restore_snapshot"));
+               (uint64_t)json_field_int(overview, "restore_snapshot"));
     else if (is_set(overview, "restore_asked"))
         printf("A restore is requested: the next start applies it\n");
     if (json_is_array(json_object_get(overview, "unstored")))
@@ -371,14 +365,15 @@ json_t *files_entry_json(const struct manifest_entry *e)
 static void print_entry(const json_t *e)
 {
     const json_t *modified = json_object_get(e, "modified");
-    const char *target = status_file_text(e, "target");
+    const char *target = json_field_text(e, "target");
     char time[FORMAT_TIME_SIZE] = "";
 
     if (json_is_integer(modified))
         format_utc((time_t)json_integer_value(modified), "%Y-%m-%d %H:%M:%S", time);
-    printf("%c %s %-8s %-8s %8" PRIu64 " %-19s %s%s%s\n", status_file_text(e, "kind")[0],
-           status_file_text(e, "mode"), status_file_text(e, "user"), status_file_text(e, "group"),
-           number_of(e, "bytes"), time, status_file_text(e, "path"), target[0] ? " -> " : "", target);
+    printf("%c %s %-8s %-8s %8" PRIu64 " %-19s %s%s%s\n", json_field_text(e, "kind")[0],
+           json_field_text(e, "mode"), json_field_text(e, "user"), json_field_text(e, "group"),
+           (uint64_t)json_field_int(e, "bytes"), time, json_field_text(e, "path"), target[0] ? " -> " : "",
+           target);
 }
 
 static int show_snapshot(struct files_job *job)
@@ -417,10 +412,10 @@ int files_show(struct files_job *job)
 
     if (r != CLI_OK)
         return r;
-    if (f->config->sync.count > 0 && strcmp(status_file_text(overview, "sync"), "on") == 0)
+    if (f->config->sync.count > 0 && strcmp(json_field_text(overview, "sync"), "on") == 0)
         obstacle = compare_with_head(
             f, row.state != LEASE_ROW_FREE && strcmp(row.holder, f->config->member) == 0, overview, &problem);
     json_object_set_new(overview, "local_problem", text_json(obstacle));
     r = f->options->json ? output_json(stdout, json_incref(overview)) : print_overview(overview, f->config);
-    return r == CLI_OK && !status_file_text(overview, "sync")[0] ? CLI_NO_LEADER : r;
+    return r == CLI_OK && !json_field_text(overview, "sync")[0] ? CLI_NO_LEADER : r;
 }

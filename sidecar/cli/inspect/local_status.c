@@ -15,38 +15,34 @@
 #include "util/unreadable.h"
 #include "util/utf8.h"
 #include "util/run_dir.h"
+#include "cli/inspect/json_field.h"
 
-#define COPY_TEXT(array, object, key) utf8_copy(array, sizeof(array), status_file_text(object, key))
+#define COPY_TEXT(array, object, key) utf8_copy(array, sizeof(array), json_field_text(object, key))
 
 #define STATUS_FILE_MAX 32768
-
-static long long number_of(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
-static bool is_true(const json_t *object, const char *key)
-{
-    return json_is_true(json_object_get(object, key));
-}
 
 static void decode_sync(const json_t *sync, struct local_sync *ret)
 {
     const json_t *push = json_object_get(sync, "last_push");
 
     *ret = (struct local_sync){.runs = sync != NULL,
-                               .owner = is_true(sync, "owner"),
-                               .withheld = is_true(sync, "withheld"),
-                               .missed_flush = is_true(sync, "missed_flush"),
-                               .push_ok = is_true(push, "ok"),
-                               .stored = strcmp(status_file_text(sync, "state"), "stored") == 0,
-                               .unstored = strcmp(status_file_text(sync, "state"), "unstored") == 0,
+                               .owner = json_field_true(sync, "owner"),
+                               .withheld = json_field_true(sync, "withheld"),
+                               .missed_flush = json_field_true(sync, "missed_flush"),
+                               .torn = json_field_true(sync, "torn"),
+                               .push_ok = json_field_true(push, "ok"),
                                .changes_wait = json_is_integer(json_object_get(sync, "unstored_ms")),
-                               .unstored_ms = (uint64_t)number_of(sync, "unstored_ms"),
-                               .snapshot = (uint64_t)number_of(sync, "snapshot"),
-                               .done_bytes = (uint64_t)number_of(sync, "done_bytes"),
-                               .total_bytes = (uint64_t)number_of(sync, "total_bytes"),
-                               .push_ns = (uint64_t)number_of(push, "boot_ns")};
+                               .unstored_ms = (uint64_t)json_field_int(sync, "unstored_ms"),
+                               .snapshot = (uint64_t)json_field_int(sync, "snapshot"),
+                               .stored_at_s = (uint64_t)json_field_int(sync, "stored_at"),
+                               .files = (uint64_t)json_field_int(sync, "files"),
+                               .bytes = (uint64_t)json_field_int(sync, "bytes"),
+                               .done_bytes = (uint64_t)json_field_int(sync, "done_bytes"),
+                               .total_bytes = (uint64_t)json_field_int(sync, "total_bytes"),
+                               .push_ns = (uint64_t)json_field_int(push, "boot_ns")};
+    COPY_TEXT(ret->state, sync, "state");
+    ret->stored = strcmp(ret->state, "stored") == 0;
+    ret->unstored = strcmp(ret->state, "unstored") == 0;
     COPY_TEXT(ret->problem.reason, sync, "problem");
     COPY_TEXT(ret->problem.remedy, sync, "remedy");
 }
@@ -59,7 +55,7 @@ static void decode_floating_ips(const json_t *ips, struct view_floating_ips *ret
     for (size_t i = 0; i < ret->count; i++) {
         COPY_TEXT(ret->list[i].address, json_array_get(list, i), "address");
         COPY_TEXT(ret->list[i].interface, json_array_get(list, i), "interface");
-        ret->list[i].present = is_true(json_array_get(list, i), "present");
+        ret->list[i].present = json_field_true(json_array_get(list, i), "present");
     }
     COPY_TEXT(ret->problem, ips, "problem");
     COPY_TEXT(ret->remedy, ips, "remedy");
@@ -69,6 +65,7 @@ static void decode_reload(const json_t *reload, struct local_status *ret)
 {
     const json_t *names = json_object_get(reload, "waits_for_restart");
 
+    ret->reload_at_s = json_field_int(reload, "at");
     COPY_TEXT(ret->reload_error, reload, "mistake");
     for (size_t i = 0; i < json_array_size(names); i++)
         if (json_is_string(json_array_get(names, i)))
@@ -77,22 +74,26 @@ static void decode_reload(const json_t *reload, struct local_status *ret)
     utf8_sanitise(ret->waits_for_restart);
 }
 
-static struct local_status decode(const json_t *json)
+struct local_status local_status_decode(const json_t *json)
 {
     const json_t *adoption = json_object_get(json, "adoption"), *health = json_object_get(json, "health_url");
-    struct local_status s = {.exists = json != NULL,
-                             .pid = number_of(json, "pid"),
-                             .epoch = number_of(json, "epoch"),
-                             .guardian_up = is_true(json, "guardian"),
-                             .regression = is_true(json, "regression"),
-                             .starting = is_true(json, "starting"),
-                             .name_pending = json_is_false(json_object_get(json, "name_confirmed")),
-                             .names_units = json_is_string(json_object_get(json, "units")),
-                             .adoption = {.asked = adoption != NULL,
-                                          .done = is_true(adoption, "done"),
-                                          .restarted = is_true(adoption, "restarted"),
-                                          .stopped = is_true(adoption, "stopped"),
-                                          .watch_left_ms = number_of(adoption, "watch_left_ms")}};
+    const json_t *watchdog = json_object_get(json, "watchdog");
+    struct local_status s = {
+        .exists = json != NULL,
+        .pid = json_field_int(json, "pid"),
+        .epoch = json_field_int(json, "epoch"),
+        .guardian_up = json_field_true(json, "guardian"),
+        .regression = json_field_true(json, "regression"),
+        .starting = json_field_true(json, "starting"),
+        .name_pending = json_is_false(json_object_get(json, "name_confirmed")),
+        .holder_unknown = json_is_false(json_object_get(json, "holder_known")),
+        .watchdog = {.configured = watchdog != NULL, .armed = json_field_true(watchdog, "armed")},
+        .names_units = json_is_string(json_object_get(json, "units")),
+        .adoption = {.asked = adoption != NULL,
+                     .done = json_field_true(adoption, "done"),
+                     .restarted = json_field_true(adoption, "restarted"),
+                     .stopped = json_field_true(adoption, "stopped"),
+                     .watch_left_ms = json_field_int(adoption, "watch_left_ms")}};
 
     COPY_TEXT(s.role, json, "role");
     COPY_TEXT(s.member, json, "member");
@@ -102,10 +103,10 @@ static struct local_status decode(const json_t *json)
     COPY_TEXT(s.forced_stop, json, "forced_stop");
     COPY_TEXT(s.units, json, "units");
     COPY_TEXT(s.adoption.refusal, adoption, "refusal");
-    COPY_TEXT(s.watchdog_fault, json_object_get(json, "watchdog"), "fault");
-    COPY_TEXT(s.watchdog_remedy, json_object_get(json, "watchdog"), "advice");
-    if (strcmp(status_file_text(health, "state"), "unhealthy") == 0)
-        COPY_TEXT(s.health_error, health, "why");
+    COPY_TEXT(s.watchdog.fault, watchdog, "fault");
+    COPY_TEXT(s.watchdog.remedy, watchdog, "advice");
+    COPY_TEXT(s.health, health, "state");
+    COPY_TEXT(s.health_text, health, "why");
     decode_reload(json_object_get(json, "reload"), &s);
     decode_floating_ips(json_object_get(json, "floating_ip"), &s.floating_ips);
     decode_sync(json_object_get(json, "sync"), &s.sync);
@@ -114,13 +115,9 @@ static struct local_status decode(const json_t *json)
 
 struct local_status local_status_running(const struct config *config)
 {
-    long long age_s = 0;
-    bool fresh = false;
-    json_auto_t *json = status_file_read(config, &age_s, &fresh);
-    struct local_status status = decode(json);
+    struct local_status status;
 
-    status.age_s = age_s;
-    status.fresh = fresh;
+    json_decref(local_status_read(config, &status));
     return status;
 }
 
@@ -129,13 +126,6 @@ struct local_status local_status_fresh(const struct config *config)
     const struct local_status status = local_status_running(config);
 
     return status.fresh ? status : (struct local_status){0};
-}
-
-struct local_status local_status_last(const struct config *config)
-{
-    json_auto_t *json = status_file_read_any(config);
-
-    return decode(json);
 }
 
 /* ---------------------------------------------------------------- the file itself */
@@ -148,7 +138,7 @@ static int load(const struct config *c, json_t **ret)
     int r = fsio_read(path, text, sizeof text, NULL);
 
     *ret = r < 0 ? NULL : json_loads(text, JSON_REJECT_DUPLICATES, NULL);
-    long long pid = number_of(*ret, "pid");
+    long long pid = json_field_int(*ret, "pid");
 
     if (r == -EFBIG || (r == 0 && (pid <= 0 || pid > INT32_MAX))) {
         json_decref(*ret);
@@ -159,12 +149,12 @@ static int load(const struct config *c, json_t **ret)
     return r;
 }
 
-json_t *status_file_read_any(const struct config *c)
+struct local_status local_status_last(const struct config *c)
 {
-    json_t *status;
+    json_auto_t *json = NULL;
 
-    load(c, &status);
-    return status;
+    load(c, &json);
+    return local_status_decode(json);
 }
 
 bool status_file_is_unreadable(const struct config *c)
@@ -185,31 +175,25 @@ static void age_unstored(const json_t *status, struct timespec written)
     json_integer_set(waited, (json_int_t)waited_ms);
 }
 
-json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret_fresh)
+json_t *local_status_read(const struct config *c, struct local_status *ret)
 {
     struct stat st;
     bool has_time = stat(FSIO_PATH(c->run_dir, RUN_STATUS), &st) == 0;
-    json_t *s = status_file_read_any(c);
-    long long pid = number_of(s, "pid");
+    json_auto_t *json = NULL;
 
-    if (!s || (kill((pid_t)pid, 0) < 0 && errno != EPERM)) {
-        json_decref(s);
+    *ret = (struct local_status){0};
+    if (load(c, &json) < 0 || (kill((pid_t)json_field_int(json, "pid"), 0) < 0 && errno != EPERM))
         return NULL;
-    }
-    *ret_age_s = (long long)time(NULL) - number_of(s, "written");
+    long long age_s = (long long)time(NULL) - json_field_int(json, "written");
     /* The file is stale after three missed renewals. Setting the wall clock back does not make it stale. */
-    *ret_fresh =
-        *ret_age_s <= (long long)(3 * lease_timing_slowest_renew_ns(&c->timing) / LEASE_NS_PER_S) + 2;
-    if (*ret_fresh && has_time)
-        age_unstored(s, st.st_mtim);
-    return s;
-}
+    bool fresh = age_s <= (long long)(3 * lease_timing_slowest_renew_ns(&c->timing) / LEASE_NS_PER_S) + 2;
 
-const char *status_file_text(const json_t *status, const char *key)
-{
-    const char *text = json_string_value(json_object_get(status, key));
-
-    return text ? text : "";
+    if (fresh && has_time)
+        age_unstored(json, st.st_mtim);
+    *ret = local_status_decode(json);
+    ret->age_s = age_s;
+    ret->fresh = fresh;
+    return json_incref(json);
 }
 
 bool status_file_disk_full(const char *directory)

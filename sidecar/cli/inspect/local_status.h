@@ -1,7 +1,8 @@
 #pragma once
 /*
- * status.json, decoded for the verbs that act on it. report/view_json.c writes it. The sidecar may have any
- * released version: a field that it lacks is zero. Texts are sanitised.
+ * status.json, decoded for the verbs. report/view_json.c writes it. The sidecar may have any released
+ * version: a field that it lacks is zero. Texts are sanitised. The rest of the file is only for display, and
+ * `status` prints it as it is.
  */
 #include <jansson.h>
 #include <stdbool.h>
@@ -11,18 +12,19 @@
 
 struct local_status {
     bool exists; /* false: there is no such status, and all fields are zero */
-    bool fresh;
+    bool fresh;  /* the file is recent: the sidecar writes it at every renewal */
     long long pid, age_s, epoch;
     char role[ROWS_WORD_MAX + 1], holder[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
-    char why_not[VIEW_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX];
-    bool guardian_up, regression, starting, name_pending;
-    char health_error[VIEW_TEXT_MAX]; /* empty: healthy, or not asked */
+    char why_not[VIEW_LONG_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX];
+    bool guardian_up, regression, starting, name_pending, holder_unknown;
+    char health[ROWS_WORD_MAX + 1], health_text[VIEW_LONG_TEXT_MAX]; /* empty: there is no health_url */
 
     bool names_units; /* the status has the field "units"; that of 0.1.0 does not */
     char units[VIEW_UNITS_MAX];
 
+    long long reload_at_s;
     char reload_error[VIEW_LONG_TEXT_MAX], waits_for_restart[VIEW_LONG_TEXT_MAX]; /* "a, b" */
-    char watchdog_fault[VIEW_TEXT_MAX], watchdog_remedy[VIEW_LONG_TEXT_MAX];
+    struct view_watchdog watchdog;
     struct view_floating_ips floating_ips;
 
     struct {
@@ -33,10 +35,11 @@ struct local_status {
     char forced_stop[VIEW_TEXT_MAX]; /* why the last planned stop needed force; empty: it did not */
 
     struct local_sync {
-        bool runs, owner, withheld, missed_flush, push_ok;
-        bool stored, unstored; /* the field "state" has this value */
+        bool runs, owner, withheld, missed_flush, push_ok, torn;
+        char state[ROWS_WORD_MAX + 1];
+        bool stored, unstored; /* the state has this value */
         bool changes_wait;     /* unstored_ms is valid */
-        uint64_t unstored_ms, snapshot, done_bytes, total_bytes, push_ns;
+        uint64_t unstored_ms, snapshot, stored_at_s, files, bytes, done_bytes, total_bytes, push_ns;
         struct problem problem;
     } sync;
 };
@@ -45,24 +48,12 @@ struct local_status local_status_fresh(const struct config *config);   /* of a s
 struct local_status local_status_running(const struct config *config); /* ... or at least runs */
 struct local_status local_status_last(const struct config *config);    /* ... or has ended */
 
-/* ---------------------------------------------------------------- the file itself */
-
-/* Reads the status that the local sidecar wrote to run_dir at its last change or renewal. */
-
-/*
- * Returns the status if its pid is alive, else NULL. The caller must json_decref() it. @ret_age_s: by the
- * wall clock. @ret_fresh: the file is recent (the sidecar writes it at every renewal).
- */
-json_t *status_file_read(const struct config *config, long long *ret_age_s, bool *ret_fresh);
-
-/* A string of the status; "" if it is missing. Not sanitised. */
-const char *status_file_text(const json_t *status, const char *key);
+/* As local_status_running(), and also returns the JSON, or NULL. The caller must json_decref() it. */
+json_t *local_status_read(const struct config *config, struct local_status *ret);
+struct local_status local_status_decode(const json_t *json);
 
 /* Is @directory full? Then even a healthy sidecar cannot write there. */
 bool status_file_disk_full(const char *directory);
-
-/* Also the last status of a sidecar that has ended. NULL: there is none, or it cannot be read. */
-json_t *status_file_read_any(const struct config *config);
 
 /* True if status.json cannot be read, but may exist. Then it is unknown whether a sidecar runs here. */
 bool status_file_is_unreadable(const struct config *config);

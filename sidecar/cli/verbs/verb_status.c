@@ -12,7 +12,6 @@
 #include "cli/cli.h"
 #include "cli/inspect/local_status.h"
 #include "cli/lease_rows.h"
-#include "controller/controller.h"
 #include "lease/state/leader_file.h"
 #include "report/view.h"
 #include "report/view_json.h"
@@ -21,10 +20,10 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
-#include "util/strbuf.h"
 #include "util/unreadable.h"
 #include "util/utf8.h"
 #include "util/run_dir.h"
+#include "cli/inspect/json_field.h"
 
 #define STATUS_TEXT_MAX 1024
 
@@ -50,15 +49,6 @@ static int find_run_dir(const struct cli_options *o, struct config *c)
     return session_load_config(o, false, c); /* prints why */
 }
 
-static bool status_says_leader(const struct config *c)
-{
-    long long age_s;
-    bool fresh;
-    json_auto_t *status = status_file_read(c, &age_s, &fresh);
-
-    return status && fresh && strcmp(status_file_text(status, "role"), "leader") == 0;
-}
-
 static int ask_sidecar(const struct config *c)
 {
     static struct view view;
@@ -68,7 +58,7 @@ static int ask_sidecar(const struct config *c)
      * If status.json says "leader", a missing leader file is an error. With a silent "no" on the leader, a
      * job that depends on this answer would run on no host.
      */
-    bool needs_file = status_says_leader(c);
+    bool needs_file = strcmp(local_status_fresh(c).role, "leader") == 0;
     int r = leader_file_read(path, &times);
 
     if (r < 0 && r != -ENOENT)
@@ -105,14 +95,9 @@ static int answer_is_leader(const struct cli_options *o)
 
 /* ---------------------------------------------------------------- the whole status */
 
-static long long number_of(const json_t *o, const char *key)
-{
-    return json_integer_value(json_object_get(o, key));
-}
-
 static const char *text_or(const json_t *o, const char *key, const char *fallback)
 {
-    const char *text = status_file_text(o, key);
+    const char *text = json_field_text(o, key);
 
     return text[0] ? text : fallback;
 }
@@ -131,67 +116,50 @@ __attribute__((format(printf, 2, 3))) static void print_line(const char *title, 
         printf("%-12s%s\n", title, text);
 }
 
-static void print_field(const char *title, const json_t *o, const char *key, const char *fallback)
+static void print_text(const char *title, const char *text, const char *fallback)
 {
-    print_line(title, "%s", text_or(o, key, fallback));
+    print_line(title, "%s", text[0] ? text : fallback);
 }
 
 static void print_endpoint(const json_t *e)
 {
-    const char *error = status_file_text(e, "error");
+    const char *error = json_field_text(e, "error");
 
     print_line("endpoint:", "%s%s%s%s", text_or(e, "endpoint", "?"),
-               json_is_true(json_object_get(e, "in_use")) ? " (in use)" : "", error[0] ? ": " : "", error);
+               json_field_true(e, "in_use") ? " (in use)" : "", error[0] ? ": " : "", error);
 }
 
 /* Prints nothing if there was no reload. */
-static void print_reload(const json_t *r)
+static void print_reload(const struct local_status *s)
 {
-    const json_t *waiting = json_object_get(r, "waits_for_restart");
-    const char *error = status_file_text(r, "mistake");
-    time_t at = (time_t)number_of(r, "at");
-    char names[STATUS_TEXT_MAX] = "", when[FORMAT_TIME_SIZE];
+    char when[FORMAT_TIME_SIZE];
 
-    if (at <= 0 || !format_utc(at, "%FT%TZ", when)[0])
+    if (s->reload_at_s <= 0 || !format_utc((time_t)s->reload_at_s, "%FT%TZ", when)[0])
         return;
-    print_line("reloaded:", "%s%s%s", when, error[0] ? " REFUSED, nothing changed: " : "", error);
-    for (size_t i = 0; i < json_array_size(waiting); i++) {
-        const char *name = json_string_value(json_array_get(waiting, i));
-
-        if (name)
-            strbuf_append_item(names, sizeof names, name);
-    }
-    if (names[0])
-        print_line("waits for:", "a restart, to change %s", names);
+    print_line("reloaded:", "%s%s%s", when, s->reload_error[0] ? " REFUSED, nothing changed: " : "",
+               s->reload_error);
+    if (s->waits_for_restart[0])
+        print_line("waits for:", "a restart, to change %s", s->waits_for_restart);
 }
 
 /* "webhook1:   12 delivered, 1 failed, 0 dropped, 2 waiting: it answered 500" */
 static void print_receiver(const json_t *r)
 {
-    const char *error = status_file_text(r, "error");
+    const char *error = json_field_text(r, "error");
     char title[STATUS_TEXT_MAX];
 
     snprintf(title, sizeof title, "%s:", text_or(r, "name", "?"));
     utf8_sanitise(title);
     print_line(title, "%lld delivered, %lld failed, %lld dropped, %lld waiting%s%s",
-               number_of(r, "delivered"), number_of(r, "failed"), number_of(r, "dropped"),
-               number_of(r, "waiting"), error[0] ? ": " : "", error);
-}
-
-/* "health URL: unhealthy: it answered 500" */
-static void print_health(const json_t *h)
-{
-    const char *state = status_file_text(h, "state"), *reason = status_file_text(h, "why");
-
-    if (state[0])
-        print_line("health URL:", "%s%s%s", state, reason[0] ? ": " : "", reason);
+               json_field_int(r, "delivered"), json_field_int(r, "failed"), json_field_int(r, "dropped"),
+               json_field_int(r, "waiting"), error[0] ? ": " : "", error);
 }
 
 /* "last error: h:1: 2002 refused (12m ago)" */
 static void print_last_error(const json_t *s)
 {
-    const char *error = status_file_text(s, "last_error");
-    long long at = number_of(s, "last_error_at"), now = (long long)time(NULL);
+    const char *error = json_field_text(s, "last_error");
+    long long at = json_field_int(s, "last_error_at"), now = (long long)time(NULL);
     char age[FORMAT_AGE_SIZE];
 
     format_age(now > at ? (uint64_t)(now - at) * 1000 : 0, age);
@@ -205,22 +173,18 @@ static void print_stall(const json_t *stall)
 {
     char age[FORMAT_AGE_SIZE];
 
-    format_age((uint64_t)number_of(stall, "age_ms"), age);
+    format_age((uint64_t)json_field_int(stall, "age_ms"), age);
     if (json_is_object(stall))
-        print_line("database:", "%s (last write %s ago)", status_file_text(stall, "text"), age);
+        print_line("database:", "%s (last write %s ago)", json_field_text(stall, "text"), age);
 }
 
-static void print_protection(const json_t *s)
+static void print_protection(const struct local_status *s, const char *stalls)
 {
-    const json_t *guardian = json_object_get(s, "guardian"), *watchdog = json_object_get(s, "watchdog");
-    const char *stalls = status_file_text(s, "stall_protection");
-
-    if (guardian)
-        print_line("guardian:", json_is_true(guardian) ? "running" : "NOT RUNNING");
-    if (watchdog)
-        print_field("watchdog:", watchdog, "fault",
-                    json_is_true(json_object_get(watchdog, "armed")) ? "armed" : "ready");
-    print_field("", watchdog, "advice", "");
+    if (s->pid != 0)
+        print_line("guardian:", s->guardian_up ? "running" : "NOT RUNNING");
+    if (s->watchdog.configured)
+        print_text("watchdog:", s->watchdog.fault, s->watchdog.armed ? "armed" : "ready");
+    print_text("", s->watchdog.remedy, "");
     if (strcmp(stalls, "ready") == 0)
         print_line("stalls:", "the controller keeps running in a write stall");
     else if (stalls[0])
@@ -246,72 +210,68 @@ static const char *explain_sync_state(const char *state)
     return state;
 }
 
-/* Prints the state of file sync. Leaves out its problem if the line "not leader:" already shows it. */
-static void print_sync(const json_t *status)
+/* Prints nothing if the line "not leader:" already shows @reason. */
+static void print_problem(const struct local_status *s, const char *title, const char *reason,
+                          const char *remedy)
+{
+    if (strstr(s->why_not, reason))
+        return;
+    print_text(title, reason, "");
+    print_text("do:", remedy, "");
+}
+
+static void print_sync(const struct local_status *status)
 {
     static struct sync_summary head;
-    const json_t *s = json_object_get(status, "sync"), *unstored = json_object_get(s, "unstored_ms");
+    const struct local_sync *s = &status->sync;
     char text[SYNC_SUMMARY_TEXT_SIZE], age[FORMAT_AGE_SIZE];
 
-    if (!s)
+    if (!s->runs)
         return;
-    print_line("files:", "%s%s%s", explain_sync_state(status_file_text(s, "state")),
-               json_is_integer(unstored) ? ", for " : "",
-               json_is_integer(unstored) ? format_age((uint64_t)json_integer_value(unstored), age) : "");
-    if (!strstr(status_file_text(status, "why_not_leader"), status_file_text(s, "problem"))) {
-        print_field("because:", s, "problem", "");
-        print_field("do:", s, "remedy", "");
-    }
-    head.snapshot = (uint64_t)number_of(s, "snapshot");
-    head.age_ms = sub_u64((uint64_t)time(NULL), (uint64_t)number_of(s, "stored_at")) * 1000;
-    head.files = (uint64_t)number_of(s, "files");
-    head.bytes = (uint64_t)number_of(s, "bytes");
-    head.torn = json_is_true(json_object_get(s, "torn"));
+    print_line("files:", "%s%s%s", explain_sync_state(s->state), s->changes_wait ? ", for " : "",
+               s->changes_wait ? format_age(s->unstored_ms, age) : "");
+    print_problem(status, "because:", s->problem.reason, s->problem.remedy);
+    head.snapshot = s->snapshot;
+    head.age_ms = sub_u64((uint64_t)time(NULL), s->stored_at_s) * 1000;
+    head.files = s->files;
+    head.bytes = s->bytes;
+    head.torn = s->torn;
     if (head.snapshot != 0)
         print_line("stored:", "%s", sync_summary_describe(&head, text));
 }
 
 static void print_failback(const json_t *f)
 {
-    const char *state = status_file_text(f, "state");
+    const char *state = json_field_text(f, "state");
     char left[FORMAT_AGE_SIZE];
 
     if (strcmp(state, "waiting") == 0)
-        print_line(
-            "failback:", "it asks for the lease in %s%s", format_age((uint64_t)number_of(f, "in_ms"), left),
-            number_of(f, "failures") > 0 ? "; the wait is longer, because a failback did not last" : "");
+        print_line("failback:", "it asks for the lease in %s%s",
+                   format_age((uint64_t)json_field_int(f, "in_ms"), left),
+                   json_field_int(f, "failures") > 0 ? "; the wait is longer, because a failback did not last"
+                                                     : "");
     else if (strcmp(state, "paused") == 0)
         print_line("failback:", "put off, because of a hold or another request");
     else if (strcmp(state, "overruled") == 0)
         print_line("failback:", advise("none, because an operator chose the leader: {switchover} moves it"));
 }
 
-static void print_floating_ips(const json_t *s)
+static void print_floating_ips(const struct local_status *s)
 {
-    const json_t *f = json_object_get(s, "floating_ip"), *list = json_object_get(f, "addresses");
-    const char *problem = status_file_text(f, "problem");
+    const struct view_floating_ips *f = &s->floating_ips;
 
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *ip = json_array_get(list, i);
-        bool present = json_is_true(json_object_get(ip, "present"));
-
-        print_line("address:", "%s is %s%s", status_file_text(ip, "address"),
-                   present ? "on " : "not on this host", present ? status_file_text(ip, "interface") : "");
-    }
-    if (!strstr(status_file_text(s, "why_not_leader"), problem)) {
-        print_field("problem:", f, "problem", "");
-        print_field("do:", f, "remedy", "");
-    }
+    for (const struct view_floating_ip *ip = f->list; ip < f->list + f->count; ip++)
+        print_line("address:", "%s is %s%s", ip->address, ip->present ? "on " : "not on this host",
+                   ip->present ? ip->interface : "");
+    print_problem(s, "problem:", f->problem, f->remedy);
 }
 
-static void print_holder(const json_t *s)
+static void print_holder(const struct local_status *s)
 {
-    const char *holder = status_file_text(s, "holder");
-
-    if (json_is_false(json_object_get(s, "holder_known")) || json_is_false(json_object_get(s, "answers")))
-        print_line("holder:", "unknown%s%s", holder[0] ? "; last known: " : "", holder);
+    if (s->holder_unknown || !s->fresh)
+        print_line("holder:", "unknown%s%s", s->holder[0] ? "; last known: " : "", s->holder);
     else
-        print_field("holder:", s, "holder", "nobody");
+        print_text("holder:", s->holder, "nobody");
 }
 
 static void print_findings(const json_t *list)
@@ -320,96 +280,96 @@ static void print_findings(const json_t *list)
         const json_t *finding = json_array_get(list, i);
         char title[8];
 
-        utf8_copy(title, sizeof title, FORMAT(sizeof title, "%s:", status_file_text(finding, "level")));
-        print_field(title, finding, "text", "");
-        print_field("do:", finding, "action", "");
+        utf8_copy(title, sizeof title, FORMAT(sizeof title, "%s:", json_field_text(finding, "level")));
+        print_text(title, json_field_text(finding, "text"), "");
+        print_text("do:", json_field_text(finding, "action"), "");
     }
 }
 
 static void print_report(const json_t *s)
 {
     print_findings(json_object_get(s, "warnings"));
-    if (json_is_true(json_object_get(s, "more_warnings")))
+    if (json_field_true(s, "more_warnings"))
         print_line("", advise("{list} has more warnings"));
     print_findings(json_object_get(s, "notes"));
 }
 
-static void print_status_text(const json_t *s)
+static void print_status_text(const struct local_status *s, const json_t *json)
 {
     json_t *e;
     size_t i;
 
-    print_field("lease:", s, "lease", "?");
-    print_field("member:", s, "member", "?");
-    if (json_is_false(json_object_get(s, "answers"))) { /* the rest is outdated, and so is its advice */
-        print_line("role:", "unknown; last known: %s", status_file_text(s, "role"));
+    print_text("lease:", json_field_text(json, "lease"), "?");
+    print_text("member:", s->member, "?");
+    if (!s->fresh) { /* the rest is outdated, and so is its advice */
+        print_line("role:", "unknown; last known: %s", s->role);
         print_holder(s);
-        print_last_error(s);
+        print_last_error(json);
         return;
     }
-    print_field("role:", s, "role", "?");
-    if (json_is_true(json_object_get(s, "starting")))
+    print_text("role:", s->role, "?");
+    if (s->starting)
         print_line("controller:", "starting: no healthy answer yet");
-    print_line("epoch:", "%lld", number_of(s, "epoch"));
-    if (number_of(s, "time_left_ms") > 0)
-        print_line("time left:", "%lld ms", number_of(s, "time_left_ms"));
-    if (number_of(s, "hold_left_ms") > 0)
-        print_line("hold:", "for %lld s more", number_of(s, "hold_left_ms") / 1000);
-    print_stall(json_object_get(s, "write_stall"));
-    print_field("not leader:", s, "why_not_leader", "");
-    print_field("do:", s, "action", "");
+    print_line("epoch:", "%lld", s->epoch);
+    if (json_field_int(json, "time_left_ms") > 0)
+        print_line("time left:", "%lld ms", json_field_int(json, "time_left_ms"));
+    if (json_field_int(json, "hold_left_ms") > 0)
+        print_line("hold:", "for %lld s more", json_field_int(json, "hold_left_ms") / 1000);
+    print_stall(json_object_get(json, "write_stall"));
+    print_text("not leader:", s->why_not, "");
+    print_text("do:", s->remedy, "");
     print_holder(s);
-    print_failback(json_object_get(s, "failback"));
+    print_failback(json_object_get(json, "failback"));
     print_floating_ips(s);
-    print_protection(s);
+    print_protection(s, json_field_text(json, "stall_protection"));
     print_sync(s);
-    print_field("drift:", s, "drift", "");
-    print_health(json_object_get(s, "health_url"));
-    print_field("contained:", s, "containment", "");
-    if (json_is_true(json_object_get(s, "regression")))
+    print_text("drift:", json_field_text(json, "drift"), "");
+    print_line("health URL:", "%s%s%s", s->health, s->health_text[0] ? ": " : "", s->health_text);
+    print_text("contained:", json_field_text(json, "containment"), "");
+    if (s->regression)
         print_line("ALARM:", "the epoch in the database went back: commits were lost");
-    json_array_foreach(json_object_get(s, "endpoints"), i, e) print_endpoint(e);
-    json_array_foreach(json_object_get(s, "receivers"), i, e) print_receiver(e);
-    print_last_error(s);
-    print_reload(json_object_get(s, "reload"));
-    print_report(s);
+    json_array_foreach(json_object_get(json, "endpoints"), i, e) print_endpoint(e);
+    json_array_foreach(json_object_get(json, "receivers"), i, e) print_receiver(e);
+    print_last_error(json);
+    print_reload(s);
+    print_report(json);
 }
 
-static int print_text_or_json(const struct cli_options *o, const json_t *s)
+static int print_text_or_json(const struct cli_options *o, const struct local_status *s, const json_t *json)
 {
     if (!o->json) {
-        print_status_text(s);
+        print_status_text(s, json);
         return 0;
     }
-    int r = json_dumpf(s, stdout, JSON_INDENT(2) | JSON_ENSURE_ASCII);
+    int r = json_dumpf(json, stdout, JSON_INDENT(2) | JSON_ENSURE_ASCII);
 
     printf("\n");
     return r;
 }
 
 /* Explains why the status is stale. */
-static void explain_stale_status(const struct config *c, const json_t *s, long long age_s)
+static void explain_stale_status(const struct config *c, const struct local_status *s)
 {
     if (status_file_disk_full(c->run_dir))
         output_error("this is %lld s old because run_dir %s is full: the sidecar (pid %lld) cannot write, "
                      "but may still lead or follow correctly. Free some space there (check the size of "
                      "controller.log); a restart does not help",
-                     age_s, c->run_dir, number_of(s, "pid"));
+                     s->age_s, c->run_dir, s->pid);
     else
         output_error("this is %lld s old: the sidecar (pid %lld) could not write to run_dir (its log then "
                      "shows event=status), hangs, is stopped, or died and another process has its pid",
-                     age_s, number_of(s, "pid"));
+                     s->age_s, s->pid);
 }
 
-static int show_local_status(const struct cli_options *o, const struct config *c, json_t *s, long long age_s,
-                             bool fresh)
+static int show_local_status(const struct cli_options *o, const struct config *c,
+                             const struct local_status *s, json_t *json)
 {
-    json_object_set_new(s, "source", json_string("sidecar"));
-    json_object_set_new(s, "age_s", json_integer(age_s));
-    json_object_set_new(s, "answers", json_boolean(fresh));
-    if (!fresh)
-        explain_stale_status(c, s, age_s);
-    return print_text_or_json(o, s) < 0 || !fresh ? CLI_FAILED : CLI_OK;
+    json_object_set_new(json, "source", json_string("sidecar"));
+    json_object_set_new(json, "age_s", json_integer(s->age_s));
+    json_object_set_new(json, "answers", json_boolean(s->fresh));
+    if (!s->fresh)
+        explain_stale_status(c, s);
+    return print_text_or_json(o, s, json) < 0 || !s->fresh ? CLI_FAILED : CLI_OK;
 }
 
 static const struct rows_member *find_member(const struct listing *l, const char *name)
@@ -432,9 +392,11 @@ static int show_member_status(const struct cli_options *o, const char *member, c
                                (json_int_t)(m ? listing_member_epoch(l, m) : l->row->version.epoch), "holder",
                                l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "why_not_leader",
                                comment, "write_stall", view_json_write_stall(&l->freshness, l->row));
+    struct local_status status = local_status_decode(s);
 
+    status.fresh = true;
     view_json_add_report(s, l->report, REPORT_FINDINGS_MAX);
-    return s && print_text_or_json(o, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
+    return s && print_text_or_json(o, &status, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
 }
 
 static int show_database_status(const struct cli_options *o, const struct config *c)
@@ -456,8 +418,7 @@ static int show_database_status(const struct cli_options *o, const struct config
 int verb_status(const struct cli_options *o)
 {
     static struct config config;
-    long long age_s = 0;
-    bool fresh = false;
+    struct local_status status;
 
     if (o->is_leader)
         return answer_is_leader(o);
@@ -465,10 +426,10 @@ int verb_status(const struct cli_options *o)
 
     if (r != CLI_OK)
         return r;
-    json_auto_t *s = status_file_read(&config, &age_s, &fresh);
+    json_auto_t *json = local_status_read(&config, &status);
 
-    if (s)
-        return show_local_status(o, &config, s, age_s, fresh);
+    if (json)
+        return show_local_status(o, &config, &status, json);
     if (status_file_is_unreadable(&config)) {
         output_error("%s/" RUN_STATUS
                      " cannot be read, so it is unknown whether a sidecar runs on this host; "
