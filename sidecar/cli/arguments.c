@@ -100,7 +100,7 @@ static const struct flag {
     {"account-host", "HOST", GROUP_DATABASE, STORE_TEXT, FIELD(account_host),
      "hosts that the sidecars log in from over TCP, like 10.0.0.%; everywhere if not given"},
     {"adopt", NULL, GROUP_CONTROLLER, STORE_TRUE, FIELD(adopt),
-     "do not restart a running daemon: your own fence can kill it"},
+     "do not restart a running controller: your own fence can kill it"},
     {"no-selftest", NULL, GROUP_RISK, STORE_TRUE, FIELD(no_selftest),
      "do not run selftest on a series of MariaDB that this project has not tested"},
     {"dialect", "NAME", GROUP_OTHER, STORE_TEXT, FIELD(dialect), "with --print-sql: mariadb, mysql or pxc"},

@@ -233,7 +233,7 @@ void listing_print_heading(const struct listing *l, FILE *f)
 
     fprintf(f, "Lease:        %s\n", l->lease);
     if (controller)
-        fprintf(f, "Service:      %s\n", controller);
+        fprintf(f, "Controller:   %s\n", controller);
     if (addresses && addresses[0])
         fprintf(f, "Floating IP:  %s\n", addresses);
     print_sidecar_versions(l, f);

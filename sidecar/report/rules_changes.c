@@ -40,8 +40,8 @@ static void add_escape(const struct rows_member *m, const struct condition *c, s
             "death");
     else
         report_add(report, REPORT_PID_FILE, m->member.name,
-                   advise("if the daemon forks, let it write that file itself. Then: {restart}"),
-                   "%s does not name the daemon that runs, so a second copy may not be found", c->text);
+                   advise("if the controller forks, let it write that file itself. Then: {restart}"),
+                   "%s does not name the controller that runs, so a second copy may not be found", c->text);
 }
 
 static void add_refused(const struct rows_member *m, const struct condition *c, const char *enable,

@@ -128,7 +128,7 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
     else if (best->takeover_ms <= limit_ms &&
              (best->differs || best->cut_off || member_status_start_failed(best)))
         report_add(report, REPORT_NO_FAILOVER, NULL, FORMAT(160, "follow the advice for %s", name),
-                   "no other member is sure to provide the service if %s failed: %s %s", leader, name,
+                   "no other member is sure to take over if %s failed: %s %s", leader, name,
                    best->differs   ? "has other settings"
                    : best->cut_off ? "is cut off from a floating IP's network"
                                    : "failed its last start");

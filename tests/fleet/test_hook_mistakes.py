@@ -129,7 +129,7 @@ def test_daemon_outlives_a_stop_script_without_effect(scripts):
     pids = app.runs(app.first)
     done = enable(app, {}, (STOP, "echo no such instance"))
     assert done.returncode == 1 and app.runs(app.first) == pids
-    assert "| no such instance" in done.stderr and "stop the daemon by hand" in done.stderr
+    assert "| no such instance" in done.stderr and "stop the controller by hand" in done.stderr
     (app.first.root / app.ctl[1:]).write_text(app.renamed(CTL))
     app.first.run(f"{app.ctl} stop")
     app.wait_role(app.first, "leader")

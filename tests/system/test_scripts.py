@@ -227,7 +227,7 @@ def test_lsb_status_with_a_stale_pid_file_blocks_nothing(group):
 def test_lost_pid_file_neither_restarts_nor_kills(group):
     first, second = start_pair(group, daemon_options="--ends-after 700")
     first.pid_file.unlink()
-    wait_for("the warning", lambda: "does not name the daemon" in second.cli("list --json").stdout, 10)
+    wait_for("the warning", lambda: "not name the controller" in second.cli("list --json").stdout, 10)
     time.sleep(2)  # more than check_failures checks
     asked = boottime_ns()
     switch_to(second)

@@ -48,7 +48,7 @@ def test_output_fits_and_its_advice_runs_as_printed(group):
 
     verb("hold --for 10m --reason 'until galera-lease check passes'")
     listed = verb("list")
-    assert re.match(rf"Lease: +{group.lease}\nService: +\S.*\nSidecars: +\d", listed), listed
+    assert re.match(rf"Lease: +{group.lease}\nController: +\S.*\nSidecars: +\d", listed), listed
     piped = subprocess.check_output([*shell, f"{BINARY} list --lease {group.lease}"], text=True)
     assert piped.startswith("S VERSION") and f"galera-lease unhold --lease {group.lease}\n" in piped
     assert "until galera-lease check passes" in piped and "galera-lease check passes" in unwrapped(listed)

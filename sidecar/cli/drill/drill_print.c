@@ -83,8 +83,8 @@ static void print_forced_plan(const struct drill *d, const char *lease)
             "\nEach time this is a crash for the controller: it loses what it has not saved.\n"
             "Each host must confirm the stop within kill_budget, start again, and stay healthy for %" PRIu64
             " s.\n"
-            "The drill ends at the first failure. If a stop is not confirmed, the service stays down until "
-            "you repair that, and a watchdog resets that host.\n%s\n",
+            "The drill ends at the first failure. If a stop is not confirmed, the controller stays down "
+            "until you repair that, and a watchdog resets that host.\n%s\n",
             round_up(d->times.watch_ns, LEASE_NS_PER_S),
             d->snapshot != 0
                 ? "Each host first stores a whole snapshot of the files. The last one is kept for a day."
@@ -116,7 +116,7 @@ void drill_print_plan(const struct drill *d, const char *lease)
         if (h->result != DRILL_UNTESTED)
             fprintf(stderr, "Not to %s: %s\n", h->name, h->reason);
     fprintf(stderr,
-            "Each move interrupts the service. Each host must keep it healthy for %" PRIu64 " s.\n"
+            "Each move interrupts the controller. Each host must keep it healthy for %" PRIu64 " s.\n"
             "Worst outage: %" PRIu64 " min, if the standbys fail and each step takes its time limit.\n"
             "If no host can start the controller again, it stays down.\n",
             round_up(d->times.watch_ns, LEASE_NS_PER_S),

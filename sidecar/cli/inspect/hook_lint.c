@@ -198,7 +198,7 @@ static bool hands_work_over(const char *text, const char *path, void *userdata)
     if (tool)
         return problem_set(check->problem,
                            "%s calls %s, which hands the work to systemd. galera-lease cannot follow or kill "
-                           "such a daemon, and that stop can outlast the lease\n"
+                           "such a controller, and that stop can outlast the lease\n"
                            "use the unit, which needs no hooks: galera-lease enable --unit %s",
                            path ? path : check->hook, tool, unit);
     tool = starts ? command_line_find_delegator(text) : NULL;

@@ -410,15 +410,15 @@ int enable_hooks_confirm_stop(struct enable_hooks *h, struct blocking *db)
     if (!stops_old_daemon(h))
         return CLI_OK;
     if (pid == 0)
-        output_error("warning: no pid file names the daemon, so only your scripts can end its processes\n"
+        output_error("warning: no pid file names the controller, so only your scripts can end its processes\n"
                      "      do: %smake sure afterwards that none of the old ones is left",
                      uses_scripts(h->config) ? "name it with --pid-file, or " : "");
     if (!differs || !terminal_may_ask(h->options))
         return CLI_OK;
     uint64_t left_ns = db ? blocking_time_left_ns(db) : 0;
 
-    if (!terminal_confirm("Stop the daemon now?"))
-        return output_fail(CLI_FAILED, "not confirmed. Nothing was changed, and the daemon runs on\n"
+    if (!terminal_confirm("Stop the controller now?"))
+        return output_fail(CLI_FAILED, "not confirmed. Nothing was changed, and the controller runs on\n"
                                        "      do: prepare the scripts, and repeat this command");
     if (db)
         blocking_set_timeout(db, left_ns);
@@ -469,11 +469,11 @@ static void print_way_back(const struct enable_hooks *h)
     if (h->state != CONTROLLER_RUNNING)
         return;
     if (uses_scripts(h->config))
-        fputs(advise("          To get the daemon back as it was, without the lease: {disable} "
+        fputs(advise("          To get the controller back as it was, without the lease: {disable} "
                      "--start-as-before\n"),
               stderr);
     else
-        fputs(advise("          Before you start the daemon by hand: {disable}\n"), stderr);
+        fputs(advise("          Before you start the controller by hand: {disable}\n"), stderr);
 }
 
 static int print_failure(const struct enable_hooks *h, enum hook_kind hook, const char *cause)
@@ -491,7 +491,7 @@ static int print_failure(const struct enable_hooks *h, enum hook_kind hook, cons
             "      do: %s. Its log has all output: %s\n"
             "          After a change of %s: systemctl restart galera-lease@%s\n",
             is_start ? "correct the start. The sidecar keeps trying"
-                     : "correct the scripts, and stop the daemon by hand. The sidecar then starts it",
+                     : "correct the scripts, and stop the controller by hand. The sidecar then starts it",
             log, c->file, c->name);
     if (is_start && c->driver == DRIVER_COMMAND)
         fputs("          The command starts in /, without the variables of your shell\n", stderr);
@@ -525,7 +525,7 @@ static int evaluate_start(const struct enable_hooks *h, const struct rows_member
         return -1;
     if (member_detail_has(&self->detail, CONDITION_DECLARATION) ||
         member_detail_has(&self->detail, CONDITION_PID_FILE))
-        output_error("warning: the daemon has escaped from galera-lease, or from its pid file\n"
+        output_error("warning: the controller has escaped from galera-lease, or from its pid file\n"
                      "      do: see galera-lease check --lease %s",
                      h->config->name);
     return CLI_OK;

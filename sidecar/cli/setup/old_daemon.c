@@ -38,14 +38,14 @@ bool old_daemon_inspect(struct old_daemon *d, const struct config *c, pid_t pid)
     d->has_context = d->pid && r == 0;
     if (!d->has_context) {
         output_error(
-            "warning: cannot look at the daemon's process: %s. Your scripts will begin in /, without "
+            "warning: cannot look at the controller's process: %s. Your scripts will begin in /, without "
             "the environment, umask and limits of a login\n"
             "      do: let the start and the stop set what they need",
             d->pid ? strerror(-r) : "no pid file names it");
         return true;
     }
     if (d->is_guessed)
-        printf("Note: the daemon seems to be process %d (%s)\n", (int)d->pid, read_name(d->pid, name));
+        printf("Note: the controller seems to be process %d (%s)\n", (int)d->pid, read_name(d->pid, name));
     fflush(stdout);
     if (subprocess_capture(FORMAT(PATH_MAX, "systemctl show galera-lease@%s.service", c->name),
                            SHOW_TIMEOUT_MS, service, sizeof service) != 0)
@@ -75,7 +75,7 @@ int old_daemon_record(void *daemon)
 
     return r == 0 ? CLI_OK
                   : output_fail(CLI_FAILED,
-                                "cannot write to %s: %s. The daemon runs on, without the lease\n"
+                                "cannot write to %s: %s. The controller runs on, without the lease\n"
                                 "      do: fix run_dir, and enable again",
                                 run_dir, strerror(-r));
 }

@@ -167,8 +167,8 @@ int setup_refuse_second_host(const struct cli_options *o, struct blocking *db)
                  setup_format_scp_host(address, host));
     fputs("    ", stderr);
     setup_print_command(o, &o->given->sync, &o->given->sync_exclude);
-    fputs("If this service has a lease with another name there, give that name with --lease. If no host uses "
-          "that password any more, add --change-password here\n",
+    fputs("If this controller has a lease with another name there, give that name with --lease. If no host "
+          "uses that password any more, add --change-password here\n",
           stderr);
     return CLI_FAILED;
 }

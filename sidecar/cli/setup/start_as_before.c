@@ -148,7 +148,7 @@ static int await_daemon(const struct config *c, pid_t script)
     }
     return output_fail(
         CLI_FAILED,
-        "this host has left the lease, and ran promote_command. But its check finds no daemon\n"
+        "this host has left the lease, and ran promote_command. But its check finds no controller\n"
         "      do: if none runs, start it yourself. The script's output: journalctl -t %s",
         c->name);
 }

@@ -159,11 +159,12 @@ static bool compare_environment(const struct start_context *x, const struct conf
             fprintf(out, "%s%s",
                     count++ ? ", "
                             : WARNING
-                        "your scripts will not inherit these variables of the daemon's environment: ",
+                        "your scripts will not inherit these variables of the controller's environment: ",
                     name);
     }
     if (!x->has_environment)
-        fputs(WARNING "the daemon's environment cannot be read. Your scripts will get none of a login", out);
+        fputs(WARNING "the controller's environment cannot be read. Your scripts will get none of a login",
+              out);
     else if (count == 0)
         return false;
     fprintf(out,
@@ -178,7 +179,7 @@ static bool compare_directory(const struct start_context *x, FILE *out)
     if (strcmp(x->directory, "/") == 0)
         return false;
     fprintf(out,
-            WARNING "the daemon was started in the directory %s, but your scripts will begin in /\n"
+            WARNING "the controller was started in the directory %s, but your scripts will begin in /\n"
                     "      do: if they use a relative path, such as ./daemon, begin them with: cd %s &&\n",
             SHELL_PATH(x->directory), SHELL_PATH(x->directory));
     return true;
@@ -189,7 +190,7 @@ static bool compare_umask(const struct start_context *x, mode_t next, FILE *out)
     if (x->umask == next)
         return false;
     fprintf(out,
-            WARNING "the daemon has the umask %04o, but your scripts will get %04o\n"
+            WARNING "the controller has the umask %04o, but your scripts will get %04o\n"
                     "      do: unless it sets that itself, begin its start with: umask %04o;\n",
             x->umask, next, x->umask);
     return true;
@@ -207,7 +208,7 @@ static bool compare_limit(const char *name, struct rlimit old, const char *servi
     if (next && parse_limit(next) >= old.rlim_cur)
         return false;
     fprintf(out,
-            WARNING "the daemon has %s=%s, but your scripts will get %s\n"
+            WARNING "the controller has %s=%s, but your scripts will get %s\n"
                     "      do: unless it raises that itself, add %s=%s:%s below [Service] on each host: "
                     "systemctl edit galera-lease@%s\n",
             name, LIMIT_TEXT(old.rlim_cur), next ? LIMIT_TEXT(parse_limit(next)) : "an unknown limit", name,
@@ -225,7 +226,7 @@ unsigned start_context_compare(const struct start_context *x, const struct confi
     if (sscanf(find_line(service, "UMask=") ?: "", "%o", &mask) != 1) {
         fprintf(out,
                 WARNING "it is unknown which umask and limits your scripts will get\n"
-                        "      do: compare the daemon's with: systemctl show galera-lease@%s\n",
+                        "      do: compare the controller's with: systemctl show galera-lease@%s\n",
                 c->name);
         return count + 1;
     }

@@ -356,7 +356,7 @@ static int confirm_loss(struct disable *d)
     output_error("warning: %s no host %s %s afterwards%s",
                  d->ends_service ? "no other member can lead, so" : "if no other member can lead,",
                  config_driver(c)->words->runs, config_driver(c)->words->subject, advise_start(c));
-    if (terminal_may_ask(d->options) && !terminal_confirm("End the service?"))
+    if (terminal_may_ask(d->options) && !terminal_confirm("Disable anyway?"))
         return output_fail(CLI_FAILED, "not confirmed. Nothing was changed");
     return CLI_OK;
 }

@@ -274,8 +274,8 @@ static int untracked_exit_code(const struct scripts *s, const struct pid_file *f
     if (is_copy(f))
         notice("our fence cannot follow %s. Use --unit, or --fence", pid_file_describe(f, text));
     else
-        notice("promote_command left no process: the daemon ended at once, or another daemon runs it, which "
-               "needs --unit or --fence");
+        notice("promote_command left no process: the controller ended at once, or another daemon runs it, "
+               "which needs --unit or --fence");
     return EXIT_FAILURE;
 }
 
@@ -296,8 +296,8 @@ static int await_daemon(struct scripts *s)
             continue;
         if (is_copy(&f) || (!tracked && !(o->fence_command[0] && o->pid_file[0])))
             return untracked_exit_code(s, &f);
-        notice("the daemon has not written its pid to %s. Correct pid_file, or raise promote_budget, or let "
-               "the daemon's user write there",
+        notice("the controller has not written its pid to %s. Correct pid_file, or raise promote_budget, "
+               "or let the controller's user write there",
                o->pid_file);
         return EXIT_FAILURE;
     }
@@ -538,7 +538,7 @@ static int demote(struct scripts *s)
             if (!replace_stop_script(s, code))
                 return CHILD_EXIT_EXEC;
         } else if (!await_daemon_end(s, f.process)) {
-            notice("the daemon has not stopped. demote_command exited with %d", code);
+            notice("the controller has not stopped. demote_command exited with %d", code);
             return EXIT_FAILURE;
         }
         follow_descendants(s, &f);

@@ -54,7 +54,7 @@ static void print_summary(const struct sink *sink, const struct schema_plan *pla
 {
     FILE *file = sink->file;
 
-    fputs("-- galera-lease runs a service on one host at a time. Its sidecars compete for a row, the lease.\n"
+    fputs("-- galera-lease runs a controller on one host at a time. Sidecars compete for a row, the lease.\n"
           "-- Its page docs/dba.md covers privileges, load, backups, replicas and removal.\n--\n"
           "-- This script creates or upgrades:\n",
           file);
