@@ -9,10 +9,11 @@ import shlex
 import time
 
 import drills
+import machines
 import pytest
 from cmon_hosts import Hosts
 from cmon_site import code_blocks, page_section
-from machines import ADDRESS, PACKAGES, RELEASE, command
+from machines import ADDRESS, PACKAGES, command
 from observers.failover import drill
 from product import ROOT
 from shapes import Shape, daemon
@@ -105,7 +106,7 @@ class Recipe:
         self.title = section.splitlines()[0]
         [(self.name, self.packages)] = re.findall(r"(?m)^Name: `(.+)`\. Packages: `(.+)`\.$", section)
         [self.script] = re.findall(r"(?ms)^```bash\n(.*?)^```", section)
-        if RELEASE == "bookworm":
+        if machines.RELEASE == "bookworm":
             for flag in re.findall(r"On Debian 12, add `(.+?)`", section):
                 self.script = self.script.replace("galera-lease enable", f"galera-lease enable {flag}")
         self.ip = f"{ADDRESS}{110 + number}"
