@@ -221,15 +221,28 @@ def add_quick_ttl(hosts):
         run(machine, "galera-lease enable --quick-ttl 3200ms\n")
         hosts.wait_settled()
     assert sql(hosts.machines[0], OFFERS)
-    leader = hosts.leader()
+    leader, show_pid = hosts.leader(), "systemctl show -p MainPID --value galera-lease@cmon"
+    old_pid = leader.run(show_pid).stdout
     run(leader, "galera-lease switchover\n")
+    wait_for("its restart", lambda: leader.run(show_pid).stdout not in (old_pid, "0\n"), 60, 0.5)
+    wait_follower(leader)
     assert_moved(hosts, leader, hosts.wait_leader(other_than=leader))
     wait_for("an offer", lambda: sql(leader, "SELECT quick_offer FROM galera_lease.lease"), 60, 0.5)
 
 
+def acknowledge_lost_jobs(machine):
+    """A leader that was cut off may have had jobs in no snapshot."""
+    listed = machine.run("galera-lease list", check=False).stdout
+    alarms = set(re.findall(r"(?m)^ALARM .*? h\d: ([\w-]+)", listed))
+    assert alarms <= {"files-kept", "files-old"}, listed
+    if alarms:
+        machine.run("galera-lease alarm ack --reason 'the cut'")
+
+
 def downgrade(hosts):
-    hosts.wait_settled()
-    leader, followers = hosts.leader(), hosts.followers()
+    leader = hosts.wait_leader()
+    followers = [machine for machine in hosts.machines if machine is not leader]
+    acknowledge_lost_jobs(leader)
     for machine in hosts.machines:
         machine.run("sed -i '/^quick_ttl /d' /etc/galera-lease/cmon.conf")
         assert "no mistakes found" in run(machine, INSTALL_OLDER)
