@@ -3,7 +3,7 @@
  * The drivers. Each is an adapter over the four hooks. config_load() chooses one, and other code gets its
  * properties from config_driver().
  *
- * A new driver begins with a name here, and a row in driver.c. ARCHITECTURE.md lists the other places.
+ * A new driver begins with a name here, and a row in driver.c. CONTRIBUTING.md lists the other places.
  */
 #include <stdbool.h>
 

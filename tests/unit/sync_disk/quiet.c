@@ -56,7 +56,7 @@ static void assert_scan_equals_disk(void)
     assert_true(sync_id_equal(&root, &t.scan.manifest.root));
 }
 
-static void test_pause_costs_by_the_busy_files(void **state)
+static void test_pause_costs_by_the_busy_files_as_root(void **state)
 {
     (void)state;
     for (int in_memory = 0; in_memory < 2; in_memory++) {
@@ -101,7 +101,7 @@ static void test_quiet_entry_that_changes_spoils_the_pause(void **state)
     }
 }
 
-static void test_mapped_file_is_not_quiet(void **state)
+static void test_mapped_file_is_not_quiet_as_root(void **state)
 {
     (void)state;
     for (int in_memory = 0; in_memory < 2; in_memory++) {
@@ -141,7 +141,7 @@ static void test_third_pause_covers_all_files(void **state)
         assert_int_equal(is_whole(FORMAT(32, "echo >live/%d", i), ":"), i == 3);
 }
 
-static void test_unsteady_scan_syncs_no_quiet_file_again(void **state)
+static void test_unsteady_scan_syncs_no_quiet_file_again_as_root(void **state)
 {
     (void)state;
     mount_tmpfs("live", "size=1m");
@@ -166,12 +166,12 @@ static void test_limit_counts_quiet_and_busy_files(void **state)
 int quiet_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_pause_costs_by_the_busy_files),
+        TEST(test_pause_costs_by_the_busy_files_as_root),
         TEST(test_quiet_entry_that_changes_spoils_the_pause),
-        TEST(test_mapped_file_is_not_quiet),
+        TEST(test_mapped_file_is_not_quiet_as_root),
         TEST(test_directory_that_is_swapped_for_the_pause_is_read),
         TEST(test_third_pause_covers_all_files),
-        TEST(test_unsteady_scan_syncs_no_quiet_file_again),
+        TEST(test_unsteady_scan_syncs_no_quiet_file_again_as_root),
         TEST(test_limit_counts_quiet_and_busy_files),
     };
 

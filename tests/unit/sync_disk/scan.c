@@ -256,7 +256,7 @@ static void write_mapped(void)
 }
 
 /* On tmpfs no time shows these writes. Coarse times hide a write() in the same way. */
-static void test_instant_does_not_rely_on_times(void **state)
+static void test_instant_does_not_rely_on_times_as_root(void **state)
 {
     (void)state;
     mount_tmpfs("live", "size=1m");
@@ -424,7 +424,7 @@ int scan_tests(void)
         TEST(test_file_that_changes_is_unsteady),
         TEST(test_instant_covers_the_whole_tree),
         TEST(test_file_that_comes_and_goes_leaves_no_copy),
-        TEST(test_instant_does_not_rely_on_times),
+        TEST(test_instant_does_not_rely_on_times_as_root),
         TEST(test_instant_is_synced_after_its_pause),
         TEST(test_limits_name_the_largest_files),
         TEST(test_deepest_tree_can_be_stored),
