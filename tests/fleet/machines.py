@@ -30,6 +30,7 @@ PACKAGES = (
     "dbus",
     "iproute2",
     "procps",
+    "e2fsprogs",
     "mariadb-server",
     "galera-4",
     "rsync",
