@@ -153,13 +153,14 @@ class Lease:
     def wait_warning(self, machine, code, seconds=20):
         return wait_for(f"{self.name}: {code}", lambda: self.warnings(machine).get(code), seconds, 0.3)
 
-    def wait_clean(self):
-        """On no host does check warn."""
+    def wait_clean(self, but=None):
+        """On no host does check warn, except with the text `but`."""
 
         def is_clean(machine):
             said = self.run(machine, "check", check=False)
-            print(*re.findall(r"(?m)^(?:WARN|FAIL).*", said.stdout), sep="\n")
-            return said.returncode == 0
+            problems = re.findall(r"(?m)^(?:WARN|FAIL).*", said.stdout)
+            print(*problems, sep="\n")
+            return said.returncode == 0 or bool(but and problems and all(but in line for line in problems))
 
         for machine in self.machines:
             wait_for(f"{self.name}: a clean check on {machine.name}", lambda: is_clean(machine), 30, 1)

@@ -42,7 +42,7 @@ def test_readme_example_takes_over_running_daemons(hosts, scripts, endpoints):
     for machine in app.machines:
         assert_stopped_gracefully(app, machine, began)
     app.checked_until = now()  # both copies ran before
-    app.wait_clean()
+    app.wait_clean(but="Its endpoints lack 2 node(s)" if endpoints == "local" else None)  # R15.16
     if endpoints != "no-cut":
         app.run(first, "drill --force-stop --yes")
         with drills.failing_over(hosts, first, [app.name], lambda: first.set_link(False)):
