@@ -106,9 +106,8 @@ class Recipe:
         self.title = section.splitlines()[0]
         [(self.name, self.packages)] = re.findall(r"(?m)^Name: `(.+)`\. Packages: `(.+)`\.$", section)
         [self.script] = re.findall(r"(?ms)^```bash\n(.*?)^```", section)
-        if machines.RELEASE == "bookworm":
-            for flag in re.findall(r"On Debian 12, add `(.+?)`", section):
-                self.script = self.script.replace("galera-lease enable", f"galera-lease enable {flag}")
+        for new, old in re.findall(r"(?s)On Debian 12, .*? write `(.+?)` in\splace of `(.+?)`", section):
+            self.script = self.script.replace(old, new) if machines.RELEASE == "bookworm" else self.script
         self.ip = f"{ADDRESS}{110 + number}"
 
 

@@ -216,6 +216,27 @@ static void check_related_units(const struct unit_check *m)
                     missing, how_to_add(m), how_to_exclude(m));
 }
 
+static bool is_started_at_once(const struct unit_set *set, const struct unit_info *u)
+{
+    return unit_set_role(set, u) != UNIT_JOB && !unit_set_trigger_of(set, u, "timer socket path");
+}
+
+/* The set can get such a unit by itself: Debian 13's postfix conflicts with one of its own parts. */
+static void check_conflicts(const struct unit_check *m)
+{
+    const struct unit_set *set = m->shape->set;
+
+    WORDLIST_FOREACH (name, m->unit->conflicts) {
+        const struct unit_info *other = unit_set_find(set, name.word);
+
+        if (other && is_started_at_once(set, m->unit) && is_started_at_once(set, other))
+            add_problem(m, REFUSED,
+                        "cannot run beside %s (Conflicts=), so the controller would never start\n"
+                        "if %s does not do the controller's work, leave it out %s",
+                        other->id, other->id, how_to_exclude(m));
+    }
+}
+
 static bool timer_repeats(const struct unit_info *timer)
 {
     return timer->timers_calendar[0] || strstr(timer->timers_monotonic, "OnUnit");
@@ -395,6 +416,7 @@ static void check_one_unit(const struct unit_check *m)
     if (!check_unit_is_eligible(m))
         return;
     check_related_units(m);
+    check_conflicts(m);
     if (m->role == UNIT_JOB)
         check_job(m);
     if (unit_name_has_type(m->unit->id, "service")) {

@@ -40,6 +40,7 @@ static const struct property text_properties[] = {
     {"BoundBy", FIELD(bound_by)},
     {"PartOf", FIELD(part_of)},
     {"BindsTo", FIELD(binds_to)},
+    {"Conflicts", FIELD(conflicts)},
     {"Wants", FIELD(wants)},
     {"Upholds", FIELD(upholds)},
     {"Requires", FIELD(requires_)},

@@ -16,7 +16,7 @@
 struct unit_info {
     const char *id, *names, *load_state, *active_state, *sub_state, *result, *unit_file_state;
     const char *type, *kill_mode, *restart, *pam_name, *slice, *control_group, *notify_access;
-    const char *triggers, *triggered_by, *consists_of, *bound_by, *part_of, *binds_to;
+    const char *triggers, *triggered_by, *consists_of, *bound_by, *part_of, *binds_to, *conflicts;
     const char *wants, *upholds, *on_success, *requires_, *required_by, *wanted_by, *fragment_path, *after,
         *before;
     const char *exec_start_pre, *exec_start, *exec_start_post, *exec_stop;

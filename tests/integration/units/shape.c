@@ -48,6 +48,21 @@ static void test_names_are_completed_as_by_systemctl(void **state)
         assert_false(unit_name_complete(invalid[i], name));
 }
 
+static void test_units_that_conflict_are_refused(void **state)
+{
+    struct unit_info *whole = add_unit("a.service"), *part = add_unit("b.service");
+
+    (void)state;
+    part->part_of = "a.service";
+    whole->conflicts = "shutdown.target";
+    assert_int_equal(verdict(), ACCEPTED);
+    whole->conflicts = "shutdown.target b.service";
+    assert_int_equal(verdict(), REFUSED);
+    assert_non_null(strstr(problems.list[0].reason, "cannot run beside b.service"));
+    part->type = "oneshot"; /* a job need not run beside the daemon */
+    assert_int_equal(verdict(), ACCEPTED);
+}
+
 static void test_commands_that_leave_the_cgroup_are_a_risk(void **state)
 {
     static const struct {
@@ -300,6 +315,7 @@ int shape_tests(void)
     const struct CMUnitTest tests[] = {
         TEST(test_names_are_completed_as_by_systemctl),
         TEST(test_commands_that_leave_the_cgroup_are_a_risk),
+        TEST(test_units_that_conflict_are_refused),
         TEST(test_incomplete_set_is_refused),
         TEST(test_database_and_sidecar_are_refused),
         TEST(test_job_needs_its_timer),
