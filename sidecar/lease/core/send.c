@@ -1,6 +1,13 @@
 /* Sends statements on the lease row, and saves the state file. */
 #include "lease/core/internal.h"
 
+static void begin_op(struct lease *l)
+{
+    memset(&l->op, 0, sizeof l->op); /* also the padding, because states are compared and hashed as bytes */
+    l->op.id = lease_next_id(l);
+    l->op.sent_fast_ns = l->now.fast_ns;
+}
+
 bool send_allowed(const struct lease *l)
 {
     return l->op.id == 0 && l->now.fast_ns >= l->next_send_fast_ns;
@@ -11,12 +18,11 @@ void send_read(struct lease *l, struct lease_commands *out, enum read_kind kind)
     bool causal = kind != READ_PLAIN, controller_endpoint = kind == READ_ON_CONTROLLER_NODE;
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_READ);
 
-    l->op = (struct lease_op){.id = lease_next_id(l),
-                              .causal = causal,
-                              .controller_endpoint = controller_endpoint,
-                              .sent_fast_ns = l->now.fast_ns,
-                              .sent_slow_ns = l->now.slow_ns,
-                              .epoch_seen = causal ? l->epoch_seen : 0};
+    begin_op(l);
+    l->op.causal = causal;
+    l->op.controller_endpoint = controller_endpoint;
+    l->op.sent_slow_ns = l->now.slow_ns;
+    l->op.epoch_seen = causal ? l->epoch_seen : 0;
     c->read.op = l->op.id;
     c->read.causal = causal;
     c->read.controller_endpoint = controller_endpoint;
@@ -133,11 +139,10 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
 
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_WRITE);
 
-    l->op = (struct lease_op){.id = lease_next_id(l),
-                              .is_write = true,
-                              .kind = kind,
-                              .sent_fast_ns = l->now.fast_ns,
-                              .wanted = wanted};
+    begin_op(l);
+    l->op.is_write = true;
+    l->op.kind = kind;
+    l->op.wanted = wanted;
     /*
      * R15.6: a new list of the cluster's nodes may be used only after a write has changed the row's version.
      * A retry does not count, because it repeats an earlier version.
