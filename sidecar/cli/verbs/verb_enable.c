@@ -578,7 +578,7 @@ static void print_quick_ttl(const struct check_facts *facts)
                      (double)lease_timing_failover_ns(t) / 1e9, obstacle);
 }
 
-/* Prints what `check` would report about write stalls, connections and the quick ttl. */
+/* Prints what `check` would report about failed writes, write stalls, connections and the quick ttl. */
 static void warn_about_database(const struct config *c)
 {
     static struct check_facts facts;
@@ -595,6 +595,7 @@ static void warn_about_database(const struct config *c)
     if (!facts_any_node_usable(&facts) || fails_to_verify_a_node(&facts))
         check_endpoints(&facts, &findings);
     check_unknown(&facts, &findings);
+    check_replication(&facts, &findings);
     check_stall_setup(&facts, &findings);
     size_t notes = findings.count;
 
