@@ -44,7 +44,6 @@ enum store_kind {
     STORE_PATH,
     STORE_CONFIG,
     STORE_LEASE,
-    STORE_OPTION,
 };
 
 /* In the order of the help, within each group. */
@@ -55,7 +54,7 @@ static const struct flag {
     size_t field; /* in struct cli_options */
     const char *help;
     const struct time_range *range;  /* STORE_TIME */
-    const struct option_row *option; /* STORE_OPTION */
+    const struct option_row *option; /* for a flag of config/options.c, in place of store and field */
 } flags[] = {
     {"config", "FILE", GROUP_COMMON, STORE_CONFIG, FIELD(config_path), "configuration of the lease"},
     {"lease", "NAME", GROUP_COMMON, STORE_LEASE, FIELD(config_path),
@@ -156,8 +155,8 @@ static size_t list_flags(const struct cli_verb *v, struct flag ret[VERB_FLAGS_MA
 
     OPTION_FOREACH (o)
         if (v->takes_options && o->flag.name)
-            ret[count++] = (struct flag){o->flag.name, o->flag.argument,     o->flag.group,
-                                         STORE_OPTION, .help = o->flag.help, .option = o};
+            ret[count++] = (struct flag){o->flag.name, o->flag.argument, o->flag.group, .help = o->flag.help,
+                                         .option = o};
     const size_t expected = count + wordlist_count(v->flags);
 
     for (const struct flag *f = flags; f < flags + ARRAY_SIZE(flags); f++)
@@ -307,7 +306,7 @@ static int store_option(const struct cli_verb *v, const struct flag *f, const ch
     const struct option_row *o = f->option;
     void *field = config_field(&given, o);
 
-    given_texts[o - option_rows] = text ?: "";
+    given_texts[o - option_rows] = text;
     if (option_is_text_list(o))
         return store_entry(v, f, text, field);
     if (o->type == OPTION_UNITS)
@@ -347,11 +346,12 @@ static int store_flag(const struct cli_verb *v, const struct flag *f, const char
     o->timeout_given = o->timeout_given || is_timeout(f);
     if (!f->option || !(f->option->flags & OPTION_SYNC))
         arguments_append_flag(o->other_flags, sizeof o->other_flags, f->name, f->argument ? text : NULL);
+    if (f->option)
+        return store_option(v, f, text);
     switch (f->store) {
     case STORE_TRUE:
     case STORE_FALSE: *(bool *)field = f->store == STORE_TRUE; return CLI_OK;
     case STORE_TIME: return store_time(v, f, f->range, text, field);
-    case STORE_OPTION: return store_option(v, f, text);
     case STORE_PATH: return store_path(v, f, text, field);
     case STORE_CONFIG: return store_config_path(v, "%s", text, field);
     case STORE_LEASE:
@@ -416,8 +416,8 @@ static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct 
             r = output_verb_fail(CLI_USAGE, v->name,
                                  "--force-stop kills the controller, so write it in full");
         else if (option_id >= FIRST_FLAG)
-            r = store_or_replace(v, &list[option_id - FIRST_FLAG], optarg, &values[option_id - FIRST_FLAG],
-                                 o);
+            r = store_or_replace(v, &list[option_id - FIRST_FLAG], optarg ?: "",
+                                 &values[option_id - FIRST_FLAG], o);
         else
             r = option_id == 'h' ? ARGUMENTS_HELP_REQUESTED : CLI_USAGE; /* getopt has printed the error */
     argv[0] = verb;
