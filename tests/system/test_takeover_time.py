@@ -2,6 +2,7 @@
 
 import pytest
 
+from test_stall_faults import port_blocked
 from members.member_steps import hook_script, start_follower, start_leader
 from members.sidecars import wait_for
 
@@ -19,13 +20,9 @@ def test_follower_returns_to_its_node_once_that_rejoins(group, lab):
     wait_for("an old server", lambda: follower.node.age_s() > 38, 40)  # a sidecar counts 90 %, less 2 s
     start_leader(leader)
     start_follower(follower)
-    isolate = "SET GLOBAL wsrep_provider_options = 'gmcast.isolate={}'".format
-    follower.node.query(isolate(1))
-    try:
+    with port_blocked(follower.node, 4567):
         wait_for("another node", lambda: not uses_own_node(follower), 10)
         wait_for("an unfit follower", lambda: member_column(leader.node, follower, "priority") == 0, 10)
-    finally:
-        follower.node.query(isolate(0))
     lab.repair()
     wait_for("its own node", lambda: uses_own_node(follower), 12, strict=True)
 
