@@ -7,9 +7,10 @@ import time
 
 import pytest
 
-from cluster.lab import NO_UUID, sh
+from cluster.lab import NO_UUID
 from database.lease_row import wait_marked, wait_renewals
 from faults import write_stall
+from faults.db_faults import port_blocked
 from members.sidecars import wait_for
 from members.stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
 from observers.observer import spans, wait_stopped
@@ -35,21 +36,6 @@ def pulsing(group, kind=write_stall.Ddl, node=None, more_s=TTL + 2):
         yield stall
     finally:
         stall.finish(prove=False)
-
-
-@contextlib.contextmanager
-def port_blocked(node, port):
-    sh(
-        *node.inside(),
-        "nft",
-        "add table inet stall; "
-        "add chain inet stall in { type filter hook input priority 0; }; "
-        f"add rule inet stall in tcp dport {port} drop; add rule inet stall in tcp sport {port} drop",
-    )
-    try:
-        yield
-    finally:
-        sh(*node.inside(), "nft", "delete table inet stall")
 
 
 def test_lease_fails_over_when_blocked_node_is_cut_off(group, leader):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from test_stall_faults import port_blocked
+from faults.db_faults import port_blocked
 from members.member_steps import hook_script, start_follower, start_leader
 from members.sidecars import wait_for
 

@@ -100,6 +100,22 @@ def input_dropped(node):
         sh(*node.inside(), "nft", "delete table inet late")
 
 
+@contextlib.contextmanager
+def port_blocked(node, port):
+    """Drops the TCP packets that reach the node's host from or for this port."""
+    sh(
+        *node.inside(),
+        "nft",
+        "add table inet blocked; "
+        "add chain inet blocked in { type filter hook input priority 0; }; "
+        f"add rule inet blocked in tcp dport {port} drop; add rule inet blocked in tcp sport {port} drop",
+    )
+    try:
+        yield
+    finally:
+        sh(*node.inside(), "nft", "delete table inet blocked")
+
+
 def kill_sessions(nodes):
     """Also kills each login under way: the server may already have read its account."""
     sql = "SELECT id FROM information_schema.processlist WHERE user IN ('sidecar', 'unauthenticated user')"
