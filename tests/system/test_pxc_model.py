@@ -271,7 +271,7 @@ def test_first_enable_needs_its_options_and_a_pass(group, pxc):
         code, output = enable(host, *flags, *more)
         assert code != 0 and words in output and not list((host.dir / "etc").iterdir()), output
     code, output = enable(host, *flags, "--experimental-pxc", *pin, "--dry-run")
-    steps = [LABEL, "galera-lease hold", "ca.pem", pin[1], "experimental_pxc = true"]
+    steps = [LABEL, "galera-lease hold", "ca.pem", "experimental_pxc = true", pin[1]]
     steps += ["galera-lease selftest", "systemctl enable"]
     assert code == 0 and sorted(steps, key=output.index) == steps, output
 
