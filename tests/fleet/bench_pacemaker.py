@@ -85,12 +85,17 @@ def configure(hosts, timeouts, ttl_s, more=""):
         machine.run("systemctl restart galera-lease@cmon")
 
 
-def measure_lease(hosts, remark):
+def has_offer(hosts):
+    return hosts.leader().run("mariadb -BNe 'SELECT quick_offer FROM galera_lease.lease'").stdout.split()[4:]
+
+
+def measure_lease(hosts, remark, quick=False):
     def wait_settled():
         wait_three_nodes(hosts.machines)
         hosts.wait_database()
         hosts.wait_settled()
         time.sleep(TTL_S)  # the leader takes a node list, and the followers return to their own nodes
+        assert not quick or has_offer(hosts), "the quick ttl is not in use"
 
     starts, overlaps, pauses = measure(hosts.machines, "activity", wait_settled)
     row("machine cut off: Galera commits again after", pauses, "s", remark)
@@ -112,8 +117,9 @@ def test_galera_lease_after_cut(hosts, name, timeouts, ttl_s):
 
 def test_quick_ttl_after_cut(hosts):
     configure(hosts, DEFAULT_TIMEOUTS, 10, ' quick_ttl = "3s";')
+    hosts.leader().run("galera-lease init")  # adds the column for offers
     remark = "quick ttl 3 s, default Galera timeouts"
-    starts, pauses = measure_lease(hosts, remark)
+    starts, pauses = measure_lease(hosts, remark, quick=True)
     row("machine cut off: next controller starts after", starts, "s", remark)
     ratios = [start / pause for start, pause in zip(starts, pauses)]
     row_with_aim("machine cut off: that time against Galera's pause", ratios, "times", 1.1, remark)
