@@ -27,10 +27,8 @@ def test_check_passes_on_healthy_lease(healthy_group):
     assert done.returncode == OK
     assert lines[0].startswith(f"LEASE OK - {healthy_group.lease}: 0 failed, 0 warning(s), ")
     assert re.search(r", \d+ passed, 0 skipped$", lines[0])
-    harmless = "OK    ", "SKIP  ", "NOTE  members", "NOTE  schema: DDL", "      do: "
-    assert all(line.startswith(harmless) for line in lines[1:])
-    major = int(other.node.query("SELECT @@version")[0][0].split(".")[0])
-    assert ("NOTE  schema: DDL" in done.stdout) == (major >= 11), done.stdout
+    harmless = "OK    ", "SKIP  ", "NOTE  members", "      do: "
+    assert all(line.startswith(harmless) for line in lines[1:]), done.stdout
 
 
 @pytest.mark.slice
