@@ -86,6 +86,11 @@ def test_summary_names_the_release_of_a_failed_test(tree):
     assert tree.output.splitlines()[-2] == "FAIL a (on trixie)"
 
 
+def test_other_release_builds_its_unit_tests_also_with_no_build(tree):
+    (call,) = tree.calls("--no-build", "--on", "trixie", "unit")
+    assert call.startswith("debian/run build/trixie trixie ") and "--no-build" not in call
+
+
 def test_run_passes_if_all_has_run(tree):
     assert tree.run("ci", "fleet", "mysql", "mutants") == (0, 0)
     assert tree.output.endswith(" passed, 0 failed\n")
@@ -182,7 +187,7 @@ def test_full_runs_each_suite(tree, slices):
     calls = tree.calls("full")
     assert programs(tree.calls(*suites, "--short")) - programs(calls) == set()
     tests = "tests/{0}/test_x.py::test_a[a b] tests/{0}/test_y.py::test_b"
-    assert f"{ON_TRIXIE} --no-install --no-build system -- {tests.format('system')}" in calls
+    assert f"{ON_TRIXIE} --no-install system -- {tests.format('system')}" in calls
     for part, markers in ("fleet", "not bookworm"), ("bookworm-fleet", "not trixie"):
         assert f"runner/pytest build/slices/{part}-1/fleet.xml -m {markers} {tests.format('fleet')}" in calls
     assert "mutants/kill --report=build/slices/cluster-mutants-1/mutants.xml --clusters b" in calls
