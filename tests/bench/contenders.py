@@ -25,7 +25,7 @@ import time
 
 from members.member_steps import use_controller_command
 from members.quick_steps import wait_quick
-from members.sidecars import TICKER, Group, wait_for
+from members.sidecars import TICKER, Group, open_to_all_users, wait_for
 from observers.bench_table import TTL_S
 from observers.observer import Observer
 
@@ -298,9 +298,7 @@ class EtcdLock:
 def running(kind, lab, tmp_path_factory, hosts=None):
     lab.repair()
     directory = tmp_path_factory.mktemp("contender")
-    for parent in (directory, *directory.parents):
-        if str(parent).startswith("/tmp/"):
-            parent.chmod(0o755)
+    open_to_all_users(directory)
     contender = kind(lab, directory, hosts)
     try:
         contender.start()

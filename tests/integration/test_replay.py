@@ -46,9 +46,6 @@ class Sidecar:
 @pytest.fixture
 def recording(tmp_path):
     """The trace of a sidecar that found its controller stopped, and no database."""
-    for parent in (tmp_path, *tmp_path.parents):
-        if str(parent).startswith("/tmp/"):
-            parent.chmod(0o755)
     sidecar = Sidecar(tmp_path).start()
     try:
         assert sidecar.stop() == 0

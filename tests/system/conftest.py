@@ -38,7 +38,7 @@ from cluster.lab import Lab
 from cluster.mysql_lab import MySQLLab
 from cluster.service_network import ServiceNetwork
 from database.lease_forms import drop_unless_plain
-from members.sidecars import Group, closest_wait, wait_for
+from members.sidecars import Group, closest_wait, open_to_all_users, wait_for
 from observers import role_coverage
 from observers.canary import Canary
 from observers.event_log import contradictions, first_missing, merged_events
@@ -74,13 +74,20 @@ def pytest_addoption(parser):
     parser.addoption("--mysql", action="store_true", help="use one MySQL server in place of the cluster")
 
 
+def remove_unless_failed(config, directory):
+    session = config.pluginmanager.get_plugin("session")
+    if session is None or session.exitstatus == 0:
+        shutil.rmtree(directory, ignore_errors=True)
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config):
-    """Each pytest that starts resets the mode of the shared directory for its runs. A snapshot has the modes
-    of the directories above a synced path, so that would be a change. The files of a failed run stay."""
+    """Each pytest that starts resets the mode of the shared directory for its runs. That would lock out the
+    controllers of other users, and change the snapshot of a synced path. The files of a failed run stay."""
     if not config.option.basetemp:
-        config.own_directory = tempfile.mkdtemp(prefix="pytest-")
-        config.option.basetemp = f"{config.own_directory}/run"
+        directory = tempfile.mkdtemp(prefix="pytest-")
+        config.option.basetemp = f"{directory}/run"
+        config.add_cleanup(lambda: remove_unless_failed(config, directory))
 
 
 def runs_on(mysql, item):
@@ -104,10 +111,8 @@ def pytest_collection_modifyitems(config, items):
 
 
 @pytest.hookimpl(trylast=True)
-def pytest_sessionfinish(session, exitstatus):
+def pytest_sessionfinish():
     role_coverage.write("system")
-    if exitstatus == 0 and hasattr(session.config, "own_directory"):
-        shutil.rmtree(session.config.own_directory, ignore_errors=True)
 
 
 @pytest.fixture(scope="session")
@@ -168,9 +173,7 @@ def group(lab, tmp_path, request):
     lab.repair()
     drop_unless_plain(lab.nodes[0])
     lab.flush_grant_tables()
-    for parent in (tmp_path, *tmp_path.parents):
-        if str(parent).startswith("/tmp/"):
-            parent.chmod(0o755)
+    open_to_all_users(tmp_path)
     # The lease name must be unique on this machine, or the hooks of another run would take our processes for
     # theirs. The checksum distinguishes test cases whose truncated names are equal.
     name = re.sub("[^A-Za-z0-9_]+", ".", request.node.name)

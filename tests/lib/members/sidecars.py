@@ -36,6 +36,13 @@ LATE_MS = int(os.environ.get("LATE_MS", 0))
 closest_wait = {"used": 0.0, "what": ""}  # This test's successful wait that came closest to its timeout.
 
 
+def open_to_all_users(directory):
+    for parent in (directory, *directory.parents):
+        assert not parent.name.startswith("pytest-of-"), f"the next pytest that starts would close {parent}"
+        if str(parent).startswith("/tmp/"):
+            parent.chmod(0o755)
+
+
 def wait_for(what, condition, timeout, strict=False):
     """Returns condition() once it is true. After `timeout` seconds, raises an error that names `what`. With
     `strict`, the timeout is not extended."""
