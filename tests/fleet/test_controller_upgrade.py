@@ -335,6 +335,37 @@ def test_start_soon_after_a_stop_is_not_cancelled(install):
 
 
 @pytest.mark.slice
+def test_start_that_is_queued_during_demote_is_not_cancelled(install):
+    """The race above, in a fixed order: demote waits for a slow stop, and the start for another unit."""
+    service = f"{AT_BOOT}[Service]\nExecStart=/bin/sleep infinity\n"
+    files = {
+        "queued.service": f"[Unit]\nWants=queued-first.service\nAfter=queued-first.service\n{service}",
+        "queued-slow.service": f"{service}ExecStop=/bin/sh -c '{WAIT.format('stop')}'\n",
+        "queued-first.service": f"[Service]\nType=oneshot\nExecStart=/bin/sh -c '{WAIT.format('start')}'\n",
+    }
+    units = ["queued.service", "queued-slow.service"]
+    lease = install(Shape("queued", units, files, parts=(), options="--unit queued --unit queued-slow"))
+    leader = lease.first
+    leader.run("systemctl start queued-slow")
+    lease.adopt(stop_timeout=60, works=False)
+    epoch = lease.status(leader)["epoch"]
+    begin_other_package(leader)
+    try:
+        leader.run("touch /run/wait-stop /run/wait-start; systemctl stop --no-block queued-slow queued")
+        lease.wait_role(leader, "demoting")
+        time.sleep(3)  # demote has read the jobs by now; nothing shows that
+        leader.run("systemctl start --no-block queued; rm /run/wait-stop")
+        stopped = "stopped lease=queued member=h1 reason=restart"
+        wait_for("the end of demote", lambda: stopped in lease.journal(leader), 20, 0.3)
+        assert "start" in leader.run("systemctl list-jobs --no-legend queued.service").stdout
+        leader.run("rm /run/wait-start; systemctl start queued queued-slow")
+        wait_for("the next start", lambda: lease.status(leader)["epoch"] > epoch, 20)
+        lease.wait_role(leader, "leader")
+    finally:
+        end_upgrade(leader)
+
+
+@pytest.mark.slice
 def test_disabled_unit_starts_once_its_package_is_configured(app):
     app.first.run("systemctl disable app")
     for migration in ("", "sleep 4; ! systemctl is-active app || touch /run/too-early"):
