@@ -134,15 +134,26 @@ def test_no_statement_runs_what_an_abort_can_break(group, member):
         assert rest.count(")") == rest.count("("), f"a subquery groups its rows: {sql}"
 
 
-@pytest.mark.slice
-def test_current_epoch_passes_beside_a_copy_of_its_table(lease, lab):
-    controller, answers = Session(lab.nodes[0]), set()
-    copy = "ALTER TABLE galera_lease.epoch FORCE, ALGORITHM = COPY"
+def answers_beside_a_copy_of_epoch(lab, controller, sql):
+    answers, copy = set(), "ALTER TABLE galera_lease.epoch FORCE, ALGORITHM = COPY"
     ddl = Session(lab.nodes[1]).in_background(*[copy, "DO SLEEP(0.02)"] * 60)
     while ddl.is_alive():
-        answers.add(controller("BEGIN", lease.guard_sql(1)))
+        answers.add(controller("BEGIN", sql))
         controller("ROLLBACK")  # a commit would wait for the end of the ALTER
-    assert ddl.result == () and answers == {(), DEADLOCK}
+    assert ddl.result == ()
+    return answers
+
+
+@pytest.mark.slice
+def test_current_epoch_passes_beside_a_copy_of_its_table(lease, lab):
+    assert answers_beside_a_copy_of_epoch(lab, Session(lab.nodes[0]), lease.guard_sql(1)) == {(), DEADLOCK}
+
+
+@pytest.mark.slice
+def test_protected_write_passes_beside_a_copy_of_epoch(protected_lease, lab):
+    """A trigger has its own text of the guard (R30.6)."""
+    leader = Session(lab.nodes[0], "cmon_m2")
+    assert answers_beside_a_copy_of_epoch(lab, leader, "INSERT INTO app.job VALUES (1, 1)") == {(), DEADLOCK}
 
 
 def claim_on_new_connection(node, name, version):
