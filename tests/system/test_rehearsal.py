@@ -120,6 +120,20 @@ def test_old_connections_are_enough_after_a_pause(group, standby):
 
 
 @pytest.mark.slice
+def test_lease_connection_keeps_a_standby_eligible(group, standby):
+    """The stall takes its background connection, so no heartbeat proves that its node answers."""
+    leader = group.members[0]
+    assert leader.cli("hold", "--for", "2m", "--reason", "the leader outlasts the stall").returncode == 0
+    time.sleep(35)  # the idle connection to the controller's node is closed
+    with faults.dropped_connections(standby):
+        write_stall.Ddl(group.lab, 6).start().finish()
+        time.sleep(10)  # a new login to that node times out
+        assert leader.cli("unhold").returncode == 0
+        leader.kill()
+        assert group.wait_leader(10, other_than=leader) is standby
+
+
+@pytest.mark.slice
 def test_silent_node_fails_no_rehearsal(group, standby):
     """Its logins time out, but no old connection answers either."""
     with faults.firewall(f"ip daddr {group.lab.nodes[2].address} tcp dport 3306 drop")(standby):
