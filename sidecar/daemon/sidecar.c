@@ -277,6 +277,8 @@ static void on_read(struct sidecar *sc, const struct client_answer *a)
                                      .row = a->row}};
 
     push_and_step(sc, &e);
+    if (a->outcome == LEASE_RESULT_OK && lease_name_test_is_due(&sc->lease))
+        members_read(sc);
 }
 
 static void on_write(struct sidecar *sc, const struct client_answer *a)

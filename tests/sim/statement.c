@@ -163,6 +163,9 @@ void statement_on_answer(struct world *w, unsigned id)
         }
     }
     sidecar_feed(w, h, &e);
+    if (!s.is_write && s.answer == LEASE_RESULT_OK && h->sidecar.alive &&
+        lease_name_test_is_due(&h->sidecar.lease))
+        heartbeat_send(w, h); /* without a name, this only reads the member table */
 }
 
 /* ------------------------------------------------------------------ the controller's guarded writes */

@@ -159,6 +159,12 @@ enum lease_heartbeat_mode {
 };
 enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *lease);
 
+/*
+ * R10.7: would a read of the member table begin or end the test of our name? If so, read it after each good
+ * read of the lease. Waiting twice for the next heartbeat would exceed the promised time of a failover.
+ */
+bool lease_name_test_is_due(const struct lease *lease);
+
 /* Does this member lead, with a controller that has not been healthy since its start? */
 bool lease_controller_starting(const struct lease *lease);
 

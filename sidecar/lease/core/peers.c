@@ -40,6 +40,12 @@ static void handle_duplicate_name(struct lease *l, struct lease_commands *out)
     l->shutting_down = true;
 }
 
+static bool other_sidecar_may_be_silent(const struct lease *l)
+{
+    return sub_ns(l->now.slow_ns, l->name.other_since_slow_ns) >
+           lease_timing_peer_timeout_ns(&l->config.timing);
+}
+
 /*
  * Decides whether another live sidecar uses our name. If so, the newer sidecar exits (R10): hosts with a
  * cloned configuration must not look like one member. Who holds the lease depends on a random id in the lease
@@ -68,10 +74,15 @@ static void update_name_state(struct lease *l, const struct lease_event *e, stru
     } else if (l->name.other_heartbeat < m->heartbeat ||
                !nonce_equal(&l->name.other_incarnation, &m->incarnation)) {
         handle_duplicate_name(l, out);
-    } else if (sub_ns(l->now.slow_ns, l->name.other_since_slow_ns) >
-               lease_timing_peer_timeout_ns(&l->config.timing)) {
+    } else if (other_sidecar_may_be_silent(l)) {
         accept_name(l, true);
     }
+}
+
+bool lease_name_test_is_due(const struct lease *l)
+{
+    return l->name.state == LEASE_NAME_UNKNOWN &&
+           (l->name.other_since_slow_ns == 0 || other_sidecar_may_be_silent(l));
 }
 
 enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *l)

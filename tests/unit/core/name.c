@@ -65,6 +65,26 @@ static void test_name_of_dead_sidecar_is_taken(void **state)
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
 }
 
+/* The shell reads the member table only when the core asks for it. */
+static void test_name_test_keeps_the_failover_time(void **state)
+{
+    struct world w;
+
+    (void)state;
+    start_with_unconfirmed_name(&w, 0);
+    const struct lease_timing *t = &w.lease.config.timing;
+    uint64_t end_ns = w.now.fast_ns + lease_timing_peer_timeout_ns(t) + 2 * t->poll_ns;
+    unsigned reads = 0;
+
+    for (; w.now.fast_ns <= end_ns; tick(&w, t->poll_ns))
+        if (lease_name_test_is_due(&w.lease)) {
+            feed_row_with_our_name(&w, 7, 100);
+            reads++;
+        }
+    assert_int_equal(w.lease.name.state, LEASE_NAME_OURS);
+    assert_int_equal(reads, 2);
+}
+
 static void test_leader_keeps_its_name(void **state)
 {
     struct world w;
@@ -93,6 +113,7 @@ int core_name(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_newer_sidecar_with_live_name_exits),
         cmocka_unit_test(test_name_of_dead_sidecar_is_taken),
+        cmocka_unit_test(test_name_test_keeps_the_failover_time),
         cmocka_unit_test(test_leader_keeps_its_name),
     };
 
