@@ -155,7 +155,7 @@ static bool add_overview_row(struct libscols_table *table, const struct run *run
     snprintf(comment, sizeof comment, "%s%s%s", json_field_text(list, "controller"),
              addresses[0] ? " at " : "", addresses);
     for (size_t c = 0; ok && c < ARRAY_SIZE(cells); c++)
-        ok = scols_line_set_data(line, c, cells[c]) == 0;
+        ok = listing_set_cell(line, c, cells[c]) == 0;
     return ok;
 }
 

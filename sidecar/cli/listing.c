@@ -114,7 +114,7 @@ static int add_line(struct libscols_table *t, const struct listing *l, const str
     if (member_status_starting(MEMBER_CONTEXT(l), m))
         strcat(cell[COMMENT], " " ROWS_STARTING_TEXT);
     for (size_t i = 0; i < COLUMNS; i++)
-        if ((long_list || i != SEEN) && scols_line_set_data(line, at++, cell[i]) < 0)
+        if ((long_list || i != SEEN) && listing_set_cell(line, at++, cell[i]) < 0)
             return -ENOMEM;
     return 0;
 }
@@ -127,12 +127,24 @@ struct libscols_table *listing_new_table(FILE *f)
         scols_unref_table(t);
         return NULL;
     }
-    /* The library counts widths as the locale says, and in "C" it prints \xc3\xbc for an u-umlaut. */
+    /* The library counts widths as the locale says. */
     setlocale(LC_CTYPE, "C.UTF-8");
+    /* listing_set_cell() makes each text safe. The library would also escape the \x2d of a unit's name. */
+    scols_table_enable_noencoding(t, true);
     scols_table_set_stream(t, f);
     /* The library would cut cells, or break them inside a word. cli/terminal.h wraps the last column. */
     scols_table_set_termforce(t, SCOLS_TERMFORCE_NEVER);
     return t;
+}
+
+int listing_set_cell(struct libscols_line *line, size_t column, const char *text)
+{
+    char *copy = strdup(text);
+
+    if (!copy)
+        return -ENOMEM;
+    utf8_sanitise(copy);
+    return scols_line_refer_data(line, column, copy);
 }
 
 static int fill_table(struct libscols_table *t, const struct listing *l, bool long_list)

@@ -60,6 +60,10 @@ void listing_print_notices(const struct listing *listing, bool long_list, FILE *
 /* An empty table for @file, with correct column widths for UTF-8. NULL: no memory. */
 struct libscols_table *listing_new_table(FILE *file);
 
+/* Fills a cell of such a table. No control character reaches the terminal. Returns 0 or -errno. */
+struct libscols_line;
+int listing_set_cell(struct libscols_line *line, size_t column, const char *text);
+
 /* 0 or negative errno. */
 int listing_print_table(const struct listing *listing, bool long_list, FILE *file);
 int listing_print_json(const struct listing *listing, FILE *file);

@@ -51,6 +51,15 @@ static void test_operators_words_are_no_origin(void **state)
     assert_string_equal(reason_explain_row("restart", "", "drill"), "a drill tested the fence");
 }
 
+static void test_launch_and_restart_read_as_such(void **state)
+{
+    (void)state;
+    assert_string_equal(reason_describe_event("stopped", "start", "", "").what, "launched");
+    assert_string_equal(reason_describe_event("stopped", "shutdown", "", "").what, "stopped");
+    assert_string_equal(reason_describe_event("leading", "unhealthy", "", "").reason, "restarted");
+    assert_string_equal(reason_describe_event("demoting", "unhealthy", "", "").reason, "unhealthy");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -58,6 +67,7 @@ int main(void)
         cmocka_unit_test(test_details_after_the_name_are_ignored),
         cmocka_unit_test(test_other_texts_are_not_explained),
         cmocka_unit_test(test_operators_words_are_no_origin),
+        cmocka_unit_test(test_launch_and_restart_read_as_such),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -237,7 +237,7 @@ int drill_print_table(const struct drill *d)
         struct libscols_line *line = scols_table_new_line(table, NULL);
 
         for (size_t c = 0; ok && c < ARRAY_SIZE(cells); c++)
-            ok = line && scols_line_set_data(line, c, cells[c]) == 0;
+            ok = line && listing_set_cell(line, c, cells[c]) == 0;
     }
     ok = ok && scols_print_table(table) == 0;
     scols_unref_table(table);

@@ -245,7 +245,7 @@ static bool add_line(struct libscols_table *t, const json_t *s)
         if (is_set(s, labels[i]))
             strbuf_append_or_cut(comment, sizeof comment, "%s%s", comment[0] ? ", " : "", labels[i]);
     for (size_t i = 0; ok && i < ARRAY_SIZE(cells); i++)
-        ok = scols_line_set_data(line, i, cells[i]) == 0;
+        ok = listing_set_cell(line, i, cells[i]) == 0;
     return ok;
 }
 

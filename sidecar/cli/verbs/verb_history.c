@@ -136,10 +136,10 @@ static const char *copy_cell(const struct table *t, size_t row, size_t column, c
 
 #define CELL(t, row, column) copy_cell(t, row, column, (char[CELL_MAX]){""}, CELL_MAX)
 
-static const char *explain_row(const struct table *t, size_t row)
+static struct event_words describe_row(const struct table *t, size_t row)
 {
-    return reason_explain_row(table_text(t, row, REASON), table_text(t, row, WHO),
-                              table_text(t, row, ORIGIN));
+    return reason_describe_event(table_text(t, row, WHAT), table_text(t, row, REASON),
+                                 table_text(t, row, WHO), table_text(t, row, ORIGIN));
 }
 
 static size_t first_shown_row(const struct table *t)
@@ -157,13 +157,19 @@ static int print_table(const struct table *t)
         r = scols_table_new_column(out, columns[c].title, 0, columns[c].flags) ? 0 : -1;
     for (size_t i = first_shown_row(t); r == 0 && i < t->rows; i++) {
         struct libscols_line *line = scols_table_new_line(out, NULL);
+        const struct event_words words = describe_row(t, i);
 
         r = line ? 0 : -1;
         for (size_t c = 0; r == 0 && c < ARRAY_SIZE(columns); c++) {
-            copy_cell(t, i, columns[c].index, text, sizeof text);
-            if (columns[c].index == REASON && explain_row(t, i)[0])
-                strbuf_append_or_cut(text, sizeof text, " (%s)", explain_row(t, i));
-            r = scols_line_set_data(line, c, text);
+            size_t index = columns[c].index;
+
+            utf8_copy(text, sizeof text,
+                      index == WHAT     ? words.what
+                      : index == REASON ? words.reason
+                                        : table_text(t, i, index));
+            if (index == REASON && words.explanation[0])
+                strbuf_append_or_cut(text, sizeof text, " (%s)", words.explanation);
+            r = listing_set_cell(line, c, text);
         }
     }
     if (r == 0)
@@ -181,7 +187,7 @@ static bool cell_is(const struct table *t, size_t row, size_t column, const char
 
 static bool is_launch(const struct table *t, size_t row)
 {
-    return cell_is(t, row, WHAT, "stopped") && cell_is(t, row, REASON, "start");
+    return strcmp(describe_row(t, row).what, REASON_LAUNCHED) == 0;
 }
 
 /* The steps of one start or stop share a line, if they are in the same second. */
@@ -199,14 +205,17 @@ static bool continues_line(const struct table *t, size_t row)
 
 static void print_reason(const struct table *t, size_t row)
 {
-    const char *reason = CELL(t, row, REASON), *who = CELL(t, row, WHO), *login = CELL(t, row, LOGIN);
+    const struct event_words words = describe_row(t, row);
+    const char *who = CELL(t, row, WHO), *login = CELL(t, row, LOGIN);
+    char reason[CELL_MAX];
 
+    utf8_copy(reason, sizeof reason, words.reason);
     if (is_launch(t, row))
         return;
     if (reason[0] && strcmp(reason, "none") != 0)
         printf(": %s", reason);
-    if (explain_row(t, row)[0] && !strchr(reason, ' '))
-        printf(" (%s)", explain_row(t, row));
+    if (words.explanation[0] && !strchr(reason, ' '))
+        printf(" (%s)", words.explanation);
     if ((who[0] || login[0]) && !starts_with(table_text(t, row, WHAT), "answered"))
         printf(" (by %s%s%s)", login, login[0] && who[0] ? " as " : "", who);
 }
@@ -258,7 +267,7 @@ static int print_json(const struct table *t)
                                     : json_string(copy_cell(t, i, columns[c].index, text, sizeof text)));
         }
         json_object_set_new(event, "login", json_string(CELL(t, i, LOGIN)));
-        json_object_set_new(event, "explanation", json_string(explain_row(t, i)));
+        json_object_set_new(event, "explanation", json_string(describe_row(t, i).explanation));
         json_array_append_new(list, event);
     }
     return output_json(stdout, list);

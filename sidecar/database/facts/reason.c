@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "util/macro.h"
+#include "util/wordlist.h"
 
 static const char *const explanations[LEASE_REASONS] = {
     [LEASE_REASON_START] = "its sidecar was launched",
@@ -83,4 +84,22 @@ const char *reason_explain_row(const char *reason, const char *who, const char *
         if (strlen(lease_reason_name(r)) == length && strncmp(reason, lease_reason_name(r), length) == 0)
             return reason_explain(r);
     return "";
+}
+
+struct event_words reason_describe_event(const char *what, const char *reason, const char *who,
+                                         const char *origin)
+{
+    static const char *const restarts[LEASE_REASONS] = {
+        [LEASE_REASON_UNHEALTHY] = "its last run had died or failed its checks",
+        [LEASE_REASON_SYNC] = "the files of its last run could not be stored",
+    };
+    struct event_words words = {what, reason, reason_explain_row(reason, who, origin)};
+
+    if (strcmp(what, "stopped") == 0 && strcmp(reason, lease_reason_name(LEASE_REASON_START)) == 0)
+        words.what = REASON_LAUNCHED;
+    for (enum lease_reason r = 0; r < LEASE_REASONS; r++)
+        if (restarts[r] && strcmp(reason, lease_reason_name(r)) == 0 &&
+            wordlist_has("promoting leading starting started", what))
+            words = (struct event_words){what, "restarted", restarts[r]};
+    return words;
 }

@@ -13,5 +13,19 @@ const char *reason_explain(enum lease_reason reason);
  */
 const char *reason_explain_row(const char *reason, const char *who, const char *origin);
 
+#define REASON_LAUNCHED "launched"
+
+/* An event of the history, as people read it. The texts are constants, or the arguments. */
+struct event_words {
+    const char *what, *reason, *explanation;
+};
+
+/*
+ * Two stored forms would mislead: a sidecar's launch is the event "stopped", and a restart carries the reason
+ * of the stop before it.
+ */
+struct event_words reason_describe_event(const char *what, const char *reason, const char *who,
+                                         const char *origin);
+
 /* The label after the account in an event's reason: "switchover, asked by sidecar@h1 (drill): ...". */
 const char *reason_origin_label(enum action_origin origin);

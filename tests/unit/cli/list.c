@@ -74,6 +74,17 @@ static void test_long_list_has_seen_column(void **state)
     assert_true(listing_has_leader(&l));
 }
 
+static void test_cells_keep_backslashes_and_lose_control_characters(void **state)
+{
+    const struct rows_member member = {
+        .member = {.name = "n\x1b[1m"}, .role = "follower", .why_not = "a\\x2db.service is masked."};
+    const struct listing l = {.lease = "cmon", .row = &held_row, .members = &member, .count = 1};
+
+    (void)state;
+    assert_non_null(strstr(print_table(&l, false), "a\\x2db.service"));
+    assert_non_null(strstr(print_table(&l, false), "n?[1m"));
+}
+
 static void test_short_list_omits_seen_column(void **state)
 {
     const struct listing l = {.lease = "cmon", .row = &held_row, .members = three_members, .count = 2};
@@ -299,6 +310,7 @@ int cli_list(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_long_list_has_seen_column),
+        cmocka_unit_test(test_cells_keep_backslashes_and_lose_control_characters),
         cmocka_unit_test(test_short_list_omits_seen_column),
         cmocka_unit_test(test_silent_or_promoting_member_is_not_listed_as_leader),
         cmocka_unit_test(test_only_a_seen_holder_is_active_or_stopping),

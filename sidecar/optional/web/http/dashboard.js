@@ -183,8 +183,8 @@ const explained = (text, explanation) => (explanation ? `${text} (${explanation}
 const roleText = (s) => explained(s.status.role, s.role_explanation);
 
 function reasonText(e) {
-  const reason = e.reason === "none" ? "" : explained(e.reason, e.explanation);
-  return [reason, e.who && `asked by ${e.who}`].filter(Boolean).join(", ");
+    const reason = e.reason === "none" ? "" : explained(e.text.reason, e.explanation);
+    return [ reason, e.who && `asked by ${e.who}` ].filter(Boolean).join(", ");
 }
 
 function handoverRow(s, h) {
@@ -211,9 +211,11 @@ function showEvents(s) {
       day = e.at.slice(0, 10);
       rows.push(["tr", { role: "row", class: "day" }, ["td", { role: "cell", colspan: "5" }, day]]);
     }
-    rows.push(["tr", { role: "row" }, cell("short", clock(e.at)), cell("short", e.member),
-      cell("", e.alarm ? badge("bad", e.what) : e.what), cell("reason", reasonText(e)),
-      labelled("epoch", "number", String(e.epoch))]);
+    rows.push([
+        "tr", {role : "row"}, cell("short", clock(e.at)), cell("short", e.member),
+        cell("", e.alarm ? badge("bad", e.what) : e.text.what), cell("reason", reasonText(e)),
+        labelled("epoch", "number", String(e.epoch))
+    ]);
   }
   patch($("events"), rows);
   patch($("events-note"), [

@@ -153,11 +153,13 @@ static bool is_kind(const struct table *t, size_t row, const char *kind)
 /* @text: the columns AT to WHO, and ORIGIN. */
 static json_t *event_json(const char *const text[], uint64_t epoch, bool alarm, bool stored)
 {
-    return json_pack("{s:o, s:o, s:I, s:o, s:o, s:s, s:o, s:b, s:b}", "at", text_json(text[AT]), "member",
-                     text_json(text[MEMBER]), "epoch", (json_int_t)epoch, "what", text_json(text[WHAT]),
-                     "reason", text_json(text[REASON]), "explanation",
-                     reason_explain_row(text[REASON], text[WHO], text[ORIGIN]), "who", text_json(text[WHO]),
-                     "alarm", alarm, "stored", stored);
+    const struct event_words words = reason_describe_event(text[WHAT], text[REASON], text[WHO], text[ORIGIN]);
+
+    return json_pack("{s:o, s:o, s:I, s:o, s:o, s:s, s:o, s:b, s:b, s:{s:o, s:o}}", "at", text_json(text[AT]),
+                     "member", text_json(text[MEMBER]), "epoch", (json_int_t)epoch, "what",
+                     text_json(text[WHAT]), "reason", text_json(text[REASON]), "explanation",
+                     words.explanation, "who", text_json(text[WHO]), "alarm", alarm, "stored", stored, "text",
+                     "what", text_json(words.what), "reason", text_json(words.reason));
 }
 
 static json_t *history_row_json(const struct table *t, size_t row)
