@@ -14,6 +14,7 @@
 
 #include "controller/freezer.h"
 #include "controller/proc/priority.h"
+#include "controller/unit.h"
 #include "daemon/confinement.h"
 #include "daemon/controller/cgroups.h"
 #include "daemon/controller/crash_cleanup.h"
@@ -133,7 +134,9 @@ static void fill_lease_config(const struct config *c, struct lease_config *ret)
     *ret = (struct lease_config){.timing = c->timing,
                                  .settings = config_lease_settings(c),
                                  .endpoint_count = c->standalone ? 0 : (uint32_t)c->endpoint_count,
-                                 .prechecked = true};
+                                 .prechecked = true,
+                                 /* systemd sets this variable for its services. */
+                                 .asks_host = getenv("INVOCATION_ID") && !config_driver(c)->starts_once};
     memcpy(ret->member, c->member, sizeof ret->member);
 }
 
@@ -211,6 +214,7 @@ static int prepare_sidecar(struct sidecar *sc, struct lease_saved_state *saved)
         cgroups_take_over(&sc->cgroups);
     saved->mid_promote = crash_cleanup_kill_promote(sc);
     escapes_init(sc, saved);
+    saved->unrecorded = config_driver(c)->needs_drop_ins && !unit_has_record(c->run_dir);
     const struct sync_record record = load_sync_record(c);
 
     protocol_amend_saved_state(&record, saved);

@@ -17,7 +17,7 @@ daemon_deps = [
 libdaemon = static_library('daemon',
   'child_process.c', 'confinement.c', 'daemon.c', 'directories.c', 'endpoints.c', 'event_queue.c',
   'execute.c', 'failback.c', 'history.c', 'members.c', 'notes.c', 'pollers.c',
-  'reload.c', 'requests.c', 'sidecar.c',
+  'reload.c', 'requests.c', 'shutdown.c', 'sidecar.c',
   'tracing.c',
   'address/floating_ips.c', 'address/ip_keeper.c', 'address/tracking.c', 'address/used_ips.c',
   'controller/cgroups.c', 'controller/controller_watch.c', 'controller/copy_watch.c',

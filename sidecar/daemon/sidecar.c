@@ -1,8 +1,6 @@
 #include "daemon/sidecar.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -19,8 +17,7 @@
 #include "util/log.h"
 #include "util/service.h"
 
-#define TICK_NS       LEASE_NS_PER_S
-#define STOP_EXTRA_US UINT64_C(10000000) /* added to the time that we ask systemd for at a stop */
+#define TICK_NS LEASE_NS_PER_S
 
 static void on_wake(void *userdata);
 
@@ -104,6 +101,7 @@ static void run_steps(void *userdata)
         starts_update(sc);
         members_announce_priority(sc);
         unit_watch_update(sc);
+        shutdown_update(sc);
         stall_status_update(sc);
         schedule_wake(sc);
     }
@@ -127,34 +125,6 @@ static void on_wake(void *userdata)
     struct lease_event e = {.type = LEASE_EVENT_TICK};
 
     push_and_step(userdata, &e);
-}
-
-/* Asks systemd for more time: the controller's stop may take longer than the sidecar's unit allows. */
-static void notify_stopping(const struct sidecar *sc)
-{
-    const struct config *c = sc->config;
-    char text[96];
-
-    snprintf(text, sizeof text, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%" PRIu64,
-             (c->stop_timeout_ns + (c->sync.count > 0 ? LEASE_FLUSH_NS : 0) + 2 * c->timing.ttl_ns) / 1000 +
-                 STOP_EXTRA_US);
-    service_notify(text);
-}
-
-static void on_signal(void *userdata, int signal)
-{
-    struct sidecar *sc = userdata;
-    struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
-
-    log_info("signal",
-             sc->exiting ? "The sidecar is already shutting down"
-                         : "Shutting down: the controller is stopped, then the lease is released",
-             NULL, "lease=%s signal=%d", sc->config->name, signal);
-    if (!sc->exiting)
-        notify_stopping(sc);
-    sc->exiting = true;
-    sc->restarts = false;
-    push_and_step(sc, &e);
 }
 
 static void on_saved(void *userdata)
@@ -447,10 +417,8 @@ static void on_floating_ips(void *userdata)
 int sidecar_start(struct sidecar *sc, const struct lease_saved_state *saved)
 {
     struct lease_event e = {.type = LEASE_EVENT_START, .start = *saved};
-    int r = loop_watch_signal(sc->loop, SIGTERM, on_signal, sc);
+    int r = shutdown_init(sc);
 
-    if (r >= 0)
-        r = loop_watch_signal(sc->loop, SIGINT, on_signal, sc);
     if (r >= 0)
         r = saver_new(sc->config->state_dir, sc->config->member, &sc->saver);
     if (r >= 0)

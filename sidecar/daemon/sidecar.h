@@ -36,6 +36,7 @@
 #include "daemon/notes.h"
 #include "daemon/reload.h"
 #include "daemon/requests.h"
+#include "daemon/shutdown.h"
 #include "daemon/status/condition.h"
 #include "daemon/status/detail.h"
 #include "daemon/status/errors.h"
@@ -104,6 +105,7 @@ struct sidecar {
     /* The parts. Only a part's own files touch its fields; all others call the functions of its header. */
     struct event_queue events;
     struct reload *reload;
+    struct shutdown shutdown;
     struct guardian_link guardian;
     struct controller_watch controller;
     struct hooks hooks;

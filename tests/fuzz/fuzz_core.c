@@ -324,7 +324,11 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
         e->fitness.tracked_down = !e->fitness.fit && (what & 128);
         e->fitness.upgrading = what & 64;
         break;
-    case 14: e->type = what >= 0xe0 ? LEASE_EVENT_SHUTDOWN : LEASE_EVENT_TICK; break;
+    case 14:
+        e->type = what >= 0xe0   ? LEASE_EVENT_SHUTDOWN
+                  : what >= 0xc0 ? LEASE_EVENT_HOST_STAYS
+                                 : LEASE_EVENT_TICK;
+        break;
     case 15:
         e->type = what >= 0xd0 ? LEASE_EVENT_PART_ENDED : LEASE_EVENT_TICK;
         e->ended.dead = what >= 0xf0;
@@ -396,7 +400,7 @@ static void configure(struct world *w, struct input *in)
     w->config.settings.priority = b & 4 ? 0 : 100;
     w->config.settings.max_restarts = b >> 3 & 3;
     w->config.settings.max_check_failures = 1 + (b >> 5 & 1);
-    w->config.prechecked = b & 64;
+    w->config.prechecked = w->config.asks_host = b & 64;
     w->config.settings.require_match = b & 128;
     w->config.settings.restart_window_ns = LEASE_NS_PER_S * 30;
     w->config.settings.start_timeout_ns = c & 2 ? LEASE_NS_PER_S * 20 : 0;

@@ -211,6 +211,15 @@ static int verb_files(struct play *p, char *words[], unsigned count, const char 
     return r;
 }
 
+static int verb_host_stays(struct play *p, char *words[], unsigned count, const char **ret_error)
+{
+    (void)words;
+    if (count != 0)
+        return verb_error("host-stays takes no arguments", ret_error);
+    play_feed(p, &(struct lease_event){.type = LEASE_EVENT_HOST_STAYS});
+    return 0;
+}
+
 static int verb_stop(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
@@ -289,6 +298,7 @@ static const struct {
     {"ended", verb_ended, false},
     {"files", verb_files, false},
     {"stop", verb_stop, false},
+    {"host-stays", verb_host_stays, false},
     {"wait", verb_wait, true},
     {"run", verb_run, false},
     {"tick", verb_tick, false},

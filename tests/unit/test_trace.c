@@ -100,6 +100,7 @@ static void random_start(struct lease_event *e)
     random_nonce(e->start.nonce.bytes);
     random_nonce(e->start.next.bytes);
     random_nonce(e->start.incarnation.bytes);
+    e->start.unrecorded = random_below(2);
     e->start.adopt = random_below(2);
     e->start.adopt_graceful = random_below(2);
     e->start.adopt_restart = random_below(2);
@@ -173,7 +174,7 @@ static void random_event(struct trace_event *t)
     struct lease_event *e = &t->event;
 
     memset(t, 0, sizeof *t);
-    e->type = random_below(LEASE_EVENT_ENDPOINTS + 1);
+    e->type = random_below(LEASE_EVENT_HOST_STAYS + 1);
     e->now.fast_ns = random_number();
     e->now.slow_ns = random_below(2) ? e->now.fast_ns : random_number() + 1;
     random_nonce(e->entropy);
@@ -232,6 +233,7 @@ static void random_event(struct trace_event *t)
         e->ended.upgrading = random_below(2);
         break;
     case LEASE_EVENT_TICK:
+    case LEASE_EVENT_HOST_STAYS:
     case LEASE_EVENT_SHUTDOWN: break;
     }
     if (e->now.fast_ns == 0)

@@ -10,7 +10,9 @@
 #include "controller/systemd/unit_name.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/format.h"
 #include "util/fsio.h"
+#include "util/wordlist.h"
 
 #define SERVICE    "org.freedesktop.systemd1"
 #define OBJECT     "/org/freedesktop/systemd1"
@@ -245,6 +247,16 @@ int manager_get_job_type(struct manager *m, const char *unit, char ret[MANAGER_S
         r = sd_bus_message_read(reply, "v", "s", &type);
     snprintf(ret, MANAGER_STATE_SIZE, "%s", type);
     return r < 0 ? r : 0;
+}
+
+bool manager_ends_sidecar(struct manager *m, const char *lease)
+{
+    char job[MANAGER_STATE_SIZE];
+
+    if (manager_has_job(m, "shutdown.target") > 0)
+        return true;
+    return manager_get_job_type(m, FORMAT(UNIT_NAME_SIZE, "galera-lease@%s.service", lease), job) == 0 &&
+           wordlist_has("stop restart", job);
 }
 
 int manager_start_unit(struct manager *m, const char *unit, const char *mode)

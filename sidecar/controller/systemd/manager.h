@@ -65,6 +65,12 @@ int manager_has_job(struct manager *manager, const char *unit);
 /* "start", "stop", "restart" and so on; empty: @unit has no job. */
 int manager_get_job_type(struct manager *manager, const char *unit, char ret[MANAGER_STATE_SIZE]);
 
+/*
+ * Does the host shut down, or is systemd about to stop the sidecar of @lease? systemd signals that sidecar
+ * only after it has stopped the controller's units. False also if systemd does not answer.
+ */
+bool manager_ends_sidecar(struct manager *manager, const char *lease);
+
 /* These only queue the job. @mode is one of systemctl's --job-mode. */
 int manager_start_unit(struct manager *manager, const char *unit, const char *mode);
 int manager_stop_unit(struct manager *manager, const char *unit, const char *mode);

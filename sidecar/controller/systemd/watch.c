@@ -196,15 +196,14 @@ static bool is_upgrade(struct watch *w)
            dependencies_find_stopped_required(&w->manager, &w->set, w->run_dir, required) <= 0;
 }
 
-static enum watch_result explain_death(struct watch *w, const char *sidecar_unit)
+static enum watch_result explain_death(struct watch *w)
 {
-    char job[MANAGER_STATE_SIZE];
     struct problem problem = {0};
 
     if (!w->read_ok)
         return WATCH_DEAD;
     set_deadline(w);
-    if (manager_get_job_type(&w->manager, sidecar_unit, job) == 0 && wordlist_has("stop restart", job))
+    if (manager_ends_sidecar(&w->manager, w->spec->lease))
         return WATCH_SHUTDOWN;
     if (!was_stop_requested(w))
         return WATCH_DEAD;
@@ -274,7 +273,7 @@ enum watch_result watch_units(const struct watch_spec *spec, struct health *ret)
 
         track_escaped_if_due(&w);
         if (detect_death(&w)) {
-            enum watch_result result = explain_death(&w, spec->sidecar_unit);
+            enum watch_result result = explain_death(&w);
 
             if (result == WATCH_UPGRADING && !spec->ret_references->bus) {
                 spec->ret_references->bus = w.jobs.bus;

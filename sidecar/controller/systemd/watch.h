@@ -22,7 +22,7 @@ enum watch_result {
 
 struct watch_spec {
     const char *names; /* a list */
-    const char *run_dir, *sidecar_unit;
+    const char *run_dir, *lease;
     int cancel_fd;
     /* Called with true when a running unit gets a stop job, and with false when no unit has one any more. */
     void (*on_stopping)(const struct watch_spec *spec, bool stopping);

@@ -13,6 +13,7 @@
 #include "daemon/controller/packages.h"
 #include "daemon/controller/timers.h"
 #include "daemon/event_queue.h"
+#include "daemon/shutdown.h"
 #include "daemon/sidecar.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -31,7 +32,7 @@
 struct watch_task {
     int fd;
     uint64_t epoch;
-    char unit_names[CONFIG_UNITS_SIZE], run_dir[CONFIG_PATH_MAX], sidecar_unit[UNIT_NAME_SIZE];
+    char unit_names[CONFIG_UNITS_SIZE], run_dir[CONFIG_PATH_MAX], lease[LEASE_NAME_MAX + 1];
     struct health health;
 };
 
@@ -62,7 +63,7 @@ static void *watch_thread(void *userdata)
     _cleanup_(closep) int fd = t->fd;
     struct pollfd closed = {.fd = fd, .events = POLLIN};
     _cleanup_(job_watch_close) struct job_watch references = {0};
-    const struct watch_spec spec = {t->unit_names,   t->run_dir,  t->sidecar_unit, fd,
+    const struct watch_spec spec = {t->unit_names,   t->run_dir,  t->lease,    fd,
                                     report_stopping, &references, report_timer};
     enum watch_result result;
 
@@ -86,7 +87,7 @@ static const char *describe_stop(enum watch_result result)
     if (result == WATCH_UPGRADING)
         return "The controller was stopped while a package manager runs. It stays stopped until the package "
                "starts it, or that manager ends";
-    return result == WATCH_STOPPED
+    return result != WATCH_STOPPED_FOR_GOOD
                ? "systemd has stopped the controller on request"
                : "systemd has stopped the controller, and it cannot start here now. The lease is handed over";
 }
@@ -94,10 +95,8 @@ static const char *describe_stop(enum watch_result result)
 static void apply_requested_stop(struct sidecar *sc, enum watch_result result, const char *text)
 {
     bool stays = result == WATCH_STOPPED || result == WATCH_UPGRADING;
-    struct lease_event leave = {
-        .type = LEASE_EVENT_REQUEST,
-        .request = {.kind = LEASE_REQUEST_LEAVE,
-                    .reason = result == WATCH_SHUTDOWN ? LEASE_REASON_SHUTDOWN : LEASE_REASON_STEP_DOWN}};
+    struct lease_event leave = {.type = LEASE_EVENT_REQUEST,
+                                .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
 
     log_info("controller", describe_stop(result), stays ? advise(HEALTH_RESTART_HINT) : NULL,
              "lease=%s epoch=%" PRIu64 " why=%s", sc->config->name, sc->lease.own.epoch, LOG_QUOTE(text));
@@ -106,7 +105,9 @@ static void apply_requested_stop(struct sidecar *sc, enum watch_result result, c
         package_stop_set(sc->config->run_dir, PACKAGE_STOPPED);
         packages_begin_wait(sc);
     }
-    if (!stays)
+    if (result == WATCH_SHUTDOWN)
+        shutdown_follow_systemd(sc);
+    else if (!stays)
         event_queue_push(&sc->events, &leave);
     event_queue_push(&sc->events,
                      &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
@@ -184,7 +185,7 @@ static void start_thread(struct sidecar *sc, uint64_t epoch)
     t->epoch = epoch;
     strcpy(t->unit_names, sc->config->controller_unit);
     strcpy(t->run_dir, sc->config->run_dir);
-    snprintf(t->sidecar_unit, sizeof t->sidecar_unit, "galera-lease@%s.service", sc->config->name);
+    strcpy(t->lease, sc->config->name);
     if (loop_watch(sc->loop, fds[0], on_watch_report, sc) < 0 ||
         thread_start_detached(watch_thread, t, STACK_SIZE) < 0) {
         stop_thread(sc);

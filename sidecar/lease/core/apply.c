@@ -31,6 +31,7 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     l->guardian.died_fast_ns = l->now.fast_ns; /* no guardian runs yet */
     l->stop.required = !m->rebooted && !nonce_is_zero(&m->nonce);
     l->resume.fencing = m->fencing;
+    l->resume.unrecorded = m->unrecorded;
     if (l->stop.required)
         l->resume.left_nonce = m->nonce;
     adoption_begin(l, m);
@@ -296,6 +297,7 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
     case LEASE_EVENT_PART_ENDED: apply_part_ended(l, e); break;
     case LEASE_EVENT_PROBE: node_list_apply_probe(l, e, out); break;
     case LEASE_EVENT_SHUTDOWN: l->shutting_down = true; break;
+    case LEASE_EVENT_HOST_STAYS: l->host.answered = l->host.until_fast_ns != 0; break;
     case LEASE_EVENT_SYNC: sync_apply_event(l, e); break;
     case LEASE_EVENT_ENDPOINTS: node_list_apply_endpoints(l, e); break;
     }

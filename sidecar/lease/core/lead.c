@@ -205,17 +205,29 @@ static bool detect_controller_failure(struct lease *l, struct lease_commands *ou
     return true;
 }
 
-/*
- * R26: hands over if a systemd unit that the lease tracks is down. This host serves no client then, so we
- * stop at once, and do not wait until the followers notice the handover. In a write stall we keep leading: no
- * other member could take the lease, and the unit may come back.
- */
-static void hand_over_if_tracked_down(struct lease *l)
+bool lease_awaits_host(const struct lease *l)
 {
-    if (!l->tracked_down || !peers_other_can_lead(l) || lease_hold_left_ns(l) != 0 || lease_stalled(l))
-        return;
-    lead_begin_handover(l, LEASE_REASON_TRACKED_UNIT);
-    l->handover.due_fast_ns = l->now.fast_ns;
+    return !l->shutting_down && !l->host.answered && l->now.fast_ns < l->host.until_fast_ns;
+}
+
+/*
+ * R9.12: a shutdown of the host stops the controller before it tells the sidecar. So ask the host before
+ * judging why the controller has ended. False: wait for the answer.
+ */
+static bool host_has_answered(struct lease *l)
+{
+    if (l->config.asks_host && l->host.until_fast_ns == 0)
+        l->host.until_fast_ns = from_now(l, l->config.timing.ttl_ns);
+    return !lease_awaits_host(l);
+}
+
+/*
+ * R26: must we hand over because a systemd unit that the lease tracks is down? Not in a write stall: no other
+ * member could take the lease, and the unit may come back.
+ */
+static bool tracked_unit_needs_handover(const struct lease *l)
+{
+    return l->tracked_down && peers_other_can_lead(l) && lease_hold_left_ns(l) == 0 && !lease_stalled(l);
 }
 
 void lead_decide_leader(struct lease *l, struct lease_commands *out)
@@ -227,22 +239,30 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
     /* R19.7: a leader that cannot restore its floating IP hands over. */
     if (l->address_lost && peers_other_can_lead(l) && lease_hold_left_ns(l) == 0)
         lead_begin_handover(l, LEASE_REASON_ADDRESS);
-    hand_over_if_tracked_down(l);
+    if (tracked_unit_needs_handover(l) && host_has_answered(l)) {
+        lead_begin_handover(l, LEASE_REASON_TRACKED_UNIT);
+        l->handover.due_fast_ns = l->now.fast_ns; /* we serve no client, so do not wait for the followers */
+    }
     if (advance_handover(l)) {
         leave_demote(l, out, l->handover.reason);
         return;
     }
-    if (l->restart.requested) {
+    if (l->restart.requested && (!l->controller.dead || host_has_answered(l))) {
         handle_requested_stop(l, out);
         return;
     }
     if (detect_controller_failure(l, out)) {
-        if (l->shutting_down) /* a host that shuts down ends the sidecar and the controller together */
+        l->controller.dead = true; /* the failure must outlast the wait for the host */
+        if (!host_has_answered(l))
+            send_renewal_if_due(l, out);
+        else if (l->shutting_down)
             leave_demote(l, out, LEASE_REASON_SHUTDOWN);
         else
             handle_controller_failure(l, out);
         return;
     }
+    if (!tracked_unit_needs_handover(l)) /* an old answer says nothing about the next failure */
+        l->host = (struct lease_host_question){0};
     lease_start_check_if_due(l, out);
     record_good_start(l);
     send_renewal_if_due(l, out);
@@ -277,6 +297,12 @@ void lead_decide_promoting(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, reason);
         return;
     }
+    bool failed = l->hook.ended && l->hook.result != LEASE_HOOK_DONE;
+
+    if ((failed || l->restart.requested) && !host_has_answered(l)) {
+        send_renewal_if_due(l, out);
+        return;
+    }
     if (l->restart.requested) {
         handle_requested_stop(l, out);
         return;
@@ -285,7 +311,7 @@ void lead_decide_promoting(struct lease *l, struct lease_commands *out)
         l->hook.until_fast_ns = max_u64(l->hook.until_fast_ns, l->hold.until_fast_ns);
     bool hung = l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns && !stall_suspected(l);
 
-    if (hung || (l->hook.ended && l->hook.result != LEASE_HOOK_DONE)) {
+    if (hung || failed) {
         l->controller.promote_failures++;
         l->handover.active = true;
         leave_demote(l, out, LEASE_REASON_PROMOTE_FAILED);

@@ -72,6 +72,7 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
     l->role_since_fast_ns = l->now.fast_ns;
     l->restart.requested = l->restart.forced = false;
     l->sync.task = LEASE_SYNC_NONE;
+    l->host = (struct lease_host_question){0};
     lease_emit_note(l, out, LEASE_NOTE_ROLE, reason);
     out->list[out->count - 1].note.from = from;
 }
@@ -119,7 +120,12 @@ void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_ho
 
 void lease_start_check(struct lease *l, struct lease_commands *out)
 {
-    lease_start_hook(l, out, LEASE_HOOK_CHECK, l->config.timing.check_budget_ns);
+    const struct lease_timing *t = &l->config.timing;
+    /* R7.9: systemd answers late during a boot. */
+    bool patient = l->role == LEASE_BOOT && l->resume.unrecorded && !l->stop.required;
+
+    lease_start_hook(l, out, LEASE_HOOK_CHECK,
+                     max_u64(t->check_budget_ns, patient ? t->promote_budget_ns : 0));
 }
 
 void lease_start_check_if_due(struct lease *l, struct lease_commands *out)
@@ -282,6 +288,8 @@ static uint64_t fast_wakeup_ns(const struct lease *l)
         wake = earlier_wakeup(l, wake, l->handover.due_fast_ns);
     if (l->sync.task != LEASE_SYNC_NONE)
         wake = earlier_wakeup(l, wake, l->sync.until_fast_ns);
+    if (lease_awaits_host(l))
+        wake = earlier_wakeup(l, wake, l->host.until_fast_ns);
     if (l->restart.wanted)
         wake = earlier_wakeup(l, wake, l->restart.due_fast_ns);
     if (l->op.id == 0 && (is_follower || l->role == LEASE_BOOT))

@@ -165,6 +165,12 @@ enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *lease);
  */
 bool lease_name_test_is_due(const struct lease *lease);
 
+/*
+ * R9.12: the controller has ended, and the core waits to learn whether the host shuts down. Answer with
+ * LEASE_EVENT_SHUTDOWN or LEASE_EVENT_HOST_STAYS.
+ */
+bool lease_awaits_host(const struct lease *lease);
+
 /* Does this member lead, with a controller that has not been healthy since its start? */
 bool lease_controller_starting(const struct lease *lease);
 

@@ -208,8 +208,9 @@ enum lease_event_type {
     LEASE_EVENT_PART_ENDED, /* a process tree or unit of the controller has ended: check at once */
     LEASE_EVENT_PROBE,      /* one database endpoint has answered LEASE_COMMAND_PROBE */
     LEASE_EVENT_SHUTDOWN,
-    LEASE_EVENT_SYNC,      /* a report of the worker that syncs files (R18) */
-    LEASE_EVENT_ENDPOINTS, /* an operator has changed the list of endpoints */
+    LEASE_EVENT_SYNC,       /* a report of the worker that syncs files (R18) */
+    LEASE_EVENT_ENDPOINTS,  /* an operator has changed the list of endpoints */
+    LEASE_EVENT_HOST_STAYS, /* ends lease_awaits_host(): no shutdown was found */
 };
 
 /* What was loaded from the state file. */
@@ -224,6 +225,7 @@ struct lease_saved_state {
     bool mid_promote;    /* the previous sidecar ended during a promote: the start may be incomplete (R9) */
     bool fencing;        /* the previous guardian still fences; ours starts when it has ended (R7.7) */
     bool rebooted;       /* the nonce is from an earlier boot of this host: its controller is dead */
+    bool unrecorded;     /* only systemd knows the controller's units, so a fence would find nothing (R7.9) */
     bool adopt;          /* an operator asks to keep the running controller (R14) */
     bool adopt_graceful; /* if we refuse `adopt` before a claim, the controller gets stop_timeout to stop */
     bool adopt_restart;  /* restart the controller once the lease is claimed */

@@ -9,6 +9,7 @@ struct lease_config {
     struct lease_timing timing;
     struct lease_settings settings;
     bool prechecked;         /* this member leads only after the shell has reported it fit */
+    bool asks_host;          /* the shell can find out whether this host shuts down (R9.12) */
     uint32_t endpoint_count; /* how many endpoints can be probed; at most LEASE_ENDPOINTS_MAX */
 };
 
@@ -248,12 +249,13 @@ struct lease_resume {
     bool mid_promote;              /* the previous sidecar ended during a promote */
     struct lease_nonce next_nonce; /* the nonce of that sidecar's unanswered resume; zero: none */
     bool fencing;                  /* its guardian was still killing the controller when we started */
+    bool unrecorded;               /* as in struct lease_saved_state */
     struct lease_nonce left_nonce; /* the nonce of its lease, even if we cannot resume; zero: none */
 };
 
 struct lease_controller {
     bool stopped;                /* the stop is confirmed, and nothing was started since */
-    bool dead;                   /* the shell has reported it dead; processes may be left */
+    bool dead;                   /* it has ended or failed; processes may be left */
     uint64_t next_check_fast_ns; /* when the check hook is due next */
     uint32_t check_failures, health_failures, promote_failures; /* consecutive */
 };
@@ -271,6 +273,12 @@ struct lease_verdict {
     bool started;          /* our promote hook started it. A resume or an adoption is never a failed start */
     bool failed;           /* the controller failed before it was healthy, or soon after */
     uint64_t good_fast_ns; /* when the controller first counted as healthy; 0: not yet */
+};
+
+/* Has a shutdown of the host ended the controller (R9.12)? */
+struct lease_host_question {
+    uint64_t until_fast_ns; /* we wait this long for the answer; 0: we have not asked */
+    bool answered;
 };
 
 /* The controller's stop (R5, R6). */
@@ -394,6 +402,7 @@ struct lease {
     enum lease_start_phase start_phase;
     struct lease_startup startup;
     struct lease_verdict verdict;
+    struct lease_host_question host;
     struct lease_stop stop;
     struct lease_restart restart;
     struct lease_sync sync;

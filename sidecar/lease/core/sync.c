@@ -141,7 +141,7 @@ unsigned sync_rank(const struct lease *l, const char *member)
  */
 static bool controller_healthy(const struct lease *l)
 {
-    return l->role == LEASE_LEADER && l->sync.check_good &&
+    return l->role == LEASE_LEADER && !l->controller.dead && l->sync.check_good &&
            (l->sync.health_good || !l->config.settings.has_health_url) && l->controller.check_failures == 0 &&
            l->controller.health_failures == 0;
 }

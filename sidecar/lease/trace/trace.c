@@ -36,6 +36,7 @@ static const struct field start_fields[] = {{"epoch_seen", FIELD_U64, EVENT_OFFS
                                             {"unfinished", FIELD_BOOL, EVENT_OFFSET(start.mid_promote)},
                                             {"fencing", FIELD_BOOL, EVENT_OFFSET(start.fencing)},
                                             {"rebooted", FIELD_BOOL, EVENT_OFFSET(start.rebooted)},
+                                            {"unrecorded", FIELD_BOOL, EVENT_OFFSET(start.unrecorded)},
                                             {"adopt", FIELD_BOOL, EVENT_OFFSET(start.adopt)},
                                             {"graceful", FIELD_BOOL, EVENT_OFFSET(start.adopt_graceful)},
                                             {"restart", FIELD_BOOL, EVENT_OFFSET(start.adopt_restart)},
@@ -152,6 +153,7 @@ static const struct line_format event_formats[] = {
     {"stop", NULL},
     {"files", sync_fields},
     {"endpoints", endpoints_fields},
+    {"host-stays", NULL},
     {NULL},
 };
 
@@ -471,6 +473,8 @@ int trace_config_print(const struct lease_config *c, char *buf, size_t size)
     strbuf_add(&line, "%s%s%s", c->prechecked ? " prechecked" : "",
                c->settings.require_match ? " require_match" : "",
                c->settings.has_health_url ? " has_health_url" : "");
+    if (c->asks_host)
+        strbuf_add(&line, " asks_host");
     if (c->settings.address_only)
         strbuf_add(&line, " address_only");
     if (c->settings.syncs)

@@ -122,6 +122,7 @@ static void renumber(const struct lease *l, struct lease_event *e)
     case LEASE_EVENT_ENDPOINTS:
     case LEASE_EVENT_HEALTH:
     case LEASE_EVENT_PART_ENDED:
+    case LEASE_EVENT_HOST_STAYS:
     case LEASE_EVENT_SHUTDOWN: break;
     }
 }
