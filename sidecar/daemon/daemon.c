@@ -235,8 +235,10 @@ static void flush_writes(struct sidecar *sc)
 
     while (!client_queue_is_empty(sc->client)) {
         uint64_t now = clocks_boot_ns();
+        bool patient = history_is_of_handover(&sc->history) && client_unstored_count(sc->client) > 0;
 
-        if (now - started >= (client_connected(sc->client) ? FLUSH_CONNECTED_NS : FLUSH_UNCONNECTED_NS))
+        if (!patient &&
+            now - started >= (client_connected(sc->client) ? FLUSH_CONNECTED_NS : FLUSH_UNCONNECTED_NS))
             break;
         if (now - retried >= FLUSH_RETRY_NS) {
             client_retry_now(sc->client);

@@ -50,6 +50,8 @@ static bool is_step_of_handover(const struct lease *l, const struct lease_comman
 
 void history_defer_in_handover(struct sidecar *sc, const struct lease_command *c)
 {
+    if (c->note.note == LEASE_NOTE_RELEASED)
+        sc->history.patient_until_ns = clocks_boot_ns() + sc->config->timing.ttl_ns;
     if (is_step_of_handover(&sc->lease, c)) {
         client_defer_background(sc->client, true);
         loop_set_timer(sc->loop, TIMER_HANDOVER, DEFERRAL_NS, end_deferral, sc);
@@ -57,6 +59,11 @@ void history_defer_in_handover(struct sidecar *sc, const struct lease_command *c
                (c->note.from == LEASE_ACQUIRING && c->note.role == LEASE_FOLLOWER)) {
         end_deferral(sc);
     }
+}
+
+bool history_is_of_handover(const struct history *h)
+{
+    return clocks_boot_ns() < h->patient_until_ns;
 }
 
 void history_observe_leader(struct sidecar *sc)

@@ -21,6 +21,7 @@ struct history {
     struct dashboard_events recent;
     struct last_leader last_leader;
     uint64_t lost_epoch; /* of the last leader that this sidecar has recorded as lost */
+    uint64_t patient_until_ns; /* see history_is_of_handover() */
 };
 
 void history_add(struct sidecar *sidecar, struct statement_event *event); /* sets event->number */
@@ -47,3 +48,9 @@ void history_continue_pruning(struct sidecar *sidecar, const struct client_answe
  * see it before they see the next leader.
  */
 void history_defer_in_handover(struct sidecar *sc, const struct lease_command *c);
+
+/*
+ * Has this member released the lease within the last ttl? An ending sidecar then waits for its last events,
+ * because only they say why the leader changed, and whether the files were complete.
+ */
+bool history_is_of_handover(const struct history *history);

@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from database.sql_session import Session
 from members.sidecars import wait_for, wait_value
 from observers.event_log import event_time
 from observers.expected_events import (
@@ -302,3 +303,25 @@ def test_history_is_flushed_at_exit_after_outage(group):
         history(leader), (leader.name, "demoting", "deadline"), (leader.name, "stopped", "deadline")
     )
     assert "event=history " not in leader.log_text()
+
+
+@pytest.mark.ci
+@expect_events(UNDISTURBED + "; L released shutdown 1")
+def test_ending_leader_waits_for_the_events_of_its_handover(group):
+    """The events commit late, as when many leases move at once."""
+    leader = group.add(1)
+    group.init().start()
+    group.wait_leader(10)
+    wait_for("the history", lambda: "leading" in leader.cli("history").stdout, 10)
+    lockers = [Session(node) for node in group.lab.nodes]
+    try:
+        for locker in lockers:
+            locker("LOCK TABLES galera_lease.event WRITE")
+        leader.process.terminate()
+        wait_for("the release", lambda: "event=released " in leader.log_text(), 10)
+        time.sleep(1.5)  # longer than any other ending sidecar waits
+    finally:
+        for locker in lockers:
+            locker.connection.close()
+    assert leader.process.wait(30) == 0
+    assert_in_order(history(leader), (leader.name, "released", "shutdown"))
