@@ -24,6 +24,7 @@
 #include "daemon/daemon.h"
 #include "daemon/directories.h"
 #include "daemon/files/sync_child.h"
+#include "daemon/history.h"
 #include "daemon/members.h"
 #include "daemon/reload.h"
 #include "daemon/sidecar.h"

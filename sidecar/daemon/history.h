@@ -20,7 +20,7 @@ struct history {
     unsigned prune_ticks; /* counts while this member leads */
     struct dashboard_events recent;
     struct last_leader last_leader;
-    uint64_t lost_epoch; /* of the last leader that this sidecar has recorded as lost */
+    uint64_t lost_epoch;       /* of the last leader that this sidecar has recorded as lost */
     uint64_t patient_until_ns; /* see history_is_of_handover() */
 };
 

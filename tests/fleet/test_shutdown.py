@@ -131,7 +131,8 @@ def assert_reboot_hands_over(hosts, leases, shut_down=lambda machine: machine.sh
     expected = []
     for lease in leases:
         syncs = "--sync" in lease.shape.options
-        expected.append([lease.name, str(epochs[lease.name] + 1), "shutdown", "complete" if syncs else "NULL"])
+        files = "complete" if syncs else "NULL"
+        expected.append([lease.name, str(epochs[lease.name] + 1), "shutdown", files])
         if syncs:
             assert new.run(f"cat /run/{lease.name}.found").stdout == f"saved by {old.name}\n", lease.name
     assert sorted(move[:-1] for move in moves) == sorted(expected)
