@@ -1,13 +1,17 @@
 #include "util/fsio.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "util/cleanup.h"
@@ -256,6 +260,46 @@ int fsio_check_writable(const char *path)
     if (strcmp(nearest, path) == 0)
         return stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? -EISDIR : 0;
     return statvfs(nearest, &fs) == 0 && fs.f_files > 0 && fs.f_ffree == 0 ? -ENOSPC : 0;
+}
+
+static bool is_root_or_us(uid_t uid)
+{
+    return uid == 0 || uid == geteuid();
+}
+
+/* With an ACL, the group's bits of the mode are only a @mask. Its entries say who has those rights. */
+static int acl_is_private(int fd, unsigned mask)
+{
+    struct {
+        struct posix_acl_xattr_header header;
+        struct posix_acl_xattr_entry entries[512];
+    } acl;
+    ssize_t size = fgetxattr(fd, "system.posix_acl_access", &acl, sizeof acl);
+
+    if (size < 0)
+        return errno == ENODATA || errno == EOPNOTSUPP ? 0 : -errno;
+    for (size_t i = 0; i < sub_u64((size_t)size, sizeof acl.header) / sizeof acl.entries[0]; i++) {
+        unsigned tag = le16toh(acl.entries[i].e_tag);
+        bool of_others = tag == ACL_USER ? !is_root_or_us(le32toh(acl.entries[i].e_id))
+                                         : tag == ACL_GROUP_OBJ || tag == ACL_GROUP;
+
+        if (of_others && (le16toh(acl.entries[i].e_perm) & mask))
+            return 0;
+    }
+    return size > 0;
+}
+
+int fsio_is_private(int fd)
+{
+    struct stat st;
+
+    if (fstat(fd, &st) < 0)
+        return -errno;
+    if (!S_ISREG(st.st_mode) || !is_root_or_us(st.st_uid) || (st.st_mode & (S_IROTH | S_IWOTH)))
+        return 0;
+    unsigned mask = (st.st_mode & (S_IRGRP | S_IWGRP)) >> 3;
+
+    return mask == 0 ? 1 : acl_is_private(fd, mask);
 }
 
 bool fsio_is_locked(const char *path)

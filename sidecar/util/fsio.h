@@ -66,6 +66,12 @@ int fsio_reopen_read_only(int fd);
  */
 int fsio_check_writable(const char *path);
 
+/*
+ * Is @fd a regular file that no user but root and ours can read or change, also through an ACL? 1, 0, or a
+ * negative errno, which is also left in errno.
+ */
+int fsio_is_private(int fd);
+
 /* Does another process hold a POSIX write lock on @path? It takes no lock, so it disturbs no such process. */
 bool fsio_is_locked(const char *path);
 

@@ -9,8 +9,8 @@ HOOK = str(HOOK_DIR / "process")
 NAME_RULE = "is not a valid name: 1 to 63 letters, digits, '.', '_' or '-', not beginning with '.' or '-'"
 DURATION_RULE = 'is not a duration: write whole numbers with ms, s, m, h or d, like "20s" or "1m30s"'
 PRIVATE_RULE = (
-    "is not private: it must be a regular file owned by root or this user, with no access for group or "
-    "others (chmod 600)"
+    "is not private: it must be a regular file owned by root or this user, and no other user may read or "
+    "change it (chmod 600)"
 )
 OWNER_RULE = "must belong to root or the running user and be writable only by its owner"
 NO_TEXT = "is not plain text, but UTF-16 or a binary file: save it as UTF-8"

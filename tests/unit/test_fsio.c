@@ -1,6 +1,11 @@
 /* Reads and replaces small files. */
+#include <endian.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -92,12 +97,53 @@ static void test_mkdir_p_creates_parents(void **state)
     assert_int_equal(fsio_mkdir_p(inner, 0700), -ENOTDIR);
 }
 
+/* Judges a file with @mode. With a @tag, its ACL gives all rights to that entry, and none to the others. */
+static int judge(unsigned mode, unsigned tag, uint32_t id)
+{
+    static const uint16_t tags[] = {ACL_USER_OBJ, ACL_USER, ACL_GROUP_OBJ, ACL_GROUP, ACL_MASK, ACL_OTHER};
+    struct {
+        struct posix_acl_xattr_header header;
+        struct posix_acl_xattr_entry entries[6];
+    } acl = {{htole32(POSIX_ACL_XATTR_VERSION)}};
+    int fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+    for (size_t i = 0; i < 6; i++)
+        acl.entries[i] =
+            (struct posix_acl_xattr_entry){htole16(tags[i]), htole16(tags[i] == tag ? 7 : 0), htole32(id)};
+    if (tag != 0)
+        assert_int_equal(fsetxattr(fd, "system.posix_acl_access", &acl, sizeof acl, 0), 0);
+    assert_int_equal(fchmod(fd, mode), 0);
+    int r = fsio_is_private(fd);
+
+    close(fd);
+    return r;
+}
+
+static void test_file_is_private_if_no_other_user_has_access(void **state)
+{
+    const uint32_t us = geteuid(), other = us + 1;
+
+    (void)state;
+    assert_int_equal(judge(0600, 0, 0), 1);
+    assert_int_equal(judge(0640, 0, 0), 0);
+    assert_int_equal(judge(0602, 0, 0), 0);
+    assert_int_equal(judge(0440, ACL_USER, us), 1); /* a credential of systemd */
+    assert_int_equal(judge(0444, ACL_USER, us), 0);
+    assert_int_equal(judge(0440, ACL_USER, other), 0);
+    assert_int_equal(judge(0420, ACL_USER, other), 0);
+    assert_int_equal(judge(0400, ACL_USER, other), 1); /* the mask takes the rights away */
+    assert_int_equal(judge(0440, ACL_GROUP, us), 0);
+    assert_int_equal(judge(0440, ACL_GROUP_OBJ, us), 0);
+    assert_int_equal(fsio_is_private(-1), -EBADF);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_replaced_file_is_read_back),
         cmocka_unit_test(test_failed_replace_keeps_old_content),
         cmocka_unit_test(test_mkdir_p_creates_parents),
+        cmocka_unit_test(test_file_is_private_if_no_other_user_has_access),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -7,9 +7,9 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <strings.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "util/fsio.h"
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/unreadable.h"
@@ -156,13 +156,10 @@ static const char *password_warning(const char *password, const char *rest)
 
 static int read_password(int fd, char *buffer, char *ret_password, const char **ret_warning)
 {
-    struct stat st;
+    int private = fsio_is_private(fd);
 
-    if (fstat(fd, &st) < 0)
-        return ENDPOINT_UNREADABLE;
-    if (!S_ISREG(st.st_mode) || (st.st_mode & (S_IRWXG | S_IRWXO)) ||
-        (st.st_uid != 0 && st.st_uid != geteuid()))
-        return ENDPOINT_EXPOSED;
+    if (private <= 0)
+        return private < 0 ? ENDPOINT_UNREADABLE : ENDPOINT_EXPOSED;
 
     ssize_t size = read(fd, buffer, BUFFER_MAX - 1);
     if (size < 0)
@@ -214,8 +211,8 @@ const char *endpoint_result_text(int result)
     case ENDPOINT_MALFORMED: return "is not an endpoint: write unix:/path, host:port or [v6-address]:port";
     case ENDPOINT_UNREADABLE: return "cannot be read: does it exist, and may this user read it?";
     case ENDPOINT_EXPOSED:
-        return "is not private: it must be a regular file owned by root or this user, with no access for "
-               "group or others (chmod 600)";
+        return "is not private: it must be a regular file owned by root or this user, and no other user may "
+               "read or change it (chmod 600)";
     case ENDPOINT_NOT_TEXT: return "is not plain text, but UTF-16 or a binary file: save it as UTF-8";
     case ENDPOINT_UNSUITABLE:
         return "contains no usable password: one line of at most 255 printable characters";
