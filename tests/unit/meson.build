@@ -83,7 +83,7 @@ unit_tests = {
   'sync_disk': {'deps': [sync_disk_dep],
     'sources': ['sync_disk/main.c', 'sync_disk/fixture.c', 'sync_disk/format.c', 'sync_disk/scan.c',
       'sync_disk/access.c', 'sync_disk/aside.c',
-      'sync_disk/edits.c', 'sync_disk/gaps.c', 'sync_disk/quiet.c',
+      'sync_disk/disks.c', 'sync_disk/edits.c', 'sync_disk/gaps.c', 'sync_disk/quiet.c',
       'sync_disk/guards.c', 'sync_disk/apply.c', 'sync_disk/keep.c', 'sync_disk/dry_run.c'],
     'link_args': ['-Wl,--wrap=fsync,--wrap=renameat,--wrap=unlinkat,--wrap=mkdirat,--wrap=fchmod',
       '-Wl,--wrap=instant_copy,--wrap=xattr_see_acl,--wrap=disk_stat'],

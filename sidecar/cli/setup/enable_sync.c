@@ -199,7 +199,8 @@ static int refuse_deletion(struct enable_sync *s, const struct disk_mount *mount
                 ?: files_print_problem(store_read_starts(&f->store, true, &problem), &problem, UNCHANGED);
 
     s->keeps_files = f->record_problem.reason[0] || protocol_may_keep(&f->record, &s->seed, &f->store.stored);
-    if (r != CLI_OK || !s->keeps_files || !mount->missing[0])
+    /* Another disk at the same mount point gets the stored files (R18.2). */
+    if (r != CLI_OK || !s->keeps_files || !mount->missing[0] || mount->same_point)
         return r;
     sync_describe(
         &problem,

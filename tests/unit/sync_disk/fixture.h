@@ -104,6 +104,7 @@ bool die_in_apply(const struct manifest *manifest, unsigned changes);
         assert_has(t.problem.reason, part);                                                                  \
     } while (0)
 
+int disk_tests(void);
 int edit_tests(void);
 int format_tests(void);
 int scan_tests(void);

@@ -129,9 +129,8 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
 void disk_record_new_mounts(const struct disk *disk);
 
 /*
- * Have the files of a synced path vanished with a file system that lives in memory (R18.2)? They are then
- * removed from the known manifest. The answer stays true until disk_end_emptied(), which says that the paths
- * are filled again.
+ * Have the files of a synced path vanished with their file system (R18.2)? They are then removed from the
+ * known manifest. The answer stays true until disk_end_emptied(), which says that the paths are filled again.
  */
 enum sync_result disk_find_emptied(const struct disk *disk, bool *ret, struct problem *ret_problem);
 enum sync_result disk_end_emptied(const struct disk *disk, struct problem *ret_problem);
@@ -141,7 +140,8 @@ struct disk_mount {
     const char *path;
     char record[PATH_MAX + 16];
     bool recorded, changed, same_point;
-    /* After a change of mount: the first file of the known manifest that is gone; empty: none. */
+    bool had_files, lacks_all; /* the known manifest has this path; all its files there are gone */
+    /* The first file of the known manifest that is gone or older, else a directory; empty: none. */
     char missing[SYNC_TEXT_SIZE];
 };
 
@@ -150,7 +150,7 @@ enum sync_result disk_read_mount(const struct disk_settings *settings, const cha
 
 /*
  * Records @mount as the expected mount. @own_files: the controller's next start here might use the local
- * files, without an apply.
+ * files, without an apply. If the mount lacks a known file, disk_find_emptied() says so from now on.
  */
 enum sync_result disk_accept_mount(const struct disk_settings *settings, const struct disk_mount *mount,
                                    bool own_files, struct problem *ret_problem);

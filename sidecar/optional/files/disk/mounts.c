@@ -5,8 +5,9 @@
  * and its mount point. It names no device, because device names can change at boot. The sidecar only adds a
  * missing record, and only an operator's command replaces one.
  *
- * A path on a tmpfs or a ramfs also has an *instance record*. Its line identifies that very file system, and
- * ends with EMPTIED while this host's files are lost with an earlier one.
+ * Each path also has an *instance record*. Its line identifies what is mounted there: that very file system,
+ * and its mounted directory. It ends with EMPTIED while this host's files are lost with an earlier instance
+ * (R18.2).
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -89,7 +90,8 @@ static enum sync_result compare(const struct disk *disk, const struct known *kno
 
     if (r < 0 && r != -ENOENT)
         return disk_fail(problem, r, "read", RECORD_PATH(disk, place->path));
-    *ret = (struct disk_mount){.path = place->path, .recorded = r == 0};
+    *ret = (struct disk_mount){
+        .path = place->path, .recorded = r == 0, .had_files = known->damaged || summary->type != 0};
     format_text(ret->record, sizeof ret->record, "%08" PRIx32 " %.*s", place->mount.type,
                 (int)max_u64(place->mount_length, 1), place->real);
     if (ret->recorded)
@@ -147,20 +149,32 @@ enum sync_result mounts_check(const struct disk *disk, const struct known *known
                      SHORT_PATH(mount.record + TYPE_LENGTH));
 }
 
-/* Sets mount->missing to the first file below mount->path that @known lists, and that is gone. */
+/*
+ * Looks for the entries that @known lists below mount->path. A file that is older than the known one is no
+ * copy of it. Only seconds count, because some tools copy no more.
+ */
 static void find_missing(const struct known *known, struct disk_mount *mount)
 {
+    bool lacks_file = false, has_file = false;
     struct statx st;
 
     if (known->damaged)
         strcpy(mount->missing, "an unknown number of files");
-    for (size_t i = 0; i < known->here.entry_count && !mount->missing[0]; i++) {
+    for (size_t i = 0; i < known->here.entry_count; i++) {
         const struct manifest_entry *e = &known->here.entries[i];
 
-        if (e->kind != MANIFEST_DIRECTORY && sync_path_within(e->path, mount->path) &&
-            disk_stat(AT_FDCWD, e->path, &st) < 0)
-            format_text(mount->missing, sizeof mount->missing, "%s", SHORT_PATH(e->path));
+        if (!sync_path_within(e->path, mount->path))
+            continue;
+        bool gone = disk_stat(AT_FDCWD, e->path, &st) < 0;
+
+        has_file = has_file || (!gone && e->kind != MANIFEST_DIRECTORY);
+        if (lacks_file || (!gone && (e->kind != MANIFEST_FILE || st.stx_mtime.tv_sec >= e->mtime_s)))
+            continue;
+        format_text(mount->missing, sizeof mount->missing, "%s%s", gone ? "" : "the last version of ",
+                    SHORT_PATH(e->path));
+        lacks_file = e->kind != MANIFEST_DIRECTORY;
     }
+    mount->lacks_all = lacks_file && !has_file;
 }
 
 static enum sync_result read_mount(const struct disk *disk, const char *path, bool with_entries,
@@ -175,7 +189,7 @@ static enum sync_result read_mount(const struct disk *disk, const char *path, bo
         r = disk_tree_open(disk, (struct disk_list){&path, 1}, &tree, problem);
     if (r == SYNC_OK)
         r = compare(disk, &known, &tree.places[0], ret, problem);
-    if (ret->changed)
+    if (r == SYNC_OK && with_entries)
         find_missing(&known, ret);
     return r;
 }
@@ -231,6 +245,98 @@ static enum sync_result forget_files(const struct disk *disk, const char *path, 
     return known_save(disk, &known, problem);
 }
 
+/* ------------------------------------------------------------------ instances */
+
+static bool is_in_memory(const char *record)
+{
+    unsigned long type = strtoul(record, NULL, 16);
+
+    return type == TMPFS_MAGIC || type == RAMFS_MAGIC;
+}
+
+/*
+ * Identifies what the mount @record has now: the id of the file system, then the inode and the birth time of
+ * the mounted directory. No part changes at a boot. So an id that is only the device number, as on XFS, is
+ * left out.
+ *
+ * From Linux 5.13 on, each tmpfs has a random id. Without one, a new boot or device number is a new instance.
+ */
+static int read_instance(const char *record, char ret[INSTANCE_SIZE])
+{
+    _cleanup_(closep) int fd = open(record + TYPE_LENGTH, O_PATH | O_CLOEXEC);
+    char boot[CLOCKS_BOOT_ID_SIZE] = "";
+    struct statfs fs;
+    struct statx st;
+    uint64_t id;
+    int r = 0;
+
+    if (fd < 0 || fstatfs(fd, &fs) < 0 || statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &st) < 0)
+        return -errno;
+    memcpy(&id, &fs.f_fsid, sizeof id);
+    uint64_t device = disk_stamp(&st).device;
+
+    if (!is_in_memory(record) && id == device) {
+        id = 0;
+    } else if (is_in_memory(record) && (fs.f_type != TMPFS_MAGIC || id == 0)) {
+        id = device;
+        r = clocks_boot_id(boot);
+    }
+    if (!(st.stx_mask & STATX_BTIME) || is_in_memory(record))
+        st.stx_btime = (struct statx_timestamp){0};
+    snprintf(ret, INSTANCE_SIZE, "%016" PRIx64 "%s %016" PRIx64 " %016" PRIx64 "%08" PRIx32, id, boot,
+             (uint64_t)st.stx_ino, (uint64_t)st.stx_btime.tv_sec, st.stx_btime.tv_nsec);
+    return r;
+}
+
+struct instance {
+    char id[INSTANCE_SIZE]; /* empty: there is no record */
+    bool emptied;
+};
+
+static enum sync_result load_instance(const struct disk *disk, const char *path, struct instance *ret,
+                                      struct problem *problem)
+{
+    int r = fsio_read(INSTANCE_PATH(disk, path), ret->id, sizeof ret->id, NULL);
+
+    if (r < 0)
+        ret->id[0] = '\0';
+    char *mark = strstr(ret->id, EMPTIED);
+
+    ret->emptied = mark;
+    if (mark)
+        *mark = '\0';
+    return r < 0 && r != -ENOENT ? disk_fail(problem, r, "read", INSTANCE_PATH(disk, path)) : SYNC_OK;
+}
+
+static enum sync_result save_instance(const struct disk *disk, const char *path,
+                                      const struct instance *instance, struct problem *problem)
+{
+    const char *text = FORMAT(2 * INSTANCE_SIZE, "%s%s", instance->id, instance->emptied ? EMPTIED : "");
+    int r = fsio_replace(INSTANCE_PATH(disk, path), text, strlen(text), 0644, true);
+
+    return r < 0 ? disk_fail(problem, r, "write", INSTANCE_PATH(disk, path)) : SYNC_OK;
+}
+
+/*
+ * Records the present instance of @mount. @lost: this host's files are not on it. They must then look neither
+ * removed nor edited. The mark is saved first: once they are forgotten, nothing else shows the loss.
+ */
+static enum sync_result note_instance(const struct disk *disk, const struct disk_mount *mount, bool lost,
+                                      struct instance *instance, struct problem *problem)
+{
+    int error = read_instance(mount->record, instance->id);
+
+    if (error < 0)
+        return disk_fail(problem, error, "identify the file system of", mount->path);
+    instance->emptied = instance->emptied || lost;
+    enum sync_result r = save_instance(disk, mount->path, instance, problem);
+
+    if (r != SYNC_OK || !lost)
+        return r;
+    unlink(BASELINE_PATH(disk));
+    return forget_files(disk, mount->path, problem);
+}
+
 /*
  * Accepts a changed mount for an operator's command. Saves the mount record last. Until then the running
  * sidecar sees a changed mount and writes nothing, so it cannot race with this command.
@@ -239,115 +345,64 @@ enum sync_result disk_accept_mount(const struct disk_settings *settings, const s
                                    bool own_files, struct problem *ret_problem)
 {
     const struct disk disk = {.settings = *settings};
-    enum sync_result r = SYNC_OK;
+    struct instance instance;
+    enum sync_result r = load_instance(&disk, mount->path, &instance, ret_problem);
 
-    if (!own_files && mount->missing[0])
-        r = forget_files(&disk, mount->path, ret_problem);
+    if (r == SYNC_OK)
+        r = note_instance(&disk, mount, mount->missing[0], &instance, ret_problem);
     /*
      * Remove the baseline, the saved file list that the sidecar compares with the disk to find local edits.
      * Otherwise the files on the new mount would look like edits (R24).
      */
     if (!own_files)
         unlink(BASELINE_PATH(&disk));
-    if (mount->changed)
-        unlink(INSTANCE_PATH(&disk, mount->path));
     return r == SYNC_OK ? save(&disk, mount, ret_problem) : r;
 }
 
-/* ------------------------------------------------------------------ file systems in memory */
-
-/* From Linux 5.13 on, each tmpfs has a random id. Without one, only a new boot or device number shows. */
-static int read_instance(const char *point, char ret[INSTANCE_SIZE])
+/*
+ * Were this host's files lost, if @mount is not the instance @was? A disk may have a copy of them. If the
+ * earlier instance is unknown, a missing file may be a deletion. Then only a separate mount without any of
+ * the files counts.
+ */
+static bool has_lost_files(const struct disk_mount *mount, const struct instance *was)
 {
-    char boot[CLOCKS_BOOT_ID_SIZE] = "";
-    struct statfs fs;
-    struct stat st;
-    uint64_t id;
-
-    if (statfs(point, &fs) < 0 || stat(point, &st) < 0)
-        return -errno;
-    memcpy(&id, &fs.f_fsid, sizeof id);
-    bool has_id = fs.f_type == TMPFS_MAGIC && id != 0;
-
-    int r = has_id ? 0 : clocks_boot_id(boot);
-
-    snprintf(ret, INSTANCE_SIZE, "%016" PRIx64 "%s", has_id ? id : (uint64_t)st.st_dev, boot);
-    return r;
+    if (!was->id[0])
+        return mount->lacks_all && strcmp(mount->record + TYPE_LENGTH, "/") != 0;
+    return is_in_memory(mount->record) ? mount->had_files : mount->missing[0] != '\0';
 }
 
-static enum sync_result save_instance(const struct disk *disk, const char *path, const char *text,
-                                      struct problem *problem)
+/* Skips a path that is not on its recorded mount. mounts_check() reports that, and an unreadable record. */
+static enum sync_result follow_instance(const struct disk *disk, const char *path, struct instance *was,
+                                        struct problem *problem)
 {
-    int r = fsio_replace(INSTANCE_PATH(disk, path), text, strlen(text), 0644, true);
+    struct disk_mount mount;
+    char is[INSTANCE_SIZE];
 
-    return r < 0 ? disk_fail(problem, r, "write", INSTANCE_PATH(disk, path)) : SYNC_OK;
-}
+    if (fsio_read(RECORD_PATH(disk, path), mount.record, sizeof mount.record, NULL) < 0 ||
+        strlen(mount.record) <= TYPE_LENGTH)
+        return SYNC_OK;
+    /* A record of release 0.7.0 has only the first field. */
+    if (was->id[0] && read_instance(mount.record, is) == 0 && starts_with(is, was->id))
+        return SYNC_OK;
+    enum sync_result r = read_mount(disk, path, true, &mount, problem);
 
-/* @ret: empty if there is no record. */
-static enum sync_result load_instance(const struct disk *disk, const char *path, char ret[INSTANCE_SIZE],
-                                      struct problem *problem)
-{
-    int r = fsio_read(INSTANCE_PATH(disk, path), ret, INSTANCE_SIZE, NULL);
-
-    if (r < 0)
-        ret[0] = '\0';
-    return r < 0 && r != -ENOENT ? disk_fail(problem, r, "read", INSTANCE_PATH(disk, path)) : SYNC_OK;
-}
-
-/* False also if the path is not on that mount now. mounts_check() reports that, and an unreadable record. */
-static bool is_in_memory(const struct disk *disk, const char *path, struct disk_mount *ret)
-{
-    struct problem ignored;
-
-    if (fsio_read(RECORD_PATH(disk, path), ret->record, sizeof ret->record, NULL) < 0)
-        return false;
-    unsigned long type = strtoul(ret->record, NULL, 16);
-
-    return (type == TMPFS_MAGIC || type == RAMFS_MAGIC) &&
-           read_mount(disk, path, false, ret, &ignored) == SYNC_OK && !ret->changed;
-}
-
-/* The files of the earlier file system must look neither removed nor edited. */
-static enum sync_result note_new_instance(const struct disk *disk, const char *path, const char *instance,
-                                          bool *ret_emptied, struct problem *problem)
-{
-    _cleanup_(known_deinit) struct known known = {0};
-    enum sync_result r = known_load(disk, false, &known, problem);
-
-    *ret_emptied = known.damaged || known.paths[disk_list_find(disk->settings.paths, path)].mount.type != 0;
-    if (r == SYNC_OK)
-        r = forget_files(disk, path, problem);
-    unlink(BASELINE_PATH(disk));
-    return r != SYNC_OK
-               ? r
-               : save_instance(disk, path,
-                               FORMAT(INSTANCE_SIZE, "%s%s", instance, *ret_emptied ? EMPTIED : ""), problem);
+    if (r != SYNC_OK || mount.changed)
+        return r;
+    return note_instance(disk, &mount, has_lost_files(&mount, was), was, problem);
 }
 
 enum sync_result disk_find_emptied(const struct disk *disk, bool *ret, struct problem *ret_problem)
 {
-    char was[INSTANCE_SIZE], is[INSTANCE_SIZE] = "";
     enum sync_result r = SYNC_OK;
-    struct disk_mount mount;
+    struct instance instance;
 
     *ret = false;
     for (size_t i = 0; r == SYNC_OK && i < disk->settings.paths.count; i++) {
         const char *path = disk->settings.paths.items[i];
 
-        if (!is_in_memory(disk, path, &mount))
-            continue;
-        int error = read_instance(mount.record + TYPE_LENGTH, is);
-
-        if (error < 0)
-            return disk_fail(ret_problem, error, "identify the file system of", path);
-        r = load_instance(disk, path, was, ret_problem);
-        bool emptied = strstr(was, EMPTIED);
-
-        if (r == SYNC_OK && !was[0])
-            r = save_instance(disk, path, is, ret_problem);
-        else if (r == SYNC_OK && !starts_with(was, is))
-            r = note_new_instance(disk, path, is, &emptied, ret_problem);
-        *ret = *ret || emptied;
+        r = load_instance(disk, path, &instance, ret_problem)
+                ?: follow_instance(disk, path, &instance, ret_problem);
+        *ret = *ret || instance.emptied;
     }
     return r;
 }
@@ -355,16 +410,14 @@ enum sync_result disk_find_emptied(const struct disk *disk, bool *ret, struct pr
 enum sync_result disk_end_emptied(const struct disk *disk, struct problem *ret_problem)
 {
     enum sync_result r = SYNC_OK;
-    char text[INSTANCE_SIZE];
+    struct instance instance;
 
     for (size_t i = 0; r == SYNC_OK && i < disk->settings.paths.count; i++) {
-        r = load_instance(disk, disk->settings.paths.items[i], text, ret_problem);
-        char *mark = strstr(text, EMPTIED);
-
-        if (!mark)
+        r = load_instance(disk, disk->settings.paths.items[i], &instance, ret_problem);
+        if (!instance.emptied)
             continue;
-        *mark = '\0';
-        r = save_instance(disk, disk->settings.paths.items[i], text, ret_problem);
+        instance.emptied = false;
+        r = save_instance(disk, disk->settings.paths.items[i], &instance, ret_problem);
     }
     return r;
 }
