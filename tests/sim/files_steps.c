@@ -186,14 +186,19 @@ static void drop_snapshots(const struct file_worker *k, struct file_store *s)
     unsigned kept = 0;
 
     for (unsigned i = 0; i < s->snapshot_count; i++) {
-        list[i].number = s->snapshots[i].number;
-        list[i].valid = true;
+        list[i] = (struct sync_snapshot){s->snapshots[i].number, .valid = true, .next = i - (i > 0)};
+        for (unsigned file = 0; file < FILES; file++) {
+            bool has = s->snapshots[i].tree.version[file] != 0;
+
+            list[i].files += has;
+            list[i].deleted += has && s->snapshots[list[i].next].tree.version[file] == 0;
+        }
         list[i].head.stored_s = s->snapshots[i].stored_s;
         list[i].head.torn = s->snapshots[i].torn;
     }
     retention_choose(list, s->snapshot_count, &stored, k->step.keep, retention);
     for (unsigned i = 0; i < s->snapshot_count; i++) /* the room is small */
-        if (retention[i] == RETENTION_KEEP || (retention[i] == RETENTION_IF_ROOM && kept < 6))
+        if (retention[i] == RETENTION_KEEP || (retention[i] != RETENTION_DROP && kept < 6))
             s->snapshots[kept++] = s->snapshots[i];
     s->snapshot_count = kept;
 }

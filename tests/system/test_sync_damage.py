@@ -1,6 +1,7 @@
 """File sync (R18) with an edited database, a full disk, too much data, and a worker that crashes."""
 
 import contextlib
+import json
 import os
 import random
 import signal
@@ -235,6 +236,26 @@ def test_pruning_bounds_the_tables_and_keeps_the_proven_snapshot(group, tmp_path
         done = only.cli("files", "export", str(number), str(tmp_path / f"out{number}"))
         assert done.returncode == 0, done.stderr
     assert (tmp_path / "out1" / group.root.relative_to("/") / "etc/a.cnf").read_text() == "proven\n"
+
+
+@pytest.mark.slice
+def test_snapshot_before_a_deletion_outlasts_two_prunes(group, tmp_path):
+    """One new file takes the place of the deleted one, and later the old name comes back."""
+    only = add_member(group, 1, restart_window="10m")
+    write(only, "etc/state", "first\n")
+    start_synced(only)
+    write_and_store(only, "etc/state", "precious\n")
+    number = head(only)["snapshot"]
+    (only.root / "etc/state").rename(only.root / "etc/other")
+    write_and_store(only, "etc/other", "\n")
+    while head(only)["snapshot"] < 125:
+        write(only, "etc/state", random.randbytes(4))
+        assert only.cli("files", "push").returncode == 0
+    snapshots = json.loads(only.cli("files", "--json").stdout)["snapshots"]
+    assert len(snapshots) < 40 and [s["snapshot"] for s in snapshots if s["before_deletion"]] == [number]
+    assert "before_deletion" in only.cli("files").stdout
+    assert only.cli("files", "export", str(number), str(tmp_path / "out")).returncode == 0
+    assert (tmp_path / "out" / group.root.relative_to("/") / "etc/state").read_text() == "precious\n"
 
 
 @pytest.mark.slice

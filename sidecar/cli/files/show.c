@@ -1,4 +1,4 @@
-/* files show: gathers everything as JSON, and prints that or a text. Only the names of files need the key. */
+/* files show: gathers everything as JSON, and prints that or a text. Only names of files need the key. */
 #include <ctype.h>
 #include <inttypes.h>
 #include <libsmartcols.h>
@@ -172,6 +172,31 @@ static void add_new_paths(const struct files *f, json_t *list)
             json_array_append_new(list, text_json(f->config->sync.text[i]));
 }
 
+/* Sets the field "before_deletion" of each snapshot. That needs the names of its files, and so the key. */
+static int flag_deletions(struct files *f, json_t *snapshots)
+{
+    static struct sync_snapshot list[SYNC_SNAPSHOTS_MAX];
+    struct problem problem;
+    size_t count = 0;
+    enum sync_result r = f->store.stored.state == SYNC_HEAD_VALID
+                             ? store_list_snapshots(&f->store, list, &count, &problem)
+                             : SYNC_OK;
+
+    if (r == SYNC_OK)
+        r = store_count_deletions(&f->store, list, count, &problem);
+    for (size_t i = 0; i < json_array_size(snapshots); i++) {
+        json_t *s = json_array_get(snapshots, i);
+        size_t k = 0;
+
+        while (k < count && list[k].number != (uint64_t)json_field_int(s, "snapshot"))
+            k++;
+        json_object_set_new(s, "before_deletion",
+                            k < count ? json_boolean(retention_precedes_deletion(list, count, k))
+                                      : json_null());
+    }
+    return files_print_problem(r, &problem, NULL);
+}
+
 /*
  * Compares this host's files with the newest snapshot, if it owns them or holds the lease. Returns why they
  * cannot be compared, or NULL.
@@ -229,8 +254,8 @@ static const char *format_seconds(uint64_t seconds, char ret[FORMAT_AGE_SIZE])
 
 static bool add_line(struct libscols_table *t, const json_t *s)
 {
-    static const char *const labels[] = {"head", "proven", "torn", "started"};
-    char age[FORMAT_AGE_SIZE], size[FORMAT_BYTES_SIZE], comment[32] = "";
+    static const char *const labels[] = {"head", "proven", "torn", "started", "before_deletion"};
+    char age[FORMAT_AGE_SIZE], size[FORMAT_BYTES_SIZE], comment[64] = "";
     const char *cells[] = {FORMAT(24, "%" PRIu64, (uint64_t)json_field_int(s, "snapshot")),
                            FORMAT(24, "%.19s", json_field_text(s, "stored_at")),
                            format_seconds((uint64_t)json_field_int(s, "age_s"), age),
@@ -415,6 +440,9 @@ int files_show(struct files_job *job)
     if (f->config->sync.count > 0 && strcmp(json_field_text(overview, "sync"), "on") == 0)
         obstacle = compare_with_head(
             f, row.state != LEASE_ROW_FREE && strcmp(row.holder, f->config->member) == 0, overview, &problem);
+    r = flag_deletions(f, json_object_get(overview, "snapshots"));
+    if (r != CLI_OK)
+        return r;
     json_object_set_new(overview, "local_problem", text_json(obstacle));
     r = f->options->json ? output_json(stdout, json_incref(overview)) : print_overview(overview, f->config);
     return r == CLI_OK && !json_field_text(overview, "sync")[0] ? CLI_NO_LEADER : r;

@@ -242,6 +242,43 @@ enum sync_result store_list_snapshots(struct store *s, struct sync_snapshot ret[
     return r;
 }
 
+static void count_deleted(void *snapshot, enum manifest_change change, const struct manifest_entry *entry)
+{
+    ((struct sync_snapshot *)snapshot)->deleted +=
+        change == MANIFEST_REMOVED && entry->kind != MANIFEST_DIRECTORY;
+}
+
+/* Compares the names, because a controller may have made as many new files as were deleted. */
+enum sync_result store_count_deletions(struct store *s, struct sync_snapshot *list, size_t count,
+                                       struct problem *problem)
+{
+    _cleanup_(manifest_deinit) struct manifest newer = {0};
+    const struct chunk_source source = store_source(s);
+    size_t next = count;
+
+    for (size_t i = 0; i < count; i++) {
+        struct manifest manifest = {0};
+        enum sync_result r = list[i].valid
+                                 ? manifest_load(&list[i].head.root, &source, &newer, &manifest, problem)
+                                 : SYNC_DAMAGED;
+
+        if (r == SYNC_DAMAGED)
+            continue;
+        if (r != SYNC_OK)
+            return r;
+        list[i].files = manifest.files;
+        list[i].bytes = manifest.bytes;
+        if (next < count) {
+            list[i].next = next;
+            manifest_compare(&manifest, &newer, count_deleted, &list[i]);
+        }
+        manifest_deinit(&newer);
+        newer = manifest;
+        next = i;
+    }
+    return SYNC_OK;
+}
+
 /* ------------------------------------------------------------------ chunks */
 
 static bool read_id(const struct table *t, size_t row, struct sync_id *ret)

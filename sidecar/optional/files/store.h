@@ -73,6 +73,10 @@ enum sync_result store_record_starts(struct store *store, uint64_t epoch, const 
 enum sync_result store_list_snapshots(struct store *store, struct sync_snapshot ret[SYNC_SNAPSHOTS_MAX],
                                       size_t *ret_count, struct problem *ret_problem);
 
+/* Reads the manifests of the @list, and fills in what each has lost. Skips a damaged one. */
+enum sync_result store_count_deletions(struct store *store, struct sync_snapshot *list, size_t count,
+                                       struct problem *ret_problem);
+
 struct chunk_source store_source(struct store *store);
 
 /* Reads the ids of all stored chunks (pieces of snapshots) into store->ids, unless that list is current. */

@@ -170,7 +170,7 @@ static enum sync_result keep_snapshot(struct store *s, const struct sync_id *roo
         return sync_no_memory(problem);
     for (const struct chunk *c = NULL; (c = chunks_next(&needed, c));)
         bytes += chunks_find(live, &c->id) ? 0 : c->size + STORE_ROW_BYTES;
-    if (*retention == RETENTION_IF_ROOM && bytes > KEPT_BYTES)
+    if (*retention != RETENTION_KEEP && bytes > KEPT_BYTES)
         *retention = RETENTION_DROP;
     else if (!manifest_list_chunks(previous, live))
         return sync_no_memory(problem);
@@ -199,8 +199,8 @@ static enum sync_result keep_for_drills(struct store *s, const struct sync_snaps
                                      : retention_last_whole(list, count, list[0].number - 1);
 
         for (size_t i = 0; i < count; i++)
-            if (list[i].number == number && retention[i] != RETENTION_KEEP)
-                retention[i] = row == 0 ? RETENTION_KEEP : RETENTION_IF_ROOM;
+            if (list[i].number == number)
+                retention_raise(&retention[i], row == 0 ? RETENTION_KEEP : RETENTION_IF_ROOM);
     }
     return r;
 }
@@ -216,6 +216,8 @@ static enum sync_result choose_snapshots(struct batch *b, uint64_t keep, struct 
     size_t count;
     enum sync_result r = store_list_snapshots(s, list, &count, problem);
 
+    if (r == SYNC_OK)
+        r = store_count_deletions(s, list, count, problem);
     if (r == SYNC_OK && s->stored.state == SYNC_HEAD_VALID) /* the head may be missing from the list */
         r = keep_snapshot(s, &s->stored.head.root, &of_head, &previous, live, problem);
     retention_choose(list, count, &s->stored, keep, retention);

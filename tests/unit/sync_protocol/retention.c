@@ -87,6 +87,61 @@ static void test_retention_keeps_the_last_good_start(void **state)
     assert_true(kept[27] == RETENTION_KEEP && kept[28] == RETENTION_DROP && kept[29] == RETENTION_IF_ROOM);
 }
 
+static struct sync_snapshot history[50];
+
+/* Snapshots 50 to 1, all within one minute. Each has 10 files. */
+static int make_history(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 50; i++)
+        history[i] = (struct sync_snapshot){50 - i, true, .files = 10, .bytes = 100, .next = i - (i > 0)};
+    return 0;
+}
+
+static void delete_after(uint64_t number, uint64_t deleted, uint64_t bytes)
+{
+    history[50 - number].deleted = deleted;
+    history[50 - number].bytes = bytes;
+}
+
+static enum retention retention_of(uint64_t number)
+{
+    enum retention kept[50];
+
+    retention_choose(history, 50, &(struct sync_stored){0}, 0, kept);
+    return kept[50 - number];
+}
+
+static void test_largest_snapshot_before_a_deletion_stays_for_a_week(void **state)
+{
+    (void)state;
+    delete_after(5, 5, 900); /* only half */
+    delete_after(10, 6, 200);
+    delete_after(20, 10, 300);
+    delete_after(30, 10, 200);
+    for (uint64_t n = 1; n <= 40; n++)
+        assert_int_equal(retention_of(n), n == 20   ? RETENTION_BEFORE_DELETION
+                                          : n == 21 ? RETENTION_AFTER_DELETION
+                                                    : RETENTION_DROP);
+    for (size_t i = 0; i < 30; i++) /* the week begins with the deletion */
+        history[i].head.stored_s = UINT64_C(100) * 86400;
+    history[0].head.stored_s = UINT64_C(107) * 86400;
+    assert_int_equal(retention_of(20), RETENTION_BEFORE_DELETION);
+    history[0].head.stored_s++;
+    assert_true(retention_of(20) <= RETENTION_IF_ROOM);
+}
+
+static void test_gap_in_the_numbers_displaces_no_deletion(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 45; i++)
+        history[i].number += 10;
+    delete_after(5, 10, 900);
+    delete_after(20, 10, 300);
+    assert_int_equal(retention_of(5), RETENTION_BEFORE_DELETION);
+    assert_int_equal(retention_of(20), RETENTION_BEFORE_DELETION);
+}
+
 int retention_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +150,8 @@ int retention_tests(void)
         cmocka_unit_test_setup(test_whole_snapshot_is_proven_by_a_healthy_minute, lead),
         cmocka_unit_test_setup(test_lost_snapshot_does_not_become_the_proven_one, lead),
         cmocka_unit_test(test_retention_keeps_the_last_good_start),
+        cmocka_unit_test_setup(test_largest_snapshot_before_a_deletion_stays_for_a_week, make_history),
+        cmocka_unit_test_setup(test_gap_in_the_numbers_displaces_no_deletion, make_history),
     };
 
     return cmocka_run_group_tests_name("retention", tests, NULL, NULL);
