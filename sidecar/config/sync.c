@@ -2,9 +2,12 @@
 
 #include <stdio.h>
 
+#include "config/sandbox.h"
 #include "optional/files/local.h"
+#include "util/fsio.h"
 #include "util/hash.h"
 #include "util/macro.h"
+#include "util/wordlist.h"
 
 static struct disk_list list_of(const struct config_list *list, const char **items)
 {
@@ -18,6 +21,20 @@ bool config_syncs_pid_file(const struct config *c)
     for (size_t i = 0; c->scripts.pid_file[0] && i < c->sync.count; i++)
         if (config_paths_overlap(c->sync.text[i], c->scripts.pid_file))
             return true;
+    return false;
+}
+
+bool config_syncs_runtime_directory(const struct config *c, const char *names)
+{
+    char real[PATH_MAX];
+
+    for (size_t i = 0; i < c->sync.count; i++) {
+        sandbox_resolve(c->sync.text[i], real);
+        WORDLIST_FOREACH (name, names)
+            if (config_paths_overlap(real, FSIO_PATH("/run", name.word)) ||
+                config_paths_overlap(real, FSIO_PATH("/run/private", name.word))) /* with DynamicUser= */
+                return true;
+    }
     return false;
 }
 

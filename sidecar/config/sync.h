@@ -20,5 +20,8 @@ void config_get_sync(const struct config *config, struct config_sync *ret);
  */
 bool config_syncs_pid_file(const struct config *config);
 
+/* Does a synced path overlap one of @names, the words of a unit's RuntimeDirectory=? */
+bool config_syncs_runtime_directory(const struct config *config, const char *names);
+
 /* A digest of the options that a reload passes on to the sync worker. It shows whether they have changed. */
 uint64_t config_sync_digest(const struct config *config);

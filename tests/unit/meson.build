@@ -60,6 +60,7 @@ unit_tests = {
   'report': {'deps': [report_dep]},
   'report_readers': {'deps': [cli_dep, handlers_dep], 'link_args': ['-Wl,--wrap=lease_report_make'],
     'sources': ['test_report_readers.c', 'check/fixture.c']},
+  'runtime_directory': {'deps': [conf_dep]},
   'sandbox': {'deps': [cli_dep]},
   'schema': {'deps': [schema_dep]},
   'service': {'deps': [util_dep]},

@@ -47,6 +47,11 @@ static void check_gate(const struct check_facts *facts, const struct unit_facts 
         findings_add(f, FINDING_FAIL, "unit", u->name, remedy,
                      "its drop-in runs a command as root, and the unit's environment or root directory could "
                      "now choose the code of that command");
+    else if (u->loses_files)
+        findings_add(f, FINDING_FAIL, "unit", u->name,
+                     u->outdated ? remedy : "remove RuntimeDirectoryPreserve= from the unit's other drop-ins",
+                     "systemd removes its synced RuntimeDirectory= at each stop: a planned move would lose "
+                     "the last changes");
     else if (u->lacks_hold)
         findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, remedy,
                      "its drop-in does not store the synced files when a package stops the unit: a standby "

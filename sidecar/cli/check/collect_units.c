@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 
 #include "cli/check/collect.h"
+#include "config/sync.h"
 #include "controller/systemd/dependencies.h"
 #include "controller/systemd/drop_in.h"
 #include "controller/systemd/inspect.h"
@@ -56,9 +57,9 @@ static void read_file_state(const char *unit, char *state, size_t size)
 static void collect_unit_facts(const struct config *c, struct manager *m, const struct unit_set *set,
                                struct host_facts *h)
 {
-    const struct drop_in_settings settings = {c->name, c->run_dir, c->controller_accept_risk,
-                                              c->sync.count > 0 ? config_libexec_dir(c) : NULL,
-                                              c->controller_recycles};
+    struct drop_in_settings settings = {c->name, c->run_dir, c->controller_accept_risk,
+                                        c->sync.count > 0 ? config_libexec_dir(c) : NULL,
+                                        c->controller_recycles};
     const struct drop_in_settings without_hold = {c->name, c->run_dir, c->controller_accept_risk, NULL,
                                                   c->controller_recycles};
     char gated[UNIT_SET_NAMES_SIZE] = "";
@@ -72,11 +73,13 @@ static void collect_unit_facts(const struct config *c, struct manager *m, const 
             continue;
         struct unit_facts *d = &h->units[h->unit_count++];
 
+        settings.syncs_runtime_directory = config_syncs_runtime_directory(c, u->runtime_directory);
         *d = (struct unit_facts){.gated = drop_in_state(u) != DROP_IN_NONE,
                                  .is_volatile = unit_info_is_volatile(u),
                                  .needs_reload = u->need_daemon_reload,
                                  .outdated = !drop_in_up_to_date(&settings, set, u)};
         d->unsafe_hold = geteuid() == 0 && drop_in_has_unsafe_hold(c->run_dir, u);
+        d->loses_files = settings.syncs_runtime_directory && drop_in_loses_runtime_directory(u);
         d->is_persistent = timer_is_persistent(u);
         d->lacks_spare = !drop_in_has_spare(u->id);
         d->lacks_hold = d->outdated && drop_in_up_to_date(&without_hold, set, u);

@@ -161,6 +161,7 @@ struct unit_facts {
     bool needs_reload;                     /* systemd has not read its newest files */
     bool outdated;                         /* enable would write another drop-in */
     bool lacks_spare;                      /* see drop_in_has_spare() */
+    bool loses_files;                      /* a stop removes its synced RuntimeDirectory= */
     bool unsafe_hold;                      /* see drop_in_has_unsafe_hold() */
     /*
      * It lacks only the command that stores the synced files when a package upgrade stops the unit (0.5.0).

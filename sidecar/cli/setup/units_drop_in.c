@@ -5,6 +5,7 @@
 #include "cli/inspect/local_status.h"
 #include "cli/service.h"
 #include "cli/setup/units.h"
+#include "config/sync.h"
 #include "controller/systemd/drop_in.h"
 #include "controller/unit.h"
 #include "lease/state/state.h"
@@ -94,6 +95,24 @@ static void refuse_other_lease(struct plan *plan, const char *unit)
     plan->refused = true;
 }
 
+/*
+ * With our drop-in, systemd moves a dynamic user's RuntimeDirectory= to /run/private before the unit's next
+ * command. A process that runs already could then no longer open its files.
+ */
+static void refuse_moved_directory(struct plan *plan, const struct unit_info *u)
+{
+    if (!u->dynamic_user || strcmp(u->runtime_directory_preserve, "no") != 0 || unit_info_inactive(u) ||
+        (!u->exec_reload[0] && !u->exec_stop[0]))
+        return;
+    output_error(
+        "%s runs with DynamicUser=. If its RuntimeDirectory= were synced now, its next ExecReload= or "
+        "ExecStop= would lock it out of that directory. Nothing was changed\n"
+        "      do: stop the unit, or let another host lead, and enable again. That stop removes the "
+        "directory, so first copy what you need",
+        u->id);
+    plan->refused = true;
+}
+
 /* Plans the spare copy of the drop-in in /usr. A read-only /usr gets only a warning, so the host can join. */
 static bool plan_spare(struct plan *plan, const char *unit, const char *text)
 {
@@ -111,7 +130,7 @@ static bool plan_spare(struct plan *plan, const char *unit, const char *text)
 
 static bool plan_gate_files(struct plan *plan, const struct config *c, const struct units *units)
 {
-    const struct drop_in_settings settings = {
+    struct drop_in_settings settings = {
         c->name, c->run_dir, c->controller_accept_risk || units->legacy_risk_accepted,
         c->sync.count > 0 ? config_libexec_dir(c) : NULL, c->controller_recycles};
     char path[PATH_MAX], text[DROP_IN_SIZE];
@@ -124,6 +143,9 @@ static bool plan_gate_files(struct plan *plan, const struct config *c, const str
             printf("%s is not installed here. This host cannot run the controller until you install it\n",
                    u->id);
         drop_in_format_path(u->id, path);
+        settings.syncs_runtime_directory = config_syncs_runtime_directory(c, u->runtime_directory);
+        if (settings.syncs_runtime_directory)
+            refuse_moved_directory(plan, u);
         drop_in_format_gate(&settings, &units->set, u, text);
         if (drop_in_probe_file(u->id, c->name) == DROP_IN_FILE_OTHER_LEASE)
             refuse_other_lease(plan, u->id);

@@ -24,6 +24,9 @@
 #define GATE_HEADER          "# Written by galera-lease enable: "
 #define BLOCK_HEADER         "# Written by galera-lease disable: "
 #define ACCEPT_RISK_LINE     "X-GaleraLeaseAcceptRisk=yes\n"
+#define PRESERVE_LINE        "RuntimeDirectoryPreserve=yes\n"
+#define REMOVE_SOCKETS_LINE                                                                                  \
+    "ExecStopPost=-/bin/sh -fc 'IFS=:; exec find -H $${RUNTIME_DIRECTORY:?} -xdev -type s -delete'\n"
 
 void drop_in_format_path(const char *unit, char ret[PATH_MAX])
 {
@@ -48,6 +51,25 @@ const char *drop_in_name_files(const char *unit, char ret[PATH_MAX])
     return ret;
 }
 
+static bool read_spare(const char *unit, char ret[DROP_IN_SIZE])
+{
+    char path[PATH_MAX];
+
+    drop_in_format_spare_path(unit, path);
+    return fsio_read(path, ret, DROP_IN_SIZE, NULL) == 0;
+}
+
+/* Reads the drop-in that systemd uses: the one in /etc, or else the spare. */
+static bool read_drop_in(const char *unit, char ret[DROP_IN_SIZE])
+{
+    char path[PATH_MAX];
+
+    drop_in_format_path(unit, path);
+    int r = fsio_read(path, ret, DROP_IN_SIZE, NULL);
+
+    return r == -ENOENT ? read_spare(unit, ret) : r == 0;
+}
+
 /* Only a service is ordered after the sidecar. Sockets and timers start early, and would form a cycle. */
 static void print_service_settings(FILE *f, const struct drop_in_settings *s, enum unit_role role)
 {
@@ -68,6 +90,33 @@ static void print_service_settings(FILE *f, const struct drop_in_settings *s, en
         fputs("# Each start has an epoch of its own.\n"
               "Restart=no\n",
               f);
+}
+
+bool drop_in_loses_runtime_directory(const struct unit_info *u)
+{
+    return u->runtime_directory[0] && strcmp(u->runtime_directory_preserve, "yes") != 0;
+}
+
+/*
+ * Keeps a synced RuntimeDirectory=, which systemd would remove before the last push (R18.1). A program may
+ * rely on that removal to bind its socket again. So the unit's user removes the sockets instead.
+ *
+ * Adds nothing that the unit says itself. Once our lines are loaded, only the drop-in shows that they are
+ * ours.
+ */
+static void print_preserve(FILE *f, const struct drop_in_settings *s, const struct unit_info *u)
+{
+    bool service = unit_name_has_type(u->id, "service");
+    char old[DROP_IN_SIZE];
+
+    if (!s->syncs_runtime_directory)
+        return;
+    if (!read_drop_in(u->id, old))
+        old[0] = '\0';
+    if (drop_in_loses_runtime_directory(u) || strstr(old, PRESERVE_LINE))
+        fprintf(f, "%s# Its synced files outlast a stop.\n" PRESERVE_LINE, service ? "" : "[Socket]\n");
+    if (service && (strcmp(u->runtime_directory_preserve, "no") == 0 || strstr(old, REMOVE_SOCKETS_LINE)))
+        fputs(REMOVE_SOCKETS_LINE, f);
 }
 
 /*
@@ -104,32 +153,16 @@ void drop_in_format_gate(const struct drop_in_settings *s, const struct unit_set
             s->lease, s->run_dir, s->run_dir, s->accept_risk ? ACCEPT_RISK_LINE : "");
     if (unit_name_has_type(u->id, "service")) {
         print_service_settings(f, s, unit_set_own_role(set, u));
+        print_preserve(f, s, u);
         print_hold(f, s, u, unit_set_role(set, u));
+    } else if (unit_name_has_type(u->id, "socket")) {
+        print_preserve(f, s, u);
     }
     if (u->timers_calendar[0])
         fputs("[Timer]\n"
               "# galera-lease sets the timer's stamp before each start, so past times do not run again.\n"
               "Persistent=yes\n",
               f);
-}
-
-static bool read_spare(const char *unit, char ret[DROP_IN_SIZE])
-{
-    char path[PATH_MAX];
-
-    drop_in_format_spare_path(unit, path);
-    return fsio_read(path, ret, DROP_IN_SIZE, NULL) == 0;
-}
-
-/* Reads the drop-in that systemd uses: the one in /etc, or else the spare. */
-static bool read_drop_in(const char *unit, char ret[DROP_IN_SIZE])
-{
-    char path[PATH_MAX];
-
-    drop_in_format_path(unit, path);
-    int r = fsio_read(path, ret, DROP_IN_SIZE, NULL);
-
-    return r == -ENOENT ? read_spare(unit, ret) : r == 0;
 }
 
 bool drop_in_has_spare(const char *unit)

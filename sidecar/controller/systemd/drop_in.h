@@ -32,7 +32,8 @@ struct drop_in_settings {
      * For the ExecStopPost= that stores the synced files before an upgrade (R25). NULL: no files are synced.
      */
     const char *libexec_dir;
-    bool recycles; /* the option controller_recycles */
+    bool recycles;                /* the option controller_recycles */
+    bool syncs_runtime_directory; /* the unit's RuntimeDirectory= has synced files */
 };
 
 void drop_in_format_path(const char *unit, char ret[PATH_MAX]);
@@ -63,6 +64,9 @@ const char *drop_in_name_files(const char *unit, char ret[PATH_MAX]);
 
 enum drop_in_state drop_in_state(const struct unit_info *unit);
 bool drop_in_any_legacy(const struct unit_set *set);
+
+/* Does systemd remove the RuntimeDirectory= of @unit at a stop? */
+bool drop_in_loses_runtime_directory(const struct unit_info *unit);
 
 /* Does each new process of this service read the gate? */
 bool drop_in_has_credential(const struct unit_info *service);

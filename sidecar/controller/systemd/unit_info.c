@@ -53,6 +53,7 @@ static const struct property text_properties[] = {
     {"ExecStart", FIELD(exec_start)},
     {"ExecStartPost", FIELD(exec_start_post)},
     {"ExecStop", FIELD(exec_stop)},
+    {"ExecReload", FIELD(exec_reload)},
     {"ExecConditionEx", FIELD(condition_program)},
     {"ExecStartPreEx", FIELD(pre_program)},
     {"ExecStartEx", FIELD(start_program)},
@@ -68,6 +69,8 @@ static const struct property text_properties[] = {
     {"Environment", FIELD(environment)},
     {"EnvironmentFiles", FIELD(environment_files)},
     {"WorkingDirectory", FIELD(working_directory)},
+    {"RuntimeDirectory", FIELD(runtime_directory)},
+    {"RuntimeDirectoryPreserve", FIELD(runtime_directory_preserve)},
     {"Conditions", FIELD(conditions)},
     {"LoadCredential", FIELD(load_credential)},
     {"DropInPaths", FIELD(drop_in_paths)},
@@ -78,6 +81,7 @@ static const struct property text_properties[] = {
 
 static const struct property number_properties[] = {
     {"RemainAfterExit", FIELD(remain_after_exit)},
+    {"DynamicUser", FIELD(dynamic_user)},
     {"Accept", FIELD(accept)},
     {"Persistent", FIELD(persistent)},
     {"Transient", FIELD(transient)},

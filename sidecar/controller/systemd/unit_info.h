@@ -19,7 +19,7 @@ struct unit_info {
     const char *triggers, *triggered_by, *consists_of, *bound_by, *part_of, *binds_to, *conflicts;
     const char *wants, *upholds, *on_success, *requires_, *required_by, *wanted_by, *fragment_path, *after,
         *before;
-    const char *exec_start_pre, *exec_start, *exec_start_post, *exec_stop;
+    const char *exec_start_pre, *exec_start, *exec_start_post, *exec_stop, *exec_reload;
     /*
      * The first program of each list of commands, such as ExecStartPre=; it has the prefix "-" if it may
      * fail.
@@ -28,6 +28,7 @@ struct unit_info {
     const char *root_directory, *root_image, *bind_paths, *bind_read_only_paths, *mount_images;
     const char *extension_images, *extension_directories, *exec_search_path;
     const char *environment, *environment_files, *working_directory;
+    const char *runtime_directory, *runtime_directory_preserve;
     const char *conditions, *load_credential, *drop_in_paths, *timers_calendar, *timers_monotonic;
     uint64_t remain_after_exit, accept, persistent, transient, stop_when_unneeded, need_daemon_reload;
     uint64_t job, main_pid, exec_main_pid, exec_main_code, exec_main_status;
@@ -35,7 +36,7 @@ struct unit_info {
     uint64_t active_exit_us, exec_main_start_us, exec_main_exit_us; /* CLOCK_MONOTONIC; 0: never */
     uint64_t inactive_exit_timestamp, inactive_enter_timestamp, last_trigger_timestamp; /* wall time in us */
     uint64_t accuracy_us, randomized_delay_us, n_restarts;
-    uint64_t runtime_max_us, timeout_stop_us, remain_after_elapse;
+    uint64_t runtime_max_us, timeout_stop_us, remain_after_elapse, dynamic_user;
     char job_type[MANAGER_STATE_SIZE]; /* empty: no job */
     char failed_command[128]; /* of the last start: "exit status 1 of ExecStartPre=/bin/a"; or empty */
     bool mount_sandbox;       /* one of the settings that give it a mount namespace, such as PrivateTmp= */

@@ -284,6 +284,8 @@ FAULT(unit_runtime, set_unit_state("enabled-runtime"))
 FAULT(unit_gated, set_unit_state("enabled"); facts.host.units[0].gated = true)
 FAULT(unit_gate_not_read, set_unit_state("enabled");
       facts.host.units[0].gated = facts.host.units[0].needs_reload = true)
+FAULT(unit_loses_files, set_unit_state("enabled");
+      facts.host.units[0].gated = facts.host.units[0].outdated = facts.host.units[0].loses_files = true)
 FAULT(unit_without_gate, set_unit_state("disabled"); config.driver = DRIVER_UNIT)
 FAULT(unit_disabled, set_unit_state("disabled"))
 FAULT(unit_missing, set_unit_state("not-found"))

@@ -214,6 +214,7 @@ static const struct {
     {CASE(unit_runtime), FINDING_FAIL, "unit", "is enabled-runtime", "systemctl disable"},
     {CASE(unit_gated), FINDING_OK, "unit", "only galera-lease starts", NULL},
     {CASE(unit_gate_not_read), FINDING_FAIL, "unit", "has not read", "daemon-reload"},
+    {CASE(unit_loses_files), FINDING_FAIL, "unit", "synced RuntimeDirectory=", "galera-lease enable"},
     {CASE(unit_without_gate), FINDING_FAIL, "unit", "drop-in is missing", "galera-lease enable"},
     {CASE(unit_disabled), FINDING_OK, "unit", "is disabled", NULL},
     {CASE(unit_missing), FINDING_WARN, "unit", "no such unit", "controller_unit"},

@@ -310,6 +310,23 @@ static void test_dynamic_user_is_that_of_this_host_as_root(void **state)
     }
 }
 
+static void test_runtime_directory_of_a_dynamic_user_is_hidden_as_root(void **state)
+{
+    (void)state;
+    mount_tmpfs("/run", "mode=755");
+    shell("cd /run; mkdir -p app systemd/dynamic-uid; echo 1 >app/db; chown -R 62000:62000 app");
+    sync_paths(LIST("/run/app"));
+    assert_string_equal(manifest_find(push(), "/run/app/db")->user, "62000"); /* an ordinary account */
+    put("/run/systemd/dynamic-uid/62000", "app");
+
+    const struct manifest *snapshot = push();
+
+    shell("rm -r /run/app /run/systemd");
+    apply(snapshot);
+    assert_int_equal(mode_of("/run/private"), 0700);
+    assert_string_equal(text_of("/run/private/app/db"), "1\n");
+}
+
 static void test_advised_chown_can_be_pasted_as_root(void **state)
 {
     static struct review review;
@@ -346,6 +363,7 @@ int access_tests(void)
         TEST(test_parents_behind_a_link_as_root),
         TEST(test_plain_files_keep_the_old_layout_as_root),
         TEST(test_dynamic_user_is_that_of_this_host_as_root),
+        TEST(test_runtime_directory_of_a_dynamic_user_is_hidden_as_root),
         TEST(test_advised_chown_can_be_pasted_as_root),
     };
 

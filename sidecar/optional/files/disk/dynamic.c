@@ -6,6 +6,9 @@
  * A snapshot stores 65534 for each dynamic user. When we write a snapshot, the files get the owner that their
  * directory has on this host. Any other owner would stay wrong, because systemd corrects the files only if
  * the directory itself has the wrong owner.
+ *
+ * systemd hides a RuntimeDirectory= only if it outlasts a stop. So a unit that `enable` has adopted still has
+ * it directly in /run. A snapshot then stores the last dynamic id, because 65534 means `nobody` there.
  */
 #include <errno.h>
 
@@ -20,7 +23,7 @@
 #define MAPPED_ID      65534
 #define PRIVATE        "/private"
 
-static char stored_owner[] = "65534";
+static char stored_owner[] = "65534", unhidden_owner[] = "65519";
 static const char *const bases[] = {"/var/lib", "/var/cache", "/var/log", "/run"};
 
 static bool is_dynamic(uint32_t id)
@@ -57,12 +60,21 @@ void dynamic_note_step(struct place *place, const struct statx *st)
         place->dynamic_id = st->stx_uid;
 }
 
+/* systemd has a file for each id that it has given out. An ordinary account may have such an id, too. */
+static bool is_in_runtime_directory(const struct place *place, uint32_t id)
+{
+    return sync_path_within(place->real, "/run") &&
+           fsio_exists(FORMAT(64, "/run/systemd/dynamic-uid/%u", id));
+}
+
 int place_owner_name(const struct place *place, struct owners *owners, enum owner_kind kind, uint32_t id,
                      char **ret)
 {
-    if (!is_dynamic(id) || !is_hidden(place->real))
+    bool hidden = is_hidden(place->real);
+
+    if (!is_dynamic(id) || (!hidden && !is_in_runtime_directory(place, id)))
         return owners_name(owners, kind, id, ret);
-    *ret = stored_owner;
+    *ret = hidden ? stored_owner : unhidden_owner;
     return 0;
 }
 
@@ -84,16 +96,16 @@ int place_owner_id(const struct place *place, struct owners *owners, enum owner_
 
 /* ------------------------------------------------------------------ a host on which the unit has not run */
 
-/* The highest directory of the dynamic user at or above @path; NULL: none. */
-static const char *find_directory(const struct manifest *manifest, const char *path)
+/* The highest directory of the dynamic user @owner at or above @path; NULL: none. */
+static const char *find_directory(const struct manifest *manifest, const char *path, const char *owner)
 {
     const struct manifest_entry *own = manifest_find(manifest, path);
 
     for (size_t i = 0; i < manifest->parent_count; i++)
         if (sync_path_within(path, manifest->parents[i].path) &&
-            strcmp(manifest->parents[i].user, stored_owner) == 0)
+            strcmp(manifest->parents[i].user, owner) == 0)
             return manifest->parents[i].path;
-    return own && own->kind == MANIFEST_DIRECTORY && strcmp(own->user, stored_owner) == 0 ? path : NULL;
+    return own && own->kind == MANIFEST_DIRECTORY && strcmp(own->user, owner) == 0 ? path : NULL;
 }
 
 static int open_parent(const char *path, struct folder *ret)
@@ -126,7 +138,9 @@ static int hide(const char *directory, const char *hidden, const char *target)
  */
 int dynamic_make_link(const struct manifest *manifest, const char *path)
 {
-    const char *directory = find_directory(manifest, path), *rest = directory ? after_base(directory) : "";
+    const char *unhidden = find_directory(manifest, path, unhidden_owner);
+    const char *directory = unhidden ?: find_directory(manifest, path, stored_owner);
+    const char *rest = directory ? after_base(directory) : "";
     char private[PATH_MAX], target[PATH_MAX] = "";
     struct statx st;
 
@@ -134,7 +148,7 @@ int dynamic_make_link(const struct manifest *manifest, const char *path)
         (disk_stat(AT_FDCWD, directory, &st) == 0 && !S_ISDIR(st.stx_mode)))
         return 0;
     format_text(private, sizeof private, "%.*s" PRIVATE, (int)(rest - directory), directory);
-    if (!manifest_find_parent(manifest, private))
+    if (!manifest_find_parent(manifest, private) && !(unhidden && sync_path_within(unhidden, "/run")))
         return 0;
     for (const char *slash = rest; (slash = strchr(slash + 1, '/'));)
         strbuf_append_or_cut(target, sizeof target, "../");
