@@ -102,6 +102,24 @@ static void test_final_scan_sees_a_write_through_mmap(void **state)
     munmap(map, 3);
 }
 
+static void test_leader_finds_a_mapped_write_on_a_tmpfs_as_root(void **state)
+{
+    (void)state;
+    mount_tmpfs("live", "mode=755");
+    put("live/file", "one");
+
+    _cleanup_(closep) int fd = open("live/file", O_RDWR | O_CLOEXEC);
+    char *map = mmap(NULL, 3, PROT_WRITE, MAP_SHARED, fd, 0);
+
+    map[0] = 'a';
+    let_times_age();
+    struct sync_id before = push()->root;
+
+    map[0] = 'b';
+    assert_false(sync_id_equal(&before, &push()->root));
+    munmap(map, 3);
+}
+
 /* The kernel sets the times when a write begins. Each page of the source faults, so this one is slow. */
 static void test_scan_waits_for_a_write_that_has_begun(void **state)
 {
@@ -420,6 +438,7 @@ int scan_tests(void)
         TEST(test_unchanged_file_is_read_and_synced_once),
         TEST(test_change_with_the_same_size_and_time_is_seen),
         TEST(test_final_scan_sees_a_write_through_mmap),
+        TEST(test_leader_finds_a_mapped_write_on_a_tmpfs_as_root),
         TEST(test_scan_waits_for_a_write_that_has_begun),
         TEST(test_file_that_changes_is_unsteady),
         TEST(test_instant_covers_the_whole_tree),

@@ -195,8 +195,8 @@ static bool take_from_cache(struct scanner *s, const struct statx *st)
     const struct cached *cached = cache_find(&s->disk->cache, &stamp);
     size_t id_count = manifest_chunk_count(st->stx_size);
 
-    if (!cached || ((s->flags & DISK_DURABLE) && !cached->durable) ||
-        ((s->flags & (DISK_FINAL | DISK_INSTANT)) && !times_show_all_writes(s, cached->durable)))
+    if (!cached || ((s->flags & (DISK_DURABLE | DISK_FINAL | DISK_INSTANT)) &&
+                    !times_show_all_writes(s, cached->durable)))
         return false;
     for (size_t i = 0; i < id_count; i++) {
         s->ids[i] = s->disk->cache.ids[cached->first_id + i];
