@@ -79,7 +79,7 @@ def test_failover_before_the_first_stop_and_a_boot(install):
 def test_enable_mends_an_older_drop_in(install):
     lease = set_up(install, "older", "", "/run/older")
     first = lease.first
-    first.run(f"sed -i '/outlast\\|Preserve\\|-type s/d' {DROP_IN.format('older')} && systemctl daemon-reload")
+    first.run(f"sed -Ei '/outlast|Preserve|-type s/d' {DROP_IN.format('older')} && systemctl daemon-reload")
     said = lease.run(first, "check", check=False)
     assert said.returncode != 0 and "removes its synced RuntimeDirectory=" in said.stdout
     lease.run(first, "enable")
@@ -97,4 +97,4 @@ def test_enable_locks_no_running_unit_out(install):
     assert said.returncode == 1 and "would lock it out" in said.stderr
     lease.first.run("systemctl stop locked")
     lease.run(lease.first, f"enable --unit locked {lease.sync_options}")
-    wait_for("its start", lambda: lease.first.run("test -d /run/private/locked", check=False).returncode == 0, 30)
+    wait_for("its start", lambda: lease.first.run("ls -d /run/private/locked", check=False).stdout, 30)

@@ -308,8 +308,8 @@ static void test_hooks_and_password_are_verified(void **state)
     snprintf(expected, sizeof expected, "%s:1: fence: hook refused: it is /f", path);
     assert_string_equal(errors.list[1], expected);
 
-    /* No permission for group or others, whatever it is. */
-    static const mode_t refused[] = {0640, 0604, 0620, 0610, 0601, 0660, 0644};
+    /* Group and others may neither read nor write. */
+    static const mode_t refused[] = {0640, 0604, 0620, 0602, 0660, 0644};
 
     assert_int_equal(fsio_replace(secret, "geheim\n", 7, 0600, false), 0);
     assert_int_equal(load(text, refuse_fence), 1);
