@@ -311,7 +311,8 @@ static enum sync_result load_instance(const struct disk *disk, const char *path,
 static enum sync_result save_instance(const struct disk *disk, const char *path,
                                       const struct instance *instance, struct problem *problem)
 {
-    const char *text = FORMAT(2 * INSTANCE_SIZE, "%s%s", instance->id, instance->emptied ? EMPTIED : "");
+    const char *text =
+        FORMAT(INSTANCE_SIZE + sizeof EMPTIED, "%s%s", instance->id, instance->emptied ? EMPTIED : "");
     int r = fsio_replace(INSTANCE_PATH(disk, path), text, strlen(text), 0644, true);
 
     return r < 0 ? disk_fail(problem, r, "write", INSTANCE_PATH(disk, path)) : SYNC_OK;
