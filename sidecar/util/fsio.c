@@ -121,7 +121,7 @@ int fsio_write_all(int fd, const char *text, size_t length)
     return 0;
 }
 
-static int sync_parent(const char *path)
+int fsio_sync_parent(const char *path)
 {
     char copy[PATH_MAX];
 
@@ -151,7 +151,7 @@ int fsio_replace(const char *path, const char *text, size_t length, unsigned mod
         unlink(tmp);
         return r;
     }
-    return durable ? sync_parent(path) : 0;
+    return durable ? fsio_sync_parent(path) : 0;
 }
 
 int fsio_replace_printf(const char *path, unsigned mode, const char *format, ...)
@@ -211,7 +211,7 @@ int fsio_mkdir_p(const char *path, unsigned mode)
          * The sync is best effort. Without it, a power cut could lose the new directory with all its files.
          */
         if (mkdir(part, mode) == 0)
-            sync_parent(part);
+            fsio_sync_parent(part);
         else if (errno != EEXIST)
             return -errno;
         if (end == '\0')

@@ -66,6 +66,9 @@ int fsio_reopen_read_only(int fd);
  */
 int fsio_check_writable(const char *path);
 
+/* Makes the name @path durable. 0 or a negative errno. */
+int fsio_sync_parent(const char *path);
+
 /*
  * Is @fd a regular file that no user but root and ours can read or change, also through an ACL? 1, 0, or a
  * negative errno, which is also left in errno.

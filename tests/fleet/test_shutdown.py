@@ -59,6 +59,12 @@ def with_timer(name):
     return both
 
 
+def runtime_directory(name):
+    unit = daemon(name, f"RuntimeDirectory={name}")
+    unit.options += f" --sync /run/{name}"
+    return unit
+
+
 def command(name):
     return shape(name, f"--command '/opt/{name} {name}'", {})
 
@@ -158,7 +164,8 @@ def test_each_reboot_hands_over_three_daemons(hosts, install):
 
 
 def test_reboot_hands_over_25_leases_of_each_kind(hosts, install):
-    kinds = [forking, slow, with_timer, command, needs_a_service, scripts, address_only] + [daemon] * 18
+    kinds = [forking, slow, with_timer, runtime_directory, command, needs_a_service, scripts, address_only]
+    kinds += [daemon] * (25 - len(kinds))
     leases = enable(install, [kind(f"many{n}") for n, kind in enumerate(kinds)])
     for _ in range(2):
         assert_reboot_hands_over(hosts, leases)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -92,12 +93,34 @@ static void test_edited_file_loads_with_its_includes(void **state)
     rmdir(directory);
 }
 
+/* The ACL lets one user read, and not the group. The mode alone would let the group read. */
+static void test_saved_file_keeps_its_acl(void **state)
+{
+    static const char name[] = "system.posix_acl_access";
+    static const char acl[] = "\2\0\0\0"                  /* the version; then tag, rights and id */
+                              "\1\0\6\0\377\377\377\377"  /* the owner */
+                              "\2\0\4\0\1\0\0\0"          /* user 1 */
+                              "\4\0\0\0\377\377\377\377"  /* the group */
+                              "\20\0\4\0\377\377\377\377" /* the mask */
+                              "\40\0\0\0\377\377\377\377";
+    char file[] = "/tmp/config-edit-XXXXXX", saved[sizeof acl];
+
+    (void)state;
+    close(mkstemp(file));
+    assert_int_equal(setxattr(file, name, acl, sizeof acl - 1, 0), 0);
+    assert_int_equal(config_edit_save(file, "a = 1;\n"), 0);
+    assert_int_equal(getxattr(file, name, saved, sizeof saved), sizeof acl - 1);
+    assert_memory_equal(saved, acl, sizeof acl - 1);
+    unlink(file);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_entries_are_appended),
         cmocka_unit_test(test_only_the_option_is_removed),
         cmocka_unit_test(test_edited_file_loads_with_its_includes),
+        cmocka_unit_test(test_saved_file_keeps_its_acl),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

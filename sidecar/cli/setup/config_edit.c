@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
 #include "cli/print_config.h"
 #include "config/running.h"
@@ -189,16 +190,36 @@ int config_edit_load(const char *text, const char *path, struct config *ret, str
     return r;
 }
 
+/* Without its ACL, a file would give the ACL's mask to its group. An inherited ACL would open it, too. */
+static int copy_access(const char *from, const char *to)
+{
+    static const char name[] = "system.posix_acl_access";
+    char acl[XATTR_SIZE_MAX];
+    ssize_t size = getxattr(from, name, acl, sizeof acl);
+    struct stat st;
+
+    if ((size < 0 && errno != ENODATA && errno != EOPNOTSUPP) || stat(from, &st) < 0 ||
+        chown(to, st.st_uid, st.st_gid) < 0)
+        return -errno;
+    if (size > 0)
+        return setxattr(to, name, acl, (size_t)size, 0) < 0 ? -errno : 0;
+    if (removexattr(to, name) < 0 && errno != ENODATA && errno != EOPNOTSUPP)
+        return -errno;
+    return chmod(to, st.st_mode & 0777) < 0 ? -errno : 0;
+}
+
 int config_edit_save(const char *path, const char *text)
 {
     char real[PATH_MAX];
-    struct stat st;
 
-    if (!realpath(path, real) || stat(real, &st) < 0)
+    if (!realpath(path, real))
         return -errno;
-    mode_t mask = umask(0);
-    int r = fsio_replace(real, text, strlen(text), st.st_mode & 0777, true);
+    const char *next = FORMAT(PATH_MAX + 8, "%s.next", real);
+    int r = fsio_replace(next, text, strlen(text), 0600, true) ?: copy_access(real, next);
 
-    umask(mask);
-    return r == 0 && chown(real, st.st_uid, st.st_gid) < 0 ? -errno : r;
+    if (r == 0 && rename(next, real) < 0)
+        r = -errno;
+    if (r < 0)
+        unlink(next);
+    return r ?: fsio_sync_parent(real);
 }

@@ -26,5 +26,5 @@ char *config_edit_remove(const char *text, const char *name);
 /* Loads @text as if it were the file @path. Returns what config_load() returns, or a negative errno. */
 int config_edit_load(const char *text, const char *path, struct config *ret, struct config_errors *errors);
 
-/* Replaces the file, or the target of that link, durably. Keeps its owner and mode. 0 or a negative errno. */
+/* Replaces the file, or that link's target, durably. Keeps its owner, mode and ACL. 0 or a negative errno. */
 int config_edit_save(const char *path, const char *text);
