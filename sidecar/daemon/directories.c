@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "controller/controller_log.h"
 #include "controller/proc/pidref.h"
 #include "daemon/daemon.h"
 #include "lease/state/state.h"
@@ -170,6 +171,7 @@ int directories_acquire(const struct config *c, int *ret_lock_fd, uint64_t *ret_
     r = fsio_mkdir_public(c->run_dir);
     if (r < 0)
         return directories_log_start_error(c, c->run_dir, "run_dir cannot be made", r);
+    controller_log_restrict(c->run_dir); /* until 0.7.0 it was public, and had no limit */
     *ret_old_guardian = 0;
     r = wait_for_lock(c, ret_lock_fd, ret_old_guardian);
     if (r < 0)

@@ -183,6 +183,11 @@ static bool send_to_journal(enum log_level level, const char *event, const char 
                                            (struct sockaddr *)&journal_address, sizeof journal_address) == n;
 }
 
+bool journal_is_used(void)
+{
+    return journal_fd >= 0;
+}
+
 void journal_init(const char *lease, const char *socket_path)
 {
     const char *stream = getenv("JOURNAL_STREAM");

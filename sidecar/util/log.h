@@ -54,7 +54,10 @@ const char *log_quote(const char *text, char *buf, size_t size);
  * without fields. If that is full, too, it is dropped, and counted in a later message.
  */
 
-#define JOURNAL_SOCKET "/run/systemd/journal/socket"
+#define JOURNAL_SOCKET        "/run/systemd/journal/socket"
+#define JOURNAL_STREAM_SOCKET "/run/systemd/journal/stdout"
+
+bool journal_is_used(void);
 
 /* Makes the journal at @socket_path the log's backend when stderr is connected to one. */
 void journal_init(const char *lease, const char *socket_path);

@@ -5,6 +5,9 @@ test_db_live = executable('test_db_live',
   dependencies: [schema_dep, dep_cmocka])
 test('db_live', test_db_live, suite: 'integration', timeout: 120, is_parallel: false, priority: last)
 
+test('controller_log', executable('test_controller_log', 'test_controller_log.c',
+    dependencies: [controller_dep, dep_cmocka]), suite: 'integration')
+
 foreach name : ['hook_process_find', 'hook_process_start', 'hook_process_stop']
   test(name, executable('test_' + name, 'test_' + name + '.c', '../lib/c/process_hook.c',
       include_directories: inc_tests, dependencies: [hook_dep, dep_cmocka]),

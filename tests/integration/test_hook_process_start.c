@@ -1,6 +1,7 @@
 /* How hooks/process starts a controller: its cgroup and its log. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "controller/proc/cgroup.h"
@@ -49,10 +50,30 @@ static void test_unwritable_log_blocks_start(void **state)
     assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_STOPPED);
 }
 
+/* The hook's reader is gone while the command prints, as after the death of a sidecar. */
+static void test_output_is_private_and_bounded(void **state)
+{
+    const char *log = FSIO_PATH(base_dir, "controller.log");
+    struct stat st;
+
+    (void)state;
+    write_file("controller.log", 0644, "of an earlier version\n");
+    set_command("seq 1000000");
+    assert_int_equal(run_hook(HOOK_PROMOTE, 5 * S), HOOK_OK);
+    assert_string_equal(last_output, "");
+    for (int i = 0; i < 2000 && run_hook(HOOK_CHECK, 5 * S) != HOOK_STOPPED; i++)
+        usleep(10000);
+    assert_non_null(strstr(last_output, "controller.log: 1000000|"));
+    assert_int_equal(stat(log, &st), 0);
+    assert_int_equal(st.st_mode & 0777, 0600);
+    assert_in_range(st.st_size, 1, 1 << 20);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_removed_cgroup_is_created_again),
+        TEST(test_output_is_private_and_bounded),
         TEST(test_unwritable_log_blocks_start),
     };
 

@@ -106,7 +106,7 @@ def test_crashing_guardian_does_not_flood_the_log(sidecar_files, text, expected)
 
 @needs_root
 def test_full_run_dir_is_not_reported_as_a_hang(sidecar_files, small_run_dir):
-    """Controller output can fill run_dir. Log, status and check report that, and do not advise restarting a
+    """Another program can fill run_dir. Log, status and check report that, and do not advise restarting a
     sidecar that may be the leader."""
     config, directory = sidecar_files[0], small_run_dir
     config.write_text(config.read_text() + 'ttl = "6s";\n')
@@ -116,7 +116,7 @@ def test_full_run_dir_is_not_reported_as_a_hang(sidecar_files, small_run_dir):
     try:
         while not (directory / "status.json").exists():
             time.sleep(0.01)
-        with open(directory / "controller.log", "wb", buffering=0) as log, pytest.raises(OSError):
+        with open(directory / "filler", "wb", buffering=0) as log, pytest.raises(OSError):
             while True:
                 log.write(b"x" * 4096)
         time.sleep(5)
@@ -128,7 +128,7 @@ def test_full_run_dir_is_not_reported_as_a_hang(sidecar_files, small_run_dir):
             and "free some space there" in checked
             and "restart it" not in checked
         ), checked
-        (directory / "controller.log").write_bytes(b"")
+        (directory / "filler").write_bytes(b"")
         time.sleep(2)
         assert run("status", "--config", str(config))[0] == 0
     finally:
@@ -147,7 +147,7 @@ def test_full_run_dir_is_not_reported_as_a_hang(sidecar_files, small_run_dir):
 @needs_root
 def test_full_run_dir_does_not_prevent_the_start(sidecar_files, small_run_dir):
     """The sidecar warns, and still starts."""
-    with open(small_run_dir / "controller.log", "wb", buffering=0) as log, pytest.raises(OSError):
+    with open(small_run_dir / "filler", "wb", buffering=0) as log, pytest.raises(OSError):
         while True:
             log.write(b"x" * 4096)
     process = subprocess.Popen(

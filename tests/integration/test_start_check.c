@@ -177,20 +177,6 @@ static void test_each_extra_hook_is_checked(void **state)
     assert_problem("run/hook is not executable");
 }
 
-static void test_unwritable_log_is_found(void **state)
-{
-    (void)state;
-    use_promote_hook("hooks/process");
-    shell("mkdir run/controller.log");
-    assert_problem("controller.log cannot be written: Is a directory");
-    shell("rmdir run/controller.log && echo record >run/process.started");
-    assert_problem(NULL);
-    shell("mount -o remount,nr_inodes=2 run");
-    assert_problem("controller.log cannot be written: No space");
-    shell("touch state/process.conf"); /* it may name another log */
-    assert_problem(NULL);
-}
-
 static void test_missing_or_non_executable_command_is_found(void **state)
 {
     static const struct {
@@ -241,7 +227,6 @@ int main(void)
         TEST(test_broken_promote_hook_is_found),
         TEST(test_missing_or_non_executable_command_is_found),
         TEST(test_each_extra_hook_is_checked),
-        TEST(test_unwritable_log_is_found),
         TEST(test_links_are_followed),
     };
 

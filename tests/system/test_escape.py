@@ -167,10 +167,10 @@ def test_output_is_logged_after_hook_exits(group):
     m.hook["promote"] = str(hook)
     group.init().start()
     group.wait_leader(10)
-    wait_for("its output", lambda: m.log_text().count("event=controller-output") >= 20, 10)
+    log = m.run / "controller.log"
+    wait_for("its output", lambda: log.exists() and log.read_text().count("alive") >= 20, 10)
     assert m.role() == "leader"
     assert m.terminate() == 0
-    assert "more output is dropped" not in m.log_text()
 
 
 def test_process_unknown_to_hooks_is_killed(group):
@@ -225,9 +225,8 @@ def test_controller_is_stopped_at_process_limit(group, lab):
     wait_for("its controller", lambda: spans(group), 10)
     wait_watched(group)
     m.binary = LIBEXEC.parents[1] / "cli/galera-lease"
-    wait_for(
-        "nothing can be forked", lambda: "cannot fork" in (m.run / "controller.log").read_text().lower(), 10
-    )
+    log = m.run / "controller.log"
+    wait_for("nothing can be forked", lambda: log.exists() and "cannot fork" in log.read_text().lower(), 10)
     other.start()
     other.wait_joined()
     m.node.cut()

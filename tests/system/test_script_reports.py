@@ -12,33 +12,20 @@ from members.sidecars import wait_for
 
 pytestmark = pytest.mark.ci
 CRASH = '(until rm "$pid.go" 2>&-; do sleep 0.1; done; {}; echo FATAL; exit 1) & echo $! >"$pid"'
-WORKER = """(trap '' TERM; until [ -e "$pid.noise" ]; do sleep 0.05; done; exec yes) &"""
 
 
-@pytest.mark.parametrize("lines", [pytest.param(250, marks=pytest.mark.slice), 500_000])
-def test_last_lines_of_a_crash_are_logged(group, lines):
-    member = add_scripted(group, 1, start=CRASH.format(f"seq {lines}"))
+def test_last_lines_of_a_crash_are_logged(group):
+    member = add_scripted(group, 1, start=CRASH.format("seq 500000"))
     group.init().start()
     wait_for("its start", lambda: member.role() == "leader", 10)
-    member.signal(signal.SIGSTOP)  # so that its pipe fills up
+    member.signal(signal.SIGSTOP)  # the output must not depend on it
     (member.home / "pid.go").touch()
     wait_for("the crash", lambda: not is_alive(main_pid(member)), 5)
+    log = member.run / "controller.log"
+    wait_for("its last line", lambda: log.read_text().endswith("\n500000\nFATAL\n"), 5)
     member.signal(signal.SIGCONT)
-    wait_for("its last line", lambda: "FATAL" in member.log_text(), 5)
-    logged = [line for line in member.log_text().splitlines() if "event=controller-output" in line]
-    assert len(logged) < 240 and str(lines) in logged[-2]
-
-
-@pytest.mark.slice
-def test_worker_does_not_displace_the_last_lines(group):
-    member = add_scripted(group, 1, start=WORKER + CRASH.format("seq 250"))
-    group.init().start()
-    wait_for("its start", lambda: member.role() == "leader", 10)
-    (member.home / "pid.go").touch()
-    wait_for("the stop", lambda: "to=demoting" in member.log_text(), 5)
-    (member.home / "pid.noise").touch()
-    wait_for("its last line", lambda: "FATAL" in member.log_text(), 5)
-    member.kill()
+    assert log.stat().st_mode & 0o777 == 0o600 and log.stat().st_size <= 1 << 20
+    wait_for("the log's name", lambda: str(log) in member.cli("check").stdout, 10)
 
 
 @pytest.mark.slice

@@ -40,8 +40,7 @@ static void add_unresponsive(const struct check_facts *facts, struct findings *f
 
     if (h->run_dir_full)
         findings_add(f, FINDING_FAIL, "sidecar", facts->config->run_dir,
-                     "free some space there, then check again; a restart does not help. If controller.log is "
-                     "growing, set LOG of the process hook to another file",
+                     "free some space there, then check again; a restart does not help",
                      "run_dir is full, so the sidecar (pid %lld) could not write for %lld s: it may still "
                      "lead or follow correctly",
                      h->pid, h->status_age_s);

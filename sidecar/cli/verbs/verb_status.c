@@ -352,8 +352,7 @@ static void explain_stale_status(const struct config *c, const struct local_stat
 {
     if (status_file_disk_full(c->run_dir))
         output_error("this is %lld s old because run_dir %s is full: the sidecar (pid %lld) cannot write, "
-                     "but may still lead or follow correctly. Free some space there (check the size of "
-                     "controller.log); a restart does not help",
+                     "but may still lead or follow correctly. Free some space there; a restart does not help",
                      s->age_s, c->run_dir, s->pid);
     else
         output_error("this is %lld s old: the sidecar (pid %lld) could not write to run_dir (its log then "

@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "controller/controller_log.h"
 #include "controller/proc/cgroup.h"
 #include "controller/proc/child.h"
 #include "controller/proc/pidref.h"
@@ -22,15 +23,17 @@
 #include "controller/process.h"
 #include "util/cleanup.h"
 #include "util/compat.h"
+#include "util/format.h"
 #include "util/macro.h"
 
 #define FAILURE_COUNTS_NS (10 * NS_PER_S)
 #define READ_SIZE         4096
 #define PIPE_SIZE         65536 /* unless the controller has changed it */
+#define HOOK_ENDED_SIGNAL SIGIO /* tells the outer supervisor to take the output over */
 
 struct supervisor {
     const char *run_dir;
-    pid_t hook_pid;
+    pid_t hook_pid, outer;
     uint64_t main_pidref; /* controller/process.h; 0: none */
     bool main_died;
     struct {
@@ -38,10 +41,10 @@ struct supervisor {
         int status;
     } failure; /* of the oldest child that has failed lately */
     int record_fd, report_fd, outer_fd, signal_fd;
-    int output_fd; /* what the hook and all below it print */
+    int output_fd; /* what the hook and all below it print, until the hook has ended */
     struct child_report report;
     bool exit_reported;
-    char pending[4 * READ_SIZE]; /* output that is read, but not yet written to stdout */
+    char pending[READ_SIZE]; /* output that is read, but not yet written to stdout */
     size_t pending_length;
     size_t unread_bytes; /* bytes that were in the pipe when the hook ended, and are not read yet */
 };
@@ -54,18 +57,121 @@ static void pin_in_memory(void)
     mlockall(MCL_CURRENT);
 }
 
-static _Noreturn void run_outer(pid_t supervisor, int record_fd)
+/* ---------------------------------------------------------------- the outer supervisor */
+
+/* It writes the controller's log. The supervisor does not, because no file may delay its kill. */
+
+struct outer {
+    pid_t supervisor;
+    int record_fd, signal_fd;
+    int output[2]; /* the pipe for the hook's stdout and stderr */
+    struct controller_log log;
+};
+
+/* Copies once, so that continuous output cannot delay a kill. False: no process has the pipe any more. */
+static bool copy_to_log(struct outer *o, int fd)
 {
-    if (record_fd > 0)
-        close_range(0, (unsigned)record_fd - 1, 0);
-    close_range((unsigned)(record_fd + 1), ~0U, 0);
+    char text[PIPE_SIZE];
+    ssize_t n = read(fd, text, sizeof text);
+
+    if (n > 0)
+        controller_log_write(&o->log, text, (size_t)n);
+    return n != 0;
+}
+
+static void log_until_supervisor_ends(struct outer *o)
+{
+    struct pollfd fds[] = {{.fd = o->signal_fd, .events = POLLIN},
+                           {.fd = -1, .events = POLLIN}, /* the hook's pipe */
+                           {.fd = CONTROLLER_LOG_FD, .events = POLLIN}};
+    struct signalfd_siginfo si;
+
+    while (waitpid(o->supervisor, NULL, WNOHANG | __WALL) == 0) {
+        poll(fds, ARRAY_SIZE(fds), -1);
+        if (fds[0].revents && read(o->signal_fd, &si, sizeof si) > 0 && (pid_t)si.ssi_pid == o->supervisor &&
+            si.ssi_signo == HOOK_ENDED_SIGNAL)
+            fds[1].fd = o->output[0];
+        for (size_t i = 1; i < ARRAY_SIZE(fds); i++)
+            if (fds[i].revents && !copy_to_log(o, fds[i].fd))
+                fds[i].fd = -1;
+    }
+}
+
+static void close_others(const struct outer *o)
+{
+    const int kept[] = {o->record_fd, o->signal_fd, o->output[0], CONTROLLER_LOG_FD};
+    int last = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(kept); i++)
+        last = kept[i] > last ? kept[i] : last;
+    for (int fd = 0; fd < last; fd++)
+        if (fd != kept[0] && fd != kept[1] && fd != kept[2] && fd != kept[3])
+            close(fd);
+    close_range((unsigned)last + 1, ~0U, 0);
+}
+
+static _Noreturn void run_outer(struct outer *o)
+{
+    close_others(o);
     pin_in_memory();
-    while (waitpid(supervisor, NULL, __WALL) < 0 && errno == EINTR)
-        ;
+    log_until_supervisor_ends(o);
     tree_kill_descendants();
-    tree_record_stopped(record_fd);
+    tree_record_stopped(o->record_fd);
+    copy_to_log(o, o->output[0]);
+    copy_to_log(o, CONTROLLER_LOG_FD);
     _exit(0);
 }
+
+/* Opens the pipe for reading and writing, so that it has no end before a command opens it. */
+static int open_command_pipe(void)
+{
+    int ends[2];
+
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return -errno;
+    int fd = open(FORMAT(32, "/proc/self/fd/%d", ends[0]), O_RDWR | O_NONBLOCK | O_CLOEXEC);
+
+    if (fd < 0)
+        return -errno;
+    close(ends[0]);
+    close(ends[1]);
+    if (fd == CONTROLLER_LOG_FD)
+        return 0;
+    int r = dup3(fd, CONTROLLER_LOG_FD, O_CLOEXEC) < 0 ? -errno : 0;
+
+    close(fd);
+    return r;
+}
+
+/* SIGCHLD and @other. */
+static int open_signals(int other)
+{
+    sigset_t mask;
+
+    sigemptyset(&mask);
+    sigaddset(&mask, SIGCHLD);
+    sigaddset(&mask, other);
+    return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+static int outer_init(struct outer *o, const char *record)
+{
+    int r = open_command_pipe(); /* first, because it needs a fixed descriptor */
+
+    *o = (struct outer){.log = {.run_dir = getenv_or_empty("GALERA_LEASE_RUNDIR"),
+                                .lease = getenv_or_empty("GALERA_LEASE_NAME"),
+                                .journal_socket = getenv(CONTROLLER_LOG_JOURNAL_VARIABLE),
+                                .journal_fd = -1},
+                        .signal_fd = open_signals(HOOK_ENDED_SIGNAL)};
+    if (r < 0)
+        return r;
+    if (o->signal_fd < 0 || pipe2(o->output, O_CLOEXEC) < 0 || fcntl(o->output[0], F_SETFL, O_NONBLOCK) < 0)
+        return -errno;
+    o->record_fd = tree_record_open(record);
+    return 0;
+}
+
+/* ---------------------------------------------------------------- the supervisor */
 
 static void send_report(const struct supervisor *s)
 {
@@ -79,25 +185,21 @@ static void drop_pending(struct supervisor *s, size_t count)
     memmove(s->pending, s->pending + count, s->pending_length);
 }
 
-/* Reads output into s->pending, and drops the oldest bytes there to make room. Returns the number read. */
+/* Reads output into s->pending, which must be empty. Returns the number of bytes. */
 static size_t read_output(struct supervisor *s)
 {
-    drop_pending(s, sub_u64(s->pending_length + READ_SIZE, sizeof s->pending));
-    ssize_t n = s->output_fd < 0 ? 0 : read(s->output_fd, s->pending + s->pending_length, READ_SIZE);
-    size_t count = n > 0 ? (size_t)n : 0;
+    ssize_t n = s->output_fd < 0 ? 0 : read(s->output_fd, s->pending, sizeof s->pending);
 
     if (n == 0)
         closep(&s->output_fd);
-    s->pending_length += count;
-    s->unread_bytes = sub_u64(s->unread_bytes, count);
-    return count;
+    s->pending_length = n > 0 ? (size_t)n : 0;
+    s->unread_bytes = sub_u64(s->unread_bytes, s->pending_length);
+    return s->pending_length;
 }
 
 /*
- * While the hook runs, no output is lost: the hook waits for the reader, as with a plain pipe. After that the
- * controller must never wait, so we keep only the newest output for a reader that is behind.
- *
- * Returns after @limit bytes, so that continuous output cannot delay a kill.
+ * No output of the hook is lost: it waits for the reader, as with a plain pipe. Returns after @limit bytes,
+ * so that continuous output cannot delay a kill.
  */
 static void forward_output(struct supervisor *s, size_t limit)
 {
@@ -108,7 +210,7 @@ static void forward_output(struct supervisor *s, size_t limit)
 
         if (n >= 0 || errno != EAGAIN)
             drop_pending(s, n < 0 ? s->pending_length : (size_t)n);
-        if (taken >= limit || (s->pending_length > 0 && !s->exit_reported))
+        if (taken >= limit || s->pending_length > 0)
             return;
         size_t count = read_output(s);
 
@@ -118,26 +220,8 @@ static void forward_output(struct supervisor *s, size_t limit)
     }
 }
 
-/*
- * Forwards the controller's last lines. We must not wait for a slow reader, so if stdout's pipe is full, we
- * enlarge it.
- */
-static void forward_last_output(struct supervisor *s, size_t limit)
+static _Noreturn void record_stop_and_exit(struct supervisor *s)
 {
-    int bytes;
-
-    if (!s->exit_reported)
-        return;
-    forward_output(s, ioctl(s->output_fd, FIONREAD, &bytes) == 0 ? min_u64((size_t)bytes, limit) : 0);
-    if (s->pending_length == 0)
-        return;
-    fcntl(STDOUT_FILENO, F_SETPIPE_SZ, fcntl(STDOUT_FILENO, F_GETPIPE_SZ) + (int)sizeof s->pending);
-    forward_output(s, 0);
-}
-
-static _Noreturn void record_stop_and_exit(struct supervisor *s, size_t output_limit)
-{
-    forward_last_output(s, output_limit);
     tree_record_stopped(s->record_fd);
     _exit(0);
 }
@@ -145,7 +229,7 @@ static _Noreturn void record_stop_and_exit(struct supervisor *s, size_t output_l
 static _Noreturn void kill_tree_and_exit(struct supervisor *s)
 {
     tree_kill_descendants();
-    record_stop_and_exit(s, PIPE_SIZE); /* limit the output: a fence waits for our exit */
+    record_stop_and_exit(s);
 }
 
 static void handle_signals(struct supervisor *s)
@@ -166,7 +250,6 @@ static void on_main_exit(struct supervisor *s, pid_t pid, int status)
         return; /* no process is left: reap_children() records this exit */
     if (status != 0) {
         s->main_died = true;
-        forward_last_output(s, SIZE_MAX);
         tree_record_exit(s->record_fd, TREE_EXIT_MAIN, status);
         return;
     }
@@ -238,7 +321,7 @@ static void wait_for_event(struct supervisor *s)
     struct pollfd fds[] = {{.fd = s->signal_fd, .events = POLLIN},
                            {.fd = s->outer_fd, .events = POLLIN},
                            {.fd = s->exit_reported ? -1 : s->report_fd}, /* POLLERR: its reader is gone */
-                           {.fd = output_pending && !s->exit_reported ? -1 : s->output_fd, .events = POLLIN},
+                           {.fd = output_pending ? -1 : s->output_fd, .events = POLLIN},
                            {.fd = output_pending ? STDOUT_FILENO : -1, .events = POLLOUT}};
 
     poll(fds, ARRAY_SIZE(fds), -1);
@@ -246,7 +329,7 @@ static void wait_for_event(struct supervisor *s)
         kill_tree_and_exit(s);
 }
 
-/* Forwards all output of the hook before reporting its end. */
+/* Forwards all output of the hook before reporting its end. Later output is the controller's. */
 static void report_hook_exit(struct supervisor *s, bool has_children)
 {
     forward_output(s, s->unread_bytes);
@@ -257,6 +340,8 @@ static void report_hook_exit(struct supervisor *s, bool has_children)
     s->report.state = has_children ? CHILD_ENDED_WITH_DESCENDANTS : CHILD_ENDED;
     send_report(s);
     s->exit_reported = true;
+    closep(&s->output_fd);
+    kill(s->outer, HOOK_ENDED_SIGNAL);
 }
 
 static _Noreturn void run_supervisor(struct supervisor *s)
@@ -267,37 +352,22 @@ static _Noreturn void run_supervisor(struct supervisor *s)
     for (;;) {
         wait_for_event(s);
         handle_signals(s);
-        if (s->hook_pid != 0 || s->exit_reported)
+        if (s->hook_pid != 0)
             forward_output(s, READ_SIZE);
         bool has_children = reap_children(s);
 
         if (s->hook_pid == 0 && !s->exit_reported)
             report_hook_exit(s, has_children);
         if (!has_children && s->exit_reported)
-            record_stop_and_exit(s, SIZE_MAX);
+            record_stop_and_exit(s);
     }
 }
 
-static int open_signals(void)
-{
-    sigset_t mask;
-
-    sigemptyset(&mask);
-    sigaddset(&mask, SIGCHLD);
-    sigaddset(&mask, TREE_KILL_SIGNAL);
-    return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
-}
-
 /* Returns 0 in the hook. In the supervisor, returns the hook's pid or a negative errno. */
-static pid_t start_hook(struct supervisor *s, const char **cgroup)
+static pid_t start_hook(struct supervisor *s, const int out[2], const char **cgroup)
 {
-    int out[2];
-
-    if (pipe2(out, O_CLOEXEC) < 0)
-        return -errno;
     s->output_fd = out[0];
-    if (fcntl(out[0], F_SETFL, O_NONBLOCK) < 0)
-        return -errno;
+    unsetenv(CONTROLLER_LOG_JOURNAL_VARIABLE);
     pid_t pid = *cgroup ? cgroup_fork(*cgroup) : -1;
 
     if (pid < 0)
@@ -310,22 +380,23 @@ static pid_t start_hook(struct supervisor *s, const char **cgroup)
     return pid < 0 ? -errno : pid;
 }
 
-static int become_supervisor(const char *record, int record_fd, int report_fd, pid_t outer,
+static int become_supervisor(const char *record, const struct outer *o, int report_fd, pid_t outer,
                              const char **cgroup)
 {
     struct supervisor s = {.run_dir = getenv("GALERA_LEASE_RUNDIR"),
-                           .record_fd = record_fd,
+                           .outer = outer,
+                           .record_fd = o->record_fd,
                            .report_fd = report_fd,
                            .report.supervisor = pidref_from_pid(getpid()),
                            .outer_fd = pidref_open_pid(outer),
-                           .signal_fd = open_signals()};
+                           .signal_fd = open_signals(TREE_KILL_SIGNAL)};
     const struct tree tree = {.supervisor = s.report.supervisor, .outer = pidref_from_pid(outer)};
 
     if (s.outer_fd < 0 || s.signal_fd < 0 || getppid() != outer || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
     /* A failure is ignored: the guardian also learns of this supervisor through its page. */
-    tree_record_commit(record_fd, record, &tree);
-    s.hook_pid = start_hook(&s, cgroup);
+    tree_record_commit(o->record_fd, record, &tree);
+    s.hook_pid = start_hook(&s, o->output, cgroup);
     if (s.hook_pid > 0)
         run_supervisor(&s);
     return (int)s.hook_pid;
@@ -334,6 +405,7 @@ static int become_supervisor(const char *record, int record_fd, int report_fd, p
 int supervise_fork(const char *record, int report_fd, const char **cgroup)
 {
     pid_t outer = getpid();
+    struct outer o;
     struct tree last;
     sigset_t all;
 
@@ -346,12 +418,14 @@ int supervise_fork(const char *record, int report_fd, const char **cgroup)
         return -EBUSY;
     if (prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
-    int record_fd = tree_record_open(record);
-    pid_t pid = fork();
+    int r = outer_init(&o, record);
 
-    if (pid == 0)
-        return become_supervisor(record, record_fd, report_fd, outer, cgroup);
-    if (pid < 0)
+    if (r < 0)
+        return r;
+    o.supervisor = fork();
+    if (o.supervisor == 0)
+        return become_supervisor(record, &o, report_fd, outer, cgroup);
+    if (o.supervisor < 0)
         return -errno;
-    run_outer(pid, record_fd);
+    run_outer(&o);
 }

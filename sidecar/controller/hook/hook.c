@@ -16,6 +16,7 @@
 
 #include "controller/command.h"
 #include "controller/controller.h"
+#include "controller/controller_log.h"
 #include "controller/hook/backup.h"
 #include "controller/hook/program.h"
 #include "controller/proc/cgroup.h"
@@ -26,6 +27,7 @@
 #include "util/clocks.h"
 #include "util/executable.h"
 #include "util/format.h"
+#include "util/log.h"
 #include "util/macro.h"
 #include "util/wordlist.h"
 
@@ -85,6 +87,8 @@ static void hook_environment_fill(struct hook_run *run, const struct hook_spec *
     }
     if (f->command && f->command[0])
         add_variable(run, "GALERA_LEASE_COMMAND", f->command);
+    if (s->kind == HOOK_PROMOTE && journal_is_used())
+        add_variable(run, CONTROLLER_LOG_JOURNAL_VARIABLE, JOURNAL_STREAM_SOCKET);
     if (f->recycles)
         add_variable(run, "GALERA_LEASE_RECYCLES", "1");
     if (f->address && f->address[0])
@@ -459,6 +463,7 @@ static enum hook_outcome on_part_exit(struct hook_run *run, int status)
 
     hook_output_drain(&run->output, &run->child.out_fd);
     hook_output_flush(&run->output);
+    closep(&run->child.out_fd);
     if (run->child.has_descendants) {
         run->trees[run->current_part] =
             run->child; /* this tree keeps running, or is killed with the others */

@@ -2,7 +2,7 @@
 /* A hook's output, line by line. It is limited in size, and has no control characters. */
 
 #define HOOK_LINE_MAX   512
-#define HOOK_LINES_MAX  200 /* per hook, or per minute for a controller; more is dropped, with a notice */
+#define HOOK_LINES_MAX  200 /* per hook; more is dropped, with a notice */
 #define HOOK_TAIL_LINES 30  /* of the dropped lines, the last ones are kept */
 
 typedef void (*hook_line_fn)(void *userdata, const char *line); /* sanitised */

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controller/controller_log.h"
 #include "controller/libexec/process_hook.h"
 #include "controller/proc/cgroup.h"
 #include "controller/proc/child.h"
@@ -19,6 +20,7 @@
 #include "controller/process.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/fsio.h"
 #include "util/run_dir.h"
 
 static bool scan_is_empty(const struct scan *scan)
@@ -112,9 +114,21 @@ static _Noreturn void exec_command(void *userdata)
     _exit(CHILD_EXIT_EXEC);
 }
 
+static int open_log(const struct command *c, const char *log)
+{
+    int part = tree_find_part(c->run_dir, getpid());
+    struct tree tree = {0};
+
+    if (strcmp(log, FSIO_PATH(c->run_dir, RUN_CONTROLLER_LOG)) != 0)
+        return open(log, O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY | O_CLOEXEC, 0666);
+    if (part >= 0)
+        tree_probe(c->run_dir, (unsigned)part, &tree);
+    return controller_log_open(c->run_dir, &tree);
+}
+
 int process_hook_promote(const struct command *c, const char *line, const char *log, const char *user)
 {
-    _cleanup_(closep) int log_fd = open(log, O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY | O_CLOEXEC, 0666);
+    _cleanup_(closep) int log_fd = open_log(c, log);
 
     if (log_fd >= 0)
         return process_hook_start(c, log, exec_command, &(struct start){c, line, user, log_fd});

@@ -9,6 +9,7 @@
  *
  * The rest comes from the variables of the hook contract. Users copy the hook, so these arguments must stay.
  */
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,15 +18,23 @@
 #include "controller/controller.h"
 #include "controller/hook/hook.h"
 #include "controller/libexec/process_hook.h"
+#include "controller/proc/pidref.h"
 #include "controller/process.h"
+#include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/parse.h"
 
-static void print_last_line(const char *log)
+#define LOG_WAIT_MS 100
+
+static void print_last_line(const struct command *c, const char *log)
 {
+    _cleanup_(closep) int outer = pidref_open(command_read_start(c->run_dir).tree.outer);
     char text[4096];
+
+    if (outer >= 0) /* it writes the last output after the stop is recorded */
+        poll(&(struct pollfd){.fd = outer, .events = POLLIN}, 1, LOG_WAIT_MS);
     ssize_t n = fsio_read_end(log, text, sizeof text);
 
     if (n < 0)
@@ -58,7 +67,7 @@ static int check(const struct command *c)
         return EXIT_FAILURE;
     }
     if (command_take_log_path(c->run_dir, log))
-        print_last_line(log);
+        print_last_line(c, log);
     return HOOK_EXIT_STOPPED;
 }
 
@@ -77,7 +86,7 @@ static int demote(const struct command *c, uint64_t budget_ms)
             c->run_dir, FORMAT(64, "it had not ended %.1f s after SIGTERM", (double)budget_ms * 0.7 / 1000));
     }
     if (died && unreported)
-        print_last_line(log); /* only after the stop, because the log's disk may hang */
+        print_last_line(c, log); /* only after the stop, because the log's disk may hang */
     return EXIT_SUCCESS;
 }
 

@@ -13,73 +13,18 @@
 #include "util/log.h"
 #include "util/macro.h"
 
-#define MINUTE_NS       UINT64_C(60000000000)
 #define REAP_WAIT_NS    (10 * LEASE_NS_PER_MS)
 #define DEATH_REPEAT_NS (200 * LEASE_NS_PER_MS)
-
-static void on_line(void *userdata, const char *line)
-{
-    const struct watched_tree *t = userdata;
-
-    log_info("controller-output", "The controller printed a line", NULL, "lease=%s line=%s",
-             t->sidecar->config->name, LOG_QUOTE(line));
-}
-
-static void on_output(void *userdata)
-{
-    struct watched_tree *t = userdata;
-    struct sidecar *sc = t->sidecar;
-    uint64_t now = clocks_boot_ns();
-
-    if (now - sc->controller.output_since_ns >= MINUTE_NS) {
-        sc->controller.output_since_ns = now;
-        for (unsigned i = 0; i < TREE_MAX; i++) {
-            hook_output_forward_tail(&sc->controller.trees[i].output);
-            sc->controller.trees[i].output.lines = 0;
-        }
-    }
-    int fd = t->child.out_fd;
-
-    loop_unwatch(sc->loop, fd); /* before the read may close fd: its number may be reused at once */
-    hook_output_read(&t->output, &t->child.out_fd);
-    if (t->child.out_fd >= 0)
-        loop_watch(sc->loop, t->child.out_fd, on_output, t);
-}
-
-static void log_last_lines(struct watched_tree *t)
-{
-    if (t->child.out_fd >= 0)
-        loop_unwatch(t->sidecar->loop, t->child.out_fd);
-    hook_output_drain(&t->output, &t->child.out_fd);
-    hook_output_flush(&t->output);
-}
-
-/*
- * Logs the last output as soon as the main process has died. Its workers may go on printing, and would push
- * those lines out of the buffer.
- */
-static void log_last_lines_of_main(struct sidecar *sc)
-{
-    for (struct watched_tree *t = sc->controller.trees; t < sc->controller.trees + TREE_MAX; t++) {
-        if (t->child.out_fd < 0 || t->main_end_logged)
-            continue;
-        t->main_end_logged = true;
-        log_last_lines(t);
-        if (t->child.out_fd >= 0)
-            loop_watch(sc->loop, t->child.out_fd, on_output, t);
-    }
-}
 
 static void close_tree(struct watched_tree *t)
 {
     struct sidecar *sc = t->sidecar;
 
-    log_last_lines(t);
     if (t->child.pidfd >= 0)
         loop_unwatch(sc->loop, t->child.pidfd);
     if (t->child.pid > 0)
         waitpid(t->child.pid, NULL, WNOHANG);
-    const int fds[] = {t->child.out_fd, t->child.pidfd, t->child.report_fd};
+    const int fds[] = {t->child.pidfd, t->child.report_fd};
 
     for (unsigned i = 0; i < ARRAY_SIZE(fds); i++)
         if (fds[i] >= 0)
@@ -117,13 +62,10 @@ static void on_tree_end(void *userdata)
 
 static void watch_tree(struct watched_tree *t)
 {
-    t->output = (struct hook_output){.line_fn = on_line, .userdata = t};
     loop_watch(t->sidecar->loop, t->child.pidfd, on_tree_end, t);
-    if (t->child.out_fd >= 0)
-        loop_watch(t->sidecar->loop, t->child.out_fd, on_output, t);
 }
 
-/* Watches a process tree that the previous sidecar started. The tree's output ended with that sidecar. */
+/* Watches a process tree that the previous sidecar started. */
 static void adopt_tree(struct sidecar *sc, unsigned part)
 {
     struct watched_tree *t = &sc->controller.trees[part];
@@ -166,7 +108,6 @@ static void watch_main(void *userdata)
     } else if (process_main_died(sc->config->run_dir)) {
         /* Repeat the report later: the core ignores it until this member leads. */
         loop_set_timer(sc->loop, TIMER_MAIN_PROCESS, DEATH_REPEAT_NS, watch_main, sc);
-        log_last_lines_of_main(sc);
         queue_part_ended(sc);
     } else if ((fd >= 0 || process_read_main(sc->config->run_dir) != main_ref) &&
                controller_watch_any_left(sc)) {

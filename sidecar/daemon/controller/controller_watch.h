@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Watches the process trees (controller/proc/tree.h) that the last promote hook started. Notices their end at
- * once, and logs their output.
+ * once.
  *
  * All functions run in the event loop's thread, and none blocks.
  */
@@ -14,13 +14,10 @@ struct watched_tree {
     struct sidecar *sidecar;
     struct child child; /* the outer supervisor; pidfd -1: none; pid 0: an earlier sidecar started it */
     uint64_t outer;     /* pid and start time of the outer supervisor */
-    struct hook_output output;
-    bool main_end_logged;
 };
 
 struct controller_watch {
-    uint64_t output_since_ns; /* start of the current minute, for the limit on logged lines */
-    int main_fd;              /* pidfd of the main process (controller/process.h); -1: none */
+    int main_fd; /* pidfd of the main process (controller/process.h); -1: none */
     struct watched_tree trees[TREE_MAX];
 };
 

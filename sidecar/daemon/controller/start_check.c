@@ -92,18 +92,8 @@ static bool has_process_record(const struct config *c)
 
 /* ---------------------------------------------------------------- programs */
 
-static bool log_unwritable(const char *path, struct problem *ret)
-{
-    int r = fsio_check_writable(path);
-
-    return r < 0 && problem_set(ret,
-                                "the controller's log %s cannot be written: %s\n"
-                                "move it away, or repair its directory",
-                                path, strerror(-r));
-}
-
 /*
- * Checks the log file and the program of controller_command. It skips what it cannot judge: our hook
+ * Checks the program of controller_command. It skips what it cannot judge: our hook
  * hooks/process ignores the command if process.conf exists, and needs a shell for a name with special
  * characters.
  */
@@ -116,8 +106,6 @@ static bool command_would_fail(const struct config *c, struct problem *ret)
 
     if (access(conf, F_OK) == 0)
         return false;
-    if (log_unwritable(FSIO_PATH(c->run_dir, RUN_CONTROLLER_LOG), ret))
-        return true;
     if (length == 0 || !strchr(" \t", line[length]))
         return false;
     snprintf(program, sizeof program, "%.*s", (int)length, line);

@@ -157,6 +157,8 @@ static void name_controller_log(const struct sidecar *sc, char log[DETAIL_TEXT_S
                path[0] == '/') {
         path[strcspn(path, "\n")] = '\0';
         utf8_copy(log, DETAIL_TEXT_SIZE, path);
+    } else if (!getenv("INVOCATION_ID") && fsio_exists(FSIO_PATH(sc->config->run_dir, RUN_CONTROLLER_LOG))) {
+        utf8_copy(log, DETAIL_TEXT_SIZE, FSIO_PATH(sc->config->run_dir, RUN_CONTROLLER_LOG));
     }
 }
 

@@ -254,10 +254,8 @@ static void log_write_error(struct sidecar *sc, const char *path, int error)
     log_warning("status",
                 "Cannot write the status file. The lease is not affected. On this host, status and check "
                 "show old data and cannot tell whether the sidecar runs",
-                full ? "Free some space in run_dir. If controller.log grows there, set LOG of the process "
-                       "hook to another file"
-                     : "Fix run_dir",
-                "lease=%s path=%s error=\"%s\"", sc->config->name, path, strerror(-error));
+                full ? "Free some space in run_dir" : "Fix run_dir", "lease=%s path=%s error=\"%s\"",
+                sc->config->name, path, strerror(-error));
 }
 
 /* One line in `systemctl status`. */

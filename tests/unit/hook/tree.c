@@ -162,6 +162,9 @@ static void test_controller_survives_output_without_reader(void **state)
             text[0] = '\0';
     assert_string_equal(text, "0\n");
     assert_int_equal(tree_probe_all(base_dir), TREE_RUNNING);
+    for (int i = 0; i < 1000 && strcmp(text, "20000\n") != 0; i++, poll(NULL, 0, 5))
+        fsio_read_end(FSIO_PATH(base_dir, "controller.log"), text, sizeof "20000\n");
+    assert_string_equal(text, "20000\n");
     assert_int_equal(kill_trees(), TREE_STOPPED);
 }
 
@@ -177,15 +180,16 @@ static void test_output_does_not_delay_kill(void **state)
     int unread = 0;
 
     (void)state;
-    write_hook("floods", "sleep 600 & echo $!");
+    write_hook("floods", "echo $$; exec sleep 600");
     tree_remove_records(base_dir);
     assert_int_equal(start_or_run(HOOK_PROMOTE, "floods", 5 * S, &last_run, append_output), HOOK_PENDING);
-    while (hook_dispatch(&last_run) == HOOK_PENDING)
+    while (hook_dispatch(&last_run) == HOOK_PENDING && !output[0])
         poll(NULL, 0, 1);
     assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
     snprintf(path, sizeof path, "/proc/%d/fd/1", atoi(output));
-    int pipe_fd = open(path, O_RDWR | O_CLOEXEC), forwarded = last_run.trees[0].out_fd;
+    int pipe_fd = open(path, O_RDWR | O_CLOEXEC), forwarded = last_run.child.out_fd;
 
+    assert_int_equal(fcntl(forwarded, F_SETPIPE_SZ, sizeof flood), sizeof flood);
     assert_int_equal(fcntl(pipe_fd, F_SETPIPE_SZ, sizeof flood), sizeof flood);
     assert_int_equal(fcntl(forwarded, F_SETOWN, pidref_pid(tree.supervisor)), 0);
     assert_int_equal(fcntl(forwarded, F_SETSIG, TREE_KILL_SIGNAL), 0);
