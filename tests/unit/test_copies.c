@@ -264,6 +264,25 @@ static void test_only_this_host_names_the_owner_of_the_directory(void **state)
     assert_int_equal(owner_after_making(directory, "bin", dir, true), 0);
 }
 
+static void test_numeric_owner_gets_its_group_as_root(void **state)
+{
+    static const unsigned rows[][2] = {{4, 65534} /* the user sync */, {54321, 54321}};
+    const char *directory = FSIO_PATH("/run", basename(dir));
+    struct hook_scripts scripts = {0};
+    struct stat st;
+
+    (void)state;
+    format_text(scripts.pid_file, sizeof scripts.pid_file, "%.200s/pid", directory);
+    rmdir(directory);
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        format_text(scripts.pid_dir_owner, sizeof scripts.pid_dir_owner, "%u", rows[i][0]);
+        assert_true(pid_directory_provide(&scripts, dir, false));
+        assert_int_equal(stat(directory, &st) + rmdir(directory), 0);
+        assert_int_equal(st.st_uid, rows[i][0]);
+        assert_int_equal(st.st_gid, rows[i][1]);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -280,6 +299,7 @@ int main(void)
         TEST(test_identity_of_0_5_0_still_proves_a_copy),
         TEST(test_shell_of_a_failed_start_hides_no_copy),
         TEST(test_only_this_host_names_the_owner_of_the_directory),
+        TEST(test_numeric_owner_gets_its_group_as_root),
     };
 
     umask(022);

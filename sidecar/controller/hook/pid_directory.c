@@ -1,6 +1,7 @@
 #include "controller/hook/pid_directory.h"
 
 #include <errno.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -43,6 +44,18 @@ static void keep_owner(const char *state_dir, const char *directory, const struc
         fsio_replace(path, text, strlen(text), 0600, true); /* after a failure, the next call tries again */
 }
 
+/* A number that no user has gets the group with the same number, as useradd would give it. */
+static int find_number(uid_t uid, struct user *ret)
+{
+    char buffer[4096];
+    struct passwd entry, *found = NULL;
+    int error = getpwuid_r(uid, &entry, buffer, sizeof buffer, &found);
+
+    ret->uid = uid;
+    ret->gid = found ? entry.pw_gid : uid;
+    return -error;
+}
+
 /* -ENODATA: nothing names the owner. After another error there may be one, so root must not replace it. */
 static int find_owner(const struct hook_scripts *s, const char *state_dir, const char *directory,
                       struct user *ret)
@@ -54,7 +67,7 @@ static int find_owner(const struct hook_scripts *s, const char *state_dir, const
     int length = 0;
 
     if (name[0])
-        return sscanf(name, "%u%c", &ret->uid, &(char){0}) == 1 ? 0 : user_find(name, ret);
+        return sscanf(name, "%u%c", &uid, &(char){0}) == 1 ? find_number(uid, ret) : user_find(name, ret);
     int r = fsio_read(FSIO_PATH(state_dir, OWNER_FILE), kept, sizeof kept, NULL);
 
     if (r < 0)
