@@ -56,7 +56,7 @@ const struct option_row option_rows[] = {
     {"controller_exclude", OPTION_UNITS, OPTION_RELOADABLE | OPTION_SETUP, FIELD(controller_exclude), "", 0,
      0, "units that are tied to the controller, but may run on every host",
      .flag = {"exclude-unit", "UNIT", GROUP_CONTROLLER, RULE_REFUSE,
-              "a unit that is tied to the controller, but may run on every host"}},
+              "a unit that is tied to the controller, but runs on every host; can be repeated"}},
     {"controller_accept_risk", OPTION_BOOL, OPTION_RELOADABLE | OPTION_SETUP, FIELD(controller_accept_risk),
      "false", 0, 0, "true: enable accepts units whose stop it cannot prove; their work may run twice",
      .flag = {"accept-risk", NULL, GROUP_RISK, RULE_REFUSE,

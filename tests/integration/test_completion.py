@@ -61,6 +61,11 @@ def test_given_option_is_not_offered_again():
     assert "--watch" in offered and not {"--config", "--lease", "--long"} & set(offered)
 
 
+@pytest.mark.parametrize("option", ["--unit", "--sync", "--endpoint", "--exclude-unit", "--floating-ip"])
+def test_option_that_can_be_repeated_is_offered_again(option):
+    assert option in complete("enable", option, "x", "--")
+
+
 def test_file_names_are_completed(tmp_path):
     (tmp_path / "a.conf").touch()
     (tmp_path / "a dir").mkdir()
