@@ -1,7 +1,10 @@
 ---
-- name: Create the lease, or add synced paths
-  ansible.builtin.command:
-    argv: "{{ galera_lease_enable + ([] if galera_lease_first.configured else galera_lease_first_flags) }}"
+# The module command would expand $NAME and ~ in each argument. Only ansible-core 2.16 can turn that off.
+- name: Create the lease, or add synced paths  # noqa: command-instead-of-shell
+  ansible.builtin.shell:
+    cmd: >-
+      {{ (galera_lease_enable + ([] if galera_lease_first.configured else galera_lease_first_flags))
+         | map('quote') | join(' ') }}
   register: galera_lease_added
   when: galera_lease_creates or (galera_lease_host.configured and galera_lease_sync | length > 0)
   check_mode: false
@@ -37,9 +40,9 @@
         dest: "{{ galera_lease_config }}"
         validate: galera-lease run --print-config --config %s
 
-    - name: Start or reload the sidecar
-      ansible.builtin.command:
-        argv: "{{ galera_lease_enable }}"
+    - name: Start or reload the sidecar  # noqa: command-instead-of-shell
+      ansible.builtin.shell:
+        cmd: "{{ galera_lease_enable | map('quote') | join(' ') }}"
       register: galera_lease_run
       check_mode: false
       changed_when: galera_lease_run.rc == 0 and (galera_lease_run.stdout | from_json).changed

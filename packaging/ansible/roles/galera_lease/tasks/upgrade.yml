@@ -4,9 +4,11 @@
   vars:
     galera_lease_outdated: "{{ galera_lease_hosts | selectattr('old_build') | list }}"
 
-- name: Upgrade the schema
-  ansible.builtin.command:
-    argv: "{{ ['galera-lease', 'init', '--json', '--lease', galera_lease_name] + galera_lease_init_flags }}"
+- name: Upgrade the schema  # noqa: command-instead-of-shell (command would expand $NAME in the flags)
+  ansible.builtin.shell:
+    cmd: >-
+      galera-lease init --json --lease {{ galera_lease_name | quote }}
+      {{ galera_lease_init_flags | map('quote') | join(' ') }}
   register: galera_lease_init
   when:
     - inventory_hostname == (galera_lease_hosts | selectattr('old_build') | first).name
