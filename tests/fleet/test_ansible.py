@@ -173,6 +173,22 @@ def test_role_takes_over_a_daemon_with_scripts(hosts, package, tmp_path, scripts
     app.wait_work(app.first)
 
 
+@pytest.mark.slice
+def test_role_passes_values_unchanged(hosts, package, tmp_path):
+    first = hosts.machines[0]
+    command, pattern = """sh -c 'exec sleep 9996' "$HOME" ~ a\\ b""", "$HOME*"
+    first.run("mkdir -p /srv/values")
+    lease = {"name": "values", "package": "", "units": [], "settings": {}, "command": command}
+    try:
+        ansible = Ansible(hosts, package, tmp_path)
+        ansible.play("--limit=h1", sync=["/srv/values"], sync_exclude=[pattern], **lease)
+        ansible.play("--limit=h1", fails=True, **{**lease, "command": "sleep 9995"})
+        config = (first.root / "etc/galera-lease/values.conf").read_text()
+        assert json.dumps(command) in config and json.dumps(pattern) in config
+    finally:
+        first.run("galera-lease disable --lease values; rm -rf /etc/galera-lease/values.* /srv/values")
+
+
 @releases.each((releases.THIRD, releases.FOURTH, releases.FIFTH, releases.LATEST), in_ci=())
 def test_role_upgrades_a_release_with_one_handover(ansible, hosts, release):
     """The same run adds synced files and a floating IP, which 0.2.0 does not know."""

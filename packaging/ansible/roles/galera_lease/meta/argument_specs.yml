@@ -15,7 +15,9 @@ argument_specs:
         type: list
         elements: str
       galera_lease_command:
-        description: Or the command that runs the controller in the foreground.
+        description: >-
+          Or the command that runs the controller in the foreground. To change it later, put
+          controller_command into galera_lease_settings.
         type: str
       galera_lease_sync:
         description: Paths that move with the lease. The role adds paths, and never removes one.

@@ -42,7 +42,12 @@
 
     - name: Start or reload the sidecar  # noqa: command-instead-of-shell
       ansible.builtin.shell:
-        cmd: "{{ galera_lease_enable | map('quote') | join(' ') }}"
+        cmd: "{{ (galera_lease_enable + galera_lease_same_command) | map('quote') | join(' ') }}"
+      vars:
+        # enable refuses another command than the lease has. Otherwise the play would ignore a new one.
+        galera_lease_same_command: >-
+          {{ ['--command', galera_lease_command]
+             if galera_lease_command and 'controller_command' not in galera_lease_settings else [] }}
       register: galera_lease_run
       check_mode: false
       changed_when: galera_lease_run.rc == 0 and (galera_lease_run.stdout | from_json).changed
