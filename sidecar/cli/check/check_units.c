@@ -141,10 +141,44 @@ static void check_shape(const struct check_facts *facts, struct findings *f)
             "controller_unit has changed since the sidecar started: it would not stop the new units");
 }
 
+/*
+ * After `disable`, the last member runs the controller without the lease, and the others block their units.
+ * True: this host has left in one of those ways, so the rules for a member do not apply.
+ */
+static bool check_departure(const struct check_facts *facts, struct findings *f)
+{
+    const struct host_facts *h = &facts->host;
+    const struct database_facts *d = &facts->database;
+    const struct unit_facts *first = &h->units[0];
+
+    if (h->sidecar_running || h->status_unknown || h->service_enabled || first->gated)
+        return false;
+    if (first->blocked && !first->needs_reload) {
+        findings_add(f, FINDING_OK, "unit", first->name, NULL,
+                     "this host has left the lease, and the controller's unit is blocked here");
+        for (size_t i = 0; i < h->unit_count; i++)
+            check_active_without_lease(h, &h->units[i], f);
+        return true;
+    }
+    if (h->unit_count > 0 && h->service_installed && !d->lease_found &&
+        !(d->connected && facts_know(facts, FACTS_PART_LEASE))) {
+        findings_add(f, FINDING_SKIP, "unit", first->name, NULL,
+                     "the lease cannot be read, so it is unknown whether the unit may run here without it");
+        return true;
+    }
+    if (!d->lease_found || !d->row.retired || strcmp(d->row.retired_by, facts->config->member) != 0)
+        return false;
+    findings_add(f, FINDING_OK, "unit", NULL, NULL,
+                 "this host has retired the lease, so the controller may run here without it");
+    return true;
+}
+
 void check_units(const struct check_facts *facts, struct findings *f)
 {
     const struct host_facts *h = &facts->host;
 
+    if (check_departure(facts, f))
+        return;
     for (size_t i = 0; i < h->unit_count; i++) {
         const struct unit_facts *u = &h->units[i];
 

@@ -158,6 +158,7 @@ struct unit_facts {
     char name[UNIT_NAME_SIZE];
     char file_state[64], active_state[64]; /* as systemctl is-enabled and is-active say; empty: not known */
     bool gated;                            /* its drop-in lets only the lease start it */
+    bool blocked;                          /* disable has written a drop-in that forbids each start */
     bool needs_reload;                     /* systemd has not read its newest files */
     bool outdated;                         /* enable would write another drop-in */
     bool lacks_spare;                      /* see drop_in_has_spare() */

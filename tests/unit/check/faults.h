@@ -300,6 +300,20 @@ FAULT(unit_runs_on_follower, set_role_and_unit_activity("follower", "active"))
 FAULT(unit_activating_on_follower, set_role_and_unit_activity("follower", "activating"))
 FAULT(unit_runs_without_sidecar, set_role_and_unit_activity("leader", "active");
       facts.host.sidecar_running = false)
+static void leave_lease(const char *state)
+{
+    set_role_and_unit_activity("", state);
+    config.driver = DRIVER_UNIT;
+    facts.host.sidecar_running = facts.host.service_enabled = false;
+    facts.host.service_installed = true;
+}
+FAULT(unit_blocked, leave_lease("inactive"); facts.host.units[0].blocked = true)
+FAULT(unit_blocked_and_active, leave_lease("active"); facts.host.units[0].blocked = true)
+FAULT(unit_retired_by_other, leave_lease("active"); facts.database.row.retired = true;
+      strcpy(facts.database.row.retired_by, "other"))
+FAULT(unit_retired_here, unit_retired_by_other(); strcpy(facts.database.row.retired_by, config.member))
+FAULT(unit_maybe_retired, leave_lease("active");
+      facts.database.connected = facts.database.lease_found = false)
 FAULT(unit_runs_on_leader, set_role_and_unit_activity("leader", "active"))
 FAULT(unit_runs_with_stale_status, set_role_and_unit_activity("leader", "active"); run_dir_full())
 FAULT(unit_in_run, unit_disabled(); facts.host.units[0].is_volatile = true)
