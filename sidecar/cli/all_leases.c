@@ -250,7 +250,7 @@ static int step_down_all(const struct cli_verb *v, struct cli_options *o, const 
         start_run(v->run, o, found->gl_pathv[i], &moves[i]);
         await_run(v, &moves[i]);
         terminal_copy(moves[i].error_fd, STDERR_FILENO);
-        code = moves[i].code == CLI_TIMEOUT ? CLI_TIMEOUT : code;
+        code = moves[i].code == CLI_TIMEOUT || moves[i].code == CLI_FAILED ? moves[i].code : code;
     }
     find_held_here(v, o, found, after);
     if (print_left(after, count, o->json) > 0)

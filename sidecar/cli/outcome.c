@@ -6,8 +6,10 @@
 #include <unistd.h>
 
 #include "cli/listing.h"
+#include "cli/membership.h"
 #include "database/blocking/report_read.h"
 #include "report/handover.h"
+#include "report/member_status.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -16,10 +18,12 @@
 #include "util/wait.h"
 
 #define POLL_NS        (50 * NS_PER_MS)
-#define HISTORY_LAG_NS LEASE_NS_PER_S        /* the history may show a new leader this late */
-#define QUERY_DIVISOR  3                     /* one query gets a third of the time left */
-#define QUERY_MIN_NS   LEASE_NS_PER_S        /* minimum for one query */
-#define QUERY_MAX_NS   (10 * LEASE_NS_PER_S) /* maximum for one query */
+#define HISTORY_LAG_NS LEASE_NS_PER_S          /* the history may show a new leader this late */
+#define SETTLE_MIN_NS  (500 * LEASE_NS_PER_MS) /* a process passes its check as soon as it exists */
+#define SETTLE_MAX_NS  LEASE_NS_PER_S          /* for the result of the first check */
+#define QUERY_DIVISOR  3                       /* one query gets a third of the time left */
+#define QUERY_MIN_NS   LEASE_NS_PER_S          /* minimum for one query */
+#define QUERY_MAX_NS   (10 * LEASE_NS_PER_S)   /* maximum for one query */
 
 /* How long to wait for a member to publish why its claim failed. It first runs a rehearsal to find out. */
 #define CAUSE_WAIT_NS    (4 * LEASE_NS_PER_S)
@@ -108,26 +112,96 @@ static void progress_clear(struct progress *p)
     p->next_ns = 0;
 }
 
-/* Waits until a member leads. false: the leader can no longer be read. */
-static bool await_successor(const struct outcome_wait *w, struct blocking_successor *ret)
+/* ---------------------------------------------------------------- a start */
+
+const struct rows_member *start_find_failed(const struct rows_member *members, size_t count,
+                                            uint64_t after_epoch)
+{
+    const struct rows_member *first = NULL;
+
+    for (const struct rows_member *m = members; m < members + count; m++)
+        if (m->detail.start.result == START_FAILED && m->detail.start.epoch > after_epoch &&
+            (!first || m->detail.start.epoch < first->detail.start.epoch))
+            first = m;
+    return first;
+}
+
+int start_print_failure(const struct rows_member *m)
+{
+    const struct member_start *start = &m->detail.start;
+
+    return output_fail(CLI_FAILED,
+                       "the controller's start has failed on %s: %s\n"
+                       "      do: correct that%s%s. The members keep trying: {list} shows who leads",
+                       m->member.name, start->cause, start->log[0] ? ". That host names its log: " : "",
+                       start->log);
+}
+
+bool start_has_settled(const struct config *c, const struct rows_member *members, size_t count,
+                       const char *leader, uint64_t *since_ns)
+{
+    bool is_checked = false;
+
+    *since_ns = *since_ns ?: clocks_boot_ns();
+    uint64_t watched_ns = clocks_boot_ns() - *since_ns;
+
+    for (const struct rows_member *m = members; m < members + count; m++)
+        if (strcmp(m->member.name, leader) == 0)
+            is_checked = rows_member_has_role(m, "leader") && !member_status_unproven(m);
+    return watched_ns >= SETTLE_MAX_NS ||
+           (is_checked && (!config_driver(c)->passes_check_at_once || watched_ns >= SETTLE_MIN_NS));
+}
+
+/* ---------------------------------------------------------------- the outcome */
+
+enum awaited { AWAITED_UNREADABLE, AWAITED_LEADER_OR_NONE, AWAITED_FAILED_START };
+
+static int read_successor_and_members(const struct outcome_wait *w, struct blocking_successor *ret,
+                                      struct membership_rows *ret_members, struct blocking_error *ret_error)
+{
+    uint64_t left_ns = blocking_time_left_ns(*w->db), began_ns = clocks_boot_ns();
+    int r = blocking_read_successor(*w->db, w->request_id, query_limit_ns(w), ret, ret_error);
+
+    blocking_set_timeout(*w->db, query_limit_ns(w));
+    if (r == 0)
+        r = blocking_read_members(*w->db, false, w->config->name, &ret_members->list, &ret_members->count,
+                                  ret_error);
+    blocking_set_timeout(*w->db, sub_u64(left_ns, clocks_boot_ns() - began_ns));
+    return r;
+}
+
+/* Waits until a member leads, or a start has failed. Prints that failure. */
+static enum awaited await_successor(const struct outcome_wait *w, struct blocking_successor *ret)
 {
     const struct wait wait = wait_until(w->until_ns, POLL_NS);
-    uint64_t history_until = UINT64_MAX;
+    uint64_t leads_since_ns = 0;
 
     for (;;) {
+        _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
         struct blocking_error error = {0};
-        int r = blocking_read_successor(*w->db, w->request_id, query_limit_ns(w), ret, &error);
-        uint64_t now = clocks_boot_ns();
-        bool leads = r == 0 && ret->member[0];
+        int r = read_successor_and_members(w, ret, &members, &error);
 
         if (r != 0 && !reconnect(w, error.endpoint))
-            return false;
-        if (leads && history_until == UINT64_MAX)
-            history_until = now + HISTORY_LAG_NS;
-        if (r != 0)
+            return AWAITED_UNREADABLE;
+        if (r != 0) {
             wait_pause(POLL_NS); /* the new connection gets a try, also after the deadline */
-        else if ((leads && (ret->in_history || now >= history_until)) || !wait_again(&wait))
-            return true;
+            continue;
+        }
+        const struct rows_member *failed =
+            ret->from_epoch_known ? start_find_failed(members.list, members.count, ret->from_epoch) : NULL;
+
+        if (failed) {
+            *ret = (struct blocking_successor){0};
+            start_print_failure(failed);
+            return AWAITED_FAILED_START;
+        }
+        bool leads =
+            ret->member[0] &&
+            start_has_settled(w->config, members.list, members.count, ret->member, &leads_since_ns) &&
+            (ret->in_history || clocks_boot_ns() >= leads_since_ns + HISTORY_LAG_NS);
+
+        if (leads || !wait_again(&wait))
+            return AWAITED_LEADER_OR_NONE;
     }
 }
 
@@ -142,20 +216,24 @@ static void read_downtime(const struct outcome_wait *w, const char *previous, st
         session_print_error("warning: cannot read the downtime", r, &error);
 }
 
-static void await_and_print_successor(const struct outcome_wait *w, const char *previous,
+/* False: the start has failed. */
+static bool await_and_print_successor(const struct outcome_wait *w, const char *previous,
                                       struct blocking_successor *ret)
 {
     const char *stopped =
         previous[0] ? "the old controller is stopped, but " : ""; /* else the lease was free */
+    enum awaited awaited = await_successor(w, ret);
 
-    if (!await_successor(w, ret)) {
+    if (awaited == AWAITED_FAILED_START)
+        return false;
+    if (awaited == AWAITED_UNREADABLE) {
         output_error("%sthe new leader cannot be read: see {list}", stopped);
-        return;
+        return true;
     }
     if (!ret->member[0]) {
         output_error("%sno new leader is seen yet: {list} will show the new leader", stopped);
         successor_explain_none(*w->db, w->config);
-        return;
+        return true;
     }
     /* A gap longer than the time since the request means that the hosts' clocks differ too much. */
     ret->gap_known = ret->gap_known && ret->gap_ms <= (clocks_boot_ns() - w->requested_ns) / LEASE_NS_PER_MS;
@@ -163,9 +241,10 @@ static void await_and_print_successor(const struct outcome_wait *w, const char *
         read_downtime(w, previous, ret);
     if (!w->options->json)
         successor_print(ret, previous);
+    return true;
 }
 
-/* A handover has succeeded once the old controller is stopped, whoever leads next. */
+/* A handover has succeeded once the old controller is stopped, and no start has failed. */
 static int handover_exit_code(const struct outcome_wait *w, const char *previous,
                               const struct blocking_successor *s)
 {
@@ -202,11 +281,14 @@ static int print_outcome(const struct outcome_wait *w, const char *claimed_by, c
     }
     if (!done && strstr(outcome, ACTION_UNREHEARSED_TEXT))
         output_error("{list} shows the remedy. To try anyway, add --ignore-rehearsal");
-    if (done && w->action->stops_controller)
-        await_and_print_successor(w, claimed_by, &successor);
+    bool start_failed =
+        done && w->action->stops_controller && !await_and_print_successor(w, claimed_by, &successor);
+
     if (w->options->json)
         r = print_json(w->request_id, claimed_by, outcome,
                        done && w->action->stops_controller ? &successor : NULL);
+    if (start_failed)
+        return CLI_FAILED;
     if (done && r == CLI_OK && w->action->stops_controller && !w->action->hands_over)
         return restart_exit_code(claimed_by, &successor);
     if (done && r == CLI_OK && w->action->hands_over)
@@ -394,12 +476,10 @@ void successor_explain_none(struct blocking *db, const struct config *c)
 }
 
 /* NULL: the member's row shows no cause. */
-static const char *find_cause(const struct rows_member *m, uint64_t from_epoch, char *buf, size_t size)
+static const char *find_cause(const struct rows_member *m, char *buf, size_t size)
 {
     struct conditions all;
 
-    if (m->detail.start.result == START_FAILED && m->detail.start.epoch > from_epoch)
-        return format_text(buf, size, "Its start has failed: %s", m->detail.start.cause);
     if (rows_member_has_role(m, "ended"))
         return "Its sidecar has ended.";
     member_detail_conditions(&m->detail, &all);
@@ -427,7 +507,7 @@ void successor_explain_miss(struct blocking *db, const struct config *c, const s
             break;
         for (size_t i = 0; i < count; i++)
             if (strcmp(members[i].member.name, target) == 0)
-                cause = find_cause(&members[i], s->from_epoch, text, sizeof text);
+                cause = find_cause(&members[i], text, sizeof text);
         if (cause) {
             output_error("%s leads, not %s: %s", s->member, target, cause);
             return;

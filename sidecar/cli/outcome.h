@@ -21,6 +21,22 @@ int outcome_await(const struct outcome_wait *wait);
 /* For --no-wait: only reports that the request is written. */
 int outcome_print_pending(const struct cli_options *options, uint64_t request);
 
+/* ---------------------------------------------------------------- a start */
+
+/* The member with the first failed start above @after_epoch. NULL: none. */
+const struct rows_member *start_find_failed(const struct rows_member *members, size_t count,
+                                            uint64_t after_epoch);
+
+/* On stderr. Returns CLI_FAILED. */
+int start_print_failure(const struct rows_member *member);
+
+/*
+ * Has the controller of @leader been watched for long enough? A program that cannot work often ends just
+ * after its promote hook. This takes a second at most. *@since_ns begins as 0.
+ */
+bool start_has_settled(const struct config *config, const struct rows_member *members, size_t count,
+                       const char *leader, uint64_t *since_ns);
+
 /* ---------------------------------------------------------------- the next leader */
 
 /*

@@ -33,10 +33,11 @@ struct driver {
     bool prints_no_secret; /* the last line of a failed start may go into the database */
     bool fits_sandbox;     /* no program of the user would inherit the sidecar's sandbox (sandbox.h) */
     bool takes_run_as;
-    bool starts_once;   /* `run -- COMMAND` (R38) */
-    bool can_recycle;   /* it takes the option controller_recycles (R9.4) */
-    bool finds_copies;  /* the members search their hosts for copies of its daemon (R13.5) */
-    bool has_conf_file; /* without @option, the hook reads the controller from its own file */
+    bool passes_check_at_once; /* a program that has just been started counts as running */
+    bool starts_once;          /* `run -- COMMAND` (R38) */
+    bool can_recycle;          /* it takes the option controller_recycles (R9.4) */
+    bool finds_copies;         /* the members search their hosts for copies of its daemon (R13.5) */
+    bool has_conf_file;        /* without @option, the hook reads the controller from its own file */
     /* The user's script starts a daemon, and the check also finds a daemon that ran before the sidecar. */
     bool has_start_script;
     bool

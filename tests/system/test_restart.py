@@ -93,4 +93,5 @@ def test_restart_fails_if_another_member_takes_over(group):
     start_leader(leader)
     start_follower(other)
     done = leader.cli("restart")
-    assert done.returncode == 1 and "did not start on m1 again, and m2 leads" in done.stderr, done
+    assert done.returncode == 1 and "start has failed on m1" in done.stderr, done
+    assert group.wait_leader(10) is other

@@ -124,9 +124,26 @@ def test_switchover_is_refused_if_its_target_watches_for_a_whole_hold(group):
 
 
 @pytest.mark.slice
-def test_switchover_names_another_member_that_leads(group):
+def test_switchover_ends_with_a_failed_start(group):
     leader, broken = group.add(1), group.add(2)
     broken.hook["promote"] = hook_script(broken, "promote", "exit 1\n")
     start_members(group)
     done = leader.cli("switchover", "--to", "m2")
-    assert done.returncode == 0 and "m1 leads, not m2: Its start has failed" in done.stderr, done
+    assert done.returncode == 1 and "start has failed on m2: the promote hook" in done.stderr, done
+
+
+@pytest.mark.parametrize("verb", ["restart", "step-down", "start"])
+def test_verb_ends_when_the_command_ends_at_once(group, verb):
+    member = group.add(1)
+    program = use_controller_command(member)
+    group.init()
+    start_leader(member)
+    broken = member.dir / "broken"
+    broken.write_text("#!/bin/sh\nsleep 0.1; exit 7\n")
+    broken.chmod(0o755)
+    broken.rename(program)
+    if verb == "start":
+        assert member.cli("stop", "--reason", "test").returncode == 0
+    done = member.cli(verb)
+    assert done.returncode == 1 and "leads" not in done.stdout, done
+    assert "start has failed on m1: the controller ended: exit status 7" in done.stderr, done

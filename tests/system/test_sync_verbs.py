@@ -112,6 +112,17 @@ def test_restore_on_a_follower_happens_once(synced_pair):
     assert content(leader) == "a=3\n" and not files(leader)["restore_asked"]
 
 
+@pytest.mark.slice
+def test_restore_ends_with_a_failed_start(group):
+    m = add_member(group, 1)
+    m.hook["promote"] = hook_script(m, "promote", f'[ $GALERA_LEASE_EPOCH = 1 ] && exec "{m.hook["promote"]}"\n')
+    write(m, "etc/a.cnf", "a=1\n")
+    start_synced(m)
+    write_and_store(m, "etc/a.cnf", "a=2\n")
+    assert "start has failed on m1: the promote hook" in files(m, "restore", 1, code=1)
+    assert content(m) == "a=1\n"
+
+
 def test_restore_ends_a_crash_loop(group):
     first, second = (add_member(group, i, restarts=1, start_timeout="1s") for i in (1, 2))
     for m in (first, second):

@@ -3,6 +3,8 @@
 #include <mysqld_error.h>
 
 #include "cli/files/job.h"
+#include "cli/membership.h"
+#include "cli/outcome.h"
 #include "database/sql/sync_sql.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -18,9 +20,10 @@
 
 struct restore {
     struct files_job *job;
-    uint64_t epoch;      /* of the lease when we asked */
-    uint64_t last_event; /* before that */
-    uint64_t request;    /* the restart; 0: none */
+    uint64_t epoch;        /* of the lease when we asked */
+    uint64_t failed_epoch; /* of the last start that has failed without applying the snapshot */
+    uint64_t last_event;   /* before that */
+    uint64_t request;      /* the restart; 0: none */
     struct sync_selection only;
     bool restored, ended_backoff, warned;
     char refusal[ROWS_TEXT_MAX + 1];                          /* of the restart; empty: none */
@@ -207,9 +210,56 @@ static bool restart_was_refused(struct restore *t)
     return true;
 }
 
+/* Waits for the result of the start that has applied the snapshot. */
+static int await_start(const struct restore *t)
+{
+    const struct files *f = &t->job->files;
+    const struct wait wait = wait_within(f->options->timeout_ns, POLL_NS);
+    uint64_t leads_since_ns = 0;
+
+    fflush(stdout);
+    do {
+        _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+
+        blocking_set_timeout(f->store.db, f->options->timeout_ns);
+        if (session_read_members(f->store.db, false, f->config->name, &members.list, &members.count) !=
+            CLI_OK)
+            break;
+        const struct rows_member *failed =
+            start_find_failed(members.list, members.count, max_u64(t->epoch, t->failed_epoch));
+
+        if (failed)
+            return start_print_failure(failed);
+        for (const struct rows_member *m = members.list; m < members.list + members.count; m++)
+            if (rows_member_has_role(m, "leader") && m->member.epoch_seen > t->epoch &&
+                start_has_settled(f->config, m, 1, m->member.name, &leads_since_ns))
+                return CLI_OK;
+    } while (wait_again(&wait));
+    output_error("warning: it is not known yet whether the controller starts: {list} shows who leads");
+    return CLI_OK;
+}
+
+/* Call while the request is open. Fails after a failed start, unless another member may still apply it. */
+static int note_failed_starts(struct restore *t, const struct membership_rows *members)
+{
+    uint64_t alive_ms = lease_timing_peer_timeout_ns(&t->job->files.config->timing) / LEASE_NS_PER_MS;
+    const struct rows_member *failed = start_find_failed(members->list, members->count, t->epoch);
+    bool another_may = false;
+
+    for (const struct rows_member *m = members->list; m < members->list + members->count; m++)
+        if (start_find_failed(m, 1, t->epoch))
+            t->failed_epoch = max_u64(t->failed_epoch, m->detail.start.epoch);
+        else if (m->seen_ms <= alive_ms && !rows_member_has_role(m, "ended"))
+            another_may = another_may || m->member.priority > 0 || m->has_takeover;
+    if (!failed || another_may)
+        return CLI_OK;
+    output_error("the snapshot is not restored yet. The request stays: the next start applies it");
+    return start_print_failure(failed);
+}
+
 /*
- * Waits until a start has applied the snapshot. It goes on after a failed start, because the request stays
- * for another host. After a refused restart it waits one more ttl: in a crash loop a start comes anyway.
+ * Waits until a start has applied the snapshot, or all have failed. After a refused restart it waits one more
+ * ttl: in a crash loop a start comes anyway.
  */
 static int await_restore(struct restore *t)
 {
@@ -220,7 +270,14 @@ static int await_restore(struct restore *t)
     bool pending = true;
 
     do {
-        if (files_read(f) != CLI_OK ||
+        _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+
+        /* The members come first: if the request is still open afterwards, their starts have not applied it.
+         */
+        blocking_set_timeout(f->store.db, o->timeout_ns);
+        if (session_read_members(f->store.db, false, f->config->name, &members.list, &members.count) !=
+                CLI_OK ||
+            files_read(f) != CLI_OK ||
             (sync_restore_pending(&f->store.stored) && !t->ended_backoff && end_later_backoff(t) != CLI_OK))
             return output_fail(
                 CLI_TIMEOUT,
@@ -234,6 +291,8 @@ static int await_restore(struct restore *t)
         if (!pending && t->member[0])
             return output_fail(CLI_FAILED, "the snapshot could not be restored on %s: %s", t->member,
                                t->text);
+        if (pending && note_failed_starts(t, &members) != CLI_OK)
+            return CLI_FAILED;
         if (pending && t->request != 0 && !t->refusal[0] && restart_was_refused(t))
             wait.until_ns = min_u64(wait.until_ns, clocks_boot_ns() + f->config->timing.ttl_ns);
     } while (wait_again(&wait));
@@ -285,5 +344,7 @@ int files_restore(struct files_job *job)
         r = end_backoff(&t, &starts);
     if (r == CLI_OK && (t.request != 0 || starts))
         r = await_restore(&t);
-    return r == CLI_OK ? print_result(&t, &row) : r;
+    if (r == CLI_OK)
+        r = print_result(&t, &row);
+    return r == CLI_OK && t.restored ? await_start(&t) : r;
 }

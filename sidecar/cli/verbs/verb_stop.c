@@ -390,6 +390,26 @@ static int verify_started(const struct block_job *job)
     return CLI_NO_LEADER;
 }
 
+/* Waits until a member leads, or a start above @after_epoch has failed. */
+static int await_start(struct block_job *job, uint64_t after_epoch)
+{
+    const struct lease_rows *s = &job->latest;
+    uint64_t leads_since_ns = 0;
+
+    while (!stays_blocked(job)) {
+        const struct rows_member *failed = start_find_failed(s->members, s->count, after_epoch);
+
+        if (failed)
+            return start_print_failure(failed);
+        if (has_leader(job) &&
+            start_has_settled(job->config, s->members, s->count, s->row.holder, &leads_since_ns))
+            break;
+        if (!wait_and_read_state(job))
+            break;
+    }
+    return verify_started(job);
+}
+
 /*
  * start --hold (R12.2). Waits for the hold, but not for a leader: the controller's schema migration may block
  * all commits, including the heartbeat that would show the leader.
@@ -452,10 +472,14 @@ int verb_start(const struct cli_options *o)
         printf("the lease %s %s\n", config.name, job.block_changed ? "is started" : "was not stopped");
         fflush(stdout);
     }
+    /* A start that was under way counts, too. */
+    bool was_starting = !job.block_changed && job.latest.row.state != LEASE_ROW_FREE;
+    uint64_t after_epoch = sub_u64(job.latest.row.version.epoch, was_starting);
+
     read_first_state(&job);
-    while (o->wait && !has_leader(&job) && !stays_blocked(&job) && wait_and_read_state(&job)) {
-    }
-    if (o->wait || !job.latest_valid || stays_blocked(&job))
+    if (o->wait)
+        r = await_start(&job, after_epoch);
+    else if (!job.latest_valid || stays_blocked(&job))
         r = verify_started(&job);
     if (o->json)
         return print_json(&job, r == CLI_OK && has_leader(&job), r);

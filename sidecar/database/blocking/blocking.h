@@ -188,10 +188,11 @@ int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_
 struct blocking_successor {
     char member[LEASE_NAME_MAX + 1]; /* "": there is no leader yet */
     uint64_t from_epoch, epoch;
-    bool in_history;      /* the history has the old controller's stop and the new one's start */
-    bool gap_known;       /* ... and gap_ms is valid */
-    uint64_t gap_ms;      /* from stop to start; each host uses its own wall clock */
-    uint64_t downtime_ms; /* the caller may store the result of blocking_read_downtime() here */
+    bool from_epoch_known; /* also without a leader */
+    bool in_history;       /* the history has the old controller's stop and the new one's start */
+    bool gap_known;        /* ... and gap_ms is valid */
+    uint64_t gap_ms;       /* from stop to start; each host uses its own wall clock */
+    uint64_t downtime_ms;  /* the caller may store the result of blocking_read_downtime() here */
 };
 /*
  * Reads who leads after @request. The query waits at most @limit_ns. A member counts as the leader as soon as

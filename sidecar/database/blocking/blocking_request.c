@@ -112,18 +112,19 @@ int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_
 
 /*
  * Columns: the new holder, its epoch, the ms between the old controller's stop and the new one's start, and
- * the old epoch. The third is -1 if the old controller never led, because its start was aborted.
+ * the old epoch. The first is NULL while no member leads. The third is -1 if the old controller never led,
+ * because its start was aborted.
  */
 #define SUCCESSOR_SQL                                                                                        \
-    "SELECT l.holder, l.epoch, "                                                                             \
+    "SELECT m.name, l.epoch, "                                                                               \
     "IF((SELECT COUNT(*) " EVENTS_SQL "e.what = 'promoting' AND e.epoch = r.epoch) > "                       \
     "(SELECT COUNT(*) " EVENTS_SQL "e.what = 'leading' AND e.epoch = r.epoch), -1, "                         \
     "TIMESTAMPDIFF(MICROSECOND, "                                                                            \
     "(SELECT MAX(e.at) " EVENTS_SQL "e.what = 'stopped' AND e.epoch = r.epoch), "                            \
     "(SELECT MIN(e.at) " EVENTS_SQL "e.what = 'leading' AND e.epoch = l.epoch)) DIV 1000), r.epoch "         \
     "FROM (SELECT id, lease, " ACTION_EPOCH_SQL " AS epoch FROM galera_lease.request) r "                    \
-    "JOIN galera_lease.lease l ON l.name = r.lease AND l.epoch > r.epoch AND l.state <> 'free' "             \
-    "JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND m.role = 'leader' "            \
+    "LEFT JOIN galera_lease.lease l ON l.name = r.lease AND l.epoch > r.epoch AND l.state <> 'free' "        \
+    "LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND m.role = 'leader' "       \
     "AND m.epoch_seen >= l.epoch WHERE r.id = %" PRIu64
 
 int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
@@ -139,8 +140,10 @@ int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limi
         return r;
     const char *member = table_text(table, 0, 0);
 
-    if (!rows_name_ok(member) || !table_u64(table, 0, 1, &ret->epoch) ||
-        !table_u64(table, 0, 3, &ret->from_epoch))
+    ret->from_epoch_known = table_u64(table, 0, 3, &ret->from_epoch);
+    if (!table_cell(table, 0, 0))
+        return BLOCKING_OK;
+    if (!rows_name_ok(member) || !table_u64(table, 0, 1, &ret->epoch) || !ret->from_epoch_known)
         return BLOCKING_MALFORMED;
     snprintf(ret->member, sizeof ret->member, "%s", member);
     ret->in_history = table_cell(table, 0, 2) != NULL;
