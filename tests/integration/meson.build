@@ -49,6 +49,7 @@ foreach name : need_new_tools + slowest + [
   'bench_table',
   'boot',
   'certificate_expiry',
+  'command_owners',
   'completion',
   'config_formats',
   'config_text',

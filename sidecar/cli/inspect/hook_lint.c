@@ -14,11 +14,14 @@
 #include "controller/hook/hook.h"
 #include "controller/hook/program.h"
 #include "controller/hook/shell_line.h"
+#include "controller/proc/user.h"
 #include "controller/systemd/command_line.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/run_dir.h"
+#include "util/strbuf.h"
 #include "util/subprocess.h"
 #include "util/unreadable.h"
 #include "util/utf8.h"
@@ -176,6 +179,123 @@ static void lint_pid_directory(const struct hook_scripts *s, struct hook_lint *l
         add_error(lint, &problem);
 }
 
+/* ---------------------------------------------------------------- programs that root runs */
+
+/* Runs the hook @path as check-config. Without a launcher: HOOK_NOT_RUN. */
+static enum hook_outcome run_check_config(const struct config *c, const char *path, const char *reason,
+                                          hook_line_fn line_fn, void *userdata)
+{
+    char launcher[CONFIG_PATH_MAX + 32];
+    struct hook_facts facts = config_hook_facts(c);
+    struct hook_spec spec = {
+        .kind = HOOK_CHECK_CONFIG, .path = path, .launcher = launcher, .page_fd = -1, .budget_ns = BUDGET_NS};
+
+    facts.reason = reason;
+    facts.command = c->controller_command;
+    snprintf(launcher, sizeof launcher, "%s/galera-lease-launch", config_libexec_dir(c));
+    if (!fsio_exists(launcher) || access(launcher, X_OK) < 0)
+        return HOOK_NOT_RUN;
+    enum hook_outcome outcome = hook_run_blocking(&spec, &facts, line_fn, userdata);
+
+    if (outcome == HOOK_TIMED_OUT)
+        unreadable_note(FORMAT(PATH_MAX, "the configuration of %s", path), ETIME);
+    return outcome;
+}
+
+/* A long command comes in several lines. */
+static void take_command_line(void *command, const char *line)
+{
+    if (starts_with(line, "COMMAND="))
+        snprintf(command, HOOK_COMMAND_SIZE, "%s", line + strlen("COMMAND="));
+    else
+        strbuf_append_or_cut(command, HOOK_COMMAND_SIZE, "%s", line);
+}
+
+/* Of a missing program the directory counts: its owner could put one there. */
+static bool others_can_change(const char *program, char reason[PROBLEM_TEXT_SIZE])
+{
+    char path[SHELL_LINE_WORD_SIZE];
+
+    if (program[0] != '/')
+        return false;
+    snprintf(path, sizeof path, "%s", program);
+    while (access(path, F_OK) < 0) {
+        char *slash = strrchr(path, '/');
+
+        if (errno != ENOENT)
+            return false;
+        slash[slash == path] = '\0';
+    }
+    return hook_verify_owner(path, reason, PROBLEM_TEXT_SIZE) != HOOK_VERDICT_GOOD;
+}
+
+/* Also follows the "#!" line of each script, which may name an interpreter in a user's directory. */
+static bool others_can_change_any(const struct shell_line *line, char reason[PROBLEM_TEXT_SIZE])
+{
+    char first[PROGRAM_LINE_SIZE];
+    struct shell_line interpreters;
+
+    SHELL_LINE_FOREACH (p, line) {
+        if (others_can_change(p->path, reason))
+            return true;
+        shell_line_parse(program_read_first_line(p->path, first) ? first + strlen("#!") : "", &interpreters);
+        SHELL_LINE_FOREACH (interpreter, &interpreters)
+            if (others_can_change(interpreter->path, reason))
+                return true;
+    }
+    return false;
+}
+
+/* Without run_as that is the sidecar's user, who need not be the caller. */
+static bool runs_as_root(const struct config *c)
+{
+    struct user user;
+    struct stat st;
+
+    if (c->scripts.run_as[0])
+        return user_find(c->scripts.run_as, &user) == 0 && user.uid == 0;
+    return (stat(FSIO_PATH(c->run_dir, RUN_STATUS), &st) == 0 ? st.st_uid : geteuid()) == 0;
+}
+
+static bool explain_unsafe(const char *name, const char *reason, struct problem *ret)
+{
+    return problem_set(ret, "root runs %s, although another user can change it: %s\n" SCRIPTS_UNSAFE_REMEDY,
+                       name, reason);
+}
+
+/* Only hooks/process can tell the command of its file, which is in shell syntax. */
+static bool process_conf_is_unsafe(const struct config *c, struct problem *ret)
+{
+    const char *conf = FSIO_PATH(c->state_dir, "process.conf");
+    char command[HOOK_COMMAND_SIZE] = "", reason[PROBLEM_TEXT_SIZE];
+    struct shell_line line;
+
+    if (c->driver != DRIVER_COMMAND || access(conf, R_OK) < 0 ||
+        run_check_config(c, FSIO_PATH(config_libexec_dir(c), "hooks/process"), "print-command",
+                         take_command_line, command) != HOOK_OK)
+        return false;
+    shell_line_parse(command, &line);
+    return others_can_change_any(&line, reason) &&
+           explain_unsafe(FORMAT(PATH_MAX, "the command of %s", conf), reason, ret);
+}
+
+/* R32.13. A script that root refuses to run is an error instead. */
+static void find_unsafe(const struct config *c, struct problem *ret)
+{
+    const struct hook_scripts commands = config_user_commands(c);
+    char reason[PROBLEM_TEXT_SIZE];
+    struct shell_line line;
+
+    if (!runs_as_root(c) || process_conf_is_unsafe(c, ret))
+        return;
+    for (enum script_option hook = 0; hook < SCRIPT_COMMANDS && !ret->reason[0]; hook++) {
+        shell_line_parse(scripts_value(&commands, hook), &line);
+        if (others_can_change_any(&line, reason) &&
+            !scripts_command_is_unsafe(&c->scripts, hook, &(struct problem){0}))
+            explain_unsafe(scripts_name(&commands, hook), reason, ret);
+    }
+}
+
 /* ---------------------------------------------------------------- escapes */
 
 struct escape_check {
@@ -223,6 +343,7 @@ void hook_lint_run(const struct config *c, struct hook_lint *ret)
         add_error(ret, &problem);
     for (enum script_option hook = 0; hook < SCRIPT_COMMANDS; hook++)
         lint_hook(c, hook, ret);
+    find_unsafe(c, &ret->unsafe);
     lint_exit_code(c->scripts.check_command, ret);
     lint_pid_directory(&c->scripts, ret);
     if (hook_lint_search(c, SCRIPT_PROMOTE, hands_work_over, &escape))
@@ -267,27 +388,14 @@ static void add_problem(struct config_errors *e, const char *text)
 
 static void run_hook(struct hook_check *check, const char *path)
 {
-    const struct config *c = check->config;
-    char launcher[CONFIG_PATH_MAX + 32];
-    struct hook_facts facts = config_hook_facts(c);
-    struct hook_spec spec = {
-        .kind = HOOK_CHECK_CONFIG, .path = path, .launcher = launcher, .page_fd = -1, .budget_ns = BUDGET_NS};
-
-    facts.reason = "check-config";
-    facts.command = c->controller_command;
-    snprintf(launcher, sizeof launcher, "%s/galera-lease-launch", config_libexec_dir(c));
     check->last_line[0] = '\0';
-    if (!fsio_exists(launcher) || access(launcher, X_OK) < 0)
-        return;
-    enum hook_outcome outcome = hook_run_blocking(&spec, &facts, keep_last_line, check);
+    enum hook_outcome outcome = run_check_config(check->config, path, "check-config", keep_last_line, check);
 
     if (outcome == HOOK_FAILED && check->last_line[0])
         add_problem(check->errors, check->last_line);
     else if (outcome == HOOK_FAILED)
         add_problem(check->errors,
                     FORMAT(PATH_MAX, "%s has rejected its configuration, and printed no reason", path));
-    else if (outcome == HOOK_TIMED_OUT)
-        unreadable_note(FORMAT(PATH_MAX, "the configuration of %s", path), ETIME);
 }
 
 /* A hook, or a directory of them. */

@@ -9,7 +9,8 @@ struct hook_lint {
     size_t error_count;
     struct problem errors[HOOK_LINT_MAX]; /* a hook cannot work */
     struct problem escape;                /* another daemon seems to run the controller */
-    bool only_warns; /* they are in controller_command, where earlier releases have accepted them */
+    struct problem unsafe; /* root runs a program that another user can change; no start is refused for it */
+    bool only_warns; /* the errors are in controller_command, where earlier releases have accepted them */
 };
 
 void hook_lint_run(const struct config *config, struct hook_lint *ret);

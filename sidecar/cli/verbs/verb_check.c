@@ -211,6 +211,8 @@ static void lint_hooks(const struct config *c, struct findings *f)
     for (size_t i = 0; i < lint.error_count; i++)
         findings_add(f, c->is_shipped[SCRIPT_PROMOTE] && !lint.only_warns ? FINDING_FAIL : FINDING_WARN,
                      "hooks", NULL, lint.errors[i].remedy, "%s", lint.errors[i].reason);
+    if (lint.unsafe.reason[0])
+        findings_add(f, FINDING_FAIL, "hooks", NULL, lint.unsafe.remedy, "%s", lint.unsafe.reason);
     if (lint.escape.reason[0])
         findings_add(
             f, c->controller_untracked || c->controller_accept_risk ? FINDING_NOTE : FINDING_WARN_EXIT_0,

@@ -58,6 +58,9 @@ static void lint_hooks(const struct config *c, struct config_errors *errors)
     for (size_t i = 0; i < lint.error_count; i++)
         config_errors_add(errors, lint.only_warns ? CONFIG_WARNING : CONFIG_NONFATAL, "%s: %s%s: %s", c->file,
                           lint.only_warns ? "warning: " : "", lint.errors[i].reason, lint.errors[i].remedy);
+    if (lint.unsafe.reason[0])
+        config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s: %s", c->file, lint.unsafe.reason,
+                          lint.unsafe.remedy);
     if (lint.escape.reason[0] && !c->controller_untracked && !c->controller_accept_risk)
         config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s: %s", c->file, lint.escape.reason,
                           lint.escape.remedy);

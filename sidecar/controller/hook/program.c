@@ -13,7 +13,7 @@
 #include "util/format.h"
 #include "util/macro.h"
 
-#define HEAD_SIZE 256 /* what the kernel reads */
+#define HEAD_SIZE (PROGRAM_LINE_SIZE - 1)
 
 /* Only a text file is refused for a missing "#!" line. A binary file may have a handler (binfmt_misc). */
 static bool is_text(const char *head, size_t length)
@@ -82,15 +82,22 @@ int program_check(const char *path, char *reason, unsigned size)
     return error != NULL;
 }
 
+bool program_read_first_line(const char *path, char ret[PROGRAM_LINE_SIZE])
+{
+    if (read_head(path, ret) < 0 || !starts_with(ret, "#!"))
+        return false;
+    ret[strcspn(ret, "\n")] = '\0';
+    return true;
+}
+
 int program_check_interpreter(const char *path, char *reason, unsigned size)
 {
     char head[HEAD_SIZE + 1], env[HEAD_SIZE], program[HEAD_SIZE];
 
-    if (read_head(path, head) < 0 || !starts_with(head, "#!"))
+    if (!program_read_first_line(path, head))
         return 0;
     if (program_check(path, reason, size) != 0)
         return 1;
-    head[strcspn(head, "\n")] = '\0';
     if (sscanf(head, "#! %255s %255s", env, program) != 2 || strcmp(basename(env), "env") != 0 ||
         program[0] == '-' || !executable_find_problem(program))
         return 0;

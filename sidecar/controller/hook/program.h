@@ -5,6 +5,11 @@
  */
 #include "util/problem.h"
 
+#define PROGRAM_LINE_SIZE (256 + 1) /* what the kernel reads */
+
+/* Reads the "#!" line. False: the file has none, or cannot be read. */
+bool program_read_first_line(const char *path, char ret[PROGRAM_LINE_SIZE]);
+
 /* Returns 0, or 1 with the problem and its remedy in @ret_reason. */
 int program_check(const char *path, char *ret_reason, unsigned size);
 

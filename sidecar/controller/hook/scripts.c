@@ -44,12 +44,8 @@ bool scripts_command_is_unsafe(const struct hook_scripts *s, enum script_option 
         if (p->path[0] == '/' && access(p->path, F_OK) == 0 &&
             hook_verify_owner(p->path, reason, sizeof reason) != HOOK_VERDICT_GOOD)
             return problem_set(
-                ret,
-                "root %s %s, %s another user can change it: %s\n"
-                "name the controller's user with --run-as (the option run_as), or let only root "
-                "write there",
-                s->is_command ? "runs" : "does not run", scripts_name(s, command),
-                s->is_command ? "although" : "because", reason);
+                ret, "root does not run %s, because another user can change it: %s\n" SCRIPTS_UNSAFE_REMEDY,
+                scripts_name(s, command), reason);
     return false;
 }
 
@@ -86,7 +82,7 @@ bool scripts_find_problem(const struct hook_scripts *s, struct problem *ret)
                            s->run_as);
     for (enum script_option command = 0; command < SCRIPT_COMMANDS; command++)
         if (command_cannot_start(s, command, ret) ||
-            (user.uid == 0 && scripts_command_is_unsafe(s, command, ret)))
+            (user.uid == 0 && !s->is_command && scripts_command_is_unsafe(s, command, ret)))
             return true;
     return false;
 }

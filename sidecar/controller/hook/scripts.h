@@ -15,6 +15,9 @@
 #define SCRIPTS_STALE_PID_FILE " is stale, and was removed"            /* follows the path */
 #define SCRIPTS_LOST_PID_FILE  "the pid file does not name the daemon" /* follows SCRIPTS_NOTICE */
 
+#define SCRIPTS_UNSAFE_REMEDY                                                                                \
+    "name the controller's user with --run-as (the option run_as), or let only root write there"
+
 /* Empty: not given. The commands are lines for /bin/sh. */
 struct hook_scripts {
     char promote_command[HOOK_COMMAND_SIZE], demote_command[HOOK_COMMAND_SIZE];
@@ -64,5 +67,5 @@ void scripts_take_from_environment(struct hook_scripts *ret);
 bool scripts_command_is_unsafe(const struct hook_scripts *scripts, enum script_option command,
                                struct problem *ret);
 
-/* The same for all commands. It also finds a missing program or user. Can block. */
+/* The same for all but controller_command. It also finds a missing program or user. Can block. */
 bool scripts_find_problem(const struct hook_scripts *scripts, struct problem *ret);
