@@ -51,13 +51,49 @@ def test_enable_fails_with_the_first_start(install, command, words):
 
 
 @pytest.mark.slice
+@pytest.mark.parametrize("kind", ["notify", "simple"])
+def test_enable_fails_with_the_first_start_of_a_unit(install, kind):
+    unit = f"[Service]\nType={kind}\nExecStart=/bin/sh -c 'echo no licence; sleep 0.5; exit 7'\n"
+    name = f"broken-{kind}"
+    lease = install(Shape(name, [], {f"/etc/systemd/system/{name}.service": unit}, (), f"--unit {name}"))
+    failed = lease.enable(check=False)
+    assert failed.returncode == 1 and "exit status 7" in failed.stderr and "| no licence" in failed.stderr
+
+
+@pytest.mark.slice
+def test_output_goes_to_the_journal(install):
+    files = {"/opt/chatty": "#!/bin/sh\nseq 1000\nwhile sleep 0.2; do echo tick; done\n"}
+    lease = install(Shape("chatty", [], files, (), "--command /opt/chatty"))
+    lease.enable()
+
+    def lines():
+        return lease.first.run(f"journalctl -q -o cat -u {lease.sidecar} -t {lease.name}").stdout.split()
+
+    wait_for("its output", lambda: lines()[:1000] == [str(n + 1) for n in range(1000)], 10)
+    lease.first.run("systemctl restart systemd-journald")
+    before = len(lines())
+    wait_for("more output", lambda: len(lines()) > before, 10)
+    assert lease.first.run(f"stat -c %a /run/galera-lease/{lease.name}/controller.log").stdout == "600\n"
+
+
+@pytest.mark.slice
 def test_command_has_the_guards_of_scripts(install):
     files = {"/opt/guards": f"#!/bin/sh\n{WORK} guards.main\n"}
     lease = install(Shape("guards", [], files, options="--command /tmp/guards/job"))
     lease.first.run("install -D -o worker /opt/guards /tmp/guards/job")
-    assert "another user can change it" in lease.enable().stderr
+    refused = lease.enable(check=False)
+    assert refused.returncode == 1 and "another user can change it" in refused.stderr
+    lease.first.run(f"test ! -e /etc/galera-lease/{lease.name}.conf && chown root /tmp/guards/job")
+    lease.enable()
+    second = lease.machines[1]
+    for machine in lease.machines:
+        machine.run("install -D -o worker /opt/guards /tmp/guards/job")
+    lease.join()
+    lease.move_to(second)
+    lease.run(lease.first, "disable")
+    assert "another user can change it" in lease.run(lease.first, "enable").stderr
     checked = lease.run(lease.first, "check", check=False)
-    assert checked.returncode == 1, checked.stdout
+    assert checked.returncode == 2, checked.stdout
     assert "another user can change it" in checked.stdout and "a boot empties" in checked.stdout
     assert "warning: root runs controller_command" in lease.run(lease.first, "run --check-config").stderr
 

@@ -5,6 +5,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cli/inspect/hook_lint.h"
 #include "cli/inspect/hook_probe.h"
@@ -20,6 +21,7 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/strbuf.h"
 #include "util/subprocess.h"
 #include "util/utf8.h"
 #include "util/wait.h"
@@ -28,6 +30,7 @@
 
 #define POLL_NS         (250 * NS_PER_MS)
 #define SETTLE_NS       (3 * LEASE_NS_PER_S) /* a daemon that lacks something often ends this soon */
+#define CLAIM_NS        (2 * LEASE_NS_PER_S) /* for a member that need not be the one to claim */
 #define READ_TIMEOUT_NS (5 * LEASE_NS_PER_S)
 
 #define LINES_MAX   10
@@ -72,7 +75,7 @@ static const char *extract_line(char *entry, enum hook_kind hook)
 struct last_lines {
     size_t count;
     const char *list[LINES_MAX]; /* the newest first */
-    char text[ENTRIES_MAX * ENTRY_SIZE];
+    char text[LINES_MAX * ENTRY_SIZE], journal[ENTRIES_MAX * ENTRY_SIZE];
 };
 
 /* Each retry repeats the lines. */
@@ -85,17 +88,22 @@ static void add_line(struct last_lines *lines, const char *line)
         lines->list[lines->count++] = line;
 }
 
-/* The lines of @hook and of the controller, from @since_ms of the wall clock on. */
-static void read_journal(const char *lease, enum hook_kind hook, uint64_t since_ms, struct last_lines *ret)
+/* Reads the entries that @matches selects, from @since_ms of the wall clock on. The newest is first. */
+static void query_journal(const char *matches, uint64_t since_ms, char *ret, size_t size)
 {
-    subprocess_capture("journalctl --sync", TIMEOUT_MS, ret->text, sizeof ret->text);
+    subprocess_capture("journalctl --sync", TIMEOUT_MS, ret, size);
     subprocess_capture(FORMAT(PATH_MAX,
-                              "journalctl -q -o cat --reverse -n %d --since @%" PRIu64 ".%03" PRIu64
-                              " _SYSTEMD_UNIT=galera-lease@%s.service GALERA_LEASE_EVENT=hook-output "
-                              "GALERA_LEASE_EVENT=controller-output",
-                              ENTRIES_MAX, since_ms / 1000, since_ms % 1000, lease),
-                       TIMEOUT_MS, ret->text, sizeof ret->text);
-    for (char *rest = ret->text, *entry; (entry = strsep(&rest, "\n"));) {
+                              "journalctl -q -o cat --reverse -n %d --since @%" PRIu64 ".%03" PRIu64 " %s",
+                              ENTRIES_MAX, since_ms / 1000, since_ms % 1000, matches),
+                       TIMEOUT_MS, ret, size);
+}
+
+static void read_hook_lines(const struct enable_hooks *h, enum hook_kind hook, struct last_lines *ret)
+{
+    query_journal(FORMAT(PATH_MAX, "_SYSTEMD_UNIT=galera-lease@%s.service GALERA_LEASE_EVENT=hook-output",
+                         h->config->name),
+                  h->began_ms, ret->journal, sizeof ret->journal);
+    for (char *rest = ret->journal, *entry; (entry = strsep(&rest, "\n"));) {
         const char *line = extract_line(entry, hook);
 
         if (line)
@@ -103,9 +111,24 @@ static void read_journal(const char *lease, enum hook_kind hook, uint64_t since_
     }
 }
 
-static void read_log(const char *path, struct last_lines *ret)
+static void read_unit_lines(const struct enable_hooks *h, const char *units, struct last_lines *ret)
 {
-    fsio_read_end(path, ret->text, (size_t)LINES_MAX * ENTRY_SIZE);
+    query_journal(units, h->began_ms, ret->journal, sizeof ret->journal);
+    for (char *rest = ret->journal, *line; (line = strsep(&rest, "\n"));) {
+        utf8_sanitise(line);
+        if (line[0])
+            add_line(ret, line);
+    }
+}
+
+/* Skips a log that only an earlier start has written. */
+static void read_log(const char *path, uint64_t since_ms, struct last_lines *ret)
+{
+    struct stat st;
+
+    if (stat(path, &st) < 0 || (uint64_t)st.st_mtime < since_ms / 1000)
+        return;
+    fsio_read_end(path, ret->text, sizeof ret->text);
     for (size_t end = strlen(ret->text); end > 0;) {
         char *newline = memrchr(ret->text, '\n', end), *line = newline ? newline + 1 : ret->text;
 
@@ -121,17 +144,22 @@ static void read_log(const char *path, struct last_lines *ret)
 static void print_last_lines(const struct enable_hooks *h, enum hook_kind hook, char ret_log[PATH_MAX])
 {
     static struct last_lines lines;
-    const char *source = "script";
+    const struct config *c = h->config;
+    const char *source = c->controller_unit[0] ? "unit" : c->driver == DRIVER_COMMAND ? "command" : "script";
+    char units[PATH_MAX] = "", path[PATH_MAX];
 
-    if (h->config->driver == DRIVER_COMMAND && hook == HOOK_PROMOTE) {
-        source = "command";
-        command_read_log_path(h->config->run_dir, ret_log, PATH_MAX);
-        read_log(ret_log, &lines);
-    }
-    if (lines.count == 0) {
-        snprintf(ret_log, PATH_MAX, "journalctl -u galera-lease@%s", h->config->name);
-        read_journal(h->config->name, hook, h->began_ms, &lines);
-    }
+    WORDLIST_FOREACH (unit, c->controller_unit)
+        strbuf_append_or_cut(units, sizeof units, " -u %s", unit.word);
+    snprintf(ret_log, PATH_MAX, "journalctl -u galera-lease@%s%s", c->name, units);
+    command_read_log_path(c->run_dir, path, sizeof path);
+    if (units[0])
+        read_unit_lines(h, units + 1, &lines);
+    else if (hook == HOOK_PROMOTE)
+        read_log(path, h->began_ms, &lines);
+    if (lines.count > 0 && strcmp(path, FSIO_PATH(c->run_dir, RUN_CONTROLLER_LOG)) != 0)
+        strcpy(ret_log, path); /* the user's own LOG */
+    if (lines.count == 0 || config_driver(c)->has_start_script)
+        read_hook_lines(h, hook, &lines);
     fprintf(stderr,
             lines.count > 0 ? "      The %s's last lines:\n" : "      No output of the %s was found.\n",
             source);
@@ -169,12 +197,13 @@ static int refuse(const struct problem *problem, const char *more)
  * because earlier releases accepted them. It also only warns while the sidecar runs, so that a reload does
  * not fail.
  */
-static int verify_mistakes(const struct enable_hooks *h)
+static int verify_mistakes(struct enable_hooks *h)
 {
     const struct config *c = h->config;
     struct hook_lint lint;
 
     hook_lint_run(c, &lint);
+    h->unsafe = lint.unsafe;
     bool refuses = !h->service->running && !lint.only_warns && (uses_scripts(c) || c->scripts.run_as[0]);
 
     if (lint.error_count > 0 && refuses)
@@ -288,18 +317,37 @@ static int compare_check_hook_with_pid_file(const struct enable_hooks *h)
                        state == CONTROLLER_STOPPED ? "its check says that it is stopped" : reason);
 }
 
+/*
+ * R32.13: refuses a new lease whose command another user can change. A lease that has had a member only gets
+ * a warning: its hosts must still join, and start again.
+ */
+static int verify_owners(const struct enable_hooks *h, const struct membership_rows *members)
+{
+    bool is_in_use = h->service->running || h->lease->held || h->lease->has_other_members ||
+                     (members->count > 0 && fsio_exists(h->config->file));
+
+    if (!h->unsafe.reason[0])
+        return CLI_OK;
+    if (!is_in_use)
+        return refuse(&h->unsafe, "");
+    output_error("warning: %s\n      do: %s", h->unsafe.reason, h->unsafe.remedy);
+    return CLI_OK;
+}
+
 int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
 {
     _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
     const struct config *c = h->config;
 
-    if (h->service->running || !(can_ask_check_hook(c) || c->driver == DRIVER_COMMAND))
-        return CLI_OK;
+    if (h->service->running)
+        return verify_owners(h, &members);
     int r =
         h->lease->exists ? session_read_members(db, false, c->name, &members.list, &members.count) : CLI_OK;
     const struct rows_member *self = find_self(c, &members);
 
     h->last_start_epoch = self ? self->detail.start.epoch : 0;
+    if (r == CLI_OK)
+        r = verify_owners(h, &members);
     if (r == CLI_OK && c->scripts.pid_file[0])
         r = read_pid_file(h, rows_controller_identity(members.list, members.count));
     if (r != CLI_OK || !can_ask_check_hook(c))
@@ -482,6 +530,11 @@ static int print_failure(const struct enable_hooks *h, enum hook_kind hook, cons
     bool is_start = hook == HOOK_PROMOTE;
     char log[PATH_MAX];
 
+    if (config_is_address_only(c))
+        return output_fail(CLI_FAILED,
+                           "this host cannot serve the floating IP: %s\n"
+                           "      do: correct that. The sidecar keeps trying: {status} shows the result",
+                           cause);
     output_error("%s: %s",
                  is_start ? "the controller's start has failed"
                           : "the restart has failed, because the stop is not confirmed",
@@ -506,7 +559,7 @@ static int evaluate_start(const struct enable_hooks *h, const struct rows_member
 {
     const struct member_start *start = &self->detail.start;
 
-    if (rows_member_reason(self) == ROWS_REASON_CANNOT_START &&
+    if (will_lead(h) && rows_member_reason(self) == ROWS_REASON_CANNOT_START &&
         member_detail_has(&self->detail, CONDITION_START_CHECK))
         return print_failure(h, HOOK_PROMOTE, self->why_not);
     if (start->epoch <= h->last_start_epoch)
@@ -519,8 +572,7 @@ static int evaluate_start(const struct enable_hooks *h, const struct rows_member
     }
     if (start->epoch != *good_epoch)
         return print_failure(h, HOOK_PROMOTE, "it ended just after its start");
-    /* A command passes its check as soon as its process exists. */
-    if ((h->state == CONTROLLER_RUNNING || h->config->driver == DRIVER_COMMAND) &&
+    if ((h->state == CONTROLLER_RUNNING || config_driver(h->config)->passes_check_at_once) &&
         clocks_boot_ns() < *good_ns + SETTLE_NS)
         return -1;
     if (member_detail_has(&self->detail, CONDITION_DECLARATION) ||
@@ -529,6 +581,27 @@ static int evaluate_start(const struct enable_hooks *h, const struct rows_member
                      "      do: see galera-lease check --lease %s",
                      h->config->name);
     return CLI_OK;
+}
+
+/*
+ * Is no start of this member to be expected? The result of enable then names its role. @waited_ns: since the
+ * sidecar has started.
+ */
+static bool will_not_start(const struct enable_hooks *h, const struct rows_member *self, uint64_t waited_ns)
+{
+    const struct local_status status = local_status_fresh(h->config);
+    struct conditions all = {0};
+
+    if (self && self->detail.start.epoch > h->last_start_epoch)
+        return false;
+    if (status.adoption.done || (status.holder[0] && strcmp(status.holder, h->config->member) != 0))
+        return true;
+    if (self)
+        member_detail_conditions(&self->detail, &all);
+    bool may_claim = will_lead(h) && !conditions_first(&all, EFFECT_UNFIT);
+
+    return !status.holder[0] &&
+           waited_ns >= (may_claim ? lease_adoption_timeout_ns(&h->config->timing) : CLAIM_NS);
 }
 
 /* adopt_and_start() has waited for the stop of the old daemon, so one read is enough. */
@@ -544,9 +617,12 @@ static int await_first_start(void *context)
 {
     const struct enable_hooks *h = context;
     const struct config *c = h->config;
+
+    if (local_status_fresh(c).adoption.done)
+        return CLI_OK;
     const struct wait wait =
         wait_within(lease_adoption_timeout_ns(&c->timing) + c->timing.promote_budget_ns, POLL_NS);
-    uint64_t good_epoch = 0, good_ns = 0;
+    uint64_t good_epoch = 0, good_ns = 0, began_ns = clocks_boot_ns();
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     int r = session_open(h->options, c, false, &db);
     bool is_stuck = r == CLI_OK && restart_is_stuck(c);
@@ -564,6 +640,8 @@ static int await_first_start(void *context)
 
         if (verdict >= 0)
             return verdict;
+        if (r == CLI_OK && will_not_start(h, self, clocks_boot_ns() - began_ns))
+            return CLI_OK;
     }
     output_error("warning: the controller has not passed its check yet\n"
                  "      do: see galera-lease status --lease %s",
@@ -578,9 +656,14 @@ void enable_hooks_plan_wait(struct plan *plan, struct enable_hooks *h)
 
     if (awaits_stop)
         plan_call_quietly(plan, old_daemon_name_leftovers, &h->old);
-    if (h->service->running || !(config_driver(h->config)->finds_copies || awaits_stop) || !will_lead(h) ||
-        can_adopt(h))
+    if (h->service->running || h->options->reload || h->lease->held || h->lease->stopped ||
+        h->config->priority == 0 || can_adopt(h))
         return;
-    plan_call(plan, await_first_start, h, "wait for the controller's start");
-    plan_set_progress(plan, "starting the controller");
+    /* The wait is no change. The plan names it only if a start is certain. */
+    if (will_lead(h) && (config_driver(h->config)->finds_copies || awaits_stop))
+        plan_call(plan, await_first_start, h, "wait for the controller's start");
+    else
+        plan_call_quietly(plan, await_first_start, h);
+    plan_set_progress(plan, config_is_address_only(h->config) ? "adding the floating IP"
+                                                              : "starting the controller");
 }

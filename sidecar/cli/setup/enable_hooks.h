@@ -19,6 +19,7 @@ struct enable_hooks {
     enum controller_state state; /* of a controller that runs without a sidecar */
     char unknown_reason[PROBLEM_TEXT_SIZE];
     struct pid_file pid_file;
+    struct problem unsafe;     /* of struct hook_lint */
     uint64_t last_start_epoch; /* of this member, before the plan */
     uint64_t began_ms;         /* of the plan, on the wall clock */
     struct old_daemon old;
@@ -42,7 +43,7 @@ int enable_hooks_confirm_stop(struct enable_hooks *hooks, struct blocking *db);
 
 /*
  * The first adds the steps before the sidecar's start: they record the old daemon. The second adds those
- * after it: on the first host, they wait for the result of the controller's start.
+ * after it: if the lease is free, they wait for the result of the controller's start, also for units.
  */
 void enable_hooks_plan_records(struct plan *plan, struct enable_hooks *hooks);
 void enable_hooks_plan_wait(struct plan *plan, struct enable_hooks *hooks);
