@@ -42,7 +42,8 @@ def test_check_fails_for_a_program_of_another_user(directory, case):
     command, options, process_conf, is_unsafe = CASES[case]
     config = directory / "a.conf"
     text = f"""name = "a"; endpoints = ("unix:DIR/none"); user = "u"; controller_command = "{command}";
-        state_dir = "DIR"; run_dir = "DIR/run"; libexec_dir = "{BUILD}/sidecar/controller/libexec"; {options}"""
+        state_dir = "DIR"; run_dir = "DIR/run"; libexec_dir = "{BUILD}/sidecar/controller/libexec";
+        {options}"""
     config.write_text(text.replace("DIR", str(directory)))
     if process_conf:
         (directory / "process.conf").write_text(process_conf.replace("DIR", str(directory)) + "\n")

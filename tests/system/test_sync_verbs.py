@@ -115,7 +115,8 @@ def test_restore_on_a_follower_happens_once(synced_pair):
 @pytest.mark.slice
 def test_restore_ends_with_a_failed_start(group):
     m = add_member(group, 1)
-    m.hook["promote"] = hook_script(m, "promote", f'[ $GALERA_LEASE_EPOCH = 1 ] && exec "{m.hook["promote"]}"\n')
+    script = f'[ $GALERA_LEASE_EPOCH = 1 ] && exec "{m.hook["promote"]}"\n'
+    m.hook["promote"] = hook_script(m, "promote", script)
     write(m, "etc/a.cnf", "a=1\n")
     start_synced(m)
     write_and_store(m, "etc/a.cnf", "a=2\n")

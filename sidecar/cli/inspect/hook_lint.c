@@ -14,7 +14,6 @@
 #include "controller/hook/hook.h"
 #include "controller/hook/program.h"
 #include "controller/hook/shell_line.h"
-#include "controller/proc/user.h"
 #include "controller/systemd/command_line.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -249,12 +248,10 @@ static bool others_can_change_any(const struct shell_line *line, char reason[PRO
 /* Without run_as that is the sidecar's user, who need not be the caller. */
 static bool runs_as_root(const struct config *c)
 {
-    struct user user;
     struct stat st;
 
-    if (c->scripts.run_as[0])
-        return user_find(c->scripts.run_as, &user) == 0 && user.uid == 0;
-    return (stat(FSIO_PATH(c->run_dir, RUN_STATUS), &st) == 0 ? st.st_uid : geteuid()) == 0;
+    return scripts_run_as_root(&c->scripts,
+                               stat(FSIO_PATH(c->run_dir, RUN_STATUS), &st) == 0 ? st.st_uid : geteuid());
 }
 
 static bool explain_unsafe(const char *name, const char *reason, struct problem *ret)

@@ -71,6 +71,13 @@ static bool command_cannot_start(const struct hook_scripts *s, enum script_optio
            problem_set(ret, "%s: %s\ncorrect that file", name, reason);
 }
 
+bool scripts_run_as_root(const struct hook_scripts *s, uid_t sidecar)
+{
+    struct user user;
+
+    return s->run_as[0] ? user_find(s->run_as, &user) == 0 && user.uid == 0 : sidecar == 0;
+}
+
 bool scripts_find_problem(const struct hook_scripts *s, struct problem *ret)
 {
     struct user user = {.uid = geteuid()};

@@ -1,6 +1,7 @@
 #pragma once
 /* The options for the user's own start and stop scripts. hooks/scripts gets them in its environment (R32). */
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "util/problem.h"
 
@@ -59,6 +60,9 @@ static inline const char *scripts_name(const struct hook_scripts *scripts, enum 
 
 /* Removes the variables, so that the controller does not inherit them. */
 void scripts_take_from_environment(struct hook_scripts *ret);
+
+/* Does root run the commands, if the sidecar has the user @sidecar? Can block. */
+bool scripts_run_as_root(const struct hook_scripts *scripts, uid_t sidecar);
 
 /*
  * For a @command that root runs: can another user change one of its programs? Checks only the programs in the
