@@ -156,17 +156,16 @@ bool start_has_settled(const struct config *c, const struct rows_member *members
 
 enum awaited { AWAITED_UNREADABLE, AWAITED_LEADER_OR_NONE, AWAITED_FAILED_START };
 
-static int read_successor_and_members(const struct outcome_wait *w, struct blocking_successor *ret,
-                                      struct membership_rows *ret_members, struct blocking_error *ret_error)
+/* Gets only a share of the time, like each other query here. */
+static int read_members(const struct outcome_wait *w, struct membership_rows *ret,
+                        struct blocking_error *ret_error)
 {
-    uint64_t left_ns = blocking_time_left_ns(*w->db), began_ns = clocks_boot_ns();
-    int r = blocking_read_successor(*w->db, w->request_id, query_limit_ns(w), ret, ret_error);
+    uint64_t end_ns = clocks_boot_ns() + blocking_time_left_ns(*w->db);
 
     blocking_set_timeout(*w->db, query_limit_ns(w));
-    if (r == 0)
-        r = blocking_read_members(*w->db, false, w->config->name, &ret_members->list, &ret_members->count,
-                                  ret_error);
-    blocking_set_timeout(*w->db, sub_u64(left_ns, clocks_boot_ns() - began_ns));
+    int r = blocking_read_members(*w->db, false, w->config->name, &ret->list, &ret->count, ret_error);
+
+    blocking_set_timeout(*w->db, clocks_until_ns(end_ns));
     return r;
 }
 
@@ -179,7 +178,7 @@ static enum awaited await_successor(const struct outcome_wait *w, struct blockin
     for (;;) {
         _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
         struct blocking_error error = {0};
-        int r = read_successor_and_members(w, ret, &members, &error);
+        int r = blocking_read_successor(*w->db, w->request_id, query_limit_ns(w), ret, &error);
 
         if (r != 0 && !reconnect(w, error.endpoint))
             return AWAITED_UNREADABLE;
@@ -187,6 +186,7 @@ static enum awaited await_successor(const struct outcome_wait *w, struct blockin
             wait_pause(POLL_NS); /* the new connection gets a try, also after the deadline */
             continue;
         }
+        r = read_members(w, &members, &error);
         const struct rows_member *failed =
             ret->from_epoch_known ? start_find_failed(members.list, members.count, ret->from_epoch) : NULL;
 
@@ -200,8 +200,11 @@ static enum awaited await_successor(const struct outcome_wait *w, struct blockin
             start_has_settled(w->config, members.list, members.count, ret->member, &leads_since_ns) &&
             (ret->in_history || clocks_boot_ns() >= leads_since_ns + HISTORY_LAG_NS);
 
-        if (leads || !wait_again(&wait))
-            return AWAITED_LEADER_OR_NONE;
+        if (!leads && wait_again(&wait))
+            continue;
+        if (r != 0)
+            session_print_error("warning: cannot read whether a start has failed", r, &error);
+        return AWAITED_LEADER_OR_NONE;
     }
 }
 
