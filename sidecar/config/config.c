@@ -294,7 +294,7 @@ bool config_requires_watchdog(const struct config *config)
 
 void config_get_tls(const struct config *config, struct endpoint_tls *ret_tls)
 {
-    *ret_tls = (struct endpoint_tls){.by_password = config->tls_by_password};
+    *ret_tls = (struct endpoint_tls){.by_password = config->tls_by_password, .is_off = !config->tls};
     strcpy(ret_tls->fingerprint, config->tls_fingerprint);
     strcpy(ret_tls->ca, config->tls_ca);
     strcpy(ret_tls->cert, config->tls_cert);

@@ -25,7 +25,7 @@ def packet(number, payload):
 
 
 def serve(listener, plugin, capabilities):
-    """Greets, then switches to PLUGIN, then denies access. Returns all that the client has sent."""
+    """Greets, then switches to PLUGIN, then denies access. Returns all that the clients have sent."""
     first = plugin if plugin == b"caching_sha2_password" else b"mysql_native_password"  # as MySQL greets
     flags = capabilities | PROTOCOL_41 | SECURE_CONNECTION | PLUGIN_AUTH
     greeting = (
@@ -43,10 +43,12 @@ def serve(listener, plugin, capabilities):
         packet(4, b"\xff" + struct.pack("<H", 1045) + b"#28000Access denied"),
     )
     received = b""
-    with contextlib.suppress(OSError), listener.accept()[0] as client:
-        for answer in answers:
-            client.sendall(answer)
-            received += client.recv(4096)
+    with contextlib.suppress(OSError):  # until the listener is shut down
+        while client := listener.accept()[0]:
+            with contextlib.suppress(OSError), client:
+                for answer in answers:
+                    client.sendall(answer)
+                    received += client.recv(4096)
     return received
 
 
@@ -135,6 +137,25 @@ def test_mysql_login_is_refused_without_tls(tmp_path, option):
     assert (
         "does not allow" if CONNECTOR_RESTRICTS_AUTH and not option else "without TLS is refused"
     ) in message
+
+
+def first_enable(directory, *flags):
+    (directory / "password").write_bytes(PASSWORD)
+    (directory / "password").chmod(0o600)
+    return [BINARY, "enable", "--dry-run", "--lease", "no-such-lease", "--command", "/bin/sleep 987", *flags]
+
+
+@pytest.mark.parametrize("with_password", [True, False])
+@pytest.mark.parametrize("flags", [[], ["--no-tls"]], ids=["default", "no_tls"])
+def test_first_login_is_in_clear_only_on_request(tmp_path, flags, with_password):
+    """127.1 is loopback, but not in a form that we know, so it counts as another host."""
+    login = ["--user", "the-admin"] + ["--password-file", tmp_path / "password"] * with_password
+    message, received = run_against_fake_server(
+        lambda port: first_enable(tmp_path, "--endpoint", f"127.1:{port}", *login, *flags),
+        b"mysql_native_password",
+    )
+    assert (b"the-admin" in received) == (bool(flags) and CONNECTOR_RESTRICTS_AUTH), message
+    assert flags or not with_password or ("add --tls-ca FILE" in message and "add --no-tls" in message)
 
 
 def test_verb_does_not_shut_down_openssl(tmp_path):

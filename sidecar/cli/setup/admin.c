@@ -58,6 +58,18 @@ static int print_denied(const struct cli_options *o, const struct blocking_error
     return CLI_UNREACHABLE;
 }
 
+/* For enable's first login. The usual remedies name options of a file that does not exist yet. */
+static int print_unverified(const struct config *c, const struct blocking_error *e)
+{
+    return output_fail(CLI_UNREACHABLE,
+                       "cannot use the database: %s: %s. Nothing was changed\n"
+                       "      do: add --tls-ca FILE, with the CA of that server's certificate%s",
+                       e->endpoint, e->text,
+                       c->experimental_pxc ? ""
+                                           : ". If it has none, give it one (docs/security.md). Or, in a "
+                                             "network that you trust, add --no-tls");
+}
+
 static bool prompt_password(const struct blocking_error *e, const char *user)
 {
     struct termios saved, no_echo;
@@ -109,16 +121,14 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
     if (r != ENDPOINT_OK)
         return output_fail(CLI_USAGE, "--password-file: %s %s", o->password_file, endpoint_result_text(r));
     config_get_tls(c, &k.tls);
-    /* enable has yet to learn whether the server has its own certificate, or one from a CA, or none. */
-    bool tries_tls = !c->name[0] && c->tls && !c->tls_ca[0] && endpoint_is_remote(&k.endpoints[0]) &&
-                     password_tls_is_supported();
+    /* Without a flag for TLS, only a server that has made its own certificate can be verified. */
+    bool lacks_tls_flag = !c->name[0] && c->tls && !c->tls_ca[0];
 
-    k.tls.by_password |= tries_tls;
+    k.tls.by_password |= lacks_tls_flag && password_tls_is_supported();
     r = log_in(&k, ret, &error);
-    if (r != BLOCKING_OK && tries_tls && (error.error == WORKER_ERROR_NO_PROOF || !k.password)) {
-        k.tls.by_password = false;
-        r = blocking_open(&k, ret, &error);
-    }
+    if (r != BLOCKING_OK && lacks_tls_flag &&
+        (error.error == WORKER_ERROR_NO_PROOF || error.error == WORKER_ERROR_UNVERIFIED))
+        return print_unverified(c, &error);
     if (r != BLOCKING_OK) {
         advice_set_user(k.user);
         return is_denied(&error) ? print_denied(o, &error) : session_print_connect_error(r, &error);

@@ -5,8 +5,8 @@
 /*
  * Logs in with --user and --password-file, or as root by unix_socket authentication, through --socket or the
  * first endpoint of @config. If the server wants a password and stdin is a terminal, prompts for
- * it, once for the whole program. A @config without a name is enable's first login: it prefers TLS by the
- * password to no TLS. CLI_OK, or an exit code after a line on stderr.
+ * it, once for the whole program. A @config without a name is enable's first login: without a CA, it
+ * verifies another host by the password. CLI_OK, or an exit code after a line on stderr.
  */
 int admin_open(const struct cli_options *options, const struct config *config, struct blocking **ret);
 

@@ -41,6 +41,7 @@ enum {
     WORKER_ERROR_OLD_CONNECTOR = 65013,  /* this Connector/C cannot verify a server by the password */
     WORKER_ERROR_NO_PROOF = 65014,       /* the server has not proved its certificate (password_tls.h) */
     WORKER_ERROR_CLOCK_BEHIND = 65015,   /* by this host's clock, that certificate is not yet valid */
+    WORKER_ERROR_UNVERIFIED = 65016,     /* TLS is not turned off, but nothing could verify the server */
     WORKER_ERROR_STALLED = 65020,        /* not sent: our earlier statement still hangs on this node */
 };
 

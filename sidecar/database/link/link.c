@@ -287,8 +287,10 @@ static void set_options(struct link *link)
 }
 
 /*
- * Decides whether to use TLS. If restrict_auth() fails, a fake server could get the password, so TCP then
- * needs TLS. That includes loopback: any local user can listen on the port while the server is down.
+ * Decides whether to use TLS. Another host gets a login without it only if the user has asked for that.
+ *
+ * If restrict_auth() fails, a fake server could get the password, so TCP then needs TLS. That includes
+ * loopback: any local user can listen on the port while the server is down.
  */
 static bool choose_transport(struct link *link, const char *password, bool *ret_tls,
                              struct worker_result *result)
@@ -304,6 +306,9 @@ static bool choose_transport(struct link *link, const char *password, bool *ret_
     *ret_tls = wants_tls || (c->tls.ca[0] && must_verify) || verifies_by_password(c);
     if (verifies_by_password(c))
         return password_tls_may_log_in(password, result);
+    if (!*ret_tls && !c->tls.is_off && endpoint_is_remote(&c->endpoint))
+        return link_set_refused(result, WORKER_ERROR_UNVERIFIED,
+                                "no login was sent: it needs TLS, and no CA is given to verify the server");
     if (*ret_tls || !must_verify)
         return true;
     return link_set_refused(
