@@ -7,13 +7,21 @@
 #include <unistd.h>
 
 #include "cli/arguments.h"
+#include "cli/setup/setup.h"
 #include "database/blocking/cluster.h"
+#include "database/link/option_files.h"
 #include "database/link/password_tls.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/format.h"
 
 static char password[ENDPOINT_PASSWORD_MAX + 1];
+static char last_user[ENDPOINT_USER_MAX + 1] = "root";
+
+const char *admin_user(void)
+{
+    return last_user;
+}
 
 const char *admin_password(void)
 {
@@ -88,22 +96,54 @@ static bool prompt_password(const struct blocking_error *e, const char *user)
     return got_line && password[0] != '\0';
 }
 
-static int log_in(struct blocking_config *k, struct blocking **ret, struct blocking_error *error)
+static int log_in_as(const struct blocking_config *base, const char *user, const char *its_password,
+                     struct blocking **ret, struct blocking_error *error)
 {
-    k->password = password[0] ? password : NULL;
-    int r = blocking_open(k, ret, error);
+    struct blocking_config k = *base;
 
-    if (r == BLOCKING_OK || k->password || !prompt_password(error, k->user))
+    k.user = user;
+    k.password = its_password[0] ? its_password : NULL;
+    snprintf(last_user, sizeof last_user, "%s", user);
+    return blocking_open(&k, ret, error);
+}
+
+/*
+ * Repeats a refused login with the user and the password of the option files. Returns @r if they add nothing.
+ * The password stays in this function, so it reaches only a socket of this host's server.
+ */
+static int log_in_by_option_files(const struct cli_options *o, const struct blocking_config *k, int r,
+                                  struct blocking **ret, struct blocking_error *error)
+{
+    struct option_files files;
+
+    if (!setup_socket_is_trusted(k->endpoints[0].socket))
         return r;
-    k->password = password;
-    return blocking_open(k, ret, error);
+    option_files_read(&files);
+    bool names_other_user = files.user[0] && strcmp(files.user, k->user) != 0;
+
+    if (names_other_user ? !o->user : !password[0] && files.password[0])
+        r = log_in_as(k, names_other_user ? files.user : k->user, password[0] ? password : files.password,
+                      ret, error);
+    explicit_bzero(&files, sizeof files);
+    return r;
+}
+
+static int log_in(const struct cli_options *o, const struct blocking_config *k, struct blocking **ret,
+                  struct blocking_error *error)
+{
+    int r = log_in_as(k, k->user, password, ret, error);
+
+    if (r != BLOCKING_OK && is_denied(error))
+        r = log_in_by_option_files(o, k, r, ret, error);
+    if (r == BLOCKING_OK || password[0] || !prompt_password(error, k->user))
+        return r;
+    return log_in_as(k, k->user, password, ret, error);
 }
 
 int admin_open(const struct cli_options *o, const struct config *c, struct blocking **ret)
 {
     char text[CONFIG_PATH_MAX + 8];
     struct blocking_config k = {.endpoint_count = 1,
-
                                 .user = o->user ? o->user : "root",
                                 .standalone = c->standalone,
                                 .experimental_pxc = c->experimental_pxc,
@@ -125,12 +165,12 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
     bool lacks_tls_flag = !c->name[0] && c->tls && !c->tls_ca[0];
 
     k.tls.by_password |= lacks_tls_flag && password_tls_is_supported();
-    r = log_in(&k, ret, &error);
+    r = log_in(o, &k, ret, &error);
     if (r != BLOCKING_OK && lacks_tls_flag &&
         (error.error == WORKER_ERROR_NO_PROOF || error.error == WORKER_ERROR_UNVERIFIED))
         return print_unverified(c, &error);
     if (r != BLOCKING_OK) {
-        advice_set_user(k.user);
+        advice_set_user(last_user);
         return is_denied(&error) ? print_denied(o, &error) : session_print_connect_error(r, &error);
     }
     blocking_wait_for_locks(*ret);

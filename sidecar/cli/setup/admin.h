@@ -4,13 +4,19 @@
 
 /*
  * Logs in with --user and --password-file, or as root by unix_socket authentication, through --socket or the
- * first endpoint of @config. If the server wants a password and stdin is a terminal, prompts for
- * it, once for the whole program. A @config without a name is enable's first login: without a CA, it
- * verifies another host by the password. CLI_OK, or an exit code after a line on stderr.
+ * first endpoint of @config. If a local socket refuses that, the client's option files fill in what the flags
+ * have left open. If the server still wants a password and stdin is a terminal, prompts for it, once for the
+ * whole program.
+ *
+ * A @config without a name is enable's first login: without a CA, it verifies another host by the password.
+ * CLI_OK, or an exit code after a line on stderr.
  */
 int admin_open(const struct cli_options *options, const struct config *config, struct blocking **ret);
 
-/* The password that admin_open() has used; "": none. */
+/* The account that admin_open() has logged in with. */
+const char *admin_user(void);
+
+/* The password from --password-file or the prompt; "": none. */
 const char *admin_password(void);
 
 /* Says on stderr how to hand the work to a DBA. */

@@ -1,10 +1,12 @@
 /* What the first host learns from the database server. Changes nothing. */
 #include <ctype.h>
+#include <errno.h>
 #include <netdb.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 
 #include "cli/check/check.h"
 #include "cli/setup/admin.h"
@@ -12,6 +14,7 @@
 #include "cli/setup/setup.h"
 #include "config/reader.h"
 #include "database/blocking/cluster.h"
+#include "database/link/option_files.h"
 #include "database/link/password_tls.h"
 #include "database/schema/login.h"
 #include "database/sql/node_sql.h"
@@ -23,6 +26,9 @@
 #include "util/utf8.h"
 
 #define TTL_MIN_S 4 /* measured on tuned clusters */
+
+static const char *const usual_sockets[] = {"/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock",
+                                            "/tmp/mysql.sock"};
 
 bool setup_socket_is_trusted(const char *path)
 {
@@ -74,11 +80,43 @@ static bool prefers_socket(const struct cli_options *o)
     return o->socket != NULL;
 }
 
-/* Uses the first --endpoint or --socket, or else the first usual socket path that exists on this host. */
+/* A server that was killed leaves its socket behind. */
+static bool is_listening(const char *path)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    _cleanup_(closep) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+    snprintf(address.sun_path, sizeof address.sun_path, "%s", path);
+    return connect(fd, (struct sockaddr *)&address, sizeof address) == 0 || errno != ECONNREFUSED;
+}
+
+/* Any user can create a socket in /tmp, and an option file can name any directory. */
+static bool may_use_socket(const char *path)
+{
+    return strcmp(path, usual_sockets[0]) == 0 || strcmp(path, usual_sockets[1]) == 0 ||
+           setup_socket_is_trusted(path);
+}
+
+/* The first usual path that exists. If that is of no use, the path in @files. NULL: none exists. */
+static const char *find_socket(const struct option_files *files)
+{
+    const char *usual = NULL;
+
+    for (size_t i = 0; i < ARRAY_SIZE(usual_sockets) && !usual; i++)
+        if (fsio_exists(usual_sockets[i]))
+            usual = usual_sockets[i];
+    if (files->socket[0] != '/' || !fsio_exists(files->socket))
+        return usual;
+    bool keeps_usual =
+        usual && (strcmp(usual, files->socket) == 0 || (may_use_socket(usual) && is_listening(usual)));
+
+    return keeps_usual ? usual : files->socket;
+}
+
+/* Uses the first --endpoint or --socket, or else looks for the socket of this host's server. */
 static bool find_server(const struct cli_options *o, char *buf, size_t size)
 {
-    static const char *const sockets[] = {"/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock",
-                                          "/tmp/mysql.sock"};
+    struct option_files files;
 
     snprintf(buf, size, "%s", o->given->endpoints[0]);
     if (!prefers_socket(o))
@@ -87,22 +125,23 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
         snprintf(buf, size, "unix:%s", o->socket);
         return true;
     }
-    for (size_t i = 0; i < ARRAY_SIZE(sockets); i++) {
-        if (!fsio_exists(sockets[i]))
-            continue;
-        snprintf(buf, size, "unix:%s", sockets[i]);
-        if (!starts_with(sockets[i], "/tmp/") || setup_socket_is_trusted(sockets[i]))
-            return true;
-        output_error("%s belongs neither to root nor to mysql, and any user can create it. If it is your "
-                     "server's, add --socket %s",
-                     sockets[i], sockets[i]);
-        return false;
-    }
-    if (o->given->endpoint_count > 0)
+    option_files_read(&files);
+    explicit_bzero(files.password, sizeof files.password);
+    const char *path = find_socket(&files);
+
+    if (!path && o->given->endpoint_count > 0)
         return true;
-    output_error("no database server runs on this host: start it, or name a node of the Galera cluster: "
-                 "--endpoint HOST:3306 [--tls-ca FILE]");
-    return false;
+    if (!path)
+        return output_fail(false, "found no socket of a database server, at the usual paths or in the option "
+                                  "files. Nothing was changed\n"
+                                  "      do: if this host has a server, start it, or add --socket PATH. Else "
+                                  "name a node of the Galera cluster: --endpoint HOST:3306 [--tls-ca FILE]");
+    snprintf(buf, size, "unix:%s", path);
+    return may_use_socket(path) ||
+           output_fail(false,
+                       "%s belongs neither to root nor to mysql, so another user could get the login. If it "
+                       "is your server's, add --socket %s",
+                       path, path);
 }
 
 static int query_text(struct blocking *db, const char *sql, size_t column, char *buf, size_t size)

@@ -209,7 +209,7 @@ static bool is_called_by_enable(const struct cli_options *o)
 }
 
 /* The remedy avoids GRANT: run by the wrong account, a GRANT would take effect only on the other nodes. */
-static int print_role_refusal(const struct cli_options *o, int r, const char *role)
+static int print_role_refusal(int r, const char *role)
 {
     if (r == SCHEMA_ROLE_ORPHANED)
         return output_fail(CLI_FAILED,
@@ -222,7 +222,7 @@ static int print_role_refusal(const struct cli_options *o, int r, const char *ro
         "init must grant the role %s, and account %s may not do that. Running sidecars are not affected\n"
         "      do: repeat this as the account that first ran init (--user), or follow \"A second "
         "administrator\" in docs/dba.md",
-        role, o->user ?: "root");
+        role, admin_user());
 }
 
 static int print_failure(const struct cli_options *o, int r, bool timed_out, bool password, const char *step,
@@ -256,14 +256,14 @@ static int print_failure(const struct cli_options *o, int r, bool timed_out, boo
     case SCHEMA_NO_SUPER:
         output_error("init must change the database, and account %s may not do that: it lacks "
                      "%s. Nothing was changed; run init as an administrator (--user)%s",
-                     o->user ? o->user : "root", step,
+                     admin_user(), step,
                      r == SCHEMA_NO_SUPER ? ". SUPER is not needed while the server has "
                                             "log_bin_trust_function_creators = 1"
                                           : "");
         admin_advise_dba(o);
         return CLI_FAILED;
     case SCHEMA_ROLE_DENIED:
-    case SCHEMA_ROLE_ORPHANED: return print_role_refusal(o, r, step);
+    case SCHEMA_ROLE_ORPHANED: return print_role_refusal(r, step);
     case SCHEMA_NOT_REPLICATED:
         return output_fail(CLI_FAILED, "%s: %s. No lease and no account was changed", error->endpoint,
                            error->text);

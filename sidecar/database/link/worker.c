@@ -66,6 +66,12 @@ static void library_init(void)
     sigaction(SIGPIPE, &old, NULL);
 }
 
+bool worker_init_library(void)
+{
+    pthread_once(&library_once, library_init);
+    return library_init_error == 0;
+}
+
 static struct worker *destroy(struct worker *worker)
 {
     worker_result_deinit(&worker->result);
@@ -216,8 +222,7 @@ int worker_new(const struct worker_config *config, struct worker **ret_worker)
     struct worker *worker;
     int r;
 
-    pthread_once(&library_once, library_init);
-    if (library_init_error)
+    if (!worker_init_library())
         return -ENOMEM;
     if (atomic_load(&abandoned_count) >= ABANDONED_MAX)
         return -EAGAIN;

@@ -133,6 +133,9 @@ struct worker_result {
 
 struct worker;
 
+/* Prepares the connector, once; worker_new() does that itself. False: it has failed. */
+bool worker_init_library(void);
+
 /* Starts the thread, without connecting. 0 or -errno; -EAGAIN: too many abandoned workers are stuck. */
 int worker_new(const struct worker_config *config, struct worker **ret_worker);
 
