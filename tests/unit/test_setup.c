@@ -14,6 +14,7 @@
 #include "cli/arguments.h"
 #include "cli/setup/enable_options.h"
 #include "cli/setup/setup.h"
+#include "cli/setup/unreached.h"
 #include "config/config.h"
 #include "config/running.h"
 #include "util/format.h"
@@ -262,10 +263,42 @@ static void test_socket_of_another_user_is_not_trusted(void **state)
     assert_false(foreign);
 }
 
+static void test_unreached_node_is_explained_by_the_settings(void **state)
+{
+    static const struct {
+        struct listening server;
+        const char *endpoint;
+        bool is_same_host;
+        unsigned error;
+        const char *reason; /* NULL: no explanation */
+    } cases[] = {
+        {{"", 3306, 4567, false}, "10.0.0.1:4567", true, CR_AUTH_PLUGIN_CANNOT_LOAD, "Galera's replication"},
+        {{"", 0, 4567, true}, "10.0.0.1:3306", true, CR_CONNECTION_ERROR, "Its server has skip_networking"},
+        {{"127.0.0.1", 3306, 4567, false}, "10.0.0.2", false, CR_CONNECTION_ERROR, "may be set up like"},
+        {{"10.1.0.1", 3306, 4567, false}, "10.0.0.1", true, CR_CONNECTION_ERROR, "only on 10.1.0.1"},
+        {{"0.0.0.0", 3307, 4567, false}, "10.0.0.1", true, CR_CONNECTION_ERROR, "on port 3307"},
+        {{"10.0.0.1", 3306, 4567, false}, "10.0.0.2", false, CR_CONNECTION_ERROR, NULL},
+        {{"0.0.0.0", 3306, 4567, false}, "10.0.0.1", true, CR_CONNECTION_ERROR, NULL},
+        {{"127.0.0.1", 3306, 4567, false}, "10.0.0.2", false, ER_ACCESS_DENIED_ERROR, NULL},
+    };
+    (void)state;
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const struct blocking_error error = {.error = cases[i].error};
+        struct problem cause;
+
+        assert_int_equal(
+            unreached_explain_by(&cases[i].server, cases[i].endpoint, cases[i].is_same_host, &error, &cause),
+            cases[i].reason != NULL);
+        assert_true(!cases[i].reason || strstr(cause.reason, cases[i].reason));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_own_node_comes_first),
+        cmocka_unit_test(test_unreached_node_is_explained_by_the_settings),
         cmocka_unit_test(test_members_without_a_server_use_different_nodes),
         cmocka_unit_test(test_network_resolves_to_local_address),
         cmocka_unit_test(test_only_a_plain_address_goes_into_a_command),

@@ -8,6 +8,7 @@
 #include "cli/setup/ca_file.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/setup.h"
+#include "cli/setup/unreached.h"
 #include "config/options.h"
 #include "config/reader.h"
 #include "config/running.h"
@@ -336,11 +337,15 @@ static int append_endpoints(struct enable_config *e)
 int enable_config_verify_endpoints(const struct enable_config *e, struct blocking *db)
 {
     struct blocking_error error;
+    struct problem cause;
 
     for (size_t i = 0; i < e->new_endpoints.count; i++) {
         if (setup_probe_node(e->config, e->new_endpoints.text[i], blocking_facts(db)->cluster, &error))
             continue;
-        session_print_connect_error(BLOCKING_UNREACHABLE, &error);
+        if (unreached_explain(db, e->new_endpoints.text[i], &error, &cause))
+            output_error("%s: %s\n      do: %s", e->new_endpoints.text[i], cause.reason, cause.remedy);
+        else
+            session_print_connect_error(BLOCKING_UNREACHABLE, &error);
         return output_verb_fail(CLI_FAILED, "enable",
                                 "%s is not added. " UNCHANGED
                                 ". If that node is still joining, repeat this later",

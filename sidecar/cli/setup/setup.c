@@ -14,6 +14,7 @@
 #include "cli/setup/ca_file.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/dba.h"
+#include "cli/setup/unreached.h"
 #include "controller/hook/pid_directory.h"
 #include "database/sql/node_sql.h"
 #include "util/cleanup.h"
@@ -167,6 +168,18 @@ bool setup_probe_node(const struct config *c, const char *text, const char *clus
     return strcmp(blocking_facts(db)->cluster, cluster) == 0;
 }
 
+static void print_left_out(struct first_host *f, const char *endpoint, const struct blocking_error *error)
+{
+    struct problem cause;
+
+    if (unreached_explain(f->db, endpoint, error, &cause)) {
+        printf("%s is left out: %s\n      do: %s\n", endpoint, cause.reason, cause.remedy);
+        return;
+    }
+    printf("%s is left out: %s\n", endpoint, error->text);
+    f->has_tls_failure |= error->error == CR_SSL_CONNECTION_ERROR;
+}
+
 static int keep_usable_nodes(struct first_host *f, const struct cli_options *o)
 {
     struct config *s = &f->values;
@@ -182,7 +195,7 @@ static int keep_usable_nodes(struct first_host *f, const struct cli_options *o)
             setup_probe_node(&config, s->endpoints[i], f->cluster, &error))
             memmove(s->endpoints[count++], s->endpoints[i], sizeof s->endpoints[0]);
         else
-            printf("%s is left out: %s\n", s->endpoints[i], error.text);
+            print_left_out(f, s->endpoints[i], &error);
     f->has_left_out = count < s->endpoint_count;
     s->endpoint_count = count;
     s->own_node_first = count > 1;
@@ -200,9 +213,11 @@ static void warn_about_missing_nodes(const struct first_host *f)
     const struct config *s = &f->values, *c = f->config;
 
     if (f->has_left_out)
-        printf("To add a node that is left out, list it in endpoints in %s, by the name or address in its "
-               "certificate.%s%s Then repeat this command.\n",
-               f->options->config_path, s->endpoint_count == 1 ? " Set own_node_first = true." : "",
+        printf("To add a node that is left out, list it in endpoints in %s, %s.%s%s Then repeat this "
+               "command.\n",
+               f->options->config_path,
+               f->has_tls_failure ? "by the name or address in its certificate" : "once it can be reached",
+               s->endpoint_count == 1 ? " Set own_node_first = true." : "",
                s->tls_ca[0] || s->tls_by_password || !s->tls ? "" : " Set tls_ca or tls_by_password.");
     else if (s->endpoint_count == 1)
         printf(

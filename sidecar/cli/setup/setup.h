@@ -31,6 +31,7 @@ struct first_host {
     struct blocking *db;  /* as the administrator, or see dba.h */
     struct config values; /* for the new file: those of the flags, and what the server has shown */
     bool has_left_out;    /* a node has failed its probe */
+    bool has_tls_failure; /* ... at its certificate */
     char name[LEASE_NAME_MAX + 1], cluster[WORKER_CLUSTER_UUID_SIZE];
     bool made_password;
     bool warns_of_dumps; /* only for the first lease */
@@ -65,6 +66,9 @@ int setup_refuse_second_host(const struct cli_options *options, struct blocking 
 
 /* @address as the host in a command line, or "HOST" if it is no plain name or address. Returns @ret. */
 const char *setup_format_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2]);
+
+/* Does the endpoint @text name this host? Loopback does not count: it may be a tunnel. */
+bool setup_is_on_this_host(const char *text);
 
 /* Does it belong to root or to the server's user? Otherwise its owner would get the administrator's login. */
 bool setup_socket_is_trusted(const char *path);

@@ -44,8 +44,7 @@ static bool lists_all_nodes(const struct cli_options *o)
     return o->given->endpoint_count > 1;
 }
 
-/* Loopback does not count: it may be a tunnel. */
-static bool is_on_this_host(const char *text)
+bool setup_is_on_this_host(const char *text)
 {
     struct addrinfo *list = NULL;
     struct address address;
@@ -75,7 +74,7 @@ static bool prefers_socket(const struct cli_options *o)
     if (!lists_all_nodes(o))
         return o->given->endpoint_count == 0;
     for (size_t i = 0; !o->user && i < o->given->endpoint_count; i++)
-        if (is_on_this_host(o->given->endpoints[i]))
+        if (setup_is_on_this_host(o->given->endpoints[i]))
             return true;
     return o->socket != NULL;
 }

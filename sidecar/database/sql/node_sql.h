@@ -50,7 +50,13 @@
 
 #define NODE_ADDRESSES_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_incoming_addresses'"
 
-#define NODE_PORT_SQL "SELECT @@global.port"
+/* With skip_networking the variable is 0. */
+#define NODE_PORT_SQL "SELECT IF(@@global.port = 0, 3306, @@global.port)"
+
+/* The last column is the port of Galera's replication. */
+#define NODE_LISTENING_SQL                                                                                   \
+    "SELECT @@global.bind_address, @@global.skip_networking, @@global.port, "                                \
+    "SUBSTRING_INDEX(SUBSTRING_INDEX(@@global.wsrep_provider_options, 'base_port = ', -1), ';', 1)"
 
 #define NODE_DATA_DIRECTORY_SQL "SELECT @@global.datadir"
 
