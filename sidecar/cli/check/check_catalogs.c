@@ -138,7 +138,7 @@ static bool all_nodes_have(const struct check_facts *facts, const struct finding
 static bool has_lost_table(const struct check_facts *facts, const struct node_facts *n)
 {
     FACTS_FOREACH_NODE (other, facts)
-        if (facts_nodes_are_comparable(n, other) &&
+        if (facts_nodes_are_comparable(n, other) && !other->catalog.schema_failure.text[0] &&
             other->catalog.schema.missing_tables < n->catalog.schema.missing_tables)
             return true;
     return false;

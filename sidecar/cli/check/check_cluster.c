@@ -216,7 +216,7 @@ static void check_same_cluster(const struct check_facts *facts, struct findings 
     }
     if (first && (!check_single_component(facts, first, f) || !check_views_agree(facts, first, f)))
         return;
-    if (first && !differ)
+    if (first && !differ && facts_know_all_nodes(facts))
         findings_add(f, FINDING_OK, "cluster", NULL, NULL,
                      "all endpoints that answer belong to one cluster of %s node(s)",
                      facts_node_value(first, "wsrep_cluster_size"));
@@ -240,7 +240,8 @@ static void check_versions_agree(const struct check_facts *facts, struct finding
     const struct node_facts *first = NULL;
 
     FACTS_FOREACH_NODE (n, facts) {
-        if (!n->reached || !n->server.galera)
+        if (!n->reached || !n->server.galera || !facts_node_value(n, names[0])[0] ||
+            !facts_node_value(n, names[1])[0])
             continue;
         for (size_t k = 0; first && k < 2; k++)
             if (!same_version(facts_node_value(first, names[k]), facts_node_value(n, names[k])))

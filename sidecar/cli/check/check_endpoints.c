@@ -56,6 +56,7 @@ static void check_version(const struct node_facts *n, struct findings *f)
 static void check_node_state(const struct check_facts *facts, const struct node_facts *n, struct findings *f)
 {
     size_t problems_before = f->level_counts[FINDING_WARN] + f->level_counts[FINDING_FAIL];
+    const char *state = facts_node_value(n, "wsrep_local_state_comment");
 
     if (n->server.wsrep_off && !facts->config->standalone) {
         findings_add(f, endpoint_problem_level(facts), "replication", n->endpoint,
@@ -91,8 +92,7 @@ static void check_node_state(const struct check_facts *facts, const struct node_
     else if (n->server.galera && !n->server.synced)
         findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
                      "wait until it has caught up (a donor, too), or remove it from endpoints",
-                     "it is %s, not Synced: its data may be stale",
-                     facts_node_value(n, "wsrep_local_state_comment"));
+                     "it is %s, not Synced: its data may be stale", state[0] ? state : "in another state");
     if (!n->server.writable)
         findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
                      "SET GLOBAL read_only = 0, once it may be written to",
@@ -189,8 +189,8 @@ static void add_write_failure(const struct node_facts *n, bool writable, struct 
                      "SHOW PROCESSLIST on every node: DDL, flow control (wsrep_flow_control_paused) or a "
                      "full disk on one "
                      "of them holds up the writes of all",
-                     "it answers reads, but a write had no answer in time: no member can take or keep the "
-                     "lease through it");
+                     "it answers reads, but a write had no answer in time: while writes hang, no member can "
+                     "take or keep the lease through it");
     else
         findings_add(f, writable ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
                      remedy_at(ANSWER_STAGE_WRITE, n->unusable_error),

@@ -72,7 +72,8 @@ void check_quick_ttl(const struct check_facts *facts, struct findings *f)
     const struct lease_timing *t = &facts->config->timing;
     char text[FINDING_TEXT_SIZE / 2];
 
-    if (t->quick_ttl_ns == 0 || !facts->database.lease_found || facts->database.row.state != LEASE_ROW_HELD)
+    if (t->quick_ttl_ns == 0 || !facts->database.lease_found || facts->database.row.state != LEASE_ROW_HELD ||
+        !facts_know(facts, FACTS_PART_MEMBERS))
         return;
     check_describe_quick_ttl(facts, text, sizeof text);
     if (has_quick_standby(facts))

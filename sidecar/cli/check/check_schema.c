@@ -226,7 +226,8 @@ void check_schema(const struct check_facts *facts, struct findings *f)
     check_catalogs(facts, true, f);
     if (!facts->database.connected) {
         findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
-                     "no endpoint is usable: tables, lease, rights and members are not checked");
+                     "%s: tables, lease, rights and members are not checked",
+                     facts_any_node_usable(facts) ? "a second login has failed" : "no endpoint is usable");
         return;
     }
     if (facts_know(facts, FACTS_PART_SCHEMA)) {

@@ -198,7 +198,7 @@ void check_settings(const struct check_facts *facts, struct findings *f)
         check_password_errors(facts, &facts->nodes[n], f);
         checked += facts->nodes[n].server.galera;
     }
-    if (checked > 0 && f->count == before)
+    if (checked > 0 && f->count == before && facts_know_all_nodes(facts))
         findings_add(f, FINDING_OK, "setting", NULL, NULL,
                      "quorum rules, commit order, log flushing, wait_timeout and the settings for guard() "
                      "are correct on %zu node(s)",

@@ -147,9 +147,11 @@ static size_t check_node_accepts_pulse(const struct node_facts *n, struct findin
     if (!n->server.writable)
         return add_unprotected(f, n->endpoint, "read_only is on, so this node refuses pulses",
                                "SET GLOBAL read_only = 0");
-    if (n->pulse_error == 0)
+    if (facts_node_value_is(n, "check_constraint_checks", "OFF"))
         return add_unprotected(f, n->endpoint, "check_constraint_checks is off, so this node refuses pulses",
                                "SET GLOBAL check_constraint_checks = 1");
+    if (n->pulse_error == 0) /* it may have lost its quorum meanwhile */
+        return add_unprotected(f, n->endpoint, "this node has refused a test pulse", "run check again");
     snprintf(cause, sizeof cause, "this node refuses pulses: %s (error %u)", n->pulse_error_text,
              n->pulse_error);
     bool missing = n->pulse_error == ER_TABLEACCESS_DENIED_ERROR || n->pulse_error == ER_NO_SUCH_TABLE ||
@@ -297,7 +299,8 @@ void check_stall_protection(const struct check_facts *facts, struct findings *f)
             f, FINDING_SKIP, "stall", NULL, NULL,
             advise("stall_timeout is 0: run {hold --for 1h} --reason TEXT before each long schema change"));
     if (!protection_enabled(facts) || check_stall_setup(facts, f) > 0 ||
-        d->freshness.evidence != EVIDENCE_RENEWAL)
+        d->freshness.evidence != EVIDENCE_RENEWAL || !facts_know(facts, FACTS_PART_MEMBERS) ||
+        !facts_know_all_nodes(facts))
         return;
     if (d->row.marked)
         findings_add(f, FINDING_OK, "stall", NULL, NULL, "%s would keep leading through a write stall",

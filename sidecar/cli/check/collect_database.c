@@ -212,8 +212,8 @@ void collect_database(const struct collect_login *l, struct check_facts *facts)
     _cleanup_(blocking_closep) struct blocking *db =
         connect_to(n, l, &facts->database.unknown[FACTS_PART_CONNECTION]);
 
+    facts->database.endpoint = n ? n->endpoint : NULL;
     if (db) {
-        facts->database.endpoint = n->endpoint;
         facts->database.connected = true;
         facts->database.schema = choose_schema(facts, n);
         query_database(db, l, &facts->database);

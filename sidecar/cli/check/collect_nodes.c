@@ -206,7 +206,8 @@ static void probe_pulse(struct blocking *db, const char *lease, struct node_fact
     if (pulse_statement(sql, sizeof sql, lease, NULL, false) < 0)
         return;
     if (blocking_query(db, false, sql, &t, &error) != BLOCKING_OK &&
-        (answer_disconnected(error.error) || answer_interrupted(error.error))) {
+        (answer_disconnected(error.error) || answer_interrupted(error.error) ||
+         error.error == ER_STATEMENT_TIMEOUT)) {
         keep_first_failure(&n->unknown, &error);
         return;
     }
@@ -319,8 +320,8 @@ static void probe_node(void *userdata)
         read_stall_facts(db, p->login->config, n);
     if (blocking_take_failed_read(db, &error) != BLOCKING_OK && (n->server.primary || !error.non_primary))
         keep_first_failure(&n->unknown, &error);
-    n->blocked = n->unknown.text[0] && (error.error == ER_LOCK_WAIT_TIMEOUT ||
-                                        error.error == ER_STATEMENT_TIMEOUT || error.error == CR_SERVER_LOST);
+    n->blocked = n->unknown.error == ER_LOCK_WAIT_TIMEOUT || n->unknown.error == ER_STATEMENT_TIMEOUT ||
+                 n->unknown.error == CR_SERVER_LOST;
     if (!n->blocked)
         read_catalog(db, n);
     db = blocking_close(db); /* one connection at a time */

@@ -56,6 +56,14 @@ bool facts_know(const struct check_facts *facts, enum facts_part part)
            (part != FACTS_PART_SCHEMA || facts->database.schema);
 }
 
+bool facts_know_all_nodes(const struct check_facts *facts)
+{
+    FACTS_FOREACH_NODE (n, facts)
+        if (n->unknown.text[0])
+            return false;
+    return true;
+}
+
 uint64_t facts_ttl_ms(const struct check_facts *facts)
 {
     return facts->config->timing.ttl_ns / LEASE_NS_PER_MS;

@@ -297,6 +297,9 @@ bool facts_failure_stops_routines(const struct read_failure *failure);
 
 bool facts_know(const struct check_facts *facts, enum facts_part part);
 
+/* Has each node that was reached also answered all queries? A verdict on all nodes needs that. */
+bool facts_know_all_nodes(const struct check_facts *facts);
+
 uint64_t facts_ttl_ms(const struct check_facts *facts);
 struct member_context facts_member_context(const struct check_facts *facts);
 bool facts_sidecar_responds(const struct host_facts *host);

@@ -23,6 +23,7 @@ struct blocking {
     bool has_details; /* the schema has the table member_detail */
     int failed_read;  /* the result of the first read that failed */
     struct blocking_error failed_read_error;
+    struct blocking_error timeout; /* why there is no worker any more */
 };
 
 static void fill_error(struct blocking_error *error, const struct worker *worker,
@@ -49,14 +50,14 @@ static uint64_t deadline_after_ns(const struct blocking *db, uint64_t limit_ns)
 
 /*
  * Runs one operation until @end_ns. After BLOCKING_TIMEOUT its thread may be stuck, so we drop the
- * connection, and all later operations time out at once.
+ * connection, and all later operations time out at once, with the same error.
  */
 static int run_operation(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal,
                          const char *sql, struct worker_result *ret_result, struct blocking_error *ret_error)
 {
     *ret_error = (struct blocking_error){.outcome = LEASE_RESULT_REFUSED};
     if (!db->worker) {
-        strcpy(ret_error->text, WORKER_TIMEOUT_TEXT);
+        *ret_error = db->timeout;
         return BLOCKING_TIMEOUT;
     }
     int r = worker_submit(db->worker, 0, kind, causal, sql);
@@ -70,6 +71,8 @@ static int run_operation(struct blocking *db, uint64_t end_ns, enum worker_kind 
                 worker_timeout_result(db->worker, kind == WORKER_WRITE || kind == WORKER_CALL);
 
             fill_error(ret_error, db->worker, &timeout);
+            db->timeout = *ret_error;
+            db->timeout.outcome = LEASE_RESULT_REFUSED; /* later statements are not sent */
             db->worker = worker_abandon(db->worker);
             return BLOCKING_TIMEOUT;
         }

@@ -33,6 +33,22 @@ static void test_missing_table_causes_no_switch(void **state)
     blocking_close(db);
 }
 
+/* With the error 0, a caller could take the missing answer for an empty one. */
+static void test_queries_after_a_timeout_repeat_its_error(void **state)
+{
+    struct blocking_error error;
+    struct table *table = NULL;
+    struct blocking *db = open_as("root", NULL, true, &error);
+    (void)state;
+
+    blocking_set_timeout(db, 20 * LEASE_NS_PER_MS);
+    assert_int_equal(blocking_exec(db, "DO SLEEP(0.5)", NULL, &error), BLOCKING_TIMEOUT);
+    assert_int_equal(blocking_query(db, false, "SELECT 1", &table, &error), BLOCKING_TIMEOUT);
+    assert_true(error.error == CR_SERVER_LOST && error.outcome == LEASE_RESULT_REFUSED);
+    assert_string_equal(error.endpoint, root_endpoint.text);
+    blocking_close(db);
+}
+
 /* An open connection proves that the server has not restarted, so its known uptime grows. */
 static void test_uptime_grows_only_while_connected(void **state)
 {
@@ -300,6 +316,7 @@ int db_live_connection(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_missing_table_causes_no_switch),
+        cmocka_unit_test(test_queries_after_a_timeout_repeat_its_error),
         cmocka_unit_test(test_uptime_grows_only_while_connected),
         cmocka_unit_test(test_cancel_ends_a_blocked_call),
         cmocka_unit_test(test_cancelled_statement_moves_to_the_spare),

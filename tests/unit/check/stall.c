@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "fixture.h"
+#include "util/macro.h"
 
 /* The level of the first finding that has @text in its text or its fix; FINDING_LEVELS: none. */
 static enum finding_level finding_level_for(const char *text)
@@ -202,6 +203,66 @@ static void test_missing_stall_protection_is_only_a_notice(void **state)
     assert_int_equal(findings_worst_level(&findings), FINDING_OK);
 }
 
+/* The login has worked, and no query after it. */
+static void time_out(struct node_facts *n)
+{
+    *n = (struct node_facts){.endpoint = n->endpoint,
+                             .reached = true,
+                             .server = n->server,
+                             .unknown = {CR_SERVER_LOST, ANSWER_STAGE_READ, WORKER_TIMEOUT_TEXT}};
+}
+
+static void test_timeout_proves_nothing_about_a_node(void **state)
+{
+    static const char *const claims[] = {"finish the upgrade", "all endpoints that answer", "correct on 3",
+                                         "would keep leading"};
+    (void)state;
+
+    for (size_t node = 1; node < 3; node++) {
+        fixture_reset();
+        facts.database.row.marked = true;
+        facts.database.row.pulse = 1;
+        facts.database.freshness.evidence = EVIDENCE_RENEWAL;
+        time_out(&facts.nodes[node]);
+        for (size_t i = 0; i < ARRAY_SIZE(claims); i++)
+            assert_int_equal(finding_level_for(claims[i]), FINDING_LEVELS);
+        assert_int_equal(finding_level_for(WORKER_TIMEOUT_TEXT), FINDING_WARN);
+        assert_int_equal(findings.level_counts[FINDING_WARN] + findings.level_counts[FINDING_FAIL], 1);
+    }
+}
+
+static void test_setting_is_blamed_only_if_it_was_read(void **state)
+{
+    (void)state;
+    fixture_reset();
+    facts.nodes[1].pulse_refused = true;
+    assert_int_equal(finding_level_for("check_constraint_checks"), FINDING_LEVELS);
+    set_value(&facts.nodes[1], "check_constraint_checks", "OFF");
+    assert_unprotected("check_constraint_checks is off", "SET GLOBAL check_constraint_checks = 1");
+}
+
+static void test_timeout_proves_nothing_about_the_database(void **state)
+{
+    const struct read_failure timeout = {CR_SERVER_LOST, ANSWER_STAGE_READ, WORKER_TIMEOUT_TEXT};
+    (void)state;
+
+    fixture_reset();
+    config.timing.quick_ttl_ns = 3 * LEASE_NS_PER_S;
+    facts.database.member_count = 0;
+    facts.database.unknown[FACTS_PART_MEMBERS] = timeout;
+    assert_int_equal(finding_level_for("no standby is ready"), FINDING_LEVELS);
+
+    fixture_reset();
+    facts.database = (struct database_facts){.unknown[FACTS_PART_CONNECTION] = timeout};
+    assert_int_equal(finding_level_for("no endpoint is usable"), FINDING_LEVELS);
+
+    fixture_reset();
+    facts.nodes[1].catalog = (struct catalog_facts){
+        .read = true, .schema_failure = timeout, .schema.revision = catalog->schema.revision};
+    catalog->schema.missing_count = catalog->schema.missing_tables = 1;
+    assert_int_equal(finding_level_for("has lost data"), FINDING_LEVELS);
+}
+
 static void test_mark_that_prevents_a_takeover_fails(void **state)
 {
     (void)state;
@@ -230,6 +291,9 @@ int check_stall_tests(void)
         cmocka_unit_test(test_unlisted_node_is_named_in_a_command),
         cmocka_unit_test(test_silent_endpoint_may_be_the_missing_node),
         cmocka_unit_test(test_stall_names_its_cause),
+        cmocka_unit_test(test_timeout_proves_nothing_about_a_node),
+        cmocka_unit_test(test_setting_is_blamed_only_if_it_was_read),
+        cmocka_unit_test(test_timeout_proves_nothing_about_the_database),
         cmocka_unit_test(test_mark_that_prevents_a_takeover_fails),
     };
 
