@@ -212,18 +212,28 @@ def test_failure_is_reported_in_time(group, standby, fault, limit_s):
 def test_refused_password_is_not_tried_again(group, standby):
     node = standby.node
     with global_variable(node, "max_password_errors", 2):
+        reload(standby)  # a new login reads that setting
+        time.sleep(3)
         denied = counter(node, "Access_denied_errors")
         with faults.old_password(standby):
             rehearse_until_unready(standby)
-            time.sleep(25)  # two tries of any other login
+            time.sleep(45)  # without that limit, it would try again
             assert counter(node, "Access_denied_errors") == denied + 1
         (standby.dir / "password").write_text("secret\n")
         wait_for("the end of the warning", lambda: not findings(group.members[0], REHEARSAL_CODES), 15)
 
 
 @pytest.mark.slice
+@pytest.mark.mariadb_only("max_password_errors")
+def test_refused_password_is_tried_again_without_a_limit(group, standby):
+    with faults.old_password(standby):
+        rehearse_until_unready(standby)
+    wait_for("the end of the warning", lambda: not findings(group.members[0], REHEARSAL_CODES), 50)
+
+
+@pytest.mark.slice
 def test_wrong_verdict_costs_no_failover(group, standby):
-    """The password works again, but the rehearsal waits for an hour."""
+    """The password works again, but the rehearsal still pauses."""
     with faults.old_password(standby):
         rehearse_until_unready(standby)
     assert findings(group.members[0], {"no-failover"})

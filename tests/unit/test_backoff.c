@@ -13,6 +13,7 @@
 
 #include "database/link/backoff.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 
 #define HOUR_S 3600
 
@@ -218,6 +219,39 @@ static void test_rehearsal_spares_the_account_and_real_connections(void **state)
     assert_true(try_connect(&rehearsal, 0));
 }
 
+/* The files get a new password first, and the database a moment later. */
+static void test_rehearsal_soon_tries_again_if_no_limit_forbids_it(void **state)
+{
+    struct worker_config rehearsal = sidecar;
+    (void)state;
+
+    rehearsal.for_rehearsal = true;
+    rehearsal.password_tries = WORKER_NO_PASSWORD_LIMIT;
+    for (uint64_t tries = 0, pause_s = 30; tries < 50; tries++, pause_s = min_u64(2 * pause_s, HOUR_S)) {
+        assert_true(try_connect(&rehearsal, ER_ACCESS_DENIED_ERROR));
+        now_ns += (pause_s - 1) * LEASE_NS_PER_S;
+        assert_false(try_connect(&rehearsal, 0));
+        now_ns += LEASE_NS_PER_S;
+    }
+}
+
+/* A command has read the password itself, so its connection names no file. */
+static void test_login_of_a_command_ends_the_pause_of_rehearsals(void **state)
+{
+    struct worker_config rehearsal = sidecar, check = sidecar;
+    (void)state;
+
+    rehearsal.for_rehearsal = check.for_command = true;
+    check.password_file[0] = '\0';
+    assert_true(try_connect(&rehearsal, ER_ACCESS_DENIED_ERROR));
+    strcpy(check.user, "operator");
+    assert_true(try_connect(&check, 0));
+    assert_false(try_connect(&rehearsal, 0));
+    strcpy(check.user, sidecar.user);
+    assert_true(try_connect(&check, 0));
+    assert_true(try_connect(&rehearsal, 0));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -230,6 +264,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_stopped_server_causes_no_pause, setup, teardown),
         cmocka_unit_test_setup_teardown(test_damaged_or_linked_record_is_ignored, setup, teardown),
         cmocka_unit_test_setup_teardown(test_rehearsal_spares_the_account_and_real_connections, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_rehearsal_soon_tries_again_if_no_limit_forbids_it, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_login_of_a_command_ends_the_pause_of_rehearsals, setup,
                                         teardown),
     };
 

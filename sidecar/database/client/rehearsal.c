@@ -30,11 +30,14 @@
  * For members far back in the line, the interval grows by about this much for each member of the lease. So
  * their total rate of logins does not grow with their number.
  */
-#define NS_PER_MEMBER   (6 * NS_PER_S)
+#define NS_PER_MEMBER (6 * NS_PER_S)
+/* Without max_password_errors, as on MySQL, the account may have a limit that we cannot see. */
+#define UNKNOWN_LIMIT_TRIES 20
+
 #define REMEDY_BY_CHECK "run {check} on that host"
 #define REMEDY_PASSWORD                                                                                      \
-    "if the password was changed, copy password_file to that host. Else run {check} there. The next try "    \
-    "comes when that file changes, or with a reload"
+    "if the password was changed, that host needs the new password_file, and the database needs "            \
+    "{init --change-password}. Then run {check} there: if its login works, the sidecar tries again"
 
 static size_t endpoint_count(const struct rehearsal *r)
 {
@@ -252,6 +255,15 @@ static uint64_t interval_ns(const struct rehearsal *r, const struct rehearsal_en
     return is_covered(r, e) ? LOGIN_INTERVAL_NS : CLAIM_INTERVAL_NS;
 }
 
+/* 0: unknown. A node that we have not logged in to yet counts as set up like that of the lease connection. */
+static uint32_t max_password_errors(const struct rehearsal *r, const struct rehearsal_endpoint *e)
+{
+    const struct route_server *servers = r->route->servers;
+
+    return servers[e - r->endpoints].node.max_password_errors
+               ?: servers[r->route->connections[CLIENT_LEASE].endpoint].node.max_password_errors;
+}
+
 /*
  * How many refused passwords the rehearsals on @e may cause (R36.6). After max_password_errors refusals in a
  * row, a node blocks the account that all members use. So one less than that is divided among the live
@@ -259,13 +271,15 @@ static uint64_t interval_ns(const struct rehearsal *r, const struct rehearsal_en
  */
 static uint32_t password_tries(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
-    uint32_t endpoints = 1;
+    uint32_t endpoints = 1, limit = max_password_errors(r, e);
 
-    if (e->facts.max_password_errors == 0)
-        return UINT32_MAX;
+    if (limit == WORKER_NO_PASSWORD_LIMIT)
+        return limit;
+    if (limit == 0)
+        return UNKNOWN_LIMIT_TRIES;
     for (size_t i = 0; i < endpoint_count(r); i++)
         endpoints += same_server(e, &r->endpoints[i]);
-    return (e->facts.max_password_errors - 1) / (r->plan.others_alive + 1) / endpoints;
+    return (limit - 1) / (r->plan.others_alive + 1) / endpoints;
 }
 
 static void begin(struct rehearsal *r, size_t index)

@@ -32,6 +32,7 @@ static const uint64_t pause_max_ns[BACKOFF_KINDS] = {
 
 #define REHEARSAL_HANDSHAKE_MAX_NS (86400 * LEASE_NS_PER_S)
 #define REHEARSAL_PASSWORD_NS      (3600 * LEASE_NS_PER_S)
+#define REHEARSAL_PASSWORD_MIN_NS  (30 * LEASE_NS_PER_S)
 
 struct pause {
     uint64_t since_ns; /* CLOCK_BOOTTIME; 0: the next try may begin */
@@ -78,7 +79,7 @@ static int open_record(int dir_fd, const char *name)
 static int open_endpoint_record(const struct worker_config *c, bool of_rehearsals)
 {
     _cleanup_(closep) int dir_fd = open(c->backoff_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    char key[sizeof c->endpoint.text + sizeof c->tls + sizeof c->user + sizeof c->password_file + 8],
+    char key[sizeof c->endpoint.text + sizeof c->tls + sizeof c->user + 8],
         name[sizeof RUN_BACKOFF_PREFIX + 16];
 
     snprintf(key, sizeof key, "%s\n%s\n%s\n%s%s%s%s", c->endpoint.text, c->tls.ca, c->tls.cert, c->tls.key,
@@ -86,7 +87,7 @@ static int open_endpoint_record(const struct worker_config *c, bool of_rehearsal
     if (c->tls.by_password)
         strbuf_append_or_cut(key, sizeof key, "\nb");
     if (of_rehearsals)
-        strbuf_append_or_cut(key, sizeof key, "\n%s\n%s", c->user, c->password_file);
+        strbuf_append_or_cut(key, sizeof key, "\n%s", c->user);
     snprintf(name, sizeof name, RUN_BACKOFF_PREFIX "%016" PRIx64, hash_text(key));
     return open_record(dir_fd, name);
 }
@@ -136,13 +137,23 @@ static size_t applicable_kind_count(const struct worker_config *config)
     return config->for_command ? BACKOFF_LOGIN : BACKOFF_KINDS;
 }
 
+/*
+ * A new password reaches the files before the database, so an early try often works. Under a limit it could
+ * block the account: the other leases use that, too, and we do not know how many there are.
+ */
+static uint64_t rehearsal_password_pause_ns(uint32_t tries, uint32_t failures)
+{
+    if (tries == WORKER_NO_PASSWORD_LIMIT)
+        return min_u64(REHEARSAL_PASSWORD_MIN_NS << (failures - 1), REHEARSAL_PASSWORD_NS);
+    return failures < min_u64(tries, FAILURES_MAX) ? REHEARSAL_PASSWORD_NS : UINT64_MAX / 2;
+}
+
 static uint64_t pause_length_ns(const struct worker_config *config, const struct pause *p, size_t kind)
 {
     uint64_t doubled_ns = FIRST_PAUSE_NS << (p->failures - 1);
 
     if (config->for_rehearsal && answer_password_refused(p->error))
-        return p->failures < min_u64(config->password_tries, FAILURES_MAX) ? REHEARSAL_PASSWORD_NS
-                                                                           : UINT64_MAX / 2;
+        return rehearsal_password_pause_ns(config->password_tries, p->failures);
     if (config->for_rehearsal && kind == BACKOFF_HANDSHAKE)
         return min_u64(doubled_ns, REHEARSAL_HANDSHAKE_MAX_NS);
     return min_u64(doubled_ns, pause_max_ns[kind]);

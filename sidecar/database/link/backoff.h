@@ -12,8 +12,8 @@
  * for another one: a race between two costs one more try.
  *
  * Rehearsals have records of their own, so they pause no real connection (R36.5). No takeover waits for them,
- * so their pauses are longer: up to a day for a handshake, and an hour for a refused password. A real login
- * that succeeds ends those pauses.
+ * so their pauses are longer: up to a day for a handshake, and up to an hour for a refused password. A real
+ * login of that account, also by a command, ends those pauses if it succeeds.
  *
  * A reload, or a change of a TLS or password file, allows one try at once. Only a success resets the pause.
  *

@@ -37,6 +37,7 @@
 #define WORKER_TAG_SIZE          24
 #define WORKER_TIMEOUT_TEXT      "no answer in time"
 #define WORKER_SCHEMA_NONE       0 /* the schema's version could not be read: no schema, or no privilege */
+#define WORKER_NO_PASSWORD_LIMIT UINT32_MAX /* the default of max_password_errors */
 
 struct worker_config {
     struct endpoint endpoint;
@@ -67,7 +68,8 @@ struct worker_config {
     bool for_command;                    /* the connection belongs to a command, not to the sidecar */
     /* the connection only tests whether a takeover would work (R36); its failed logins pause no others */
     bool for_rehearsal;
-    uint32_t password_tries; /* such tests stop after so many refused passwords in a row */
+    /* such tests stop after so many refused passwords in a row; WORKER_NO_PASSWORD_LIMIT: never */
+    uint32_t password_tries;
 };
 
 /* Facts about the server, read when the session began. Only up_ns and the selftest fields change later. */
