@@ -110,7 +110,8 @@ def test_password_change_reaches_all_accounts(installation):
     installation.assert_healthy_after_restart()
 
     installation.new_password()
-    assert installation.follow_advice(installation.check().stdout).stderr == ""
+    done = installation.follow_advice(installation.check().stdout)
+    assert done.stderr == "" and f"the password of {installation.user} is changed" in done.stdout
     assert installation.hosts_with_password() == ["%", "localhost"]
     installation.assert_healthy_after_restart()
     assert installation.is_in_gcache(installation.user) and not installation.is_in_gcache(

@@ -175,6 +175,9 @@ static int print_result(const struct cli_options *o, const struct schema_plan *p
             json_array_append_new(json_object_get(j, "hosts"), json_string("localhost"));
         return output_json(stdout, j);
     }
+    if (o->change_password && plan->sidecar.password)
+        printf(advise("the password of %s is changed to that in password_file. Run {check} on each host\n"),
+               plan->sidecar.user);
     printf("lease %s is ready; account %s@%s%s", plan->lease, plan->sidecar.user, plan->sidecar.host,
            plan->sidecar_local.user ? " and the same @localhost" : "");
     if (strcmp(plan->sidecar.host, "%") == 0)
