@@ -68,6 +68,10 @@ def change(lease, value):
     lease.wait_role(follower, "follower")
     time.sleep(4.5)  # the leader hands over only once it has seen two heartbeats of the follower
     assert lease.main_pid(leader) == pid and "galera-lease switchover" in printed
+    if value == "0":
+        time.sleep(8)  # a leader waits that long before it reports an unused quick ttl
+        checked = lease.run(leader, "check", check=False).stdout
+        assert "quick_ttl, too" not in checked and "galera-lease switchover" in checked, checked
     lease.run(leader, "switchover")
     wait_restart(leader)
     print(printed)

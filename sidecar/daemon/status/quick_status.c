@@ -26,14 +26,15 @@ static const struct reason own_reasons[] = {
         {"the schema lacks a column or a privilege, or a node has a thread pool",
          "run {init} there, and wait a minute. With a thread pool, turn it off on each "
          "host: {enable --quick-ttl 0}"},
-    [LEASE_QUICK_NOT_OFFERED] = {"the leader does not offer it",
-                                 "upgrade the leader's host if it needs that, and give it quick_ttl, too"},
+    [LEASE_QUICK_NOT_OFFERED] =
+        {"the leader does not offer it",
+         "upgrade the leader's host if it needs that, and give it quick_ttl, too" TURN_OFF},
     [LEASE_QUICK_UNREAD_NODES] = {"it reaches too few of the leader's database nodes",
                                   "list every node in its endpoints. If they are listed, run there: {check}"},
 };
 
 static const struct reason no_standby = {
-    "no standby uses it", "upgrade the standbys if they need that, and give them quick_ttl, too"};
+    "no standby uses it", "upgrade the standbys if they need that, and give them quick_ttl, too" TURN_OFF};
 
 /* A member that has published this condition gives its own cause. */
 static bool all_standbys_are_slow(const struct sidecar *sc)
@@ -69,7 +70,8 @@ static const struct reason *find_reason(const struct sidecar *sc)
         return NULL;
     if (cause != LEASE_QUICK_USED)
         return &own_reasons[cause];
-    return l->role == LEASE_LEADER && all_standbys_are_slow(sc) ? &no_standby : NULL;
+    /* A leader that waits for its restart may be the last to have a quick ttl. It advises the handover. */
+    return l->role == LEASE_LEADER && !sc->wants_restart && all_standbys_are_slow(sc) ? &no_standby : NULL;
 }
 
 void quick_status_update(struct sidecar *sc)
