@@ -340,20 +340,44 @@ static const char *schema_hint(const struct blocking_error *e)
     }
 }
 
+/* Our procedures end some refusals with a query, for a user of SQL. NULL: @e has none. */
+static const char *find_advised_query(const struct blocking_error *e)
+{
+    return e->error == ER_SIGNAL_EXCEPTION ? strstr(e->text, "; SELECT ") : NULL;
+}
+
+/* NULL: there is none. */
+static const char *remedy_for_verb(const struct blocking_error *e)
+{
+    const char *query = find_advised_query(e);
+
+    if (query)
+        return strstr(query, ".controllers") ? advise("{list} shows the members")
+                                             : "galera-lease list --all shows the leases of this host";
+    /* An account with few privileges gets this error for a missing procedure, too. */
+    if (e->error == ER_PROCACCESS_DENIED_ERROR)
+        return advise(
+            "use an account with the role galera_lease_operator: galera_lease_reader can only read. "
+            "If this is the sidecars' account, or has that role, the schema is from an earlier "
+            "version or incomplete: run {init} on that node");
+    /* A verb prints this for each endpoint, and "can't connect" explains itself. */
+    if (e->error == CR_CONNECTION_ERROR || e->error == CR_CONN_HOST_ERROR)
+        return NULL;
+    return remedy_at(e->stage, e->error);
+}
+
 int session_print_error(const char *what, int result, const struct blocking_error *e)
 {
     if (result < 0)
         return output_fail(CLI_FAILED, "%s: %s", what, strerror(-result));
+    const char *query = find_advised_query(e), *remedy = remedy_for_verb(e);
+
     output_error(
-        "%s: %s%s%s%s%s", what, e->endpoint, e->endpoint[0] ? ": " : "", schema_hint(e),
-        e->text[0] ? e->text : result_text(result),
+        "%s: %s%s%s%.*s%s", what, e->endpoint, e->endpoint[0] ? ": " : "", schema_hint(e),
+        query ? (int)(query - e->text) : WORKER_TEXT_MAX, e->text[0] ? e->text : result_text(result),
         e->non_primary
             ? " (this node has no quorum, so it cannot tell who leads: a controller may run on another host)"
             : "");
-    /* A verb prints this for each endpoint, and "can't connect" explains itself. */
-    bool is_down = e->error == CR_CONNECTION_ERROR || e->error == CR_CONN_HOST_ERROR;
-    const char *remedy = is_down ? NULL : remedy_at(e->stage, e->error);
-
     if (remedy)
         fprintf(stderr, "      do: %s\n", remedy);
     if (result == BLOCKING_TIMEOUT)

@@ -111,6 +111,24 @@ def test_every_verb_answers_in_json(running_group):
     running_group.wait_leader(15, other_than=follower)
 
 
+@pytest.mark.mariadb_only("the syntax of roles")
+def test_refusals_advise_what_a_shell_user_can_do(running_group):
+    leader = running_group.leader()
+    stderr = leader.cli("switchover", "--to", "h9").stderr
+    assert "no such member as h9\n      do: galera-lease list " in stderr and "SELECT" not in stderr, stderr
+
+    reader = running_group.add(1, directory="reader", user="clerk")
+    reader.write_config()
+    leader.node.query("GRANT galera_lease_reader TO clerk IDENTIFIED BY 'secret'")
+    try:
+        leader.node.query("SET DEFAULT ROLE galera_lease_reader FOR clerk")
+        reader.node.causal("SELECT COUNT(*) FROM galera_lease.lease")
+        for verb in ("switchover",), ("stop", "--reason", "test"):
+            assert "do: use an account with the role galera_lease_operator" in reader.cli(*verb).stderr
+    finally:
+        leader.node.query("DROP USER clerk")
+
+
 def database_verbs():
     return [v for v in VERBS if v not in OFFLINE]
 

@@ -6,10 +6,6 @@
 
 static int print_refusal(const struct cli_options *o, int r, const struct blocking_error *error)
 {
-    if (r == BLOCKING_FAILED && answer_procedure_missing(error->error))
-        return output_verb_fail(CLI_FAILED, "forget",
-                                "the schema in the database is from an earlier version, or this account is "
-                                "not an operator: run {init} once, then repeat this");
     if (error->outcome == LEASE_RESULT_UNKNOWN)
         return output_verb_fail(CLI_TIMEOUT, "forget", "%s: %s: {list} shows whether %s is still there",
                                 error->endpoint, error->text, o->member);

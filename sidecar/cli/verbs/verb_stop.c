@@ -43,10 +43,6 @@ static void job_deinit(struct block_job *job)
 
 static int print_refusal(const struct block_job *job, int r, const struct blocking_error *error)
 {
-    if (r == BLOCKING_FAILED && answer_procedure_missing(error->error))
-        return output_verb_fail(CLI_FAILED, job->verb,
-                                "nothing was changed. The schema is from an earlier version, or this account "
-                                "is not an operator: run {init} once, then repeat this");
     if (error->outcome == LEASE_RESULT_UNKNOWN)
         return output_verb_fail(CLI_TIMEOUT, job->verb,
                                 "%s: %s: it is unknown whether that took effect: repeat it", error->endpoint,
