@@ -241,6 +241,18 @@ static void choose_config(const struct cli_verb *v, struct cli_options *o)
         advice_set_config(o->config_path);
 }
 
+/* A request answers in JSON whether the leader has refused it, or the database, or the verb itself. */
+static int run_verb(const struct cli_verb *v, const struct cli_options *o)
+{
+    bool is_request =
+        v->run == verb_request || v->run == verb_stop || v->run == verb_start || v->run == verb_forget;
+    int r = v->run(o);
+
+    if (o->json && is_request && (r == CLI_FAILED || r == CLI_NO_LEADER))
+        output_refusal_as_json();
+    return r;
+}
+
 int cli_main(int argc, char *argv[])
 {
     static char alarm_ack[] = "alarm ack";
@@ -284,7 +296,7 @@ int cli_main(int argc, char *argv[])
     if (o.json || o.print_sql || v->run == verb_replay)
         terminal_pass_stdout();
     choose_config(v, &o);
-    r = flush_output(o.all ? all_leases_run(v, &o) : v->run(&o));
+    r = flush_output(o.all ? all_leases_run(v, &o) : run_verb(v, &o));
     session_warn_of_unreadable_files();
     return r;
 }

@@ -102,7 +102,10 @@ def test_every_verb_answers_in_json(running_group):
     code, answer, stderr, _ = run_json(other, "alarm ack")
     assert code == FAILED and not answer["done"] and "no open alarm" in answer["outcome"]
     code, answer, stderr, _ = run_json(other, "release")
-    assert code == FAILED and answer is None and "use step-down" in stderr
+    assert code == FAILED and not answer["done"] and "use step-down" in answer["outcome"], stderr
+    code, answer, stderr, _ = run_json(other, "switchover", "--to", leader.name)
+    assert code == FAILED and not answer["done"] and answer["request"] is None, stderr
+    assert answer["outcome"].startswith("refused: ") and "is the leader already" in answer["outcome"]
     code, answer, stderr, _ = run_json(other, "switchover", "--to", follower.name)
     assert code == OK and answer["done"], stderr
     wait_for("the member that was named", lambda: running_group.leader() is follower, 10)
