@@ -258,10 +258,9 @@ static uint64_t interval_ns(const struct rehearsal *r, const struct rehearsal_en
 /* 0: unknown. A node that we have not logged in to yet counts as set up like that of the lease connection. */
 static uint32_t max_password_errors(const struct rehearsal *r, const struct rehearsal_endpoint *e)
 {
-    const struct route_server *servers = r->route->servers;
+    const struct worker *lease = r->route->connections[CLIENT_LEASE].worker;
 
-    return servers[e - r->endpoints].node.max_password_errors
-               ?: servers[r->route->connections[CLIENT_LEASE].endpoint].node.max_password_errors;
+    return e->facts.max_password_errors ?: lease ? worker_facts(lease)->max_password_errors : 0;
 }
 
 /*

@@ -37,7 +37,6 @@ struct route_unusable {
 struct route_node {
     uint64_t instance;
     bool on_this_host, proxied;
-    uint32_t max_password_errors; /* 0: unknown */
 };
 
 /*

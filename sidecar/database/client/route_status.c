@@ -69,8 +69,7 @@ void route_record_node(struct route *route, size_t endpoint, const struct worker
     const struct worker_facts *f = &result->facts;
 
     if (result->connected)
-        route->servers[endpoint].node =
-            (struct route_node){f->instance, f->on_this_host, f->proxied, f->max_password_errors};
+        route->servers[endpoint].node = (struct route_node){f->instance, f->on_this_host, f->proxied};
 }
 
 void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result)
