@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/check/check.h"
+#include "cli/check/provider.h"
 #include "database/link/remedy.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
@@ -207,6 +208,15 @@ static bool has_warning_of_new_node(const struct check_facts *facts, const struc
     return false;
 }
 
+/* @flags: "--endpoint HOST:PORT", once or more. */
+static bool names_galera_port(const struct check_facts *facts, const char *flags)
+{
+    char port[8];
+
+    return provider_get_value(facts->nodes[0].provider_options, "base_port", port, sizeof port) &&
+           strstr(FORMAT(FINDING_TEXT_SIZE, "%s ", flags), FORMAT(16, ":%s ", port));
+}
+
 static size_t check_unlisted_nodes(const struct check_facts *facts, const char *cause, struct findings *f)
 {
     struct cluster_view_endpoint views[CONFIG_ENDPOINTS_MAX] = {0};
@@ -219,6 +229,10 @@ static size_t check_unlisted_nodes(const struct check_facts *facts, const char *
     }
     if (cluster_view_find_unlisted(views, facts->node_count, flags, sizeof flags) == 0)
         return 0;
+    if (names_galera_port(facts, flags))
+        return add_at_level(FINDING_NOTE, f, NULL, cause,
+                            "a node announces the port of Galera's replication: give it the port for clients "
+                            "in wsrep_node_incoming_address, restart it, and check again");
     return has_warning_of_new_node(facts, f)
                ? 1
                : add_at_level(FINDING_NOTE, f, NULL, cause,

@@ -211,6 +211,7 @@ static int keep_usable_nodes(struct first_host *f, const struct cli_options *o)
 static void warn_about_missing_nodes(const struct first_host *f)
 {
     const struct config *s = &f->values, *c = f->config;
+    struct problem closed;
 
     if (f->has_left_out)
         printf("To add a node that is left out, list it in endpoints in %s, %s.%s%s Then repeat this "
@@ -222,8 +223,13 @@ static void warn_about_missing_nodes(const struct first_host *f)
     else if (s->endpoint_count == 1)
         printf(
             "Each host uses its own database server only: when that server is stopped, %s moves to another "
-            "host. A long schema change %s it. To avoid this, use TLS between the hosts (--tls-ca FILE).\n",
-            setup_subject(c), config_driver(c)->words->stops);
+            "host. A long schema change %s it.%s\n",
+            setup_subject(c), config_driver(c)->words->stops,
+            f->lacks_tls ? " To avoid this, use TLS between the hosts (--tls-ca FILE)." : "");
+    /* With a loopback address in bind_address, a node announces no address. So no probe has failed. */
+    if (unreached_is_closed(f->db, &closed))
+        printf("Note: no other host can use the server at %s: it %s\n      do: %s\n",
+               blocking_endpoint(f->db), closed.reason, closed.remedy);
 }
 
 /* Checks whether init failed because another host, enabled at the same time, has made the account first. */
@@ -365,6 +371,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
             "add --tls-fingerprint HASH instead. In that directory, this shows it:\n"
             "          " ENDPOINT_FINGERPRINT_COMMAND,
             ca);
+    f->lacks_tls = s->tls && !ca[0] && !s->tls_by_password;
     f->warns_of_dumps = blocking_facts(f->db)->server == SERVER_MARIADB && !fsio_exists(SETUP_PASSWORD_FILE);
     strcpy(f->cluster, blocking_facts(f->db)->cluster);
     if (f->warns_of_dumps && !dba_has_prepared(o) && warn_about_binlog_readers(f->db) != CLI_OK)

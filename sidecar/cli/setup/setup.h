@@ -32,6 +32,7 @@ struct first_host {
     struct config values; /* for the new file: those of the flags, and what the server has shown */
     bool has_left_out;    /* a node has failed its probe */
     bool has_tls_failure; /* ... at its certificate */
+    bool lacks_tls;       /* so the other nodes were not tried */
     char name[LEASE_NAME_MAX + 1], cluster[WORKER_CLUSTER_UUID_SIZE];
     bool made_password;
     bool warns_of_dumps; /* only for the first lease */

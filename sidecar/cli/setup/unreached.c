@@ -12,6 +12,7 @@
 
 #define READ_LIMIT_NS (5 * LEASE_NS_PER_S)
 #define AND_RESTART   " in that node's configuration, and restart it"
+#define CHANGE_BIND   "change bind_address" AND_RESTART
 
 /* Is it a single address that other hosts cannot reach? */
 static bool is_loopback(const char *address)
@@ -32,10 +33,19 @@ static bool binds_other_address(const char *bind_address, const char *host)
            memcmp(bound.bytes, any, address_bits(&bound) / 8) != 0 && !address_equal(&bound, &wanted);
 }
 
+static bool describe_closed(const struct listening *s, struct problem *ret)
+{
+    if (s->skips_networking)
+        return problem_set(ret, "has skip_networking\nremove skip_networking" AND_RESTART);
+    return is_loopback(s->bind_address) &&
+           problem_set(ret, "listens only on %s\n" CHANGE_BIND, s->bind_address);
+}
+
 bool unreached_explain_by(const struct listening *s, const char *endpoint, bool is_same_host,
                           const struct blocking_error *error, struct problem *ret)
 {
     const char *whose = is_same_host ? "Its server" : "It may be set up like the node that answers, which";
+    struct problem closed;
     struct endpoint e;
 
     if (endpoint_parse(endpoint, &e) != ENDPOINT_OK || e.socket[0])
@@ -48,13 +58,11 @@ bool unreached_explain_by(const struct listening *s, const char *endpoint, bool 
                            whose, e.port, e.port);
     if (!answer_connection_lost(error->error))
         return false;
-    if (s->skips_networking)
-        return problem_set(ret, "%s. %s has skip_networking\nremove skip_networking" AND_RESTART, error->text,
-                           whose);
-    if ((is_loopback(s->bind_address) && endpoint_is_remote(&e)) ||
-        (is_same_host && binds_other_address(s->bind_address, e.host)))
-        return problem_set(ret, "%s. %s listens only on %s\nchange bind_address" AND_RESTART, error->text,
-                           whose, s->bind_address);
+    if (describe_closed(s, &closed) && endpoint_is_remote(&e))
+        return problem_set(ret, "%s. %s %s\n%s", error->text, whose, closed.reason, closed.remedy);
+    if (is_same_host && binds_other_address(s->bind_address, e.host))
+        return problem_set(ret, "%s. %s listens only on %s\n" CHANGE_BIND, error->text, whose,
+                           s->bind_address);
     return s->port != 0 && e.port != s->port &&
            problem_set(ret,
                        "%s. %s takes clients on port %" PRIu64 "\nuse the port for clients. If "
@@ -62,20 +70,35 @@ bool unreached_explain_by(const struct listening *s, const char *endpoint, bool 
                        error->text, whose, s->port);
 }
 
-bool unreached_explain(struct blocking *db, const char *endpoint, const struct blocking_error *error,
-                       struct problem *ret)
+/* A failed read explains nothing. */
+static struct listening read_listening(struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error ignored; /* the caller has an error to print */
+    struct blocking_error ignored;
     struct listening server = {0};
 
     blocking_set_timeout(db, max_u64(blocking_time_left_ns(db), READ_LIMIT_NS));
     if (blocking_query(db, false, NODE_LISTENING_SQL, &t, &ignored) != BLOCKING_OK)
-        return false;
+        return server;
     utf8_copy(server.bind_address, sizeof server.bind_address, table_text(t, 0, 0));
     server.skips_networking = table_equals(t, 0, 1, "1");
     table_u64(t, 0, 2, &server.port);
     table_u64(t, 0, 3, &server.galera_port);
-    return unreached_explain_by(
-        &server, endpoint, blocking_facts(db)->on_this_host && setup_is_on_this_host(endpoint), error, ret);
+    return server;
+}
+
+bool unreached_is_closed(struct blocking *db, struct problem *ret)
+{
+    const struct listening server = read_listening(db);
+
+    return describe_closed(&server, ret);
+}
+
+bool unreached_explain(struct blocking *db, const char *endpoint, const struct blocking_error *error,
+                       struct problem *ret)
+{
+    const struct listening server = read_listening(db);
+    bool is_same_host = blocking_facts(db)->on_this_host && setup_is_on_this_host(endpoint);
+
+    return unreached_explain_by(&server, endpoint, is_same_host, error, ret);
 }

@@ -17,6 +17,12 @@ struct listening {
 bool unreached_explain_by(const struct listening *server, const char *endpoint, bool is_same_host,
                           const struct blocking_error *error, struct problem *ret);
 
-/* The same, with the settings of the server of @db. */
+/*
+ * Why no other host can reach the server of @db, such as "has skip_networking". False: its settings show no
+ * such cause, or cannot be read.
+ */
+bool unreached_is_closed(struct blocking *db, struct problem *ret);
+
+/* Like unreached_explain_by(), with the settings of the server of @db. */
 bool unreached_explain(struct blocking *db, const char *endpoint, const struct blocking_error *error,
                        struct problem *ret);

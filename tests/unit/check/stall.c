@@ -133,6 +133,15 @@ static void test_unlisted_node_is_named_in_a_command(void **state)
     assert_no_warning("reaches 3 of", "not a proxy");
 }
 
+static void test_port_of_replication_is_not_advised(void **state)
+{
+    (void)state;
+    fixture_reset();
+    strcat(facts.nodes[0].provider_options, "; base_port = 4567");
+    survey("10.0.0.1:0,10.0.0.2:0,10.0.0.3:0,10.0.0.4:4567", 4);
+    assert_no_warning("reaches 3 of", "wsrep_node_incoming_address");
+}
+
 /* The endpoint of a joining node may have another name than the one that the node publishes. */
 static void test_silent_endpoint_may_be_the_missing_node(void **state)
 {
@@ -289,6 +298,7 @@ int check_stall_tests(void)
         cmocka_unit_test(test_ordinary_set_up_gets_only_a_note),
         cmocka_unit_test(test_thread_pool_ends_the_promise),
         cmocka_unit_test(test_unlisted_node_is_named_in_a_command),
+        cmocka_unit_test(test_port_of_replication_is_not_advised),
         cmocka_unit_test(test_silent_endpoint_may_be_the_missing_node),
         cmocka_unit_test(test_stall_names_its_cause),
         cmocka_unit_test(test_timeout_proves_nothing_about_a_node),
