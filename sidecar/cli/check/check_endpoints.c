@@ -148,9 +148,13 @@ void check_endpoints(const struct check_facts *facts, struct findings *f)
             continue;
         }
         if (!n->reached) {
+            const char *text = n->error_text[0] ? n->error_text : WORKER_TIMEOUT_TEXT;
+
             findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_remedy(facts, n),
-                         "a sidecar cannot use it: %s (error %u)",
-                         n->error_text[0] ? n->error_text : "no answer in time", n->error);
+                         "%s: %s (error %u)",
+                         strcmp(text, WORKER_TIMEOUT_TEXT) == 0 ? "a sidecar may be unable to use it"
+                                                                : "a sidecar cannot use it",
+                         text, n->error);
             continue;
         }
         if (n->lookup_error)

@@ -264,6 +264,8 @@ static void test_timeout_proves_nothing_about_the_database(void **state)
     fixture_reset();
     facts.database = (struct database_facts){.unknown[FACTS_PART_CONNECTION] = timeout};
     assert_int_equal(finding_level_for("no endpoint is usable"), FINDING_LEVELS);
+    facts.nodes[1] = (struct node_facts){.endpoint = "db2", .error_text = WORKER_TIMEOUT_TEXT};
+    assert_int_equal(finding_level_for("may be unable to use it"), FINDING_WARN);
 
     fixture_reset();
     facts.nodes[1].catalog = (struct catalog_facts){
