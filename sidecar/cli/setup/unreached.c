@@ -74,11 +74,10 @@ bool unreached_explain_by(const struct listening *s, const char *endpoint, bool 
 static struct listening read_listening(struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error ignored;
     struct listening server = {0};
 
     blocking_set_timeout(db, max_u64(blocking_time_left_ns(db), READ_LIMIT_NS));
-    if (blocking_query(db, false, NODE_LISTENING_SQL, &t, &ignored) != BLOCKING_OK)
+    if (session_query(db, "warning: cannot read where the server listens", &t, NODE_LISTENING_SQL) != CLI_OK)
         return server;
     utf8_copy(server.bind_address, sizeof server.bind_address, table_text(t, 0, 0));
     server.skips_networking = table_equals(t, 0, 1, "1");
