@@ -352,8 +352,7 @@ static const char *remedy_for_verb(const struct blocking_error *e)
     const char *query = find_advised_query(e);
 
     if (query)
-        return strstr(query, ".controllers") ? advise("{list} shows the members")
-                                             : "galera-lease list --all shows the leases of this host";
+        return advise(strstr(query, ".controllers") ? "{list} shows the members" : "run {check}");
     /* An account with few privileges gets this error for a missing procedure, too. */
     if (e->error == ER_PROCACCESS_DENIED_ERROR)
         return advise(
