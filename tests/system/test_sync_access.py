@@ -26,6 +26,36 @@ def test_leader_that_outgrew_the_limit_leads_again(group):
     assert alarms(first, "files-torn") == []
 
 
+def test_backup_stays_until_its_alarm_is_acknowledged(group):
+    """The rows and directories are as 0.7.0 has left them. Backup 105 has no event."""
+    first, second = (add_member(group, i) for i in (1, 2))
+    write(first, "etc/state", "stored\n")
+    write(second, "etc/own", "the only copy\n")
+    backups = second.state / "files/backups"
+    for number in range(101, 111):
+        (backups / str(number)).mkdir(parents=True)
+        os.utime(backups / str(number), (number, number))
+    start_synced(first, second)
+    for number, member, alarm, acked in [
+        (101, second, 1, 1),  # the first one
+        (102, second, 1, 1),
+        (102, second, 1, 0),  # a later backup has got the same name
+        (103, second, 0, 0),
+        (104, first, 1, 1),
+        (106, second, 1, 1),
+        (107, second, 1, 1),  # one of the last five
+    ]:
+        second.node.query(
+            "INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm, acked_at) "
+            "VALUES (%s, 1, %s, 'files-kept', %s, UTC_TIMESTAMP(), %s, IF(%s, UTC_TIMESTAMP(), NULL))",
+            (group.lease, member.name, f"Not stored, and kept in {backups}/{number}: /a", alarm, acked),
+        )
+    switch_to(second)
+    wait_for("the rotation", lambda: not (backups / "106").exists(), 10)
+    switch_to(first)  # the rotation has ended by now
+    assert {int(p.name) for p in backups.iterdir()} == {2, 101, 102, 103, 104, 105, 107, 108, 109, 110}
+
+
 @pytest.mark.slice
 def test_check_names_what_is_not_kept(group):
     first, second = (add_member(group, i, paths=("app/etc",)) for i in (1, 2))

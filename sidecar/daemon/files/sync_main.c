@@ -28,6 +28,7 @@
 #include "optional/files/local.h"
 #include "optional/files/loss.h"
 #include "optional/files/problem.h"
+#include "optional/files/rotation.h"
 #include "optional/files/steps.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -70,7 +71,7 @@ struct sync_worker {
         bool as_owner;
         uint64_t due_ns;
     } gap;
-    bool resting, needs_new_sandbox;
+    bool resting, needs_new_sandbox, rotation_due;
 };
 
 static _Noreturn void end_process(struct sync_worker *w)
@@ -176,8 +177,9 @@ static void report_backup(struct sync_worker *w)
     bool has_led = w->protocol.record.stored.count > 0;
     struct problem text;
 
+    w->rotation_due = w->rotation_due || kept->count > 0;
     if (kept->count > 0)
-        sync_describe(&text, SYNC_COPY_REMEDY, "Not stored, and kept in %s: %s", kept->directory,
+        sync_describe(&text, SYNC_COPY_REMEDY, ROTATION_EVENT_PREFIX "%s", kept->directory,
                       !has_led && edited->count > 0 ? edited->text : kept->names);
     else
         sync_describe(&text, "Remove them on the leader, if they should go",
@@ -539,12 +541,23 @@ static void find_gap(struct sync_worker *w)
     report_if_changed(w);
 }
 
+/* Runs after a new backup, but only while idle: it must not delay a start. */
+static void rotate_backups(struct sync_worker *w)
+{
+    if (!w->rotation_due || !w->steps.store.db || w->protocol.order.stalled || has_task(&w->protocol))
+        return;
+    w->rotation_due = false;
+    rotation_run(w->steps.disk, &w->steps.store);
+    close_if_broken(w);
+}
+
 static void rest(struct sync_worker *w)
 {
     const struct sync_status *status = &w->sent.status;
 
     publish(w);
     find_gap(w);
+    rotate_backups(w);
     if ((w->setup_problem.reason[0] || w->protocol.stored.state == SYNC_HEAD_WRONG_KEY) &&
         clocks_boot_ns() - w->setup_ns >= SETUP_RETRY_NS)
         exit_if_setup_changed(w);

@@ -70,6 +70,11 @@
 
 #define SYNC_WRITE_PREFIX "CALL galera_lease.files_write('%s', %" PRIu64 ", %" PRIu64 ", %" PRIu64 ", %d, "
 
+/* Reads a member's newest events of one kind. The last column: it is an acknowledged alarm. */
+#define SYNC_OWN_EVENTS_SQL                                                                                  \
+    "SELECT reason, alarm AND acked_at IS NOT NULL FROM galera_lease.event WHERE lease = '%s' AND member = " \
+    "'%s' AND what = '%s' ORDER BY id DESC LIMIT 1000"
+
 /* ---- for the verbs ---- */
 
 #define SYNC_READABLE_SQL "SELECT 1 FROM galera_lease.files LIMIT 1"

@@ -20,6 +20,6 @@ sync_protocol_dep = declare_dependency(link_with: libsync_protocol, include_dire
 
 sync_deps = [sync_disk_dep, sync_protocol_dep, db_dep, state_dep]
 libsync = static_library('sync',
-  'local.c', 'loss.c', 'steps.c', 'store.c', 'store_write.c',
+  'local.c', 'loss.c', 'rotation.c', 'steps.c', 'store.c', 'store_write.c',
   include_directories: inc_sidecar, dependencies: sync_deps)
 sync_dep = declare_dependency(link_with: libsync, include_directories: inc_sidecar, dependencies: sync_deps)

@@ -8,6 +8,13 @@ static const char *kept(const char *name)
     return at(FORMAT(PATH_MAX, "%s%s", t.kept.directory, at(name)));
 }
 
+static bool is_dismissed(void *userdata, const char *directory)
+{
+    (void)userdata;
+    (void)directory;
+    return true;
+}
+
 static void test_files_above_the_limits_are_moved_aside(void **state)
 {
     (void)state;
@@ -38,6 +45,8 @@ static void test_files_above_the_limits_are_moved_aside(void **state)
         put("live/file", "mine");
         apply(snapshot);
     }
+    shell("touch -d @1 state/backups/7; touch -d @2 state/backups/moved.7");
+    disk_rotate_backups(t.disk, is_dismissed, NULL);
     assert_true(exists("state/backups/moved.7"));
 }
 

@@ -116,9 +116,14 @@ static void test_known_files_of_other_paths_stay_known(void **state)
     assert_false(exists("state/backups"));
 }
 
-static void test_only_the_last_backups_stay(void **state)
+static bool is_other_than(void *open_alarm, const char *directory)
 {
-    static const uint64_t epochs[] = {9, 9, 10, 11, 11, 11, 2};
+    return strcmp(directory, open_alarm) != 0;
+}
+
+static void test_first_open_and_last_backups_stay(void **state)
+{
+    static const uint64_t epochs[] = {8, 9, 9, 9, 10, 11, 11, 11, 2};
     const struct manifest *empty = push();
 
     (void)state;
@@ -128,7 +133,27 @@ static void test_only_the_last_backups_stay(void **state)
         put("live/file", "mine");
         apply(empty);
     }
-    shell("test \"$(LC_ALL=C ls -A state/backups | xargs)\" = '10 11 11.1 11.2 2 mine'");
+    disk_rotate_backups(t.disk, is_other_than, (void *)at("state/backups/9.1"));
+    shell("test \"$(LC_ALL=C ls -A state/backups | xargs)\" = '10 11 11.1 11.2 2 8 9.1 mine'");
+}
+
+static void test_old_backups_do_not_fill_the_disk_as_root(void **state)
+{
+    (void)state;
+    shell("mkdir state");
+    mount_tmpfs("state", "size=2M");
+
+    const struct manifest *empty = push();
+
+    for (unsigned i = 0; i < 16; i++) {
+        put_random("live/file", 100 << 10);
+        if (disk_dry_run(t.disk, empty, &t.problem) == SYNC_OK)
+            apply(empty);
+    }
+    assert_fault(stage(empty), "take more space than is left");
+    assert_true(exists("live/file") && exists("state/backups/7.1"));
+    shell("rm -r state/backups/7.[12]");
+    apply(empty);
 }
 
 /* ------------------------------------------------------------------ the host's own lines */
@@ -282,7 +307,8 @@ int keep_tests(void)
         TEST(test_change_with_the_old_time_is_not_replaced),
         TEST(test_lost_snapshot_is_copied_once),
         TEST(test_known_files_of_other_paths_stay_known),
-        TEST(test_only_the_last_backups_stay),
+        TEST(test_first_open_and_last_backups_stay),
+        TEST(test_old_backups_do_not_fill_the_disk_as_root),
         TEST(test_own_lines_stay),
         TEST(test_merged_file_is_known_and_binary_file_is_not_merged),
         TEST(test_new_file_gets_the_line_of_a_safe_file),

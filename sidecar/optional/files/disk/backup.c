@@ -214,7 +214,7 @@ static void choose_name(const struct backups *backups, uint64_t epoch, char ret[
         format_text(ret + length, NAME_SIZE - length, ".%" PRIu64, next);
 }
 
-/* Gives the finished backup @fd its name, and removes the oldest ones. */
+/* Gives the finished backup @fd its name. */
 static int publish(int backups_fd, int fd, uint64_t epoch, char ret_name[NAME_SIZE])
 {
     _cleanup_(backups_deinit) struct backups backups = {0};
@@ -228,10 +228,71 @@ static int publish(int backups_fd, int fd, uint64_t epoch, char ret_name[NAME_SI
         times[1].tv_sec = backups.items[0].time_s + 1;
     if (futimens(fd, times) < 0 || renameat(backups_fd, DISK_UNFINISHED_BACKUP, backups_fd, ret_name) < 0)
         return -errno;
-    r = disk_sync(backups_fd);
-    for (size_t i = DISK_BACKUPS_KEPT - 1; r == 0 && i < backups.count; i++)
-        remove_tree(backups_fd, backups.items[i].name);
-    return r;
+    return disk_sync(backups_fd);
+}
+
+/* Opens and lists the directory of the backups. Returns its descriptor. */
+static int open_backups(const char *directory, struct backups *ret)
+{
+    _cleanup_(closep) int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    return fd < 0 ? -errno : list_backups(fd, ret) ?: steal_fd(&fd);
+}
+
+/* The *old* backups lie between the last DISK_BACKUPS_KEPT and the host's first one. Returns their end. */
+static size_t old_end(const struct backups *backups)
+{
+    return sub_u64(backups->count, 1);
+}
+
+void disk_rotate_backups(const struct disk *disk, bool (*is_dismissed)(void *userdata, const char *directory),
+                         void *userdata)
+{
+    const char *directory = FSIO_PATH(disk->settings.directory, DISK_BACKUPS);
+    _cleanup_(backups_deinit) struct backups backups = {0};
+    _cleanup_(closep) int fd = open_backups(directory, &backups);
+
+    for (size_t i = DISK_BACKUPS_KEPT; i < old_end(&backups); i++)
+        if (is_dismissed(userdata, FSIO_PATH(directory, backups.items[i].name)))
+            remove_tree(fd, backups.items[i].name);
+}
+
+/* Adds the space that @name takes to *@sum. Stops once that exceeds @limit. */
+/* NOLINTNEXTLINE(misc-no-recursion): a backup is as deep as a synced path */
+static bool fits(int parent, const char *name, struct space limit, struct space *sum)
+{
+    _cleanup_(closep) int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    _cleanup_(names_deinit) struct names names = {0};
+    struct statx st;
+
+    sum->bytes += disk_stat(parent, name, &st) == 0 ? st.stx_blocks * 512 : 0;
+    sum->inodes++;
+    if (fd >= 0)
+        names_read(fd, &names);
+    for (size_t i = 0; i < names.count; i++)
+        if (!fits(fd, names.items[i], limit, sum))
+            return false;
+    return sum->bytes <= limit.bytes && sum->inodes <= limit.inodes;
+}
+
+enum sync_result backup_check_old(const struct disk *disk, struct problem *problem)
+{
+    const char *directory = FSIO_PATH(disk->settings.directory, DISK_BACKUPS);
+    _cleanup_(backups_deinit) struct backups backups = {0};
+    _cleanup_(closep) int fd = open_backups(directory, &backups);
+    struct space sum = {0};
+    struct statvfs fs;
+
+    /* If this directory cannot be read, no backup can be made in it either. */
+    if (fd < 0 || fstatvfs(fd, &fs) < 0)
+        return SYNC_OK;
+    for (size_t i = DISK_BACKUPS_KEPT; i < old_end(&backups); i++)
+        if (!fits(fd, backups.items[i].name, disk_room_on(&fs), &sum))
+            return sync_fail(problem, "copy what you need from the old backups, and delete them",
+                             "this host's files need a backup, but the old backups in %s take more space "
+                             "than is left on their disk",
+                             SHORT_PATH(directory));
+    return SYNC_OK;
 }
 
 /* ------------------------------------------------------------------ backups */

@@ -219,6 +219,13 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
 enum sync_result disk_apply(struct disk *disk, struct problem *ret_problem);
 
 /*
+ * Removes each old backup for whose directory @is_dismissed returns true. The first backup and the last
+ * DISK_BACKUPS_KEPT always stay.
+ */
+void disk_rotate_backups(const struct disk *disk, bool (*is_dismissed)(void *userdata, const char *directory),
+                         void *userdata);
+
+/*
  * Writes @manifest below @directory: a missing one, or an empty one that no other user can write to. Needs no
  * settings.
  */

@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/types.h>
 
 #include "optional/files/disk/disk.h"
@@ -390,6 +391,9 @@ enum sync_result disk_check_tree(const struct disk *disk, struct disk_tree *tree
 /* Would the kernel allow each step of @plan? */
 enum sync_result disk_check_plan(struct disk_tree *tree, const struct plan *plan, struct problem *problem);
 
+/* The free space on @fs. A file system that reports a total of 0 blocks or inodes has no such limit. */
+struct space disk_room_on(const struct statvfs *fs);
+
 /* Opens the directory @path or, if it is missing, the nearest existing one above it. */
 int disk_open_nearest(const char *path);
 
@@ -480,6 +484,12 @@ void place_temporary_name(const struct place *place, char ret[DISK_TEMPORARY_SIZ
 void disk_tree_remove_leftovers(struct disk_tree *tree, const struct manifest *leftover);
 
 /* ------------------------------------------------------------------ disk/backup.c */
+
+/*
+ * Fails if the backups that rotation had to leave take more space than is still free. More of them would fill
+ * the disk, which may be that of a database node.
+ */
+enum sync_result backup_check_old(const struct disk *disk, struct problem *problem);
 
 /* Copies each file and link of @local whose @chosen is true to a new backup. Sets kept->directory. */
 enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, const struct manifest *local,

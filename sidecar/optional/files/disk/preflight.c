@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <linux/capability.h>
-#include <sys/statvfs.h>
 #include <sys/syscall.h>
 
 #include "optional/files/disk/access.h"
@@ -230,8 +229,7 @@ static enum sync_result check_writable(const struct checker *c, const struct pla
 
 /* ------------------------------------------------------------------ space */
 
-/* The free space on @fs. A file system that reports a total of 0 blocks or inodes has no such limit. */
-static struct space room_on(const struct statvfs *fs)
+struct space disk_room_on(const struct statvfs *fs)
 {
     uint64_t blocks = geteuid() == 0 ? fs->f_bfree : fs->f_bavail;
 
@@ -296,7 +294,7 @@ static enum sync_result check_space(const struct checker *c, const struct place 
                                     const struct statvfs *fs)
 {
     uint64_t block_size = max_u64(fs->f_frsize, 1), count = c->manifest->entry_count;
-    struct space room = room_on(fs);
+    struct space room = disk_room_on(fs);
 
     if (room.bytes >= c->manifest->bytes + count * block_size && room.inodes >= count)
         return SYNC_OK;
@@ -452,7 +450,7 @@ static enum sync_result check_own_directory(const char *path, const char *verb, 
      */
     if (need.inodes == 0 || fstatvfs(fd, &fs) < 0 || disk_stat(fd, DISK_UNFINISHED_BACKUP, &st) == 0)
         return SYNC_OK;
-    return check_room(need, room_on(&fs), path, "a start with a backup of this host's files", problem);
+    return check_room(need, disk_room_on(&fs), path, "a start with a backup of this host's files", problem);
 }
 
 enum sync_result disk_check_backup(const struct disk *disk, struct space need, struct problem *problem)

@@ -24,8 +24,8 @@ static bool needs_backup(const struct stage *s, const struct step *step, struct 
         return true;
     /*
      * Back up even a known file if the database may have lost its snapshot (backup.all). Also do so if the
-     * apply drops lines that only this host has (the option ignore_lines). Do so only on the first try: only
-     * a few backups are kept, so the backups of retries would push out the first one.
+     * apply drops lines that only this host has (the option ignore_lines). Do so only on the first try:
+     * a retry would make the same backup again.
      */
     if ((backup.all && !s->known.backed_up) || (step->loses_lines && !s->known.unfinished))
         return true;
@@ -135,8 +135,11 @@ enum sync_result stage_keep_changes(struct stage *s, struct disk_backup backup, 
     struct disk_kept kept = {0};
 
     choose_kept(s, backup, &kept);
-    if (!s->moves && kept.count > 0)
+    if (!s->moves && kept.count > 0) {
+        if (backup_check_old(s->disk, s->problem) != SYNC_OK)
+            return SYNC_FAILED;
         s->moves = copy_to_backup(s, backup.epoch, &kept) != SYNC_OK;
+    }
     if (s->moves && aside_plan(&s->aside, backup.epoch, s->dry, &kept, s->problem) != SYNC_OK)
         return SYNC_FAILED;
     if (kept.count + kept.removed > kept.named)
