@@ -158,11 +158,13 @@ def test_reload_refuses_what_enable_refuses(install):
     lease = make_twin(install, 4)
     leader, follower = lease.machines
     leader.run("python3 -c \"import sqlite3; sqlite3.connect('/srv/twin4/db').execute('CREATE TABLE t(a)')\"")
+    leader.run("install -m 4755 /dev/null /srv/twin4/tool")
     for port, (option, value, words) in enumerate(
         (
             ("floating_ip", "fd00:78::3/64", "another machine"),
             ("floating_ip", "fd00:78::1/64", "own address"),
             ("sync", "/srv/twin4/db", '"/srv/twin4/db-journal"'),
+            ("sync", "/srv/twin4/tool", "/srv/twin4/tool has a setuid bit"),
         ),
         8001,
     ):

@@ -46,10 +46,11 @@ def test_host_joins_with_large_files_and_an_open_directory(install):
     files = {unit: f"{AT_BOOT}[Service]\nExecStart=/bin/sleep infinity\n"}
     lease = install(Shape("closed", [unit], files, parts=(), synced=(path,), prepare=f"mkdir -p {path}"))
     first, second, third = lease.machines
-    first.run(f"chown daemon /etc/closed && chmod 750 /etc/closed && install -m 4755 /dev/null {path}/tool")
+    first.run("chown daemon /etc/closed && chmod 750 /etc/closed")
     second.run(f"truncate -s 9G {path}/dump")
     third.run("touch /etc/closed/other")
     lease.set_up()
+    first.run(f"install -m 4755 /dev/null {path}/tool && galera-lease files push --lease closed")
     assert "tool has a setuid bit" in lease.run(first, "enable").stderr
     assert "/etc/closed is root:root 0755 here" in lease.run(third, "enable").stderr
     lease.run(second, "enable --sync-exclude '*.log'")

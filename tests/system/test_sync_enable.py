@@ -1,5 +1,6 @@
 """What `enable` plans and refuses for file sync. tests/fleet runs those plans under systemd."""
 
+import os
 import subprocess
 
 import pytest
@@ -7,7 +8,7 @@ import pytest
 from members.check_report import CheckReport, use_sockets
 from members.member_steps import start_follower
 from members.sidecars import BINARY, Raw, wait_for
-from members.synced import add_member, alarms, start_synced, write
+from members.synced import add_member, alarms, start_synced, sync_option, write
 
 # Only this command sees the files in its /etc.
 WITH_OWN_ETC = 'mount -t overlay -o "lowerdir=$1:/etc" etc /etc && shift && exec "$@"'
@@ -94,6 +95,22 @@ def test_second_host_needs_the_key_and_adds_no_path(group):
     assert_refused(second, sync, 1, "another key")
     second.key.unlink()
     assert_refused(second, sync, 1, "Copy the key file")
+
+
+def test_new_path_with_attributes_is_refused(group):
+    first, second = add_member(group, 1, paths=()), add_member(group, 2, paths=())
+    group.init()
+    for m in (first, second):
+        write(m, "etc/tool", "").chmod(0o2755)
+        os.setxattr(write(m, "etc/tagged", ""), "user.tag", b"1")
+    sync = ("--sync", group.root / "etc")
+    assert_refused(first, sync, 1, "etc/tool has a setgid bit")
+    assert_refused(first, sync, 1, "etc/tagged has the extended attribute user.tag")
+    assert plan(first, *sync, "--sync-exclude", "t*")[0] == 0
+
+    first.options["sync"] = sync_option(group, ["etc"])
+    start_synced(first)
+    assert plan(second, *sync)[0] == 0, "a host must be able to join with a stored path"
 
 
 def test_plain_enable_says_that_nothing_is_stored(group):

@@ -12,6 +12,7 @@
 #include "optional/files/disk/database.h"
 #include "optional/files/problem.h"
 #include "optional/files/protocol.h"
+#include "optional/files/review.h"
 #include "optional/files/sqlite.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -27,7 +28,8 @@
 
 #define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
 
-#define REASONS_SHOWN 5
+#define REASONS_SHOWN    5
+#define ATTRIBUTES_SHOWN 50
 
 /* ---------------------------------------------------------------- databases among the files */
 
@@ -158,6 +160,50 @@ static int verify_databases(struct enable_sync *s)
     if (v.refusals == 0)
         return adds ? files_print_problem(result, &problem, "Nothing was changed") : CLI_OK;
     print_remedy(&v);
+    return CLI_FAILED;
+}
+
+/* ---------------------------------------------------------------- attributes that no snapshot stores */
+
+static void on_attribute(void *userdata, const char *reason)
+{
+    size_t *count = userdata;
+
+    if ((*count)++ < ATTRIBUTES_SHOWN)
+        output_error("%s. " UNCHANGED, reason);
+}
+
+/*
+ * Refuses to add a path with such attributes (R18.30). @scanned lists this host's files. A stored path is
+ * never refused, because each host must be able to join the lease.
+ */
+static int verify_attributes(struct enable_sync *s, const struct manifest *scanned)
+{
+    struct files *f = &s->files;
+    struct disk_settings settings = f->settings.disk;
+    const char *added[CONFIG_LIST_MAX];
+    size_t count = 0;
+    struct review review = {.on_attribute = on_attribute, .userdata = &count};
+    int r = f->store.stored.state == SYNC_HEAD_VALID && f->head.path_count == 0 ? files_load_head(f) : CLI_OK;
+
+    settings.paths = (struct disk_list){.items = added};
+    for (size_t i = s->seeds ? 0 : s->old_paths; i < s->config->sync.count; i++)
+        if (!manifest_has_path(&f->head, s->config->sync.text[i]))
+            added[settings.paths.count++] = s->config->sync.text[i];
+    if (r != CLI_OK || settings.paths.count == 0)
+        return r;
+    review_access(&settings, scanned, "", &review);
+    if (review.topics[REVIEW_UNKNOWN].reason[0])
+        return files_print_problem(SYNC_FAILED, &review.topics[REVIEW_UNKNOWN], UNCHANGED);
+    if (count == 0)
+        return CLI_OK;
+    if (count > ATTRIBUTES_SHOWN)
+        output_error("there are %zu more such attributes", count - ATTRIBUTES_SHOWN);
+    fprintf(
+        stderr,
+        "      do: leave those files out with %s, and deploy them to each host. Or remove what they do not "
+        "need: chmod ug-s FILE, setcap -r FILE, setfattr -x NAME FILE\n",
+        s->by_hand ? "sync_exclude" : "--sync-exclude");
     return CLI_FAILED;
 }
 
@@ -293,9 +339,11 @@ static int verify_paths(struct enable_sync *s, struct blocking *db)
         if (lstat(given->text[i], &st) < 0 && sqlite_stem_length(given->text[i], SQLITE_SUFFIXES) == 0)
             output_error("warning: %s does not exist here. So it is removed on each host that takes over",
                          given->text[i]);
-    if (r == SYNC_OK && s->seeds)
-        return files_warn_of_access(&s->files, s->lease->exists ? db : NULL, &scan.manifest);
-    return files_print_problem(r, &problem, UNCHANGED);
+    int result = files_print_problem(r, &problem, UNCHANGED) ?: verify_attributes(s, &scan.manifest);
+
+    if (result != CLI_OK || !s->seeds)
+        return result;
+    return files_warn_of_access(&s->files, s->lease->exists ? db : NULL, &scan.manifest);
 }
 
 static int verify_seed(struct enable_sync *s, struct blocking *db)

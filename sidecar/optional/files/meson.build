@@ -1,6 +1,7 @@
 # File sync (R18). The disk's side needs no database.
 libsync_disk = static_library('sync_disk',
-  'acl.c', 'busiest.c', 'chunks.c', 'disk/aside.c', 'disk/backup.c', 'disk/cache.c', 'disk/preflight.c',
+  'acl.c', 'busiest.c', 'chunks.c', 'disk/aside.c', 'disk/attributes.c', 'disk/backup.c', 'disk/cache.c',
+  'disk/preflight.c',
   'disk/database.c', 'disk/disk.c', 'disk/dynamic.c', 'disk/edits.c', 'disk/instant.c', 'disk/known.c',
   'disk/lines.c', 'disk/mounts.c', 'disk/parents.c', 'disk/path.c', 'disk/read.c', 'disk/scan.c',
   'disk/stage.c', 'disk/stage_keep.c', 'disk/stage_plan.c', 'disk/walk.c', 'disk/watch.c', 'disk/write.c',

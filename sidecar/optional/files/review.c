@@ -1,8 +1,5 @@
 #include "optional/files/review.h"
 
-#include <errno.h>
-#include <sys/xattr.h>
-
 #include "optional/files/disk/access.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -11,18 +8,12 @@
 #define REMEDY_SET_AGAIN                                                                                     \
     "leave it out with sync_exclude and deploy it to each host, or set that again before each start"
 
-/*
- * Extended attributes that need no warning. Each host's own security modules set the first three. The others
- * are aliases under which XFS also lists the ACLs.
- */
-static const char *const host_attributes[] = {XATTR_LABEL, "security.ima", "security.evm",
-                                              "trusted.SGI_ACL_FILE", "trusted.SGI_ACL_DEFAULT"};
-
 struct reviewer {
     struct review *review;
     struct disk_tree *tree;
     struct owners *owners;
     const char *old_reader;
+    const char *path; /* of the entry whose attributes are visited */
     struct problem ignored;
 };
 
@@ -45,40 +36,29 @@ static void note_old_reader(struct reviewer *r, enum review_topic topic, const c
             what, SHORT_PATH(path), r->old_reader);
 }
 
-static void review_attribute(struct reviewer *r, const char *path, const char *name)
+static int review_attribute(void *userdata, enum attribute_kind kind, const char *name)
 {
-    if (strcmp(name, XATTR_ACL) == 0 || strcmp(name, XATTR_DEFAULT_ACL) == 0)
-        note_old_reader(r, REVIEW_OLD_ACL, "ACL of", path);
-    else if (strcmp(name, "security.capability") == 0)
-        sync_describe(slot(r, REVIEW_CAPABILITIES), REMEDY_SET_AGAIN,
-                      "%s has file capabilities, which the next host does not get", SHORT_PATH(path));
-    else if (disk_list_find((struct disk_list){host_attributes, ARRAY_SIZE(host_attributes)}, name) < 0)
-        sync_describe(slot(r, starts_with(name, "user.") ? REVIEW_USER_ATTRIBUTES : REVIEW_ATTRIBUTES),
-                      REMEDY_SET_AGAIN, "%s has the extended attribute %s, which the next host does not get",
-                      SHORT_PATH(path), name);
-}
+    static const enum review_topic topics[] = {[ATTRIBUTE_SET_ID] = REVIEW_SETUID,
+                                               [ATTRIBUTE_CAPABILITIES] = REVIEW_CAPABILITIES,
+                                               [ATTRIBUTE_USER] = REVIEW_USER_ATTRIBUTES,
+                                               [ATTRIBUTE_PRIVILEGED] = REVIEW_ATTRIBUTES,
+                                               [ATTRIBUTE_FILE_SYSTEM] = REVIEW_ATTRIBUTES};
+    struct reviewer *r = userdata;
 
-static int review_entry(struct reviewer *r, const char *path)
-{
-    static char names[XATTR_LIST_MAX];
-    const struct folder *folder = NULL;
-    const char *name = NULL;
-    struct statx st = {0};
-    int error = disk_tree_enter(r->tree, path, &folder, &name) ?: disk_stat(folder->fd, name, &st);
+    if (kind == ATTRIBUTE_ACL) {
+        note_old_reader(r, REVIEW_OLD_ACL, "ACL of", r->path);
+        return 0;
+    }
 
-    if (error != 0)
-        return error;
-    if (S_ISREG(st.stx_mode) && (st.stx_mode & (S_ISUID | S_ISGID)))
-        sync_describe(slot(r, REVIEW_SETUID), REMEDY_SET_AGAIN,
-                      "%s has a %s bit, which the next host does not get", SHORT_PATH(path),
-                      st.stx_mode & S_ISUID ? "setuid" : "setgid");
+    struct problem *problem = slot(r, topics[kind]);
 
-    ssize_t size = llistxattr(FORMAT(PATH_MAX, "%s/%s", FD_PATH(folder->fd), name), names, sizeof names);
-
-    if (size < 0)
-        return errno == EOPNOTSUPP ? 0 : -errno;
-    for (const char *item = names; item < names + size; item += strlen(item) + 1)
-        review_attribute(r, path, item);
+    sync_describe(
+        problem, REMEDY_SET_AGAIN, "%s has %s, which the next host does not get", SHORT_PATH(r->path),
+        kind == ATTRIBUTE_SET_ID         ? FORMAT(16, "a %s bit", name)
+        : kind == ATTRIBUTE_CAPABILITIES ? "file capabilities"
+                                         : FORMAT(SYNC_TEXT_SIZE, "the extended attribute %s", name));
+    if (kind <= ATTRIBUTE_USER && r->review->on_attribute)
+        r->review->on_attribute(r->review->userdata, problem->reason);
     return 0;
 }
 
@@ -86,10 +66,12 @@ static void review_entries(struct reviewer *r, const struct disk *disk, const st
 {
     for (size_t i = 0; (i = disk_next_applied(disk, r->tree, m, i)) < m->entry_count; i++) {
         const struct manifest_entry *entry = &m->entries[i];
-        int error = review_entry(r, entry->path);
         uint32_t uid, gid;
 
-        if (error < 0 && error != -ENOENT && error != -ENOTDIR)
+        r->path = entry->path;
+        int error = attributes_visit(r->tree, entry->path, review_attribute, r);
+
+        if (error < 0)
             disk_fail(slot(r, REVIEW_UNKNOWN), error, "read", entry->path);
         disk_check_access(disk_tree_place(r->tree, entry->path), entry, r->owners, &uid, &gid,
                           slot(r, REVIEW_NO_START));

@@ -22,6 +22,10 @@ enum review_topic {
 /* The first case of each topic; an empty reason: none. Begins as zero. */
 struct review {
     struct problem topics[REVIEW_TOPICS];
+
+    /* The caller may set this. It gets each setuid or setgid bit, capability and user.* attribute. */
+    void (*on_attribute)(void *userdata, const char *reason);
+    void *userdata;
 };
 
 /*

@@ -1,5 +1,7 @@
 /* R18: access is the same on the next host. getfacl(1) is the judge. */
+#include <linux/capability.h>
 #include <sys/mount.h>
+#include <sys/syscall.h>
 #include <sys/xattr.h>
 
 #include "fixture.h"
@@ -172,10 +174,10 @@ static void test_replaced_file_keeps_its_label_as_root(void **state)
     }
 }
 
+static const uint8_t bind_service[20] = {0, 0, 0, 2, 0, 4};
+
 static void test_what_is_not_kept_is_named_as_root(void **state)
 {
-    static const uint8_t bind_service[20] = {0, 0, 0, 2, 0, 4};
-
     (void)state;
     shell("cd live; touch a b c; chmod u+s a");
     assert_int_equal(setxattr("live/b", "security.capability", bind_service, sizeof bind_service, 0), 0);
@@ -186,6 +188,58 @@ static void test_what_is_not_kept_is_named_as_root(void **state)
     assert_has(reviewed(snapshot, "", REVIEW_SETUID), "live/a has a setuid bit");
     assert_has(reviewed(snapshot, "", REVIEW_CAPABILITIES), "live/b has file capabilities");
     assert_has(reviewed(snapshot, "", REVIEW_ATTRIBUTES), "live/c has the extended attribute trusted.tag");
+}
+
+static void set_effective(unsigned capability, bool on)
+{
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3];
+
+    assert_int_equal(syscall(SYS_capget, &header, data), 0);
+    data[0].effective = (data[0].effective & ~CAP_TO_MASK(capability)) | (on ? CAP_TO_MASK(capability) : 0);
+    assert_int_equal(syscall(SYS_capset, &header, data), 0);
+}
+
+static const char *kept(const char *name)
+{
+    return at(FORMAT(PATH_MAX, "%s%s", t.kept.directory, at(name)));
+}
+
+/* The sidecar's sandbox lacks CAP_SETFCAP, and a sidecar without root also CAP_FSETID. It then moves them. */
+static void test_attributes_go_to_a_backup_as_root(void **state)
+{
+    static const unsigned lacking[] = {CAP_KILL, CAP_SETFCAP, CAP_FSETID};
+
+    (void)state;
+    shell("cd live; touch -d @5 tool capable same plain");
+
+    const struct manifest *snapshot = push();
+
+    for (size_t i = 0; i < ARRAY_SIZE(lacking); i++) {
+        shell("cd live; mkdir gone; touch gone/file; echo 1 | tee tool >plain; touch capable;"
+              "chown daemon:bin tool; chmod 6755 tool");
+        assert_int_equal(setxattr("live/capable", "security.capability", bind_service, 20, 0) |
+                             setxattr("live/tool", "user.tag", "1", 1, 0) |
+                             setxattr("live/same", "user.tag", "1", 1, 0) |
+                             setxattr("live/gone", "user.tag", "1", 1, 0),
+                         0);
+        push();
+        assert_ok(disk_set_aside(t.disk, snapshot, t.backup, &t.kept, &t.problem));
+        assert_int_equal(t.kept.count, 0);
+        set_effective(lacking[i], false);
+        apply(snapshot);
+        set_effective(lacking[i], true);
+        assert_int_equal(t.kept.count, 3);
+        assert_int_equal(strstr(t.kept.directory, "moved") != NULL, i > 0);
+        assert_int_equal(mode_of(t.kept.directory), 0700);
+        shell("test $(stat -c %%U:%%G:%%a %s) = daemon:bin:6755", kept("live/tool"));
+        assert_string_equal(text_of(kept("live/tool")), "1\n");
+        assert_int_equal(getxattr(kept("live/capable"), "security.capability", NULL, 0), 20);
+        assert_int_equal(getxattr(kept("live/tool"), "user.tag", NULL, 0), 1);
+        assert_int_equal(getxattr(kept("live/gone"), "user.tag", NULL, 0), 1);
+        assert_int_equal(getxattr("live/same", "user.tag", NULL, 0), 1);
+        assert_true(mode_of("live/tool") == 0644 && !exists("live/gone"));
+    }
 }
 
 /* XFS shows root each ACL under a second name. */
@@ -357,6 +411,7 @@ int access_tests(void)
         TEST(test_copies_inherit_no_acl_as_root),
         TEST(test_replaced_file_keeps_its_label_as_root),
         TEST(test_what_is_not_kept_is_named_as_root),
+        TEST(test_attributes_go_to_a_backup_as_root),
         TEST(test_acl_on_xfs_is_no_lost_attribute_as_root),
         TEST(test_parents_get_the_leaders_access_as_root),
         TEST(test_shared_parent_is_only_reported_as_root),

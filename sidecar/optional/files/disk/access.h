@@ -59,6 +59,34 @@ bool xattr_acl_fits(const struct seen_acl *acl, const struct statx *st);
 int disk_read_access(const struct place *place, int fd, const struct statx *st, struct owners *owners,
                      struct manifest_record *ret);
 
+/* ------------------------------------------------------------------ disk/attributes.c */
+
+enum attribute_kind {
+    /* A backup keeps these. */
+    ATTRIBUTE_SET_ID, /* its name is "setuid" or "setgid" */
+    ATTRIBUTE_CAPABILITIES,
+    ATTRIBUTE_USER,
+    ATTRIBUTE_PRIVILEGED, /* any other of security.* and trusted.* */
+
+    ATTRIBUTE_FILE_SYSTEM, /* such as btrfs.compression */
+    ATTRIBUTE_ACL,
+};
+
+typedef int (*attribute_fn)(void *userdata, enum attribute_kind kind, const char *name);
+
+/* Calls @fn for each attribute of @path, until a result is not 0. Returns that. A missing entry has none. */
+int attributes_visit(struct disk_tree *tree, const char *path, attribute_fn fn, void *userdata);
+
+/* Has @path attributes that a backup keeps? Also true if they cannot be read. */
+bool attributes_need_backup(struct disk_tree *tree, const char *path);
+
+/*
+ * Gives those attributes of @entry to its copy in the backup @directory_fd, which no other user may enter.
+ * @stamp: that of @entry before its content was read.
+ */
+int attributes_copy(struct disk_tree *tree, const struct manifest_entry *entry, const struct stamp *stamp,
+                    int directory_fd);
+
 /* ------------------------------------------------------------------ disk/dynamic.c */
 
 /* Is @path a directory such as /var/lib/private, where systemd hides the directories of dynamic users? */

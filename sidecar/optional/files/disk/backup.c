@@ -343,13 +343,23 @@ static enum sync_result plan_backup(const struct disk *disk, struct disk_tree *t
     return SYNC_OK;
 }
 
-enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, const struct manifest *local,
+static int copy_attributes(struct disk_tree *tree, const struct survey *local, const bool *chosen, int fd)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < local->manifest.entry_count; i++)
+        if (chosen[i])
+            r = attributes_copy(tree, &local->manifest.entries[i], &local->stamps[i], fd);
+    return r;
+}
+
+enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, const struct survey *local,
                              const bool *chosen, uint64_t epoch, struct disk_kept *kept,
                              struct problem *problem)
 {
     _cleanup_(write_plan_deinit) struct plan plan = {0};
     char directory[PATH_MAX], name[NAME_SIZE];
-    enum sync_result r = plan_backup(disk, tree, local, chosen, &plan, problem);
+    enum sync_result r = plan_backup(disk, tree, &local->manifest, chosen, &plan, problem);
 
     if (r != SYNC_OK)
         return r;
@@ -365,9 +375,9 @@ enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, co
     int error = fd;
 
     if (fd >= 0)
-        r = write_copy(&plan, local, fd, directory, problem);
+        r = write_copy(&plan, &local->manifest, fd, directory, problem);
     if (fd >= 0 && r == SYNC_OK)
-        error = publish(backups, fd, epoch, name);
+        error = copy_attributes(tree, local, chosen, fd) ?: publish(backups, fd, epoch, name);
     if (error < 0)
         r = disk_fail(problem, error, "make a backup in", directory);
     if (r == SYNC_OK)

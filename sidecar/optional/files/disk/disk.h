@@ -9,7 +9,8 @@
  *
  * Our own directory holds the *known* manifest. It lists the local files that are safe to replace, because a
  * snapshot or a backup has them. Any other file is copied to a backup before it is replaced. If no copy can
- * be made, the file is renamed into another directory (*moved aside*).
+ * be made, the file is renamed into another directory (*moved aside*). A known file is kept, too, if it has
+ * attributes that no snapshot stores.
  *
  * All calls block. They return SYNC_OK, or fill @ret_problem.
  *

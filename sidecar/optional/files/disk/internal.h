@@ -491,8 +491,11 @@ void disk_tree_remove_leftovers(struct disk_tree *tree, const struct manifest *l
  */
 enum sync_result backup_check_old(const struct disk *disk, struct problem *problem);
 
-/* Copies each file and link of @local whose @chosen is true to a new backup. Sets kept->directory. */
-enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, const struct manifest *local,
+/*
+ * Copies each entry of @local whose @chosen is true to a new backup, a directory without its contents. Sets
+ * kept->directory.
+ */
+enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, const struct survey *local,
                              const bool *chosen, uint64_t epoch, struct disk_kept *kept,
                              struct problem *problem);
 

@@ -76,8 +76,10 @@ enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manife
     enum sync_result r = stage_new(disk, manifest, disk->settings.paths, &s, ret_problem);
 
     *ret_kept = (struct disk_kept){0};
-    if (r == SYNC_OK)
-        r = stage_make_steps(s);
+    if (r != SYNC_OK)
+        return r;
+    s->only_keeps = true;
+    r = stage_make_steps(s);
     if (r == SYNC_OK)
         r = stage_sync_unknown(s);
     if (r == SYNC_OK)

@@ -18,7 +18,8 @@ struct stage {
     struct aside aside;
     bool moves; /* the local files cannot be copied to a backup, so the apply moves them aside */
     struct parents_verdict parents;
-    bool dry; /* nothing is fetched or written */
+    bool dry;        /* nothing is fetched or written */
+    bool only_keeps; /* for disk_set_aside(): no apply follows */
     struct problem *problem;
 };
 

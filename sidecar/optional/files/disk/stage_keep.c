@@ -32,6 +32,17 @@ static bool needs_backup(const struct stage *s, const struct step *step, struct 
     return !is_listed(&s->known.here, step->have) && !is_listed(&s->known.staged, step->have);
 }
 
+/* Even a file that a snapshot has can lose attributes, because an apply changes no file in place. */
+static bool loses_attributes(struct stage *s, const struct step *step)
+{
+    if (s->only_keeps || !step->have || !step->changes)
+        return false;
+    bool stays =
+        step->wanted && step->have->kind == MANIFEST_DIRECTORY && step->want.kind == MANIFEST_DIRECTORY;
+
+    return !stays && attributes_need_backup(&s->tree, step->want.path);
+}
+
 static bool was_removed_here(const struct stage *s, const struct step *step)
 {
     if (step->have || step->want.kind == MANIFEST_DIRECTORY)
@@ -92,7 +103,7 @@ static void choose_kept(struct stage *s, struct disk_backup backup, struct disk_
     for (size_t i = 0; i < s->plan.count; i++) {
         struct step *step = &s->plan.steps[i];
 
-        step->backed_up = needs_backup(s, step, backup);
+        step->backed_up = needs_backup(s, step, backup) || loses_attributes(s, step);
         any = any || step->backed_up || was_removed_here(s, step);
     }
     for (size_t i = 0; any && i < s->plan.count; i++) {
@@ -111,7 +122,7 @@ static void choose_kept(struct stage *s, struct disk_backup backup, struct disk_
 
 /*
  * Copies the files marked `backed_up` to a new backup. Reports no problem if it fails, because the caller
- * then moves the files aside.
+ * then moves the files aside. That also keeps the attributes that we may not set, such as capabilities.
  */
 static enum sync_result copy_to_backup(struct stage *s, uint64_t epoch, struct disk_kept *kept)
 {
@@ -127,7 +138,7 @@ static enum sync_result copy_to_backup(struct stage *s, uint64_t epoch, struct d
     for (size_t i = 0; i < s->plan.count; i++)
         if (s->plan.steps[i].backed_up)
             chosen[s->plan.steps[i].have - local->entries] = true;
-    return backup_make(s->disk, &s->tree, local, chosen, epoch, kept, &ignored);
+    return backup_make(s->disk, &s->tree, &s->local, chosen, epoch, kept, &ignored);
 }
 
 enum sync_result stage_keep_changes(struct stage *s, struct disk_backup backup, struct disk_kept *ret_kept)
