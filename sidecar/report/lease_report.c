@@ -74,6 +74,7 @@ static void add_suspect_findings(const struct lease_facts *f, struct lease_repor
                files->suspects_since, files->suspects);
 }
 
+/* Only sidecars up to 0.7.0 publish this, whether a user gains or not. Later ones are unfit (R18.38). */
 static void add_access_findings(const struct lease_facts *f, struct lease_report *report)
 {
     FACTS_FOREACH_MEMBER (m, f)

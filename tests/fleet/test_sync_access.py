@@ -33,7 +33,7 @@ def test_dynamic_user_gets_its_files(install, name, directory, synced):
             hosts.append(machine.name)
             starts = machine.root / "var/lib/private" / directory / "starts"
             wait_for("its line", lambda: starts.read_text().split() == hosts, 10)
-            assert "would differ" not in lease.run(machine, "check", check=False).stdout
+            assert "in the snapshot" not in lease.run(machine, "check", check=False).stdout
             lease.wait_members()
         assert "files-kept" not in lease.history(lease.first)
     finally:
@@ -48,11 +48,15 @@ def test_host_joins_with_large_files_and_an_open_directory(install):
     first, second, third = lease.machines
     first.run("chown daemon /etc/closed && chmod 750 /etc/closed")
     second.run(f"truncate -s 9G {path}/dump")
-    third.run("touch /etc/closed/other")
     lease.set_up()
+    third.run("touch /etc/closed/other")
     first.run(f"install -m 4755 /dev/null {path}/tool && galera-lease files push --lease closed")
     assert "tool has a setuid bit" in lease.run(first, "enable").stderr
-    assert "/etc/closed is root:root 0755 here" in lease.run(third, "enable").stderr
+    said = lease.run(third, "enable", check=False).stderr
+    remedy = "chown daemon:root /etc/closed && chmod 00750 /etc/closed"
+    assert "/etc/closed is root:root 0755 here" in said and remedy in said
+    wait_for("the remedy on the leader", lambda: remedy in lease.run(first, "list", check=False).stdout, 30)
+    third.run(remedy)
     lease.run(second, "enable --sync-exclude '*.log'")
     lease.wait_members()
     lease.move_to(second)

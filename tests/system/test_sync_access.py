@@ -1,11 +1,14 @@
-"""R18: a host's own files do not block its start, and check names the access that would differ."""
+"""R18: a host's own files do not block its start, its backups stay, and no file becomes more open."""
 
+import json
 import os
+import subprocess
 
 import pytest
 
+from members.member_steps import start_follower
 from members.sidecars import wait_for
-from members.synced import add_member, alarms, start_synced, switch_to, tree, wait_ready, write
+from members.synced import add_member, alarms, start_synced, switch_to, tree, wait_ready, wait_state, write
 
 pytestmark = pytest.mark.ci
 
@@ -56,15 +59,28 @@ def test_backup_stays_until_its_alarm_is_acknowledged(group):
     assert {int(p.name) for p in backups.iterdir()} == {2, 101, 102, 103, 104, 105, 107, 108, 109, 110}
 
 
-@pytest.mark.slice
-def test_check_names_what_is_not_kept(group):
+def test_open_standby_is_not_eligible_until_its_remedy(group):
     first, second = (add_member(group, i, paths=("app/etc",)) for i in (1, 2))
     write(first, "app/etc/tool", "").chmod(0o4755)
     (first.root / "app").chmod(0o750)
     write(second, "app/other", "")
-    start_synced(first, second)
+    start_synced(first)
+    start_follower(second)
+    status = wait_state(second, "blocked")
+    assert "app is root:root 0755 here, and root:root 0750 in" in status["problem"]
     assert "tool has a setuid bit" in first.cli("check").stdout
-    assert "app is root:root 0755 here, and root:root 0750 in" in second.cli("check").stdout
-    wait_for("the warning on the leader", lambda: "would differ" in first.cli("check").stdout, 15)
-    (second.root / "app").chmod(0o750)
-    wait_for("its end", lambda: "would differ" not in second.cli("check").stdout, 30)
+    wait_for("the remedy on the leader", lambda: status["remedy"] in first.cli("check").stdout, 15)
+    assert first.cli("switchover", "--to", second.name, "--reason", "test").returncode != 0
+
+    (second.root / "app").chmod(0o700)
+    wait_ready(second)
+    findings = json.loads(second.cli("check", "--json").stdout)["findings"]
+    assert [f["level"] for f in findings if "no user gains access" in f["text"]] == ["OK"]
+
+    (second.root / "app").chmod(0o755)
+    wait_state(second, "blocked", 20)
+    assert first.terminate() == 0
+    assert not (second.root / "app/etc").exists()
+    assert str(group.root) in status["remedy"]
+    subprocess.run([*second.prefix, "sh", "-c", status["remedy"]], check=True)
+    assert group.wait_leader() is second

@@ -108,6 +108,8 @@ static void check_access(const struct review *review, struct findings *f)
         if (topic == REVIEW_UNKNOWN)
             findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the access to the synced files is unknown: %s",
                          p->reason);
+        else if (topic == REVIEW_PARENTS)
+            findings_add(f, FINDING_NOTE, TOPIC, NULL, p->remedy, "%s", p->reason);
         else
             findings_add(f, topic == REVIEW_USER_ATTRIBUTES ? FINDING_WARN_EXIT_0 : FINDING_WARN, TOPIC, NULL,
                          p->remedy, "%s", p->reason);

@@ -408,7 +408,8 @@ int files_warn_of_access(struct files *f, struct blocking *db, const struct mani
     review_access(&f->settings.disk, manifest, old_reader, &review);
     for (const struct problem *p = review.topics; p < review.topics + REVIEW_TOPICS; p++)
         if (p->reason[0])
-            output_error("warning: %s\n      do: %s", p->reason, p->remedy);
+            output_error("%s: %s\n      do: %s", p == &review.topics[REVIEW_PARENTS] ? "note" : "warning",
+                         p->reason, p->remedy);
     return CLI_OK;
 }
 

@@ -101,8 +101,6 @@ static void make_report(const struct sync_worker *w, struct sync_report *ret)
         ret->status.problem = w->setup_problem;
     }
     ret->status.needs_new_sandbox = w->needs_new_sandbox;
-    if (ret->status.state == SYNC_STATE_READY)
-        strcpy(ret->status.access_warning, disk_access_warning(w->steps.disk));
     if (ret->status.owner && ret->status.state != SYNC_STATE_OFF && !w->protocol.seed.present)
         snprintf(ret->status.unseeded_path, SYNC_TEXT_SIZE, "%s", steps_unseeded_path(&w->steps));
     if (ret->status.state != SYNC_STATE_OFF && ret->status.owner == w->gap.as_owner)

@@ -121,8 +121,6 @@ static void describe_sync_state(const struct sidecar *sc, struct member_sync *re
 {
     const struct sync_status *s = sync_child_status(&sc->sync);
 
-    if (sc->config->priority != 0)
-        strcpy(ret->access, s->access_warning);
     if (s->edited.count > 0 && sc->config->priority != 0) {
         utf8_copy(ret->edited, sizeof ret->edited, s->edited.text);
         ret->edited_digest = s->edited_digest;

@@ -32,6 +32,18 @@ struct acl_item {
     char name[ACL_NAME_SIZE];
 };
 
+struct raw_acl_item {
+    bool is_default;
+    unsigned tag, rights;
+    uint32_t id;
+};
+
+/* The ACLs of an inode, with this host's numeric user and group ids. Begins as zero. */
+struct raw_acl {
+    struct raw_acl_item *items;
+    size_t count;
+};
+
 /* Does @text, which may be NULL, have an item? */
 static inline bool acl_present(const char *text)
 {

@@ -33,7 +33,10 @@ struct manifest {
     struct manifest_entry *entries; /* sorted: a directory comes directly before its contents */
     size_t entry_count;
     bool has_access; /* all ACLs, and the directories above the synced paths, are recorded */
-    /* The directories above the synced paths, sorted. Those with root:root and mode 0755 are left out. */
+    /*
+     * The directories above the synced paths, sorted. Those with root:root and mode 0755 are left out. If a
+     * synced path itself is listed, it has no link in it.
+     */
     struct manifest_entry *parents;
     size_t parent_count;
     uint64_t files, bytes; /* the number of files and links; the sum of their sizes */

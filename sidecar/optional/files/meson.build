@@ -1,11 +1,11 @@
 # File sync (R18). The disk's side needs no database.
 libsync_disk = static_library('sync_disk',
   'acl.c', 'busiest.c', 'chunks.c', 'disk/aside.c', 'disk/attributes.c', 'disk/backup.c', 'disk/cache.c',
-  'disk/preflight.c',
+  'disk/exposure.c', 'disk/preflight.c',
   'disk/database.c', 'disk/disk.c', 'disk/dynamic.c', 'disk/edits.c', 'disk/instant.c', 'disk/known.c',
   'disk/lines.c', 'disk/mounts.c', 'disk/parents.c', 'disk/path.c', 'disk/read.c', 'disk/scan.c',
   'disk/stage.c', 'disk/stage_keep.c', 'disk/stage_plan.c', 'disk/walk.c', 'disk/watch.c', 'disk/write.c',
-  'disk/xattr.c', 'gaps.c', 'manifest.c', 'manifest_format.c', 'problem.c', 'review.c', 'seal.c',
+  'disk/xattr.c', 'gaps.c', 'manifest.c', 'manifest_format.c', 'problem.c', 'reach.c', 'review.c', 'seal.c',
   'selection.c', 'suspects.c',
   include_directories: inc_sidecar, dependencies: [util_dep, dep_crypto])
 sync_disk_dep = declare_dependency(link_with: libsync_disk, include_directories: inc_sidecar,

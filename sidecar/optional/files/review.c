@@ -117,5 +117,5 @@ void review_access(const struct disk_settings *settings, const struct manifest *
     review_entries(&r, &disk, manifest);
     review_own_parents(&r, manifest);
     parents_check(&tree, manifest, &parents, slot(&r, REVIEW_NO_START));
-    *slot(&r, REVIEW_PARENTS) = parents.warning;
+    *slot(&r, REVIEW_PARENTS) = parents.note;
 }

@@ -8,8 +8,8 @@
 
 enum review_topic {
     REVIEW_UNKNOWN,     /* something cannot be read */
-    REVIEW_NO_START,    /* this host lacks a user or a group, or its file system lacks ACLs */
-    REVIEW_PARENTS,     /* a parent directory's rights differ from the snapshot's, and would stay so */
+    REVIEW_NO_START,    /* this host lacks a user, a group or ACLs, or a user would gain access */
+    REVIEW_PARENTS,     /* a parent directory's rights would stay different, but no user gains by that */
     REVIEW_OLD_ACL,     /* a member's version cannot read ACLs */
     REVIEW_OLD_PARENTS, /* ... or the directories above the synced paths */
     REVIEW_SETUID,

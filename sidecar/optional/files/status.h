@@ -56,8 +56,6 @@ struct sync_status {
     uint64_t edited_digest;        /* a hash of the edited files' contents */
     struct sync_suspects suspects; /* set while starts of the controller fail */
 
-    /* On a follower: a warning that a directory above a synced path has other rights than on the leader. */
-    char access_warning[SYNC_TEXT_SIZE];
     char unseeded_path[SYNC_TEXT_SIZE]; /* on the owner: a configured path that the head lacks */
     struct sync_gap gap;
 

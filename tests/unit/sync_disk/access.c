@@ -290,7 +290,7 @@ static void test_shared_parent_is_only_reported_as_root(void **state)
 
     (void)state;
     shell("rm -r a; mkdir -p a/b/other");
-    apply(snapshot);
+    apply(snapshot); /* the test's directory is closed to all users */
     assert_int_equal(mode_of("a"), 0755);
     assert_int_equal(mode_of("a/b/c"), 0710);
     assert_has(reviewed(snapshot, "", REVIEW_PARENTS), "/a is root:root 0755 here, and daemon:bin 2750 in");
@@ -311,7 +311,135 @@ static void test_parents_behind_a_link_as_root(void **state)
     shell("rm -r disk app");
     apply(snapshot);
     assert_int_equal(mode_of("app"), 0750);
-    assert_has(reviewed(snapshot, "", REVIEW_PARENTS), at("disk"));
+}
+
+/* A mutant's advice may name /tmp, so each command must name a path in the test's directory. */
+static void run_remedy(void)
+{
+    _cleanup_(freep) char *words = strdup(t.problem.remedy);
+
+    const char *base = at("");
+
+    assert_has(t.problem.remedy, base);
+    for (char *rest = words, *word; (word = strsep(&rest, " "));)
+        if (word[0] == '/')
+            assert_has(word, base);
+    shell("%s", t.problem.remedy);
+}
+
+/* Could the user, with only that group, read or replace a/b/data or its file? The kernel is the judge. */
+static const char *const probe =
+    "for who in daemon:daemon bin:bin nobody:nogroup nobody:root nobody:daemon nobody:bin; do "
+    "for try in 'ls a/b/data' 'cat a/b/data/file' "
+    "'test -O a/b/data || (mv -T a/b/data a/b/x && mv -T a/b/x a/b/data)'; do "
+    "setpriv --reuid ${who%:*} --regid ${who#*:} --clear-groups sh -c \"$try\" >/dev/null 2>&1 && "
+    "echo $who $try; done; done | sort";
+
+static void test_no_user_gains_access_as_root(void **state)
+{
+    static const struct {
+        const char *leader, *standby;
+        bool gains;
+    } cases[] = {
+        {"chmod 750 a/b", "", true},
+        {"chmod 700 a a/b", "", true},
+        {"chmod 750 a/b; chmod 700 a/b/data", "", false},
+        {"chmod 700 a a/b", "chmod 700 a", false},
+        {"chmod 711 a/b", "", false},
+        {"", "chmod 700 a/b", false},
+        {"", "chgrp bin a/b", false},
+        {"", "chmod 1777 a/b", false},
+        {"chmod 700 a/b/data", "chmod 777 a/b", true},
+        {"", "chown daemon a/b", true},
+        {"chown daemon a/b/data", "chown daemon a/b", false},
+        {"chown :daemon a/b; chown daemon: a/b/data; chmod 750 a/b a/b/data", "", false},
+        {"chown :daemon a/b; chmod 750 a/b", "chown :bin a/b; chmod 750 a/b", true},
+        {"chown :bin a/b; chmod 705 a/b", "", true},
+        {"setfacl -m u:bin:- a/b", "", true},
+        {"chmod 700 a/b; setfacl -m u:bin:x,d:u:bin:rx a/b", "", true},
+        {"chmod 750 a/b", "chmod 750 a/b; setfacl -m g:bin:x a/b", true},
+        {"chmod 750 a/b; setfacl -m u:bin:x a/b", "chmod 700 a/b; setfacl -m u:bin:rx a/b", false},
+        {"chmod 750 a/b; mv a/b a/c; ln -s c a/b", "", true},
+        {"chmod 750 a", "mkdir c; mv a/b/data c; ln -s ../../c/data a/b", true},
+        {"mkdir -m 750 c; mv a/b/data c; ln -s ../../c/data a/b", "", true},
+    };
+    static const char prepare[] =
+        "rm -rf a c state; mkdir -p a/b/data; touch a/other a/b/other a/b/data/file";
+
+    (void)state;
+    shell("chmod 755 .");
+    sync_paths(LIST("a/b/data"));
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        shell("%s; %s", prepare, cases[i].leader);
+        shell("%s >allowed", probe);
+
+        const struct manifest *snapshot = push();
+
+        shell("%s; %s", prepare, cases[i].standby);
+        assert_string_equal(disk_dry_run(t.disk, snapshot, &t.problem) == SYNC_FAILED ? "gains"
+                                                                                      : cases[i].leader,
+                            cases[i].gains ? "gains" : cases[i].leader);
+        if (cases[i].gains) {
+            assert_fault(stage(snapshot), "would be more open");
+            run_remedy();
+        }
+        apply(snapshot);
+        shell("%s | comm -13 allowed - >gained; ! grep . gained", probe);
+    }
+}
+
+static void test_link_around_a_shared_parent_as_root(void **state)
+{
+    (void)state;
+    shell("chmod 755 .; mkdir -p a/one a/two disk; chmod 750 a");
+    sync_paths(LIST("a/one", "a/two"));
+
+    const struct manifest *direct = push();
+
+    assert_ok(disk_dry_run(t.disk, direct, &t.problem));
+    shell("mv a/two disk; ln -s ../disk/two a");
+    assert_ok(disk_dry_run(t.disk, push(), &t.problem)); /* both hosts have that link */
+    assert_fault(disk_dry_run(t.disk, direct, &t.problem), "because of a link");
+    run_remedy();
+    apply(direct);
+    assert_int_equal(mode_of("disk"), 0750);
+}
+
+static void test_owners_that_this_host_lacks_as_root(void **state)
+{
+    (void)state;
+    shell("chmod 755 .; mkdir -p a/data; touch a/data/file; chown %d:%d a; chmod 750 a", OTHER_ID, OTHER_ID);
+    sync_paths(LIST("a/data"));
+
+    struct manifest *snapshot = push();
+    struct manifest_entry *parent = &snapshot->parents[snapshot->parent_count - 1];
+
+    parent->user[0] = parent->group[0] = 'x';
+    shell("chown 0:0 a; chmod 755 a");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "would be more open");
+    run_remedy();
+    assert_int_equal(mode_of("a"), 0700);
+    apply(snapshot);
+
+    strcpy(snapshot->entries[1].user, "1"); /* the id of daemon, which has no name on the leader */
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "the user daemon would gain access");
+    shell("chown daemon a/data");
+    assert_ok(disk_dry_run(t.disk, snapshot, &t.problem));
+}
+
+static void test_parent_that_fills_after_the_stage_stays_closed_as_root(void **state)
+{
+    (void)state;
+    shell("chmod 755 .; mkdir -p a/data; touch a/data/file; chmod 700 a");
+    sync_paths(LIST("a/data"));
+
+    const struct manifest *snapshot = push();
+
+    shell("chmod 755 a; rm a/data/file");
+    assert_ok(stage(snapshot));
+    put("a/other", "");
+    assert_fault(disk_apply(t.disk, &t.problem), "would be more open");
+    assert_false(exists("a/data/file"));
 }
 
 static void test_plain_files_keep_the_old_layout_as_root(void **state)
@@ -383,20 +511,17 @@ static void test_runtime_directory_of_a_dynamic_user_is_hidden_as_root(void **st
 
 static void test_advised_chown_can_be_pasted_as_root(void **state)
 {
-    static struct review review;
-
     (void)state;
-    assert_int_equal(mkdir("it's; $a", 0750) | mkdir("it's; $a/d", 0750), 0);
+    shell("chmod 755 .");
+    assert_int_equal(mkdir("it's; $a", 0750) | mkdir("it's; $a/d", 0755), 0);
     put("it's; $a/other", "");
     sync_paths(LIST("it's; $a/d"));
 
     const struct manifest *snapshot = push();
 
-    shell("chmod 700 it*");
-    review_access(&t.settings, snapshot, "", &review);
-    assert_has(review.topics[REVIEW_PARENTS].remedy, "chown ");
-    assert_has(review.topics[REVIEW_PARENTS].remedy, at("it")); /* a mutant's advice may name /tmp */
-    shell("%s", strstr(review.topics[REVIEW_PARENTS].remedy, "chown "));
+    shell("chmod 755 it*");
+    assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "would be more open");
+    run_remedy();
     assert_int_equal(mode_of("it's; $a"), 0750);
 }
 
@@ -416,6 +541,10 @@ int access_tests(void)
         TEST(test_parents_get_the_leaders_access_as_root),
         TEST(test_shared_parent_is_only_reported_as_root),
         TEST(test_parents_behind_a_link_as_root),
+        TEST(test_no_user_gains_access_as_root),
+        TEST(test_link_around_a_shared_parent_as_root),
+        TEST(test_owners_that_this_host_lacks_as_root),
+        TEST(test_parent_that_fills_after_the_stage_stays_closed_as_root),
         TEST(test_plain_files_keep_the_old_layout_as_root),
         TEST(test_dynamic_user_is_that_of_this_host_as_root),
         TEST(test_runtime_directory_of_a_dynamic_user_is_hidden_as_root),

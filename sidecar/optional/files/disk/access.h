@@ -8,6 +8,7 @@
 
 #include "optional/files/acl.h"
 #include "optional/files/disk/internal.h"
+#include "optional/files/reach.h"
 #include "util/format.h"
 
 /* ------------------------------------------------------------------ disk/xattr.c. Each @fd may be O_PATH. */
@@ -17,13 +18,8 @@
 #define XATTR_LABEL       "security.selinux"
 #define FD_PATH(fd)       FORMAT(32, "/proc/self/fd/%d", fd)
 
-/* The ACLs of an inode, with this host's numeric user and group ids. Begins as zero. */
-struct raw_acl {
-    struct raw_acl_item *items;
-    size_t count;
-};
-
 void raw_acl_deinit(struct raw_acl *acl);
+int raw_acl_add(struct raw_acl *acl, struct raw_acl_item item);
 int raw_acl_read(int fd, bool of_directory, struct raw_acl *ret); /* looks up no user or group name */
 int raw_acl_to_text(const struct raw_acl *acl, struct owners *owners, char ret[ACL_TEXT_SIZE]);
 int raw_acl_from_text(const char *text, struct owners *owners, struct raw_acl *ret); /* or -ESRCH */
@@ -89,6 +85,8 @@ int attributes_copy(struct disk_tree *tree, const struct manifest_entry *entry, 
 
 /* ------------------------------------------------------------------ disk/dynamic.c */
 
+#define DYNAMIC_MAPPED_ID 65534
+
 /* Is @path a directory such as /var/lib/private, where systemd hides the directories of dynamic users? */
 bool dynamic_is_private(const char *path);
 
@@ -113,6 +111,9 @@ int place_owner_id(const struct place *place, struct owners *owners, enum owner_
  */
 int dynamic_make_link(const struct manifest *manifest, const char *path);
 
+/* Has dynamic_make_link() anything to do? */
+bool dynamic_needs_link(const struct manifest *manifest, const char *path);
+
 /* ------------------------------------------------------------------ disk/parents.c */
 
 /* Adds the directories above the paths of @tree to @manifest, and marks it as recording all access rights. */
@@ -120,13 +121,13 @@ enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owner
                               struct problem *problem);
 
 struct parents_verdict {
-    size_t changes;         /* parent directories that an apply makes or changes */
-    struct problem warning; /* a difference in access that an apply would leave; empty: none */
+    size_t changes;      /* parent directories that an apply makes or changes */
+    struct problem note; /* a harmless difference in access that an apply would leave; empty: none */
 };
 
 /*
  * Finds what parents_apply() would change. Fails if a missing directory could not be given its owner, mode or
- * ACL.
+ * ACL, or if a user would gain access to a synced path (R18.38).
  */
 enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
                                struct parents_verdict *ret, struct problem *problem);
@@ -138,9 +139,43 @@ enum sync_result parents_check(const struct disk_tree *tree, const struct manife
 enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
                                struct problem *problem);
 
+/* ------------------------------------------------------------------ disk/exposure.c */
+
+/* The directories above the synced paths, as an apply would leave them. The caller sets the first three. */
+struct exposure {
+    const struct disk_tree *tree;
+    const struct manifest *manifest;
+    struct owners *owners;
+
+    struct exposed_directory *directories;
+    size_t count;
+};
+
+void exposure_deinit(struct exposure *exposure);
+
+/*
+ * Adds the directory @real above @place, from the top down. The snapshot has it as @want. @stays describes it
+ * if it keeps other rights on this host; else NULL.
+ */
+int exposure_add(struct exposure *exposure, const struct place *place, const char *real,
+                 const struct manifest_entry *want, const struct manifest_entry *stays);
+
+/* Fails if a user would gain access. The remedy is a command. Else describes any difference in @ret_note. */
+enum sync_result exposure_judge(struct exposure *exposure, struct problem *ret_note, struct problem *problem);
+
 /* ------------------------------------------------------------------ disk/preflight.c */
 
-/* Does this host have all users and groups of @entry? Can the file system of @place hold its ACL? */
+/*
+ * The snapshot has only the number @name for an owner, and this host knows that @id as one of its own users
+ * or groups. Returns that *stranger's* name, or NULL.
+ */
+const char *disk_find_stranger(const struct place *place, struct owners *owners, enum owner_kind kind,
+                               const char *name, uint32_t id);
+
+/*
+ * Does this host have all users and groups of @entry, and is none a stranger? Can the file system of @place
+ * hold its ACL?
+ */
 enum sync_result disk_check_access(const struct place *place, const struct manifest_entry *entry,
                                    struct owners *owners, uint32_t *ret_uid, uint32_t *ret_gid,
                                    struct problem *problem);

@@ -173,12 +173,6 @@ enum sync_result disk_dry_run(struct disk *disk, const struct manifest *manifest
 enum sync_result disk_dry_run_if_due(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
                                      struct problem *ret_problem);
 
-/*
- * The last dry run's warning that access to the files would differ from the snapshot even after an apply, for
- * example through the owner, mode or ACL of a parent directory. Empty: none.
- */
-const char *disk_access_warning(const struct disk *disk);
-
 /* What went into a backup. */
 struct disk_kept {
     size_t count;   /* files, links and moved directories; 0: no backup was made */

@@ -20,7 +20,6 @@
 
 #define DYNAMIC_ID_MIN 61184
 #define DYNAMIC_ID_MAX 65519
-#define MAPPED_ID      65534
 #define PRIVATE        "/private"
 
 static char stored_owner[] = "65534", unhidden_owner[] = "65519";
@@ -28,7 +27,7 @@ static const char *const bases[] = {"/var/lib", "/var/cache", "/var/log", "/run"
 
 static bool is_dynamic(uint32_t id)
 {
-    return id == MAPPED_ID || (id >= DYNAMIC_ID_MIN && id <= DYNAMIC_ID_MAX);
+    return id == DYNAMIC_MAPPED_ID || (id >= DYNAMIC_ID_MIN && id <= DYNAMIC_ID_MAX);
 }
 
 /* The rest of @path after one of `bases`; empty: @path is not below any of them. */
@@ -90,7 +89,7 @@ int place_owner_id(const struct place *place, struct owners *owners, enum owner_
 
     if (!dynamic || !is_hidden(place->real))
         return r;
-    *ret = place->dynamic_id != 0 ? place->dynamic_id : MAPPED_ID;
+    *ret = place->dynamic_id != 0 ? place->dynamic_id : DYNAMIC_MAPPED_ID;
     return 0;
 }
 
@@ -132,24 +131,43 @@ static int hide(const char *directory, const char *hidden, const char *target)
     return disk_sync(to.fd) ?: disk_sync(from.fd);
 }
 
+/* The directory that must move, and the private one that gets it; NULL: none. */
+static const char *find_unhidden(const struct manifest *manifest, const char *path,
+                                 char ret_private[PATH_MAX])
+{
+    const char *unhidden = find_directory(manifest, path, unhidden_owner);
+    const char *directory = unhidden ?: find_directory(manifest, path, stored_owner);
+    const char *rest = directory ? after_base(directory) : "";
+    struct statx st;
+
+    if (!directory || rest[0] == '\0' || is_hidden(directory) ||
+        (disk_stat(AT_FDCWD, directory, &st) == 0 && !S_ISDIR(st.stx_mode)))
+        return NULL;
+    format_text(ret_private, PATH_MAX, "%.*s" PRIVATE, (int)(rest - directory), directory);
+    return manifest_find_parent(manifest, ret_private) || (unhidden && sync_path_within(unhidden, "/run"))
+               ? directory
+               : NULL;
+}
+
+bool dynamic_needs_link(const struct manifest *manifest, const char *path)
+{
+    return find_unhidden(manifest, path, (char[PATH_MAX]){""}) != NULL;
+}
+
 /*
  * Moves a directory such as /var/lib/app into /var/lib/private before a snapshot is written to it. systemd
  * would move it only when the unit starts, and until then all users could read the files.
  */
 int dynamic_make_link(const struct manifest *manifest, const char *path)
 {
-    const char *unhidden = find_directory(manifest, path, unhidden_owner);
-    const char *directory = unhidden ?: find_directory(manifest, path, stored_owner);
-    const char *rest = directory ? after_base(directory) : "";
     char private[PATH_MAX], target[PATH_MAX] = "";
-    struct statx st;
+    const char *directory = find_unhidden(manifest, path, private);
 
-    if (!directory || rest[0] == '\0' || is_hidden(directory) ||
-        (disk_stat(AT_FDCWD, directory, &st) == 0 && !S_ISDIR(st.stx_mode)))
+    if (!directory)
         return 0;
-    format_text(private, sizeof private, "%.*s" PRIVATE, (int)(rest - directory), directory);
-    if (!manifest_find_parent(manifest, private) && !(unhidden && sync_path_within(unhidden, "/run")))
-        return 0;
+
+    const char *rest = after_base(directory);
+
     for (const char *slash = rest; (slash = strchr(slash + 1, '/'));)
         strbuf_append_or_cut(target, sizeof target, "../");
     strbuf_append_or_cut(target, sizeof target, "private%s", rest);

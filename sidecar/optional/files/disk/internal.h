@@ -65,7 +65,6 @@ struct dry_run {
     struct space local; /* the size of this host's own files */
     bool stable;        /* `local` has not grown since the previous run, so no files are being copied in */
     struct problem problem;
-    struct problem access_warning;
 };
 
 /* Names of users and groups, each looked up once. Begins as zero. */

@@ -3,7 +3,7 @@
  * owners, modes and ACLs.
  *
  * An apply sets these on a directory that is missing, or that holds only synced paths. Other programs may
- * depend on any other directory, so it stays unchanged, and we only warn if it differs from the snapshot.
+ * depend on any other directory, so it stays unchanged. exposure.c judges whether that is safe.
  */
 #include <errno.h>
 
@@ -22,6 +22,7 @@ struct parent_walk {
     struct manifest *scanned;        /* the output of a scan */
     const struct manifest *manifest; /* the input of a check or an apply */
     struct parents_verdict verdict;
+    struct exposure *exposure;
     bool writes;
 
     char real[PATH_MAX];
@@ -115,13 +116,36 @@ static enum sync_result add_parent(struct parent_walk *w)
     return sync_no_memory(w->problem);
 }
 
+/*
+ * A directory above two synced paths is listed even if one of them leads around it through a link. So this
+ * lists each path below it that has no link, as a plain parent. Released versions never look that entry up.
+ */
+static bool mark_if_direct(const struct place *place, struct manifest *manifest)
+{
+    const struct manifest_entry mark = plain_directory((char *)place->path);
+    size_t shared = 0;
+
+    for (size_t i = 0; i < manifest->parent_count; i++)
+        for (size_t k = 0; k < manifest->path_count; k++)
+            shared += sync_path_within(place->path, manifest->parents[i].path) &&
+                      sync_path_within(manifest->paths[k], manifest->parents[i].path) &&
+                      strcmp(manifest->paths[k], place->path) != 0;
+    return shared == 0 || strcmp(place->path, place->real) != 0 || manifest_add_parent(manifest, &mark);
+}
+
 enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owners, struct manifest *manifest,
                               struct problem *problem)
 {
     struct parent_walk w = {.tree = tree, .owners = owners, .scanned = manifest, .problem = problem};
 
     manifest->has_access = true;
-    return walk(&w, manifest, add_parent);
+
+    enum sync_result r = walk(&w, manifest, add_parent);
+
+    for (size_t i = 0; r == SYNC_OK && i < tree->count; i++)
+        if (!mark_if_direct(&tree->places[i], manifest))
+            r = sync_no_memory(problem);
+    return r;
 }
 
 /* ------------------------------------------------------------------ which directories we may change */
@@ -176,11 +200,11 @@ static bool holds_only_synced_paths(const struct parent_walk *w)
 }
 
 /*
- * Finds a directory that protects the files on the leader, but not here. On the leader, a synced path leads
- * through a symbolic link into that directory, which other users cannot enter. On this host, no synced path
- * leads through it. NULL: there is none.
+ * Does a directory protect the files on the leader, but not here? On the leader, a synced path leads through
+ * a symbolic link into that directory, which other users cannot enter. On this host, no synced path leads
+ * through it. Another directory may then protect them here, so an apply must not open it.
  */
-static const char *find_bypassed(const struct disk_tree *tree, const struct manifest *manifest)
+static bool has_bypassed(const struct disk_tree *tree, const struct manifest *manifest)
 {
     for (size_t i = 0; i < manifest->parent_count; i++) {
         const char *path = manifest->parents[i].path;
@@ -189,9 +213,9 @@ static const char *find_bypassed(const struct disk_tree *tree, const struct mani
         for (size_t k = 0; k < manifest->path_count; k++)
             passed = passed || sync_path_within(manifest->paths[k], path);
         if (!passed && !(acl_safe_mode(manifest->parents[i].acl, manifest->parents[i].mode) & S_IXOTH))
-            return path;
+            return true;
     }
-    return NULL;
+    return false;
 }
 
 /*
@@ -207,9 +231,9 @@ static bool is_protected(const struct parent_walk *w)
 
 static bool may_change(const struct parent_walk *w)
 {
-    return geteuid() == 0 && !disk_is_system_directory(w->real) && !is_protected(w) &&
-           sync_path_within(w->place->path, w->here.path) && !find_bypassed(w->tree, w->manifest) &&
-           !(w->folder.st.stx_attributes & DISK_LOCKED) &&
+    return geteuid() == 0 && !disk_is_system_directory(w->real) && !dynamic_is_private(w->real) &&
+           !is_protected(w) && sync_path_within(w->place->path, w->here.path) &&
+           !has_bypassed(w->tree, w->manifest) && !(w->folder.st.stx_attributes & DISK_LOCKED) &&
            faccessat(w->folder.fd, ".", W_OK, AT_EACCESS) == 0 && holds_only_synced_paths(w);
 }
 
@@ -257,29 +281,12 @@ static int make_directory(struct parent_walk *w, const struct manifest_entry *wa
     return r == 0 ? disk_sync(w->above.fd) : r;
 }
 
-#define DESCRIBE(e)                                                                                          \
-    FORMAT(SYNC_TEXT_SIZE, "%s:%s %04o%s", (e)->user, (e)->group, (e)->mode,                                 \
-           acl_present((e)->acl) ? " with an ACL" : "")
-
-static void warn(struct parent_walk *w, const struct manifest_entry *want)
+/* @stays: the directory keeps rights other than @want. */
+static enum sync_result record(struct parent_walk *w, const struct manifest_entry *want, bool stays)
 {
-    const struct manifest_entry *have = &w->here.entry;
-    /* Limit the quoted words to 80 and 48 bytes, so that the advised command is never cut off. */
-    const char *path = SHELL_WORD(80, w->real, "DIRECTORY");
-    const char *owners =
-        SHELL_WORD(48, FORMAT(SYNC_TEXT_SIZE, "%s:%s", want->user, want->group), "USER:GROUP");
+    int r = exposure_add(w->exposure, w->place, w->real, want, stays ? &w->here.entry : NULL);
 
-    if (w->verdict.warning.reason[0])
-        return;
-    sync_describe(
-        &w->verdict.warning,
-        acl_present(want->acl) || acl_present(have->acl)
-            ? FORMAT(PATH_MAX, "compare `getfacl %s` on the hosts, and make them equal", path)
-            : FORMAT(PATH_MAX, "if the snapshot is right: chown %s %s && chmod %05o %s", owners, path,
-                     want->mode, path),
-        "access to the synced files would differ on this host: the directory %s is %s here, and %s in "
-        "the snapshot",
-        SHORT_PATH(w->real), DESCRIBE(have), DESCRIBE(want));
+    return r < 0 ? disk_fail(w->problem, r, "look up the owner of", w->real) : SYNC_OK;
 }
 
 static bool has_access_of(const struct parent_walk *w, const struct manifest_entry *want, uint32_t uid,
@@ -297,7 +304,7 @@ static enum sync_result match_parent(struct parent_walk *w)
     struct problem ignored;
     uint32_t uid = 0, gid = 0;
 
-    if (!missing && (!w->manifest->has_access || dynamic_is_private(w->real)))
+    if (!missing && !w->manifest->has_access)
         return SYNC_OK;
     if (dynamic_is_private(w->real))
         want.mode = S_IRWXU; /* systemd refuses any other mode */
@@ -309,42 +316,43 @@ static enum sync_result match_parent(struct parent_walk *w)
         return SYNC_FAILED;
     if (!missing &&
         (manifest_same_access(&w->here.entry, &want) || (possible && has_access_of(w, &want, uid, gid))))
-        return SYNC_OK;
-    if (!missing && !(possible && may_change(w))) {
-        warn(w, &want);
-        return SYNC_OK;
-    }
+        return record(w, &want, false);
+    if (!missing && !(possible && may_change(w)))
+        return record(w, &want, true);
     w->verdict.changes++;
 
     int r = w->writes ? (missing ? make_directory : set_access)(w, &want, uid, gid) : 0;
 
-    return r < 0 ? disk_fail(w->problem, r, "make the directory for", w->place->path) : SYNC_OK;
+    return r < 0 ? disk_fail(w->problem, r, "make the directory for", w->place->path)
+                 : record(w, &want, false);
+}
+
+static enum sync_result match_parents(const struct disk_tree *tree, const struct manifest *manifest,
+                                      bool writes, struct parents_verdict *ret, struct problem *problem)
+{
+    _cleanup_(owners_deinit) struct owners owners = {0};
+    _cleanup_(exposure_deinit) struct exposure exposure = {
+        .tree = tree, .manifest = manifest, .owners = &owners};
+    struct parent_walk w = {.tree = tree,
+                            .owners = &owners,
+                            .manifest = manifest,
+                            .problem = problem,
+                            .exposure = &exposure,
+                            .writes = writes};
+    enum sync_result r = walk(&w, manifest, match_parent);
+
+    *ret = w.verdict;
+    return r == SYNC_OK ? exposure_judge(&exposure, &ret->note, problem) : r;
 }
 
 enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
                                struct parents_verdict *ret, struct problem *problem)
 {
-    _cleanup_(owners_deinit) struct owners owners = {0};
-    struct parent_walk w = {.tree = tree, .owners = &owners, .manifest = manifest, .problem = problem};
-    const char *bypassed = find_bypassed(tree, manifest);
-    enum sync_result r = walk(&w, manifest, match_parent);
-
-    *ret = w.verdict;
-    if (bypassed)
-        sync_describe(
-            &ret->warning, "make the same directory and the same link on this host",
-            "access to the synced files would differ on this host: the snapshot's host reaches them "
-            "through a link into the closed directory %s",
-            SHORT_PATH(bypassed));
-    return r;
+    return match_parents(tree, manifest, false, ret, problem);
 }
 
 enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
                                struct problem *problem)
 {
-    _cleanup_(owners_deinit) struct owners owners = {0};
-    struct parent_walk w = {
-        .tree = tree, .owners = &owners, .manifest = manifest, .problem = problem, .writes = true};
-
-    return walk(&w, manifest, match_parent);
+    return match_parents(tree, manifest, true, &(struct parents_verdict){0}, problem);
 }

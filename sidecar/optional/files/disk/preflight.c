@@ -76,12 +76,44 @@ static enum sync_result check_found(int error, const char *path, const char *rel
     return error < 0 ? disk_fail(problem, error, "look up the owner of", path) : SYNC_OK;
 }
 
+const char *disk_find_stranger(const struct place *place, struct owners *owners, enum owner_kind kind,
+                               const char *name, uint32_t id)
+{
+    char *own = NULL;
+
+    /* The owner of the synced path on this host is no stranger. The leader may just have missed its name. */
+    if (id == 0 || id == DYNAMIC_MAPPED_ID || strcmp(name, FORMAT(16, "%u", id)) != 0 ||
+        (place->exists && id == (kind == OWNER_USER ? place->st.stx_uid : place->st.stx_gid)))
+        return NULL;
+    if (place_owner_name(place, owners, kind, id, &own) < 0)
+        return "unknown";
+    return own[strspn(own, "0123456789")] != '\0' ? own : NULL;
+}
+
+static enum sync_result refuse_stranger(const struct place *place, const char *path, struct owners *owners,
+                                        enum owner_kind kind, const char *name, uint32_t id,
+                                        struct problem *problem)
+{
+    const char *stranger = disk_find_stranger(place, owners, kind, name, id);
+    const char *word = kind == OWNER_USER ? "user" : "group";
+
+    if (!stranger)
+        return SYNC_OK;
+    return sync_fail(
+        problem,
+        FORMAT(SYNC_TEXT_SIZE,
+               "on the leader, give those rights to a %s with a name. Or on this host: %s NEW-ID %s", word,
+               kind == OWNER_USER ? "usermod -u" : "groupmod -g", SHELL_WORD(64, stranger, "NAME")),
+        "the %s %s would gain access to %s on this host: its id %u has no name in the snapshot", word,
+        stranger, SHORT_PATH(path), id);
+}
+
 static enum sync_result check_acl(const struct place *place, const struct manifest_entry *entry,
                                   struct owners *owners, struct problem *problem)
 {
     struct acl_item item;
     struct statx st;
-    uint32_t id;
+    uint32_t id = 0;
 
     for (const char *text = entry->acl; acl_next(&text, &item);) {
         enum owner_kind kind = item.tag == ACL_TAG_USER ? OWNER_USER : OWNER_GROUP;
@@ -89,6 +121,9 @@ static enum sync_result check_acl(const struct place *place, const struct manife
 
         if (r < 0)
             return check_found(r, entry->path, "has an ACL for", kind, item.name, problem);
+        if ((item.tag & ACL_TAGS_NAMED) && item.rights != 0 &&
+            refuse_stranger(place, entry->path, owners, kind, item.name, id, problem) != SYNC_OK)
+            return SYNC_FAILED;
     }
 
     _cleanup_(closep) int own = disk_open_entry(&place->parent, place->name, S_IFDIR, &st);
@@ -109,6 +144,12 @@ enum sync_result disk_check_access(const struct place *place, const struct manif
 
     if (check_found(user, entry->path, "belongs to", OWNER_USER, entry->user, problem) != SYNC_OK ||
         check_found(group, entry->path, "belongs to", OWNER_GROUP, entry->group, problem) != SYNC_OK)
+        return SYNC_FAILED;
+    if (entry->kind != MANIFEST_LINK &&
+        (refuse_stranger(place, entry->path, owners, OWNER_USER, entry->user, *ret_uid, problem) != SYNC_OK ||
+         ((entry->mode >> 3 & ~entry->mode & S_IRWXO) &&
+          refuse_stranger(place, entry->path, owners, OWNER_GROUP, entry->group, *ret_gid, problem) !=
+              SYNC_OK)))
         return SYNC_FAILED;
     return acl_present(entry->acl) ? check_acl(place, entry, owners, problem) : SYNC_OK;
 }

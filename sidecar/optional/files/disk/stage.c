@@ -232,15 +232,9 @@ enum sync_result disk_dry_run(struct disk *disk, const struct manifest *manifest
         .entries = max_u64(manifest->entry_count,
                            s->local.manifest.entry_count + s->local.skipped.entry_count + s->aside.visits),
         .local = {.bytes = s->local.manifest.bytes, .inodes = s->local.manifest.entry_count}};
-    disk->dry_run.access_warning = s->parents.warning;
     if (r != SYNC_OK)
         disk->dry_run.problem = *ret_problem;
     return r;
-}
-
-const char *disk_access_warning(const struct disk *disk)
-{
-    return disk->dry_run.access_warning.reason;
 }
 
 /* True if the last dry run has passed, and quick checks, which skip the files, show no change since. */
@@ -257,7 +251,6 @@ static bool seems_unchanged(const struct disk *disk, const struct manifest *mani
            hash_inputs(manifest, &tree) == disk->dry_run.inputs &&
            disk_check_tree(disk, &tree, manifest, &owners, &ignored) == SYNC_OK &&
            parents_check(&tree, manifest, &parents, &ignored) == SYNC_OK &&
-           strcmp(parents.warning.reason, disk_access_warning(disk)) == 0 &&
            disk_check_backup(disk, (struct space){0}, &ignored) == SYNC_OK;
 }
 

@@ -15,12 +15,6 @@
 #define CACHE_SLOTS 16381
 #define NO_ID       UINT32_MAX
 
-struct raw_acl_item {
-    bool is_default;
-    unsigned tag, rights;
-    uint32_t id;
-};
-
 struct attribute {
     struct posix_acl_xattr_header header;
     struct posix_acl_xattr_entry items[ITEMS_MAX];
@@ -50,7 +44,7 @@ void raw_acl_deinit(struct raw_acl *acl)
     *acl = (struct raw_acl){0};
 }
 
-static int add_item(struct raw_acl *acl, struct raw_acl_item item)
+int raw_acl_add(struct raw_acl *acl, struct raw_acl_item item)
 {
     if (!sync_grow(&acl->items, acl->count, sizeof item))
         return -ENOMEM;
@@ -86,7 +80,7 @@ static int read_items(int fd, bool is_default, struct raw_acl *into)
                                     le32toh(a.items[i].e_id)};
 
         if (is_default || !(item.tag & ACL_TAGS_IN_MODE))
-            r = add_item(into, item);
+            r = raw_acl_add(into, item);
     }
     return r;
 }
@@ -189,7 +183,7 @@ int raw_acl_from_text(const char *text, struct owners *owners, struct raw_acl *r
         if (item.tag & ACL_TAGS_NAMED)
             r = owners_id(owners, kind_of(item.tag), item.name, &id);
         if (r == 0)
-            r = add_item(ret, (struct raw_acl_item){item.is_default, item.tag, item.rights, id});
+            r = raw_acl_add(ret, (struct raw_acl_item){item.is_default, item.tag, item.rights, id});
     }
     return r;
 }
@@ -229,7 +223,7 @@ int xattr_write_acl(int fd, const char *text, uint32_t mode, struct owners *owne
     int r = raw_acl_from_text(text, owners, &acl);
 
     for (size_t i = 0; r == 0 && acl.count > 0 && !acl.items[0].is_default && i < ARRAY_SIZE(of_mode); i++)
-        r = add_item(&acl, of_mode[i]);
+        r = raw_acl_add(&acl, of_mode[i]);
     if (acl.count > 1)
         qsort(acl.items, acl.count, sizeof *acl.items, compare_items);
     if (r == 0)
