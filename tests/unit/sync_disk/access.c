@@ -490,6 +490,13 @@ static void test_dynamic_user_is_that_of_this_host_as_root(void **state)
         assert_int_equal(mode_of("/var/lib/private"), 0700);
         assert_string_equal(text_of("/var/lib/private/app/db"), FORMAT(16, "%u\n", leader));
     }
+    sync_paths(LIST("/var/lib/app"));
+    make_state_directory(62000);
+
+    const struct manifest *snapshot = push();
+
+    shell("rm /var/lib/app; mkdir /var/lib/app");
+    assert_fault(stage(snapshot), "where other users cannot read it");
 }
 
 static void test_runtime_directory_of_a_dynamic_user_is_hidden_as_root(void **state)

@@ -109,7 +109,8 @@ int place_owner_id(const struct place *place, struct owners *owners, enum owner_
  * If @manifest shows that @path belongs to a dynamic user, does what systemd would do: moves a directory such
  * as /var/lib/app to /var/lib/private/app, and leaves a link.
  */
-int dynamic_make_link(const struct manifest *manifest, const char *path);
+enum sync_result dynamic_make_link(const struct manifest *manifest, const char *path,
+                                   struct problem *problem);
 
 /* Has dynamic_make_link() anything to do? */
 bool dynamic_needs_link(const struct manifest *manifest, const char *path);

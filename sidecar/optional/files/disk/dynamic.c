@@ -158,18 +158,26 @@ bool dynamic_needs_link(const struct manifest *manifest, const char *path)
  * Moves a directory such as /var/lib/app into /var/lib/private before a snapshot is written to it. systemd
  * would move it only when the unit starts, and until then all users could read the files.
  */
-int dynamic_make_link(const struct manifest *manifest, const char *path)
+enum sync_result dynamic_make_link(const struct manifest *manifest, const char *path, struct problem *problem)
 {
     char private[PATH_MAX], target[PATH_MAX] = "";
     const char *directory = find_unhidden(manifest, path, private);
 
     if (!directory)
-        return 0;
+        return SYNC_OK;
 
     const char *rest = after_base(directory);
 
     for (const char *slash = rest; (slash = strchr(slash + 1, '/'));)
         strbuf_append_or_cut(target, sizeof target, "../");
     strbuf_append_or_cut(target, sizeof target, "private%s", rest);
-    return fsio_mkdir_p(private, 0700) ?: hide(directory, FORMAT(PATH_MAX, "%s%s", private, rest), target);
+
+    const char *hidden = FORMAT(PATH_MAX, "%s%s", private, rest);
+    int r = fsio_mkdir_p(private, 0700) ?: hide(directory, hidden, target);
+
+    if (r == 0)
+        return SYNC_OK;
+    return sync_fail(problem, "move it there, and leave a symbolic link, as systemd does for DynamicUser=",
+                     "cannot move %s to %s, where other users cannot read it: %s", SHORT_PATH(directory),
+                     SHORT_PATH(hidden), strerror(-r));
 }

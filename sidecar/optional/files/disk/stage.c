@@ -153,7 +153,8 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
     *ret_changes = 0;
     disk->staged_nothing = false;
     for (size_t i = 0; i < paths.count; i++)
-        dynamic_make_link(manifest, paths.items[i]); /* for DynamicUser=; on failure, systemd does it later */
+        if (dynamic_make_link(manifest, paths.items[i], ret_problem) != SYNC_OK)
+            return SYNC_FAILED;
 
     enum sync_result r = stage_new(disk, manifest, paths, &s, ret_problem);
 
