@@ -440,6 +440,9 @@ static void test_parent_that_fills_after_the_stage_stays_closed_as_root(void **s
     put("a/other", "");
     assert_fault(disk_apply(t.disk, &t.problem), "would be more open");
     assert_false(exists("a/data/file"));
+    shell("rm a/other; mkdir -m 700 a/lost+found");
+    apply(snapshot);
+    assert_int_equal(mode_of("a"), 0700);
 }
 
 static void test_plain_files_keep_the_old_layout_as_root(void **state)

@@ -27,7 +27,7 @@ struct exposed_directory {
 };
 
 #define EXPOSURE_FOREACH(d, e)                                                                               \
-    for (struct exposed_directory *d = (e)->directories; d && d < (e)->directories + (e)->count; d++)
+    for (struct exposed_directory * (d) = (e)->directories; (d) && (d) < (e)->directories + (e)->count; (d)++)
 
 static void rights_deinit(struct reach_rights *rights)
 {

@@ -158,6 +158,12 @@ static bool leads_to_a_place(const struct disk_tree *tree, const char *path)
     return false;
 }
 
+/* No other program depends on our own files, or on the lost+found of a new disk. */
+static bool is_negligible(const char *name)
+{
+    return disk_is_own_name(name) || strcmp(name, "lost+found") == 0;
+}
+
 static bool has_other_entries(const struct disk_tree *tree, const char *path)
 {
     _cleanup_(closedirp) DIR *directory = opendir(path);
@@ -167,7 +173,7 @@ static bool has_other_entries(const struct disk_tree *tree, const char *path)
         return errno != ENOENT;
     for (errno = 0; (item = readdir(directory)); errno = 0)
         if (strcmp(item->d_name, ".") != 0 && strcmp(item->d_name, "..") != 0 &&
-            !disk_is_own_name(item->d_name) &&
+            !is_negligible(item->d_name) &&
             !leads_to_a_place(tree, FORMAT(PATH_MAX, "%s/%s", path, item->d_name)))
             return true;
     return errno != 0;
@@ -193,7 +199,7 @@ static bool holds_only_synced_paths(const struct parent_walk *w)
     if (names_read(w->folder.fd, &names) < 0)
         return false;
     for (size_t i = 0; i < names.count; i++)
-        if (!disk_is_own_name(names.items[i]) &&
+        if (!is_negligible(names.items[i]) &&
             !leads_to_a_place(w->tree, FORMAT(PATH_MAX, "%s/%s", w->real, names.items[i])))
             return false;
     return true;
