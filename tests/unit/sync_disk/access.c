@@ -316,14 +316,11 @@ static void test_parents_behind_a_link_as_root(void **state)
 /* A mutant's advice may name /tmp, so each command must name a path in the test's directory. */
 static void run_remedy(void)
 {
-    _cleanup_(freep) char *words = strdup(t.problem.remedy);
-
     const char *base = at("");
 
     assert_has(t.problem.remedy, base);
-    for (char *rest = words, *word; (word = strsep(&rest, " "));)
-        if (word[0] == '/')
-            assert_has(word, base);
+    for (const char *word = t.problem.remedy; (word = strstr(word, " /")); word++)
+        assert_true(starts_with(word + 1, base));
     shell("%s", t.problem.remedy);
 }
 
