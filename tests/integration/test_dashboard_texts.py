@@ -52,7 +52,8 @@ def test_role_text_explains_the_reason(explanation, expected):
     ],
 )
 def test_event_text_explains_the_reason(reason, explanation, who, expected):
-    assert call("reasonText", {"reason": reason, "explanation": explanation, "who": who}) == expected
+    event = {"reason": reason, "text": {"reason": reason}, "explanation": explanation, "who": who}
+    assert call("reasonText", event) == expected
 
 
 def test_unknown_alarms_are_not_shown_as_none():
