@@ -12,6 +12,7 @@
 #include "util/executable.h"
 #include "util/format.h"
 #include "util/macro.h"
+#include "util/unreadable.h"
 
 #define HEAD_SIZE (PROGRAM_LINE_SIZE - 1)
 
@@ -84,7 +85,9 @@ int program_check(const char *path, char *reason, unsigned size)
 
 bool program_read_first_line(const char *path, char ret[PROGRAM_LINE_SIZE])
 {
-    if (read_head(path, ret) < 0 || !starts_with(ret, "#!"))
+    if (read_head(path, ret) < 0 && errno != EISDIR)
+        unreadable_note(path, errno);
+    if (!starts_with(ret, "#!"))
         return false;
     ret[strcspn(ret, "\n")] = '\0';
     return true;
