@@ -283,6 +283,7 @@ static void find_donor(struct world *w, struct node *joiner)
         if (donor->member && donor->state == NODE_UP && donor->applied >= joiner->joins_at) {
             joiner->applied = donor->applied;
             joiner->joins_at = 0;
+            joiner->lacks_state = false;
         }
     }
 }
@@ -308,7 +309,18 @@ void database_on_view_applied(struct world *w, uint32_t view_gen)
         world_schedule(w, 100 * MS, EV_VIEW_APPLIED, 0, 0, view_gen, 0);
 }
 
-/* A component with more than half of the last primary one stays primary; all others refuse statements. */
+static bool has_complete_state(const struct database *db, uint32_t set)
+{
+    for (unsigned i = 0; i < db->count; i++)
+        if ((set & 1u << i) && !db->nodes[i].lacks_state)
+            return true;
+    return false;
+}
+
+/*
+ * A component with more than half of the last primary one stays primary; all others refuse statements. So
+ * does one of only joiners: Galera logs "No node with complete state".
+ */
 void database_on_view(struct world *w, const struct event *e)
 {
     struct database *db = &w->db;
@@ -320,7 +332,7 @@ void database_on_view(struct world *w, const struct event *e)
         uint32_t set = db->nodes[i].state == NODE_UP ? component(db, i) : 0;
         int inside = __builtin_popcount(set & db->primary_set);
 
-        if (2 * inside > __builtin_popcount(db->primary_set))
+        if (2 * inside > __builtin_popcount(db->primary_set) && has_complete_state(db, set))
             winner = set;
     }
     for (unsigned i = 0; i < db->count; i++) {
@@ -339,6 +351,8 @@ void database_on_view(struct world *w, const struct event *e)
 
         n->member = (winner & 1u << i) != 0;
         n->joins_at = n->member && n->received < kept ? db->head : 0;
+        if (n->member)
+            n->lacks_state = n->joins_at != 0;
     }
     database_on_view_applied(w, db->view_gen);
     simlog(w, "db", "view: primary set %x", winner);
@@ -352,6 +366,7 @@ void database_node_down(struct world *w, unsigned node, bool graceful)
     n->state = NODE_DOWN;
     n->member = n->primary = false;
     n->received = n->applied;
+    n->lacks_state = false; /* after a restart, an operator may bootstrap any node */
     n->gen++;
     if (graceful && (w->db.primary_set & ~(1u << node)) != 0)
         w->db.primary_set &= ~(1u << node);

@@ -42,6 +42,7 @@ struct node {
     bool restarted;    /* since its last view */
     uint64_t received; /* the last entry that it got as a member */
     uint64_t joins_at; /* it waits for a donor that has applied this entry; 0: it does not */
+    bool lacks_state;  /* it was a joiner in the last primary component that it was in */
     uint64_t pulse, no_pulse_until;
     uint64_t locked; /* a local write holds the row lock until this entry is applied */
     uint32_t gen;

@@ -52,10 +52,15 @@ static bool has_write_under_way(const struct world *w, unsigned host)
 
 /*
  * The holder's host is about to boot. It will recognize the row as its own, and release it (R7). But a
- * renewal that lands after the boot looks like one from a copy of the host.
+ * renewal that lands after the boot looks like one from a copy of the host. And on a marked row, a ttl that
+ * was raised by hand looks like the length of that copy's pulses (R15.8): only a hold names a shorter one.
  */
 static bool releases_after_reboot(const struct world *w)
 {
+    const struct lease_row *row = &database_head(w)->row;
+
+    if (row->marked && row->pulse_ttl_ms == 0 && row->ttl_ms * MS > w->options.timing.ttl_ns)
+        return false;
     for (unsigned i = 0; i < w->options.members && !row_went_back(w); i++) {
         const struct host *h = &w->hosts[i];
         const struct state_file *f = &h->cache;
