@@ -61,11 +61,12 @@ static const struct note_text {
         {LOG_LEVEL_INFO,
          "The controller runs, but check or health_url does not pass yet. It has start_timeout for that"},
     [LEASE_NOTE_STARTED] = {LOG_LEVEL_INFO, "The controller is healthy"},
-    [LEASE_NOTE_START_TIMEOUT] = {LOG_LEVEL_WARNING,
-                                  "check or health_url did not pass within start_timeout. The controller is "
-                                  "stopped, and another member may lead",
-                                  "See event=controller-output and event=health. If it only needs more time, "
-                                  "raise start_timeout and reload"},
+    [LEASE_NOTE_START_TIMEOUT] =
+        {LOG_LEVEL_WARNING,
+         "check or health_url did not pass within start_timeout. The controller is "
+         "stopped, and another member may lead",
+         "See the controller's output, and event=health. If it only needs more time, "
+         "raise start_timeout and reload"},
     [LEASE_NOTE_STALLED] = {LOG_LEVEL_WARNING, "Writes are stalled; this member keeps leading",
                             "If no schema change or backup is planned, run SHOW PROCESSLIST on every node"},
     [LEASE_NOTE_STALL_ENDED] = {LOG_LEVEL_INFO, "Writes commit again"},

@@ -120,6 +120,8 @@ def assert_reboot_hands_over(hosts, leases, shut_down=lambda machine: machine.sh
     names = ", ".join(f"'{lease.name}'" for lease in leases)
     for lease in leases:
         assert lease.wait_settled() == (old, new)
+    uptime = "SHOW STATUS LIKE 'Uptime'"  # on a younger server, a member first watches a free lease (R4.3)
+    wait_for("a ttl after the server's start", lambda: int(query(new, uptime)[0][1]) > 12, 30)
     epochs = {lease.name: lease.status(old)["epoch"] for lease in leases}
     since = query(new, "SELECT UTC_TIMESTAMP(3)")[0][0]
     shut_down(old)
@@ -133,7 +135,6 @@ def assert_reboot_hands_over(hosts, leases, shut_down=lambda machine: machine.sh
     assert query(new, f"SELECT * FROM history WHERE {recent} AND what IN ({faults})") == []
     assert query(new, f"SELECT * FROM alarms WHERE {recent}") == []
     moves = query(new, f"SELECT lease, epoch, cause, files, downtime_s FROM handovers WHERE {recent}")
-    print("downtimes:", *sorted(float(move[-1]) for move in moves))
     expected = []
     for lease in leases:
         syncs = "--sync" in lease.shape.options
@@ -142,6 +143,7 @@ def assert_reboot_hands_over(hosts, leases, shut_down=lambda machine: machine.sh
         if syncs:
             assert new.run(f"cat /run/{lease.name}.found").stdout == f"saved by {old.name}\n", lease.name
     assert sorted(move[:-1] for move in moves) == sorted(expected)
+    return max(float(move[-1]) for move in moves)
 
 
 def test_handover_is_planned_while_systemd_is_slow(hosts, install):
@@ -160,7 +162,7 @@ def test_handover_is_planned_while_systemd_is_slow(hosts, install):
 def test_each_reboot_hands_over_three_daemons(hosts, install):
     leases = enable(install, [daemon("plain"), forking("forks"), slow("slow")])
     for _ in range(REBOOTS):
-        assert_reboot_hands_over(hosts, leases)
+        assert assert_reboot_hands_over(hosts, leases) < 5  # seconds without a controller
 
 
 def test_reboot_hands_over_25_leases_of_each_kind(hosts, install):
@@ -168,4 +170,4 @@ def test_reboot_hands_over_25_leases_of_each_kind(hosts, install):
     kinds += [daemon] * (25 - len(kinds))
     leases = enable(install, [kind(f"many{n}") for n, kind in enumerate(kinds)])
     for _ in range(2):
-        assert_reboot_hands_over(hosts, leases)
+        print(f"the longest downtime was {assert_reboot_hands_over(hosts, leases)} s")
