@@ -135,7 +135,10 @@ void check_start(struct world *w, struct host *h)
     check_acting(w);
 }
 
-/* Once the faults are over, no controller keeps an epoch that another member knows to be its own. */
+/*
+ * Once the faults are over, no controller keeps an epoch that another member knows to be its own. That member
+ * can tell only by its heartbeats, which begin late after a boot (R10.6).
+ */
 void check_epoch_is_unique(struct world *w)
 {
     const struct check *c = w->check;
@@ -147,8 +150,10 @@ void check_epoch_is_unique(struct world *w)
             uint64_t epoch = h->controller.epoch;
             bool knows = other->sidecar.alive && other->name != h->name && c->last_start[k].epoch == epoch &&
                          other->cache.epoch_started == epoch && other->cache.started_by == other->name;
+            bool has_told = other->sidecar.heartbeat * lease_timing_heartbeat_ns(&w->options.timing) >=
+                            w->options.timing.ttl_ns;
 
-            if (knows && h == check_leader(w) && w->now >= c->last_start[i].at + notice_ns)
+            if (knows && has_told && h == check_leader(w) && w->now >= c->last_start[i].at + notice_ns)
                 check_fail(w->check, RULE_S2, (int)i, "%s keeps epoch %" PRIu64 ", which %s has used, too",
                            host_name(i), epoch, host_name(k));
         }
