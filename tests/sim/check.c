@@ -148,8 +148,10 @@ void check_epoch_is_unique(struct world *w)
         for (unsigned k = 0; k < w->options.members; k++) {
             const struct host *h = &w->hosts[i], *other = &w->hosts[k];
             uint64_t epoch = h->controller.epoch;
-            bool knows = other->sidecar.alive && other->name != h->name && c->last_start[k].epoch == epoch &&
-                         other->cache.epoch_started == epoch && other->cache.started_by == other->name;
+            /* A controller that a person has started has no epoch. */
+            bool knows = epoch != 0 && other->sidecar.alive && other->name != h->name &&
+                         c->last_start[k].epoch == epoch && other->cache.epoch_started == epoch &&
+                         other->cache.started_by == other->name;
             bool has_told = other->sidecar.heartbeat * lease_timing_heartbeat_ns(&w->options.timing) >=
                             w->options.timing.ttl_ns;
 
