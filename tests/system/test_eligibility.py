@@ -188,7 +188,8 @@ def test_old_leader_returns_when_successor_fails(long_ttl_group):
     broken = long_ttl_group.members[1]
     broken.hook["promote"] = hook_script(broken, "promote", "exit 1\n")
     first, _ = start_leader_and_follower(long_ttl_group)
-    assert first.cli("step-down").returncode == 0
+    done = first.cli("step-down")
+    assert done.returncode == 1 and "start has failed on m2" in done.stderr, done.stderr
     wait_for("its next controller", lambda: len(long_ttl_group.observer.spans()) == 2, 20)
     assert [span[2] for span in long_ttl_group.observer.spans()] == [
         1,
