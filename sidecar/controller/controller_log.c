@@ -83,10 +83,12 @@ static void write_file(const char *run_dir, const char *text, size_t length)
 
 int controller_log_open(const char *run_dir, const struct tree *tree)
 {
-    if (!pidref_alive(tree->outer))
+    const char *path = FORMAT(64, "/proc/%d/fd/%d", (int)pidref_pid(tree->outer), CONTROLLER_LOG_FD);
+    struct stat st;
+
+    if (!pidref_alive(tree->outer) || stat(path, &st) < 0 || !S_ISFIFO(st.st_mode))
         return open_file(run_dir);
-    return open(FORMAT(64, "/proc/%d/fd/%d", (int)pidref_pid(tree->outer), CONTROLLER_LOG_FD),
-                O_WRONLY | O_CLOEXEC);
+    return open(path, O_WRONLY | O_CLOEXEC);
 }
 
 /* ---------------------------------------------------------------- the journal */

@@ -44,7 +44,7 @@ void controller_log_restrict(const char *run_dir);
 
 /*
  * A descriptor for the output of a command that starts in @tree. The hook's own stdout would not do: until
- * the hook has ended, that goes to the sidecar's log. Without a running @tree, as in a run by hand, it is the
- * file itself. -1 on failure.
+ * the hook has ended, that goes to the sidecar's log. It is the file itself if no supervisor reads a pipe: in
+ * a run by hand, or in an upgrade before the sidecar has restarted. -1 on failure.
  */
 int controller_log_open(const char *run_dir, const struct tree *tree);
