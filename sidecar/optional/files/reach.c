@@ -69,9 +69,11 @@ static unsigned rights_on_path(const struct reach *reach, const struct person *p
     unsigned rights = 0;
 
     for (const struct reach_level *l = reach->levels; l < reach->levels + reach->count; l++) {
-        if (here && !l->here)
+        const struct reach_rights *directory = here ? l->here : l->there;
+
+        if (!directory)
             continue;
-        unsigned above = rights_on(p, here ? l->here : l->there, true);
+        unsigned above = rights_on(p, directory, true);
 
         if (!(above & MAY_ENTER))
             return rights;
