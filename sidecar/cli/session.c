@@ -346,7 +346,7 @@ static const char *find_advised_query(const struct blocking_error *e)
     return e->error == ER_SIGNAL_EXCEPTION ? strstr(e->text, "; SELECT ") : NULL;
 }
 
-/* NULL: there is none. */
+/* What the user should do about @e, or NULL if we have no advice. */
 static const char *remedy_for_verb(const struct blocking_error *e)
 {
     const char *query = find_advised_query(e);

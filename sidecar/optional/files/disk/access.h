@@ -174,8 +174,8 @@ const char *disk_find_stranger(const struct place *place, struct owners *owners,
                                const char *name, uint32_t id);
 
 /*
- * Does this host have all users and groups of @entry, and is none a stranger? Can the file system of @place
- * hold its ACL?
+ * Checks that this host has all users and groups of @entry, that disk_find_stranger() finds none of them, and
+ * that the file system of @place can hold its ACL.
  */
 enum sync_result disk_check_access(const struct place *place, const struct manifest_entry *entry,
                                    struct owners *owners, uint32_t *ret_uid, uint32_t *ret_gid,

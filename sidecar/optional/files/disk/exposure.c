@@ -57,7 +57,7 @@ static int find_id(const struct exposure *e, const struct place *place, enum own
     return r == -ESRCH ? 0 : r;
 }
 
-/* Leaves out the items of the ACL that name nobody on this host. */
+/* Leaves out the items of the ACL whose user or group does not exist on this host. */
 static int find_rights(const struct exposure *e, const struct place *place,
                        const struct manifest_entry *entry, struct reach_rights *ret)
 {
