@@ -1,6 +1,6 @@
 # galera-lease: leader election through one row of the Galera cluster that is already there.
 project('galera-lease', 'c',
-  version: '0.7.0',
+  version: '0.8.0',
   license: 'Apache-2.0',
   meson_version: '>= 0.56',
   default_options: [
