@@ -113,6 +113,11 @@ WITH_SYNC = tuple(release for release in EACH_FORM if release not in WITHOUT_SYN
 WITH_TRIGGERS = tuple(release for release in EACH_FORM if release.form == "triggers")
 
 
+COMMIT = "9e0f6b0d"  # 0.7.0
+_LAST = Release(COMMIT, "plain")
+source, tree, package, build = _LAST.source, _LAST.tree, _LAST.package, _LAST.build
+
+
 def cases(releases=EACH_FORM, in_ci=IN_CI):
     assert set(in_ci) <= set(IN_CI), "CI builds only the oldest and the newest release"
     return [pytest.param(r, id=r.name, marks=() if r in in_ci else pytest.mark.slice) for r in releases]
