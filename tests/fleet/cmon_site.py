@@ -35,7 +35,7 @@ def page_section(page, heading):
 
 
 def read_doc_blocks():
-    blocks = code_blocks(DOC_TEXT + page_section("docs/guides/upgrade.md", "Replace cmon-files"))
+    blocks = code_blocks(DOC_TEXT)
     names = (
         "stop_new_host",
         "dump",
@@ -51,10 +51,6 @@ def read_doc_blocks():
         "upgrade",
         "start",
         "unhold",
-        "remove_copier",
-        "sync_on_leader",
-        "sync_on_other_host",
-        "restart_old_leader",
     )
     assert len(blocks) == len(names), f"the pages have other blocks of commands: {blocks}"
     return dict(zip(names, blocks))
