@@ -2,19 +2,19 @@
 
 import collections
 import contextlib
-import os
 import pathlib
 import tempfile
 from typing import NamedTuple
 
+from database.installed_schema import drop_schema
 from members import released
-from members.mixed_versions import PREFIX, drop_schema, run_init
-from members.sidecars import BUILD, Group
+from members.member_steps import run_init
+from members.mixed_versions import PREFIX, installed
+from members.sidecars import Group
 from observers.bench_table import RUNS, SHORT, Tolerance, row, rows_against_release
 
 TTL_S = 10
 ROUNDS = 1 if SHORT else max(2, RUNS // 2)
-RELEASE = released.Release(os.environ.get("GALERA_LEASE_BENCH_RELEASE", released.LATEST.commit))
 CPU, MEMORY, COUNT, MILLISECONDS = Tolerance(1.2), Tolerance(1.1), Tolerance(1.05), Tolerance(1.25, 5)
 
 
@@ -31,7 +31,6 @@ def new_lease(lab, directory, root, add, count):
     lab.repair()
     directory.mkdir()
     group = Group(lab, directory, f"{directory.name}.{lab.tag}")
-    group.marks_row = root != RELEASE.tree() or b"pulse" in RELEASE.git("archive", RELEASE.commit, "sql")
     with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:  # for run_dir, as /run is on a host
         options = {"ttl": f"{TTL_S}s", "restarts": 3, "libexec_dir": str(root / PREFIX)}
         for number in range(count):
@@ -53,7 +52,7 @@ def new_lease(lab, directory, root, add, count):
 def compare(lab, directory, measure, add=Group.add, count=3):
     """MEASURE takes a new lease, and yields pairs of a Figure and a value. The order of the builds changes
     with each round, so a machine that gets slower favours neither. ADD makes a member."""
-    old, new = RELEASE.tree(), released.installed(BUILD, directory / "root")
+    old, new = released.tree(), installed(directory / "root")
     values = {root: collections.defaultdict(list) for root in (old, new)}
     turns = [root for i in range(ROUNDS) for root in ((new, old) if i % 2 else (old, new))]
     for turn, root in enumerate(turns):
@@ -63,6 +62,6 @@ def compare(lab, directory, measure, add=Group.add, count=3):
     for figure, ours in values[new].items():
         what, unit, tolerance, aim = figure
         if tolerance:
-            rows_against_release(what, ours, unit, RELEASE.commit, values[old][figure], tolerance, aim)
+            rows_against_release(what, ours, unit, released.COMMIT, values[old][figure], tolerance, aim)
         else:
             row(what, ours, unit)

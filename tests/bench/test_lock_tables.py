@@ -10,8 +10,8 @@ import threading
 import time
 
 import pytest
+from database.installed_schema import drop_schema
 from database.sql_session import LOCK_WAIT, Session
-from members.mixed_versions import drop_schema
 from members.sidecars import wait_for
 from members.synced import add_member, start_synced, write
 from observers.bench_table import RUNS, SHORT, row

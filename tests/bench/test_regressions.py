@@ -7,14 +7,13 @@ import time
 
 import pytest
 from builds import COUNT, CPU, MEMORY, MILLISECONDS, TTL_S, Figure, compare
-from database.lease_forms import claim
+from database.claims import claim
 from database.lease_row import wait_marked
 from database.sql_session import Session
 from default_config import wait_settled
 from measure import gap_ms, log_times, memory_mb, next_span, rates_at_rest, server_counters
 from members import synced
-from members.member_steps import start_follower
-from members.mixed_versions import run_verb
+from members.member_steps import run_verb, start_follower
 from members.scripted import add_scripted
 from members.sidecars import boottime_ns, wait_for
 from observers.bench_table import RUNS, SHORT, Tolerance, sleep_random_phase
@@ -66,8 +65,7 @@ def test_cost_at_rest_against_release(lab, tmp_path):
         for member in group.members:
             member.command = "sleep infinity"
         group.start().wait_leader()
-        if group.marks_row:
-            wait_marked(group)
+        wait_marked(group)
         time.sleep(1 if SHORT else TTL_S)  # a member sends extra queries just after its start
         pids = [pid for member in group.members for pid in (member.process.pid, member.guardian())]
         sidecars, servers, statements, replicated = rates_at_rest(lab, pids)

@@ -1,12 +1,11 @@
 #!/usr/bin/python3
 """Injects random faults into a real three-node Galera cluster, heals it, and checks the rules.
 
-    chaos.py [--seed S] [--faults N] [--beyond] [--triggers] [--quick-ttl] [--mixed] [--plan]
+    chaos.py [--seed S] [--faults N] [--beyond] [--quick-ttl] [--mixed] [--plan]
     chaos.py --self-test
 
     --beyond     adds unsupported faults, in which a controller outlives its lease. Only the guard protects
                  then, and every rule except S1 is checked
-    --triggers   uses the lease table with triggers, and adds sidecars of 0.1.0
     --quick-ttl  gives the members a quick ttl
     --mixed      the third member runs the last release all the time
     --plan       only prints the planned faults
@@ -31,7 +30,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import plan
 from checker import Checker
 from database.lease_row import is_marked, offered_nodes, wait_renewals
-from injector import RELEASES, Injector
+from injector import Injector
 from members import released
 from members.sidecars import BUILD
 from observers import failover
@@ -263,24 +262,23 @@ def print_plan(seed, rounds, excluded):
 
 
 def new_testbed(directory, lab, args):
-    flags = ("--lease-table", "triggers") if args.triggers else ()
     options = {"quick_ttl": QUICK_TTL} if args.quick_ttl else {}
-    testbed = Testbed(directory, lab, f"chaos.{lab.tag}", init_flags=flags, **options)
+    testbed = Testbed(directory, lab, f"chaos.{lab.tag}", **options)
     if args.mixed:
         third = testbed.group.members[2]
-        testbed.own_release[third] = released.LATEST
-        testbed.install(third, released.LATEST)
+        testbed.always_released.add(third)
+        testbed.install(third, release=True)
     return testbed
 
 
 def run(args):
     seed, beyond = args.seed, args.beyond
-    rounds, excluded = plan.rounds(seed, args.faults, beyond, args.triggers)
+    rounds, excluded = plan.rounds(seed, args.faults, beyond)
     print_plan(seed, rounds, excluded)
     directory = BUILD / (f"beyond-{seed}" if beyond else f"chaos-{seed}")  # both may run at once
     shutil.rmtree(directory, ignore_errors=True)
-    for release in {RELEASES.get(f.kind.name) for r in rounds for f in r.faults} - {None}:
-        release.tree()  # a build during a round would disturb it
+    if any(fault.kind.name == "sidecar.released" for r in rounds for fault in r.faults):
+        released.tree()  # a build during a round would disturb it
     lab = new_lab()
     passed, problems, count, testbed = 0, [], 0, None
     try:
@@ -307,7 +305,7 @@ def run(args):
                 directory,
                 problems,
                 f"tests/run {'beyond' if beyond else 'chaos'} --seed {seed} --faults {count}"
-                + " --triggers" * args.triggers + " --quick-ttl" * args.quick_ttl + " --mixed" * args.mixed,
+                + " --quick-ttl" * args.quick_ttl + " --mixed" * args.mixed,
             )
         print_summary(chaos_run)
     finally:
@@ -374,14 +372,13 @@ def main():
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1, 1_000_000))
     parser.add_argument("--faults", type=int, default=25)
     parser.add_argument("--beyond", action="store_true")
-    parser.add_argument("--triggers", action="store_true")
     parser.add_argument("--quick-ttl", action="store_true")
     parser.add_argument("--mixed", action="store_true")
     parser.add_argument("--plan", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     args = parser.parse_args()
     if args.plan:
-        rounds, excluded = plan.rounds(args.seed, args.faults, args.beyond, args.triggers)
+        rounds, excluded = plan.rounds(args.seed, args.faults, args.beyond)
         print_plan(args.seed, rounds, excluded)
         for r in rounds:
             print(f"round {r.number}: {'; '.join(map(str, r.faults))}")

@@ -7,7 +7,6 @@ import time
 
 import pymysql
 from faults import write_stall
-from members import released
 from plan import HOOKS
 
 HOOK_FAULTS = {"slow": "sleep 0.4", "hang": "sleep 600", "fail": "exit 1"}
@@ -18,8 +17,6 @@ NFT = {
     "galera-drop-output": ["out tcp dport 4567 drop", "out tcp sport 4567 drop"],
     "sql-cut": ["in tcp dport 3306 drop", "in tcp sport 3306 drop"],
 }
-# A member that reads no pulses matters most when it is there before a stall.
-RELEASES = {"sidecar.released": released.LATEST, "sidecar.released-before": released.SECOND}
 BLOCKED_INSERT = "INSERT INTO chaos.applier_block VALUES ()"
 
 
@@ -40,8 +37,8 @@ class Injector:
         self._hook_fault_file = member.dir / f"fault.{self.component}"  # read by the hook in testbed.py
         if self.component in HOOKS:
             self.component = "hook"
-        elif self.action in ("join", "released", "released-before"):
-            self.component = self.action.split("-")[0]
+        elif self.action in ("join", "released"):
+            self.component = self.action
         self.pid = 0
         self.connection = None
 
@@ -50,8 +47,6 @@ class Injector:
         if self.action == "join":
             self.node.stop()
             self.testbed.commit_order.collect(self.node, running=False)
-        elif self.action == "released-before":
-            self.testbed.restart(self.member, RELEASES[self.fault.kind.name])
 
     def begin(self):
         return getattr(self, f"begin_{self.component}")()
@@ -100,8 +95,7 @@ class Injector:
         return None
 
     def begin_released(self):
-        if self.action == "released":
-            self.testbed.restart(self.member, RELEASES[self.fault.kind.name])
+        self.testbed.restart(self.member, release=True)
 
     def end_released(self):
         self.testbed.restart(self.member)

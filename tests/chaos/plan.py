@@ -115,9 +115,9 @@ STALLS = tuple(
     )
 )
 STALL_SHARE = 0.4  # of the rounds
-# These two are prepared before the stall: a node has left, or a member already runs the released build.
+# This is prepared before the stall: the node has left.
 JOIN = Kind("database.join", 20, 0.5, 3)
-DURING_STALL = (*KINDS, JOIN, Kind("sidecar.released-before", 8, 2, 10))
+DURING_STALL = (*KINDS, JOIN)
 LOCAL_COMPONENTS = {"guardian", "promote", "demote", "check", "sidecar"}
 
 # With --beyond, a controller outlives its lease. S1 is not checked then, but all other rules are. Above all,
@@ -207,11 +207,10 @@ def exclusion_reason(faults):
     return next((reason for reason, applies in UNSUPPORTED_COMBINATIONS.items() if applies(faults)), None)
 
 
-def rounds(seed, count, beyond=False, triggers=True):
+def rounds(seed, count, beyond=False):
     """
     Returns rounds with at least @count faults, and how often each reason excluded a fault. A larger count
     only appends rounds. With @beyond, each round has a fault in which a controller outlives its lease.
-    The release of "sidecar.released-before" can lead only if the lease table has @triggers.
     """
     rng = random.Random(seed)
     planned, excluded, total = [], {}, 0
@@ -225,7 +224,7 @@ def rounds(seed, count, beyond=False, triggers=True):
             new = _draw(rng, DURING_STALL if stall else KINDS)
             if stall:
                 new = replace(new, after_s=rng.uniform(0, stall.lasts_s))
-            if not _is_compatible(faults, new) or ("released-before" in new.kind.name and not triggers):
+            if not _is_compatible(faults, new):
                 continue
             reason = exclusion_reason([*faults, new])
             if reason:

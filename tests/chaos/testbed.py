@@ -5,6 +5,7 @@ import time
 import pymysql
 from cluster.lab import Lab
 from commit_order import CommitOrder
+from members import released
 from members.sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, TTL_DIVISORS, Group, wait_for
 from observers.observer import Observer
 
@@ -33,7 +34,7 @@ exec {dir}/hooks/process
 
 
 class Testbed:
-    def __init__(self, directory, lab, lease, options="", init_flags=(), **sidecar_options):
+    def __init__(self, directory, lab, lease, options="", **sidecar_options):
         self.dir = directory
         self.lab = lab
         directory.mkdir(parents=True)
@@ -51,9 +52,8 @@ class Testbed:
                 ),
                 options,
             )
-        self.group.init_flags = init_flags
         self.quick_ttl = sidecar_options.get("quick_ttl")
-        self.own_release = {}  # member -> the release that it runs unless a fault names another
+        self.always_released = set()  # the members that never run this build
         self.group.init()
         self.commit_order = CommitOrder(lease)
         lab.nodes[0].query("GRANT EXECUTE ON PROCEDURE galera_lease.guard TO job_writer@localhost")
@@ -70,10 +70,10 @@ class Testbed:
             f"{self.group.lease} {options}"
         ).strip()
 
-    def restart(self, member, release=None):
-        """Restarts a member with a released build, or with this one. Configuration and state stay."""
+    def restart(self, member, release=False):
+        """Restarts a member with the last release, or with this build. Configuration and state stay."""
         member.terminate(60)
-        self.install(member, release or self.own_release.get(member))
+        self.install(member, release or member in self.always_released)
         member.start()
 
     def install(self, member, release):
@@ -81,7 +81,7 @@ class Testbed:
         if self.quick_ttl and not release:
             member.options["quick_ttl"] = self.quick_ttl
         if release:
-            prefix = release.tree() / "usr/local"
+            prefix = released.tree() / "usr/local"
             binary, libexec = prefix / "bin/galera-lease", prefix / "libexec/galera-lease"
             hooks, trace = libexec / "hooks", None  # only the build that wrote a trace can replay it
         else:

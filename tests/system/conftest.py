@@ -37,7 +37,7 @@ pytest.register_assert_rewrite(
 from cluster.lab import Lab
 from cluster.mysql_lab import MySQLLab
 from cluster.service_network import ServiceNetwork
-from database.lease_forms import drop_unless_plain
+from database.installed_schema import drop_unless_current
 from members.sidecars import Group, closest_wait, open_to_all_users, wait_for
 from observers import role_coverage
 from observers.canary import Canary
@@ -48,8 +48,7 @@ from observers.observer import Observer
 # Fixtures that several test files use. pytest finds them by their names.
 from cluster.extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
 from cluster.replicas import replicas  # noqa: F401
-from database.lease_forms import each_form, trigger_form  # noqa: F401
-from database.sql_leases import held_lease, lease, protected_lease  # noqa: F401
+from database.sql_leases import held_lease, lease  # noqa: F401
 from faults.disks import small_disk_member  # noqa: F401
 from faults.fault_fixtures import (  # noqa: F401
     change_password,
@@ -61,7 +60,7 @@ from faults.takeover_faults import standby  # noqa: F401
 from members.adoption import adoptable_controller  # noqa: F401
 from members.check_report import healthy_group  # noqa: F401
 from members.drill_steps import begin_drill  # noqa: F401
-from members.mixed_versions import current_tree, mixed_members, release, released_tree  # noqa: F401
+from members.mixed_versions import current_tree, mixed_members  # noqa: F401
 from members.scheduler_hook import event_schema  # noqa: F401
 from members.synced import synced_pair  # noqa: F401
 
@@ -171,7 +170,7 @@ def group(lab, tmp_path, request):
     replayed."""
     request.addfinalizer(lambda: replace_hung_cluster(lab, request.node))
     lab.repair()
-    drop_unless_plain(lab.nodes[0])
+    drop_unless_current(lab.nodes[0])
     lab.flush_grant_tables()
     open_to_all_users(tmp_path)
     # The lease name must be unique on this machine, or the hooks of another run would take our processes for

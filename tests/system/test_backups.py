@@ -22,11 +22,11 @@ from database.backups import (
     run,
 )
 from database.dba_page import run_script
+from database.installed_schema import drop_schema
 from database.sql_session import Session
 from faults.db_faults import long_receive_queue
-from members import released
-from members.member_steps import start_follower, start_leader
-from members.mixed_versions import drop_schema, install, run_init
+from members.member_steps import run_init, start_follower, start_leader
+from members.mixed_versions import use_release, use_this_build
 from members.sidecars import wait_for
 from members.synced import add_member, mark_as_seed, wait_ready, wait_state, write
 
@@ -112,12 +112,11 @@ def save(job, node, directory):
     return job.save(node, directory)
 
 
-def start_lease(group, release):
-    """Three members with synced files. With RELEASE, the schema is upgraded while that version leads."""
+def start_lease(group, upgraded):
+    """Three members with synced files. UPGRADED: the last release has made the schema, and leads."""
     members = leader, *followers = [add_member(group, index, ttl="8s") for index in (1, 2, 3)]
     for member in members:
-        install(member, release if member is leader else None)
-        member.write_config()
+        (use_release if upgraded and member is leader else use_this_build)(member)
     write(leader, "etc/a.cnf", "a=1\n")
     mark_as_seed(leader)
     run_init(leader)
@@ -134,9 +133,8 @@ def bring_lease_back(server, leader, follower):
     old_epoch = max(epoch for m in (leader, follower) for _, epoch, *_ in m.starts())
     (follower.root / "etc/a.cnf").unlink(missing_ok=True)
     for member in leader, follower:
-        install(member)
         member.endpoints = [f"unix:{server.socket}"]
-        member.write_config()
+        use_this_build(member)
     if not server.ready():
         server.stop()
         bootstrap(server)
@@ -157,14 +155,14 @@ def bring_lease_back(server, leader, follower):
 
 
 @pytest.mark.parametrize(
-    "release", [pytest.param(None, id="new"), *released.cases((released.FIFTH, released.LATEST), in_ci=())]
+    "upgraded", [pytest.param(False, id="new"), pytest.param(True, id="upgraded", marks=pytest.mark.slice)]
 )
 @pytest.mark.parametrize("tool", [pytest.param(t, marks=MARKS.get(t, pytest.mark.slice)) for t in JOBS])
-def test_backups_work_as_without_us(group, lab, node, tool, release):
+def test_backups_work_as_without_us(group, lab, node, tool, upgraded):
     jobs, results = JOBS[tool], {}
     with application(lab.nodes[0]):
         results["without"] = [[save(job, node, group.dir / f"without/{i}")] for i, job in enumerate(jobs)]
-    leader, *followers = start_lease(group, release)
+    leader, *followers = start_lease(group, upgraded)
     wait_ready(followers[1])
     with application(lab.nodes[0], guard_sql(leader)):
         results["with"] = [[save(job, node, group.dir / f"with/{i}")] for i, job in enumerate(jobs)]
@@ -182,30 +180,11 @@ def test_backups_work_as_without_us(group, lab, node, tool, release):
                 leader = follower
 
 
-@released.each(released.BREAK_DUMPS)
-def test_check_warns_until_init_has_repaired_the_dumps(group, lab, node, release):
-    member = group.add(3)
-    del member.options["stop_timeout"]  # the first release lacks it
-    install(member, release)
-    member.write_config()
-    run_init(member)
-    assert save(NIGHTLY, node, group.dir / "before") == 2
-    assert "break backups" in member.cli("check", inside=True).stdout
-    group.init()
-    assert "break backups" not in member.cli("check", inside=True).stdout
-    run_init(member)  # that of the release must not bring its views back
-    assert save(NIGHTLY, node, group.dir / "after") == 0
-    with new_server(lab) as server:
-        assert NIGHTLY.load(group.dir / "after", server) == 0 and user_data(server) == WHOLE
-
-
 @pytest.mark.slice
 @pytest.mark.parametrize("options", [(), ("--routines",)], ids=["plain", "routines"])
-@released.each(released.WITH_SYNC)
-def test_dump_of_a_release_loads_by_the_guide(group, lab, node, release, options):
+def test_dump_of_the_release_loads_by_the_guide(group, lab, node, options):
     leader, follower = (add_member(group, index) for index in (1, 2))
-    install(leader, release)
-    leader.write_config()
+    use_release(leader)
     write(leader, "etc/a.cnf", "a=1\n")
     mark_as_seed(leader)
     run_init(leader)
@@ -215,10 +194,7 @@ def test_dump_of_a_release_loads_by_the_guide(group, lab, node, release, options
     assert save(job, leader.node, group.dir / "old") == 0 and leader.terminate() == 0
     assert (group.dir / "old/all.sql").read_bytes().splitlines()[-1].startswith(b"-- Dump completed")
     with new_server(lab) as server:
-        if release in released.BREAK_DUMPS:
-            job.load(group.dir / "old", server, "--force")
-        else:
-            assert job.load(group.dir / "old", server) == 0
+        assert job.load(group.dir / "old", server) == 0
         assert user_data(server) == WHOLE
         bring_lease_back(server, leader, follower)
         assert save(NIGHTLY, server, group.dir / "new") == 0

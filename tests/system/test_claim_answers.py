@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from database.lease_forms import call_sql, version_sql
+from database.claims import call_sql, version_sql
 from database.sql_session import DEADLOCK, Session
 from faults.db_faults import applier_held, create_lock_target, global_variable, input_dropped
 from members.sidecars import wait_for
@@ -45,14 +45,13 @@ def counter(node, name):
 
 
 class Claim:
-    """On a lease of its own, which m1 holds with epoch 1. It has a writer, and is reviving."""
+    """On a lease of its own, which m1 holds with epoch 1. It is reviving."""
 
     def __init__(self, node, name, epoch=2):
         self.name, self.epoch, self.session = name, epoch, Session(node)
         setup = (
             "SET wsrep_retry_autocommit = 0",
             f"CALL galera_lease.add_lease('{name}', 6000)",
-            f"CALL galera_lease.allow_writer('app', '{name}', 'm1')",
             call_sql(name, (0, 0, b""), 1, "m1", b"old"),
             f"UPDATE galera_lease.lease SET retired_at = NOW(), retired_by = 'm1', reviving = TRUE "
             f"WHERE name = '{name}'",
@@ -64,11 +63,10 @@ class Claim:
         self.thread = self.session.in_background(f"SET @step = 0, @wait_at = {wait_at}", call)
 
     def is_applied(self, lab):
-        sql = """SELECT l.counter, l.reviving, l.epoch, e.epoch, w.epoch FROM galera_lease.lease l
-            JOIN galera_lease.epoch e USING (name) JOIN galera_lease.writer w ON lease = name
-            WHERE name = %s"""
+        sql = """SELECT l.counter, l.reviving, l.epoch, e.epoch FROM galera_lease.lease l
+            JOIN galera_lease.epoch e USING (name) WHERE name = %s"""
         ((row,),) = {node.causal(sql, (self.name,)) for node in lab.nodes}
-        assert row in ((1, 1, 1, 1, 1), (2, 0, *[self.epoch] * 3)), self.name
+        assert row in ((1, 1, 1, 1), (2, 0, self.epoch, self.epoch)), self.name
         return row[0] == 2
 
 

@@ -6,19 +6,15 @@ import time
 import pymysql
 import pytest
 
-from faults.db_faults import applier_held, create_lock_target, global_variable
+from faults.db_faults import applier_held, create_lock_target
 from members.sidecars import wait_for
 
 pytestmark = pytest.mark.ci
 
 RENEW = "UPDATE galera_lease.lease SET counter = counter + 1 WHERE name = '{0}'"
-WRITER = "UPDATE galera_lease.writer SET epoch = epoch + 1 WHERE lease = '{0}'"
 # Columns: the call, a write on another node that conflicts with it, and what must be true afterwards. The
 # rows run in this order.
 CALLS = [
-    ("allow_writer('app', '{0}', 'm2')", WRITER, "member = 'm2' FROM writer WHERE lease"),
-    ("exempt_writer('app', '{0}')", WRITER, "member = '' FROM writer WHERE lease"),
-    ("forget_writer('app', '{0}')", WRITER, "COUNT(*) = 0 FROM writer WHERE lease"),
     (
         "alarm_ack('{0}', 'seen')",
         "UPDATE galera_lease.event SET reason = 'x' WHERE id = {1}",
@@ -34,7 +30,6 @@ CALLS = [
 SERVERS_DEADLOCK = (1213, "Deadlock found when trying to get lock; try restarting transaction")
 
 LOCK_LEASE = "SELECT 1 FROM galera_lease.lease WHERE name = '{0}' FOR UPDATE"
-ALTER = "ALTER TABLE galera_lease.request ALTER COLUMN target SET DEFAULT ''"  # the triggers name this table
 EVENT = "COUNT(*) = 1 FROM event WHERE what = '{0}' AND lease"
 # Columns: the call, a lock that delays it, a write that needs one of its locks but none of the rows that it
 # changes, and the record that it must leave. The rows run in this order.
@@ -47,10 +42,6 @@ REPLAYED_CALLS = [
         "outcome = 'done: 1 alarm(s) acknowledged' FROM request WHERE action = 'ack' AND lease",
     ),
     ("forget_member('{0}', 'm3', '')", LOCK_LEASE, RENEW, EVENT.format("forgotten")),
-    ("retire('{0}', 'm1')", LOCK_LEASE, ALTER, EVENT.format("retired")),
-    ("revive('{0}', NULL)", LOCK_LEASE, ALTER, EVENT.format("revived")),
-    ("stop('{0}', 'upgrade')", LOCK_LEASE, ALTER, EVENT.format("lease_stopped")),
-    ("start('{0}')", LOCK_LEASE, ALTER, EVENT.format("lease_started")),
 ]
 
 
@@ -79,21 +70,19 @@ def is_true(node, proof, lease_name):
     return node.query_retry(f"SELECT {proof} = %s", (lease_name,), database="galera_lease") == ((1,),)
 
 
-def run_with_conflict(lab, call, write, lock=None):
-    """Runs call() on the first node, where it waits for the row that `lock` holds. Then a write from the
-    second node aborts it. By default that write is to the same row, and aborts its holder, too."""
+def run_with_conflict(lab, call, write):
+    """Runs call() on the first node, where it waits for a row. Then a write to that row from the second node
+    aborts the call, and the row's holder."""
     local, remote = lab.nodes[:2]
     remote.causal("SELECT 1 FROM galera_lease.lease")
-    goal = aborts(local) + (1 if lock else 2)
+    goal = aborts(local) + 2
     with concurrent.futures.ThreadPoolExecutor() as pool, local.connect() as lock_holder:
         lock_holder.begin()
-        lock_holder.cursor().execute(lock or write)
+        lock_holder.cursor().execute(write)
         called = pool.submit(call)
         wait_for("its wait for the row", lambda: lock_waits(local) > 0 or called.done(), 20)
         remote.query(write)
         wait_for(f"its abort by {write}", lambda: aborts(local) >= goal, 5)
-        if lock:
-            lock_holder.rollback()
         return called.result()
 
 
@@ -115,7 +104,6 @@ def call_survives_abort(lab, sql, write):
 @pytest.fixture
 def lease_name(held_lease, lab):
     node, name = lab.nodes[0], held_lease.lease
-    node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (name,))
     node.query("UPDATE galera_lease.member SET role = 'ended' WHERE lease = %s AND name = 'm3'", (name,))
     node.query(
         "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
@@ -145,8 +133,7 @@ def test_procedures_retry_after_conflict(lease_name, lab):
     assert requests == (("ack", "done"), *[("release", "open")] * ended_tries, ("release", "done"))
 
 
-@pytest.mark.parametrize("call", ["allow_writer('app', '{0}', 'm2')", "forget_member('{0}', 'm3', '')"])
-def test_procedure_takes_no_shared_lock(lease_name, lab, call):
+def test_procedure_takes_no_shared_lock(lease_name, lab):
     """A transaction has no id before it asks for an exclusive lock. If it gets one while an applier aborts
     it, the abort is lost, and the node applies nothing until innodb_lock_wait_timeout."""
     node = lab.nodes[0]
@@ -157,7 +144,7 @@ def test_procedure_takes_no_shared_lock(lease_name, lab, call):
     with concurrent.futures.ThreadPoolExecutor() as pool, node.connect() as lock_holder:
         lock_holder.begin()
         lock_holder.cursor().execute(LOCK_LEASE.format(lease_name))
-        called = pool.submit(run, node, "CALL galera_lease." + call.format(lease_name))
+        called = pool.submit(run, node, f"CALL galera_lease.forget_member('{lease_name}', 'm3', '')")
         wait_for("its wait for the row", lambda: lock_waits(node) > 0, 20)
         time.sleep(0.2)  # InnoDB serves these tables from a cache until it is unused for 0.1 s
         modes = node.query(waiting)
@@ -166,27 +153,6 @@ def test_procedure_takes_no_shared_lock(lease_name, lab, call):
     assert modes == (("X",),)
 
 
-@pytest.fixture
-def no_lease_link(trigger_form, held_lease):
-    """Only triggers let the ALTER cause a replay. With the foreign key it would fail the call instead."""
-    held_lease.lab.nodes[0].query("ALTER TABLE galera_lease.request DROP FOREIGN KEY request_lease_link")
-
-
-@pytest.fixture
-def one_applier(lab):
-    """With several, a node can apply the ALTER beside a write that Galera has not ordered, and hang (R30)."""
-    node = lab.nodes[2]
-
-    def others_have_ended():
-        lab.nodes[0].query("DROP EVENT IF EXISTS mysql.none")  # an applier ends only after a write set
-        return counter(node, "wsrep_applier_thread_count") == 1
-
-    with global_variable(node, "wsrep_slave_threads", 1):
-        wait_for("one applier", others_have_ended, 10)
-        yield
-
-
-@pytest.mark.usefixtures("one_applier", "no_lease_link")
 def test_replayed_procedures_record_their_change(lease_name, lab):
     """After Galera has replayed a statement, ROW_COUNT() is 0."""
     local, remote = lab.nodes[:2]
@@ -211,28 +177,18 @@ def test_replayed_procedures_record_their_change(lease_name, lab):
     assert unrecorded == []
 
 
-def test_allow_writer_survives_a_renewal(lease_name, lab):
-    """It holds a lock on the lease row while it writes."""
-    call = f"CALL galera_lease.allow_writer('app', '{lease_name}', 'm2')"
-    run_with_conflict(
-        lab, lambda: run(lab.nodes[0], call), RENEW.format(lease_name), lock=WRITER.format(lease_name)
-    )
-    members = lab.nodes[0].query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease_name,))
-    assert members == (("m2",),)
-
-
 def test_callers_transaction_is_not_retried(lease_name, lab):
     """The conflict has undone the caller's earlier statements, too."""
     node = lab.nodes[0]
-    call = f"CALL galera_lease.exempt_writer('app', '{lease_name}')"
+    call = f"CALL galera_lease.forget_member('{lease_name}', 'm3', '')"
     with pytest.raises(pymysql.MySQLError) as caught:
-        run_with_conflict(lab, lambda: run(node, "BEGIN", call, "COMMIT"), WRITER.format(lease_name))
+        run_with_conflict(lab, lambda: run(node, "BEGIN", call, "COMMIT"), RENEW.format(lease_name))
     assert caught.value.args[0] == 1213
-    assert node.query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease_name,)) == (("m1",),)
+    assert is_true(node, "COUNT(*) = 3 FROM member WHERE lease", lease_name)
 
 
 def test_verb_retries_procedure_after_conflict(lease_name, lab, group):
-    """The procedure gives up at the first conflict, as those of an earlier schema do."""
+    """The procedure gives up at the first conflict."""
     node = lab.nodes[0]
     node.query(
         "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE "
@@ -243,15 +199,6 @@ def test_verb_retries_procedure_after_conflict(lease_name, lab, group):
     )
     group.init()
     assert done.returncode == 0, done.stderr
-
-
-def test_allow_writer_locks_no_other_lease(held_lease, lab):
-    node, other = lab.nodes[0], "z" + held_lease.lease
-    node.query("INSERT INTO galera_lease.lease (name, ttl_ms) VALUES (%s, 1000)", (other,))
-    with node.connect() as caller:
-        caller.begin()
-        caller.cursor().execute("CALL galera_lease.allow_writer('app', %s, 'm1')", (held_lease.lease,))
-        node.query("SET STATEMENT innodb_lock_wait_timeout = 0 FOR " + RENEW.format(other))
 
 
 def add_requests(node, lease_name, count, requested_days, finished_days="NULL"):

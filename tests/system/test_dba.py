@@ -8,8 +8,8 @@ import pytest
 from cluster.extra_servers import PASSWORD, add_member_on, run_ok
 from database import dba_page
 from database.dba_page import leftovers, run_script
-from members import released
-from members.mixed_versions import install, run_verb
+from members.member_steps import run_verb
+from members.mixed_versions import use_release, use_this_build
 from members.own_etc import enable
 from members.sidecars import BINARY, ROOT, UNUSED_PROGRAM
 
@@ -73,15 +73,13 @@ def test_printed_sql_needs_no_configuration_and_says_what_it_does(server, member
 
 @pytest.mark.slice
 @pytest.mark.parametrize("way", [run_init, hand_over])
-@pytest.mark.parametrize(
-    "release", [pytest.param(None, id="new"), *released.cases((released.FIFTH, released.LATEST))]
-)
-def test_listed_privileges_are_enough(server, member, way, release):
+@pytest.mark.parametrize("upgrade", [False, True], ids=["new", "upgrade"])
+def test_listed_privileges_are_enough(server, member, way, upgrade):
     run_script(server, INSTALLER)
-    if release:
-        install(member, release)
+    if upgrade:
+        use_release(member)
         run_init(server, member)
-        install(member)
+        use_this_build(member)
     way(server, member)
     assert_complete(member)
 
@@ -124,8 +122,9 @@ def test_advice_for_error_1698_fits_a_missing_account(server, member):
 @pytest.mark.slice
 @pytest.mark.parametrize("more, error", [("", 1305), ("DROP USER galera_lease_owner@localhost", 1449)])
 def test_removal_repairs_a_protected_table(server, member, more, error):
-    """The user's own trigger stays."""
+    """The last release has protected it. The user's own trigger stays."""
     lease, write = member.group.lease, "INSERT INTO `a``b`.jobs VALUES (1); SELECT id FROM `a``b`.jobs"
+    use_release(member)
     run_ok(member, "init", "--account-host", "10.%")
     run_script(
         server,

@@ -7,9 +7,9 @@ import pymysql
 import pytest
 
 from database.ddl_load import our_tables
+from database.installed_schema import drop_schema
 from database.procedure_calls import CALLS
 from database.sql_session import NO_REFERENCED_ROW, Session
-from members.mixed_versions import drop_schema
 
 # A statement that is parsed again counts twice.
 COUNTED = "Com_(select|insert|update|delete|replace)(_select|_multi)?$"
@@ -21,7 +21,7 @@ PARAMETERS = (
     "WHERE specific_schema = 'galera_lease' AND specific_name = %s ORDER BY ordinal_position"
 )
 # Triggers call these, so they must not run dynamic SQL. The server does not crash inside a trigger.
-IN_TRIGGERS = {"guard_row", "guard_writer", "guard_account", "guard_exempt", "write_receipt"}
+IN_TRIGGERS = {"guard_row"}
 SCHEMA_TABLES = "schema_code", "schema_lock", "schema_version", "cluster"
 
 
@@ -80,18 +80,18 @@ def test_no_procedure_is_parsed_again_after_ddl(node):
     after_ddl, later = run_round(session, calls, tables), run_round(session, calls, tables)
     assert [error for error, _ in after_ddl[: len(CALLS)]] == [0] * len(CALLS)
     differing = {re.match(r"CALL (\w+)", sql)[1] for sql, a, b in zip(calls, after_ddl, later) if a != b}
-    assert differing == {"guard_row", "guard_account", "write_receipt"}
+    assert differing == IN_TRIGGERS
 
 
 @pytest.mark.ci
 def test_procedures_work_in_a_kept_session_after_mariadb_check(node):
     session = Session(node)
-    prune = "CALL galera_lease.prune_receipts()", "CALL galera_lease.prune_requests('a', 1)"
+    prune = "CALL galera_lease.prune_requests('a', 1)"
     optimize = "mariadb-check", "--no-defaults", f"--socket={node.socket}", "--optimize", "--all-databases"
     for _ in range(2):
         with session.connection.cursor() as cursor:
-            assert [cursor.execute(sql) for sql in prune] == [0, 0], "sidecars would prune without a pause"
-        assert "galera_lease.guard_receipt" in subprocess.check_output(optimize, text=True)
+            assert cursor.execute(prune) == 0, "sidecars would prune without a pause"
+        assert "galera_lease.request" in subprocess.check_output(optimize, text=True)
 
 
 def assert_guards(session, lease, sql):

@@ -8,6 +8,7 @@ import time
 import pymysql
 import pytest
 
+from database.installed_schema import drop_schema
 from database.procedure_calls import CALLS
 from database.sql_session import DEADLOCK, Session
 from database.write_sets import (
@@ -18,8 +19,7 @@ from database.write_sets import (
     routines,
     script_writes,
 )
-from members.member_steps import hook_script, start_leader
-from members.mixed_versions import drop_schema, run_verb
+from members.member_steps import hook_script, run_verb, start_leader
 from members.selftest_steps import run_selftest
 from members.sidecars import ROOT, wait_for
 
@@ -37,9 +37,7 @@ NOT_COMMITTED = (
     "selftest_claim: UPDATE galera_lease.lease",
     "selftest_triggers: INSERT INTO galera_lease.lease",
     "selftest_triggers: UPDATE galera_lease.lease",
-    # These are for the trigger form, or for the way out of it.
-    "database/sql/verb_sql.h: UPDATE galera_lease.epoch",
-    "database/schema/sink.c: INSERT INTO galera_lease.lease",
+    # Only for a release's lease table with triggers.
     "database/schema/layout.c: UPDATE galera_lease.lease SET claimed_nonce",
     # Only for MySQL.
     "database/schema/print.c: UPDATE galera_lease.schema_code",
@@ -127,7 +125,6 @@ def test_no_statement_runs_what_an_abort_can_break(group, member):
     statements = {sql for _, text in texts for sql in text.split(";")}
     assert {sql for sql in statements if call.search(sql)} == {
         "SELECT galera_lease.count_replication_filters(), @@sql_log_bin",  # it opens no table of ours
-        "SELECT galera_lease.schema_objects()",  # nor does this one, which is for an older schema
     }
     for sql in statements:
         rest = sql.partition("GROUP BY")[2] if "galera_lease." in sql else ""
@@ -150,10 +147,11 @@ def test_current_epoch_passes_beside_a_copy_of_its_table(lease, lab):
 
 
 @pytest.mark.slice
-def test_protected_write_passes_beside_a_copy_of_epoch(protected_lease, lab):
-    """A trigger has its own text of the guard (R30.6)."""
-    leader = Session(lab.nodes[0], "cmon_m2")
-    assert answers_beside_a_copy_of_epoch(lab, leader, "INSERT INTO app.job VALUES (1, 1)") == {(), DEADLOCK}
+def test_guard_in_a_trigger_passes_beside_a_copy_of_epoch(lease, lab):
+    """A trigger runs another text of the guard (R30.6)."""
+    lease.guard_jobs()
+    insert = "INSERT INTO app.job VALUES (1, 1)"
+    assert answers_beside_a_copy_of_epoch(lab, Session(lab.nodes[0]), insert) == {(), DEADLOCK}
 
 
 def claim_on_new_connection(node, name, version):
@@ -179,5 +177,5 @@ def test_racing_claims_stall_no_node(group, lab, member):
         for _ in range(600):
             (version,) = {node.causal(read)[0] for node in lab.nodes}
             for node in lab.nodes:
-                node.query("FLUSH LOCAL TABLES galera_lease.guard, galera_lease.writer")  # as after DDL
+                node.query("FLUSH LOCAL TABLES galera_lease.guard")  # as after DDL
             assert sum(pool.map(lambda n: claim_on_new_connection(n, group.lease, version), lab.nodes)) == 1

@@ -15,19 +15,17 @@ import time
 import pytest
 
 from database.ddl_load import Load, our_tables
+from database.installed_schema import drop_schema
 from database.sql_session import Session
 from faults.db_faults import global_variable
 from faults.write_stall import Alter, Ddl, FlowControl
-from members import released
-from members.member_steps import start_follower, start_leader
-from members.mixed_versions import drop_schema, install, run_init, run_verb
+from members.member_steps import run_init, run_verb, start_follower, start_leader
 from members.sidecars import wait_for
 from members.synced import add_member, head, mark_as_seed, sync_option, wait_state, write
 
 pytestmark = pytest.mark.slice
 
 COUNT = int(os.environ.get("DDL_COUNT", 400))
-RELEASE = {None: None, **{r.name: r for r in released.WITH_SYNC}}[os.environ.get("DDL_RELEASE")]
 DDL = {
     "optimize": ["OPTIMIZE TABLE {}"],
     "force": ["ALTER TABLE {} FORCE"],
@@ -57,7 +55,6 @@ def start_members(group):
     """Their compared files differ, so each read of the members compares digests."""
     members = leader, *followers = [add_member(group, index, renew="200ms") for index in (1, 2, 3)]
     for member in members:
-        install(member, RELEASE)
         member.options["files"] = sync_option(group, ["own.cnf"])
         write(member, "own.cnf", member.name)
         member.write_config()
@@ -108,7 +105,6 @@ def test_ddl_beside_all_our_statements(group, lab, appliers):
     for node in lab.nodes:
         assert int(node.query("SHOW STATUS LIKE 'wsrep_applier_thread_count'")[0][1]) == appliers
     load, member = Load(group), group.members[0]
-    triggers = member.node.query("SHOW TRIGGERS FROM galera_lease")
     with load.running():
         run_ddl(lab, load)
     starts, snapshots = len(group.observer.spans()), head(member)["snapshot"]
@@ -118,7 +114,6 @@ def test_ddl_beside_all_our_statements(group, lab, appliers):
     wait_for("a leader", group.leader, 60)
     group.end()
     assert lab.is_complete()
-    assert member.node.query("SHOW TRIGGERS FROM galera_lease") == triggers, "init has changed the layout"
     for node in lab.nodes:
         assert load.committed == {row[0] for row in node.causal("SELECT id FROM app.beside_ddl")}
     for table in our_tables(member.node):

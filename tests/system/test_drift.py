@@ -5,7 +5,7 @@ import signal
 
 import pytest
 
-from database.sql_session import Session
+from database.sql_session import SIGNAL, Session
 from members import synced
 from members.member_steps import start_follower
 from members.sidecars import Raw, wait_for
@@ -119,21 +119,22 @@ def test_drifted_member_does_not_lead_with_require_match(group):
 
 
 @pytest.mark.ci
-def test_init_replaces_function_that_the_server_cannot_parse(group):
-    """As after an upgrade to MariaDB 12.3 with an earlier schema. Here, the keyword NAMES stands for PATH."""
+def test_init_replaces_routine_that_the_server_cannot_parse(group):
+    """As after an upgrade to a server that reserves one of its words."""
     member = group.add(1)
     group.init()
     for node in group.lab.nodes:  # this table is not replicated
         node.query(
-            "UPDATE mysql.proc SET body = REPLACE(body, 'file_path', 'names'), body_utf8 = body "
-            "WHERE db = 'galera_lease' AND name = 'file_drift'"
+            "UPDATE mysql.proc SET body = REPLACE(body, 'DECLARE ', 'DECLARE select '), body_utf8 = body "
+            "WHERE db = 'galera_lease' AND name = 'forget_member'"
         )
     try:
-        assert isinstance(Session(member.node)("SELECT galera_lease.file_drift('', '')"), int)
+        call = f"CALL galera_lease.forget_member('{group.lease}', 'gone', '')"
+        assert Session(member.node)(call) not in ((), SIGNAL)
         assert member.cli("list").returncode != 1
     finally:
         done = member.cli("init", "--socket", str(member.node.socket))
-    assert done.returncode == 0 and "replaced FUNCTION file_drift" in done.stdout, done
+    assert done.returncode == 0 and "replaced PROCEDURE forget_member" in done.stdout, done
     assert group.start().wait_leader(10) is member
 
 

@@ -10,15 +10,14 @@ import pytest
 
 from cluster.certificates import Authority
 from cluster.lab import NO_UUID
-from database.lease_row import alarms, is_marked, wait_marked, wait_renewals
-from database.sql_leases import APP_SCHEMA
-from database.sql_session import NO_REFERENCED_ROW, Session
+from database.installed_schema import drop_schema
+from database.lease_row import alarms, wait_marked, wait_renewals
 from faults import write_stall
 from faults.db_faults import update_trigger
 from faults.disks import reset_host
 from members import released
 from members.member_steps import hook_script, reload, start_follower
-from members.mixed_versions import drop_schema, install
+from members.mixed_versions import use_release, use_this_build
 from members.sidecars import HOOK_DIR, Raw, wait_for
 from members.stall_steps import assert_undisturbed
 from observers import failover
@@ -280,7 +279,7 @@ def test_upgrade_the_servers(site):
     drop_schema(site.lab.nodes[0])
     first = site.members[0]
     first.write_config()
-    program = released.THIRD.tree() / "usr/local/bin/galera-lease"
+    program = released.program()
     subprocess.run([program, "init", "--config", first.config, "--socket", first.node.socket], check=True)
     site.group.start()
     site.settle()
@@ -292,35 +291,14 @@ def test_upgrade_the_servers(site):
     site.cut_leader_off()
 
 
-@drill("upgrade.md: Make the lease table plain")
-@pytest.mark.usefixtures("trigger_form")
-def test_make_the_lease_table_plain(site):
-    leader, second, _ = site.start()
-    site.run(second, "stop", "--reason", "plain lease table")
-    assert "changed the layout" in site.init(leader, "--lease-table", "plain").stdout
-    site.run(second, "start")
-    site.cut_leader_off()
-
-
-@drill("upgrade.md: Downgrade", "upgrade.md: Bring the triggers back")
-@released.each(released.WITH_PACKAGE)
-def test_downgrade(site, release):
-    """The released build reads the state files of this one."""
-    drop_schema(site.lab.nodes[0])
+@drill("upgrade.md: Downgrade")
+def test_downgrade(site):
+    """The last release reads the state files of this build."""
     for member in site.members:
-        install(member)
+        use_this_build(member)
     leader, second, third = site.start()
-    for member in site.members:
-        reload(member, stall_timeout=0)
-    wait_for("no mark", lambda: not is_marked(site.group), TTL_S)
-    if release in released.WITHOUT_PLAIN:
-        site.run(leader, "stop", "--reason", "downgrade")
-        site.init(leader, "--lease-table", "triggers")
-        site.run(leader, "start")
-    leader, second, third = site.settle()
     for member in second, third, leader:
-        del member.options["stall_timeout"]
-        install(member, release)
+        use_release(member)
         site.restart(member)
     site.cut_leader_off()
     assert not any("can't be used" in member.log_text() for member in site.members)
@@ -387,21 +365,6 @@ def test_stop_the_cluster_in_a_hold(site):
     site.run(leader, "unhold")
     assert len(spans(site.group)) == 1
     site.cut_leader_off()
-
-
-@drill("galera-lease-sql.7.md: PROTECTED TABLES")
-def test_protect_a_table(site):
-    site.members[2].options["priority"] = 0  # it has no account
-    leader, *_ = site.start()
-    lease, root, update = site.group.lease, Session(leader.node), "UPDATE app.job SET v = v + 1"
-    allow = [f"CALL galera_lease.allow_writer('cmon_{name}', '{lease}', '{name}')" for name in ("m1", "m2")]
-    table = "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT) SELECT 1 AS id, 0 AS v"
-    assert root(*APP_SCHEMA, table, *allow, f"CALL galera_lease.protect_table('app', 'job', '{lease}')") == ()
-    assert Session(leader.node, f"cmon_{leader.name}")(update) == ()
-    successor = site.cut_leader_off()
-    assert Session(successor.node, f"cmon_{leader.name}")(update) == NO_REFERENCED_ROW
-    assert Session(successor.node, f"cmon_{successor.name}")(update) == ()
-    successor.node.query_retry("CALL galera_lease.unprotect_table('app', 'job')")
 
 
 @drill("troubleshooting.md: The cluster has another uuid")

@@ -52,12 +52,6 @@ def upload(lease):
     assert lease.root[0](call) == ()
 
 
-def insert_protected(lease):
-    """The applier already holds a lock when it comes to our tables."""
-    writes = lease.work_sql(1, "first"), "REPLACE INTO app.job VALUES (1, RAND() * 1e9)"
-    assert Session(lease.lab.nodes[0], "cmon_m2")("BEGIN", *writes, "COMMIT") == ()
-
-
 def unseed(lease):
     lease.lab.nodes[0].query("DELETE FROM galera_lease.file_head WHERE lease = %s", lease.name)
     lease.lab.nodes[0].query("UPDATE galera_lease.lease SET sync = 0 WHERE name = %s", lease.name)
@@ -79,17 +73,16 @@ def selftest_takeover(lease):
 WRITES = {
     "seed": (unseed, upload, "lease guard file_chunk file_head file_snapshot"),
     "upload": (upload, upload, "guard file_chunk file_head file_snapshot"),
-    "claim": (claim, claim, "lease epoch guard writer"),
-    "protected": (claim, insert_protected, "guard guard_receipt"),
+    "claim": (claim, claim, "lease epoch guard"),
     "selftest": (claim, selftest_takeover, "selftest_row selftest_epoch selftest_guard"),
 }
 
 
 @pytest.mark.slice
 @pytest.mark.parametrize("name", WRITES)
-def test_applier_survives_a_dump(protected_lease, lab, name):
+def test_applier_survives_a_dump(lease, lab, name):
     """In a deadlock the applier is the victim, and its node leaves the cluster."""
-    lease, (source, _, node), (prepare, write, tables) = protected_lease, lab.nodes, WRITES[name]
+    (source, _, node), (prepare, write, tables) = lab.nodes, WRITES[name]
     for table in tables.split():
         prepare(lease)
         lease.wait_applied()

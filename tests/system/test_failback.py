@@ -119,8 +119,6 @@ def test_no_failback_in_a_hold(members):
     time.sleep(AMPLE_S)
     assert failbacks(first) == ()
     wait_state(best, "paused")
-    late = best.cli("switchover", "--to", "m3", "--reason", "failback: m3 is preferred")  # as 0.3.0 asks
-    assert "no failback during a hold" in late.stdout + late.stderr
     assert_undisturbed(first.group)
     run(first, "unhold")
     wait_leads(best)

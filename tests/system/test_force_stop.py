@@ -6,11 +6,9 @@ import time
 
 import pytest
 
-from members import released
 from members.check_report import settled_report, use_sockets
-from members.drill_steps import QUICK, add, assert_refused, breakable, requests, route, run, start
+from members.drill_steps import QUICK, add, breakable, requests, route, run, start
 from members.member_steps import hook_script, reload, start_leader
-from members.mixed_versions import install
 from members.sidecars import wait_for
 from members.synced import add_member, start_synced, write
 from programs import steady_writer
@@ -227,20 +225,3 @@ def test_nothing_is_killed_if_the_push_fails(owner):
 
 
 # ---- older versions
-
-
-@pytest.mark.slice
-@pytest.mark.mariadb_only("a released build")
-def test_released_sidecar_is_refused(group):
-    first, old = add(group, 2)
-    install(old, released.FIFTH)
-    start(group)
-    assert_refused(first, 1, "on m2 is too old", "--force-stop")
-    sql = "UPDATE galera_lease.schema_code SET revision = %s WHERE object = 'SCHEMA'"
-    ((revision,),) = first.node.query("SELECT MAX(revision) FROM galera_lease.schema_code")
-    first.node.query(sql, (17,))
-    try:
-        assert_refused(first, 1, "schema is too old", "--force-stop")
-    finally:
-        first.node.query(sql, (revision,))
-    assert requests(group, "drill") == []

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from database.lease_forms import call_sql, claim, version_sql
+from database.claims import call_sql, claim, version_sql
 from database.sql_session import (
     RECORD_CHANGED,
     DEADLOCK,
@@ -62,6 +62,20 @@ def test_stale_commit_on_lagging_node_is_rejected(lease, lab, guarded):
     commit.join()
     assert commit.result == (DEADLOCK if guarded else ())
     assert lease.committed_work() == ([] if guarded else [(1, "stale")])
+
+
+@pytest.mark.mariadb_only("several nodes")
+def test_stale_write_through_a_trigger_is_rejected(lease, lab):
+    """A trigger runs another text of the guard (R30.6)."""
+    lease.guard_jobs()
+    stale = Session(lab.nodes[1])
+    with applier_held(lab, 2):
+        lease.claim(1, "m1")
+        assert stale("START TRANSACTION", "INSERT INTO app.job VALUES (1, 1)") == ()
+        commit = stale.in_background("COMMIT")
+        assert_blocked(commit)
+    commit.join()
+    assert commit.result == DEADLOCK and lease.rows("app.job") == ()
 
 
 def test_guard_refuses_once_takeover_is_applied(lease, lab):
@@ -217,16 +231,9 @@ def test_nothing_commits_after_guard_error(lease, lab, snapshot, autocommit):
 
 
 def test_guard_refuses_statement_in_trigger(lease, lab):
-    """Users may call guard() from their own triggers. There it refuses the statement, as in earlier
-    versions."""
+    """Users may call guard() from their own triggers. There it refuses the statement."""
     session = Session(lab.nodes[0])
-    assert (
-        session(
-            "CREATE TRIGGER app.own BEFORE INSERT ON app.job "
-            f"FOR EACH ROW CALL galera_lease.guard('{lease.name}', NEW.v)"
-        )
-        == ()
-    )
+    lease.guard_jobs()
     assert session("START TRANSACTION", "INSERT INTO app.job VALUES (1, 7)") == NO_REFERENCED_ROW
     assert session("INSERT INTO app.job VALUES (1, 1)", "COMMIT") == ()
     assert lease.rows("app.job") == ((1, 1),)
@@ -248,7 +255,7 @@ def test_idle_transaction_delays_takeover_briefly(lease, lab):
     assert lease.committed_work() == []
 
 
-@pytest.mark.parametrize("mode", ["unguarded", "guard", "protected"])
+@pytest.mark.parametrize("mode", ["unguarded", "guard"])
 @pytest.mark.mariadb_only("several nodes")
 def test_no_stale_commit_under_load(lease, lab, mode):
     """Writers on two nodes continue for a while after each takeover, like stale controllers. Galera's
@@ -259,15 +266,11 @@ def test_no_stale_commit_under_load(lease, lab, mode):
         "INSERT INTO app.lag SELECT seq, 0 FROM app.seq_1_to_20000",
     ):
         assert root(sql) == ()
-    for member in ("m1", "m2"):
-        root(f"CALL galera_lease.allow_writer('cmon_{member}', '{lease.name}', '{member}')")
-    if mode == "protected":
-        root(f"CALL galera_lease.protect_table('app', 'job', '{lease.name}')")
     committed, takeover_seqnos = [], {}
     seqno = "SELECT SUBSTRING_INDEX(WSREP_LAST_WRITTEN_GTID(), '-', -1)"
 
-    def write(node, number, epoch, holder, end):
-        session = Session(lab.nodes[node], f"cmon_{holder}" if mode == "protected" else "root")
+    def write(node, number, epoch, end):
+        session = Session(lab.nodes[node])
         count = 0
         while time.monotonic() < end[0]:
             count += 1
@@ -287,9 +290,7 @@ def test_no_stale_commit_under_load(lease, lab, mode):
     members = ["m2", "m1"]
     for cycle in range(10):
         epoch, end = lease.epoch, [time.monotonic() + 60]
-        threads = [
-            threading.Thread(target=write, args=(n % 2, n, epoch, members[cycle % 2], end)) for n in range(4)
-        ]
+        threads = [threading.Thread(target=write, args=(n % 2, n, epoch, end)) for n in range(4)]
         for thread in threads:
             thread.start()
         time.sleep(0.2)
@@ -299,8 +300,6 @@ def test_no_stale_commit_under_load(lease, lab, mode):
         end[0] = time.monotonic() + 0.3
         for thread in threads:
             thread.join()
-    if mode == "protected":
-        root("CALL galera_lease.unprotect_table('app', 'job')")
     stale = [c for c in committed if c[1] > takeover_seqnos[c[0] + 1]]
     present = {row[0] for row in lease.rows("app.job")}
     print(f"{mode}: {len(committed)} commits, {len(stale)} stale")

@@ -8,10 +8,8 @@ import subprocess
 
 import pytest
 
-from members import released
 from members.drill_steps import add, run, start
 from members.member_http import add_http_member, status_code
-from members.mixed_versions import install
 from members.sidecars import BINARY, ROOT, wait_for
 
 # A host with the default directories. $1: the configuration, $2: its mode, $3: run_dir, $4: a line for cron.
@@ -95,12 +93,3 @@ def test_file_outlasts_no_sidecar_and_no_boot(leader):
     assert leads(leader)
     leader.kill()
     assert not leads(leader)
-
-
-@pytest.mark.slice
-def test_released_leader_is_no_silent_no(group):
-    (old,) = add(group, 1)
-    install(old, released.FIFTH)
-    start(group)
-    done = old.cli("status --is-leader")
-    assert done.returncode == 1 and "older than 0.5.0" in done.stderr

@@ -1,4 +1,4 @@
-"""R30.7: a sidecar never resets a session. With an older schema on MariaDB 11, it logs in anew instead."""
+"""R30.7: a sidecar never resets a session."""
 
 import collections
 import contextlib
@@ -9,11 +9,9 @@ import subprocess
 
 import pytest
 
-from database.lease_forms import rehearsal_sql
+from database.claims import rehearsal_sql
 from database.sql_session import Session
-from members import released
-from members.mixed_versions import drop_schema, install, run_init, run_verb
-from members.member_steps import start_leader
+from members.member_steps import run_verb, start_leader
 from members.sidecars import BUILD
 from members.synced import add_member, head, mark_as_seed, wait_state, write, write_and_store
 
@@ -21,7 +19,7 @@ pytestmark = pytest.mark.ci
 
 QUERY = re.compile(rb"^(?:\d{6} +[\d:]+)?\t+ *(\d+) Query\t(.*)", re.M)
 KINDS = "lease", "background", "files", "verb", "rehearsal"
-PRUNE = "BEGIN NOT ATOMIC CALL galera_lease.prune_receipts(); END"
+PRUNE = "BEGIN NOT ATOMIC CALL galera_lease.prune_requests('none', 90); END"
 
 
 @pytest.fixture
@@ -33,26 +31,20 @@ def general_log(group, lab):
     yield log
     group.end()
     node.restart()
-    drop_schema(node)
     log.unlink()
 
 
-def member_with_schema_of(group, release):
-    """The member runs this build."""
-    drop_schema(group.lab.nodes[0])
-    member = add_member(group, 1)
-    install(member, release)
-    member.write_config()
-    run_init(member)
-    install(member)
-    member.write_config()
-    return member
+@pytest.fixture
+def member(group, general_log):
+    added = add_member(group, 1)
+    group.init()
+    return added
 
 
 def calls_by_connection(log):
     connections = collections.defaultdict(list)
     for number, sql in QUERY.findall(log.read_bytes()):
-        connections[number] += re.findall(rb"CALL galera_lease\.(write_lease|files_\w+|prune_receipts)", sql)
+        connections[number] += re.findall(rb"CALL galera_lease\.(write_lease|files_\w+|prune_requests)", sql)
     return [[name.decode() for name in calls] for calls in connections.values() if calls]
 
 
@@ -67,26 +59,10 @@ def claim_and_store(member):
     assert head(member)["directories"] == 2, "a new login has lost the variables of files_write"
 
 
-def test_older_schema_gets_a_new_session_for_each_call(group, general_log):
-    member = member_with_schema_of(group, released.LATEST)
-    claim_and_store(member)
-    connections = calls_by_connection(general_log)
-    assert [calls for calls in connections if len(calls) > 1] == []
-    assert min(connections.count([name]) for name in ("write_lease", "files_write")) >= 3
-    statements = QUERY.findall(general_log.read_bytes())
-    claims = [i for i, (_, sql) in enumerate(statements) if b"write_lease('" + group.lease.encode() in sql]
-    (claimer, _), *later = statements[claims[-1] :]
-    renewed = any(number == claimer and b"UPDATE galera_lease.lease" in sql for number, sql in later)
-    assert renewed, "a login after the claim has delayed the start of the controller"
-    assert "can crash a node" in member.cli("check").stdout
-
-
-def test_current_schema_keeps_its_sessions(group, general_log):
-    member = member_with_schema_of(group, None)
+def test_sidecar_keeps_its_sessions(member, general_log):
     claim_and_store(member)
     for name in ("write_lease", "files_write"):
         assert max(calls.count(name) for calls in calls_by_connection(general_log)) >= 3
-    assert "can crash a node" not in member.cli("check").stdout
 
 
 class Connection:
@@ -116,9 +92,7 @@ def paused(node):
         assert backup("UNLOCK TABLES", "SET GLOBAL wsrep_desync = OFF") == ()
 
 
-@pytest.mark.parametrize("release", [pytest.param(None, id="new"), *released.cases([released.LATEST])])
-def test_causal_read_waits_on_a_paused_node_after_calls(group, lab, general_log, request, release):
-    member_with_schema_of(group, release)
+def test_causal_read_waits_on_a_paused_node_after_calls(group, lab, member, general_log, request):
     node, other = lab.nodes[:2]
     connections = {kind: Connection(kind, node) for kind in KINDS}
     for kind, connection in connections.items():
@@ -126,9 +100,7 @@ def test_causal_read_waits_on_a_paused_node_after_calls(group, lab, general_log,
         for sql in (rehearsal_sql(group.lease), PRUNE) * 2:
             connection.send(sql)
             assert connection.answer() == "0", kind
-    assert max(map(len, calls_by_connection(general_log))) == 4, "a verb keeps its session"
-    kept = sum(len(calls) > 1 for calls in calls_by_connection(general_log))
-    assert kept == (1 if release else len(KINDS) - 1), "a rehearsal does not read the schema's revision"
+    assert [len(calls) for calls in calls_by_connection(general_log)] == [4] * len(KINDS)
 
     with paused(node):
         other.query("UPDATE galera_lease.lease SET ttl_ms = 7777")

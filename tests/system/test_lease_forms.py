@@ -1,5 +1,6 @@
-"""The two layouts of the lease table, and the ways between them (R31)."""
+"""The plain lease table, and the way to it from a release's table with triggers (R31)."""
 
+import os
 import re
 import subprocess
 import time
@@ -7,9 +8,9 @@ import time
 import pytest
 
 from cluster.extra_servers import add_member_on
-from database.lease_forms import FORMS, call_sql, claim, form_of, update_sql
-from database.sql_session import SIGNAL, Session
-from faults.db_faults import DDL_COUNT
+from database.claims import call_sql, claim
+from database.installed_schema import form_of
+from database.sql_session import Session
 from faults.failing_reads import LOST, Result
 from members import released
 from members.check_report import CheckReport
@@ -19,6 +20,15 @@ pytestmark = pytest.mark.ci
 
 CHECK_FAILED = 3819, 4025  # MySQL, MariaDB
 FREE = "UPDATE galera_lease.lease SET nonce = '', state = 'free'"
+
+
+def update_sql(lease, epoch, holder, nonce=None):
+    """A claim as a release makes it on a table with triggers."""
+    return (
+        f"UPDATE galera_lease.lease SET epoch = {epoch}, counter = counter + 1, "
+        f"nonce = x'{(nonce or os.urandom(16)).hex()}', holder = '{holder}', state = 'held', "
+        f"acquired_at = UTC_TIMESTAMP(3), renewed_at = UTC_TIMESTAMP(3) WHERE name = '{lease}'"
+    )
 
 
 class Site:
@@ -35,13 +45,13 @@ class Site:
         sql = self.member.cli("init", "--print-sql").stdout.replace("<password>", "'unused'")
         self.client("mariadb", input=sql.encode())
 
-    def set_form(self, form, code=0):
-        return self.init("--lease-table", form, code=code)
+    def released_init(self, *flags):
+        command = released.program(), "init", "--config", self.member.config, "--socket", self.node.socket
+        subprocess.run([*command, *flags], check=True)
 
-    def released_init(self, release):
-        command = release.tree() / "usr/local/bin/galera-lease", "init", "--config", self.member.config
-        flags = "--socket", self.node.socket, *release.init_flags()
-        return subprocess.run([*command, *flags], capture_output=True, text=True)
+    def install_triggers(self):
+        self.node.query("DROP DATABASE IF EXISTS galera_lease")
+        self.released_init("--lease-table", "triggers")
 
     def client(self, program, *flags, **options):
         command = program, "--no-defaults", f"--socket={self.node.socket}", "--user=root", *flags
@@ -53,7 +63,7 @@ class Site:
         return [self.root(sql.format(table, self.name)) for table in ("lease", "epoch")]
 
     def can_claim(self, old=False):
-        """Claims as an old or a new sidecar, and releases. A claim that succeeds must have its fence."""
+        """Claims and releases. OLD: by an UPDATE. A claim that succeeds must have its fence."""
         before = self.epochs()
         if isinstance(before[0], int) or not before[0]:
             return False
@@ -72,7 +82,7 @@ class Site:
         )
 
     def tables(self):
-        names = "lease", "epoch", "request", "writer", "schema_lock"
+        names = "lease", "epoch", "request", "schema_lock"
         return {name: self.root(f"SHOW CREATE TABLE galera_lease.{name}") for name in names}
 
 
@@ -82,7 +92,6 @@ def site(request, group, lab):
     server = lab.nodes[0] if lab.standalone else request.getfixturevalue("start_cluster")("--debug-no-sync")
     server.query("DROP DATABASE IF EXISTS galera_lease")
     member = group.add(1) if lab.standalone else add_member_on(group, server)
-    del member.options["stop_timeout"]  # the first release does not know it
     member.write_config()
     return Site(member, server)
 
@@ -100,6 +109,13 @@ def test_plain_table_refuses_claims_by_update(site):
     site.root("DROP PROCEDURE galera_lease.touch_guard")
     assert site.root(call_sql(site.name, (5, 2, b"a"), 6, "m2")) == 1305, "it fails after two writes"
     assert site.epochs() == [((5,),)] * 2 and site.root(FREE) == ()
+
+
+@pytest.mark.any_server
+def test_lock_refuses_an_init_that_would_add_triggers(site):
+    """Such an init takes the lock with 16 random bytes."""
+    site.init()
+    assert site.root("UPDATE galera_lease.schema_lock SET nonce = REPEAT('x', 16)") in CHECK_FAILED
 
 
 @pytest.mark.any_server
@@ -128,12 +144,8 @@ def test_edits_are_reported_and_open_no_epoch(site):
 @pytest.mark.slice
 def test_missing_privilege_for_claims_is_named(site, group):
     """The sidecar's heartbeats succeed, and must not hide why its claims fail."""
-    revoke = "REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar"
-    site.set_form("triggers")
-    site.node.query(revoke)
-    assert CheckReport(site.member).has_finding("WARN", "rights", "could not lead on the plain lease table")
-    site.set_form("plain")
-    site.node.query(revoke)
+    site.init()
+    site.node.query("REVOKE EXECUTE ON PROCEDURE galera_lease.write_lease FROM galera_lease_sidecar")
     site.member.start()
 
     def names_it():
@@ -151,7 +163,7 @@ def test_missing_privilege_for_claims_is_named(site, group):
 @pytest.mark.any_server
 @pytest.mark.slice
 def test_refused_claim_names_the_missing_routine(site, group):
-    site.set_form("plain")
+    site.init()
     site.node.query("DROP PROCEDURE galera_lease.move_epoch")
     site.member.start()
     wait_for("the error", lambda: "answer=refused" in site.member.log_text(), 15)
@@ -165,140 +177,88 @@ def test_refused_claim_names_the_missing_routine(site, group):
 def test_form_changes_only_when_that_is_safe(site):
     site.init()
     new_tables = site.tables()
-    site.set_form("triggers")
+    site.install_triggers()
     site.root("CALL galera_lease.add_lease('other', 1000)")
     site.add_member("other", "gone", "0.4.0", "ended")
-    assert "could not lead afterwards: gone of lease other\n" in site.set_form("plain", 1)
-    site.add_member("other", "gone", "0.10.0")
-    assert "in use: other\n" in site.set_form("plain", 1)
-    assert claim(site.root, "other", 1, "gone") == ()
+    assert "gone of lease other" in site.init(code=1)
+    site.add_member("other", "gone", "0.7.0")
+    assert site.root(update_sql("other", 1, "gone")) == ()
+    assert "in use: other" in site.init(code=1)
     site.root("CALL galera_lease.stop('other', 'x')")
-    assert "in use: other\n" in site.set_form("plain", 1), "the stop is not confirmed"
+    assert "in use: other" in site.init(code=1), "the stop is not confirmed"
     assert form_of(site.node) == "triggers" and site.root(FREE) == ()
-    assert "schema: changed the layout" in site.set_form("plain") and site.tables() == new_tables
-    site.add_member("other", "gone", "0.1.0")
-    assert "0.1.0 writes" in site.set_form("triggers", 1)
-    site.add_member("other", "gone", "0.4.0")
-    site.root("CALL galera_lease.start('other')")
-    assert "in use: other\n" in site.set_form("triggers", 1)
-    assert "schema:" not in site.set_form("plain") and site.tables() == new_tables
+    assert "schema: changed the layout" in site.init() and site.tables() == new_tables
 
 
 @pytest.mark.slice
 def test_change_of_the_form_is_no_restore(site):
-    site.set_form("triggers")
-    assert site.can_claim()
+    site.install_triggers()
+    assert site.can_claim(old=True)
     time.sleep(1.1)  # the time of a table has whole seconds
-    assert "a restore" not in site.set_form("plain") and site.epochs() == [((1,),)] * 2
+    assert "a restore" not in site.init() and site.epochs() == [((1,),)] * 2
 
 
 @pytest.mark.slice
 def test_holder_that_comes_meanwhile_keeps_the_triggers(site):
     """init renews its lock before each statement. An old sidecar claims once the table has the CHECK."""
-    site.set_form("triggers")
+    site.install_triggers()
     late = f"""CREATE TRIGGER galera_lease.late AFTER UPDATE ON galera_lease.schema_lock FOR EACH ROW
         {update_sql(site.name, 1, "old", b"a")} AND epoch = 0 AND EXISTS (SELECT 1 FROM
         information_schema.columns WHERE table_name = 'lease' AND column_name = 'claimed_nonce')"""
     assert site.root(late) == ()
-    assert "in use" in site.set_form("plain", 1) and form_of(site.node) == "mixed"
+    assert "in use" in site.init(code=1) and form_of(site.node) == "mixed"
     assert site.root(update_sql(site.name, 1, "old", b"a")) == () and site.can_claim(old=True)
-    assert CheckReport(site.member).has_finding("WARN", "schema", "between its two layouts")
-    assert "schema:" not in site.init()
-    site.set_form("plain")
+    site.init()
     assert form_of(site.node) == "plain" and not site.can_claim(old=True)
 
 
 @pytest.mark.any_server
-@pytest.mark.parametrize("form", FORMS)
 @pytest.mark.slice
-def test_claims_are_fenced_wherever_init_ends(site, form, tmp_path):
+def test_claims_are_fenced_wherever_init_ends(site, tmp_path):
     """Each run ends one statement later than the one before."""
-    (other,) = set(FORMS) - {form}
     log = tmp_path / "statements"
-    site.set_form(other)
     prefix = ["env", f"LD_PRELOAD={BUILD}/tests/lib/libfailing_reads.so", f"READS_LOG={log}"]
+    site.install_triggers()
     site.member.prefix = prefix
-    site.set_form(form)
+    site.init()
     sent = Result(0, "", log.read_bytes()).reads("statement")
-    steps = [s for s in sent if re.match(r"ALTER|DROP|CREATE .*DEFINER|UPDATE galera_lease.lease", s.text)]
-    site.set_form(other)
+    steps = [s for s in sent if re.match(r"ALTER|DROP TRIGGER|UPDATE galera_lease.lease", s.text)]
+    site.install_triggers()
     assert len(steps) >= 7
     for step in steps:
         site.member.prefix = [*prefix, f"FAILING_STATEMENT={step.key} 0 {LOST}"]
-        site.member.cli("init", "--socket", str(site.node.socket), "--lease-table", form)
+        site.member.cli("init", "--socket", str(site.node.socket))
         site.root("UPDATE galera_lease.schema_lock SET nonce = ''")  # it would time out
         assert any(s.failed for s in Result(0, "", log.read_bytes()).reads("statement")), step
-        print(step.text[:100], form_of(site.node), site.can_claim(old=True))
-        assert site.can_claim()
+        assert site.can_claim(old=True) or site.can_claim(), step
     site.member.prefix = []
-    site.set_form(form)
-    assert form_of(site.node) == form and site.can_claim(old=True) == (form == "triggers")
+    site.init()
+    assert form_of(site.node) == "plain" and site.can_claim() and not site.can_claim(old=True)
 
 
-@released.each(released.WITH_TRIGGERS)
-@pytest.mark.parametrize("printed", [False, True])
 @pytest.mark.slice
-def test_upgrade_keeps_the_triggers(site, release, printed):
-    """It sends no DDL for the table epoch, whose copy could refuse a rightful controller."""
-    assert site.released_init(release).returncode == 0
-    before = site.tables()
-    if printed:
-        site.run_printed_sql()
-    changes = site.init()
-    assert ("schema:" in changes) == (release.has_older_schema() and not printed)
-    assert "TRIGGER" not in changes or release in released.ALL[:4]
-    after = site.tables()
-    assert all(after[name] == before[name] for name in ("epoch", "writer"))
-    assert "lease_link" in str(after["request"]), "DDL on it must be ordered with the renewals"
-    assert form_of(site.node) == "triggers" and "init_needs" not in str(after)
-    assert site.can_claim() and site.can_claim(old=True)
-    assert CheckReport(site.member).has_finding("WARN", "schema", "has triggers", fix="--lease-table plain")
-    site.root(f"CALL galera_lease.stop('{site.name}', 'x')")
-    assert site.root(update_sql(site.name, 9, "m1")) == SIGNAL
-
-
 @pytest.mark.parametrize("printed", [False, True])
-@released.each((released.SIXTH, released.LATEST), in_ci=())
-def test_upgrade_keeps_the_plain_table(site, printed, release):
-    assert site.released_init(release).returncode == 0
+def test_upgrade_keeps_the_plain_table(site, printed):
+    """It sends no DDL for the table epoch, whose copy could refuse a rightful controller."""
+    site.released_init()
     before = site.tables()
     if printed:
         site.run_printed_sql()
-    assert ("schema:" in site.init()) == (release.has_older_schema() and not printed)
-    after = site.tables()
-    assert all(after[name] == before[name] for name in ("epoch", "writer", "schema_lock"))
+    assert ("schema:" in site.init()) == (not printed)
+    assert site.tables() == before
     assert form_of(site.node) == "plain" and site.can_claim() and not site.can_claim(old=True)
 
 
 @pytest.mark.slice
 def test_repairs_keep_the_form(site):
-    for form in FORMS:
-        site.set_form(form)
-        assert site.root("SET STATEMENT foreign_key_checks = 0 FOR DROP TABLE galera_lease.lease") == ()
-        site.init()
-        assert form_of(site.node) == form and site.can_claim()
-    site.set_form("plain")
-    assert site.root("ALTER TABLE galera_lease.lease DROP CONSTRAINT claim_needs_galera_lease_0_5_0") == ()
-    assert CheckReport(site.member).has_finding("FAIL", "schema", "missing: TRIGGER")
-    site.set_form("plain")
-    assert form_of(site.node) == "plain" and site.can_claim() and not site.can_claim(old=True)
-
-
-@released.each(released.ALL)
-def test_released_init_leaves_the_plain_table_alone(site, release):
-    """The first release finds nothing to do. The others before 0.5.0 cannot take the lock."""
     site.init()
-    tables, before = site.tables(), site.root(DDL_COUNT)
-    done = site.released_init(release)
-    if release not in released.WITHOUT_PLAIN:
-        assert done.returncode == 0 and "schema:" not in done.stdout, done
-    elif release is not released.FIRST:
-        assert done.returncode == 1 and "init_needs_galera_lease_0_5_0" in done.stderr, done
-        assert site.root(DDL_COUNT) == before
-    assert site.tables() == tables and form_of(site.node) == "plain"
-    site.set_form("triggers")
-    done = site.released_init(release)
-    assert done.returncode == 0 and "schema:" not in done.stdout and form_of(site.node) == "triggers", done
+    for damage in (
+        "SET STATEMENT foreign_key_checks = 0 FOR DROP TABLE galera_lease.lease",
+        "ALTER TABLE galera_lease.lease DROP CONSTRAINT claim_needs_galera_lease_0_5_0",
+    ):
+        assert site.root(damage) == ()
+        site.init()
+        assert form_of(site.node) == "plain" and site.can_claim() and not site.can_claim(old=True)
 
 
 def statements_of(dump):
@@ -320,34 +280,31 @@ def load_and_claim(site, dump):
         assert not isinstance(loader(sql), int), sql
         if re.match(r"(/\*!\d+ )?(DROP|CREATE|UNLOCK)", sql):
             loader("COMMIT")
-            refused += not site.can_claim()
+            refused += not (site.can_claim(old=True) or site.can_claim())
     return refused
 
 
-@released.each(released.WITH_TRIGGERS)
 @pytest.mark.parametrize("routines", ["--skip-routines", "--routines"])
 @pytest.mark.slice
-def test_dump_loads_over_the_other_form(site, release, routines):
+def test_dump_loads_over_the_other_form(site, routines):
     def dump():
         flags = "--single-transaction", "--hex-blob", routines, "--databases", "galera_lease"
-        assert site.can_claim()
+        assert site.can_claim(old=True) or site.can_claim()
         return site.client("mariadb-dump", *flags, text=True)
 
-    def restore(text, form):
+    def restore(text):
         assert load_and_claim(site, text) > 0
         site.init("--restored")
-        assert form_of(site.node) == form and "schema:" not in site.init()
-        assert site.can_claim() and site.can_claim(old=True) == (form == "triggers")
-        assert ("init_needs" in str(site.tables())) == (form == "plain")
+        assert form_of(site.node) == "plain" and "schema:" not in site.init()
+        assert site.can_claim() and not site.can_claim(old=True) and "init_needs" in str(site.tables())
 
-    assert site.released_init(release).returncode == 0
+    site.install_triggers()
     old = dump()
-    site.set_form("plain")
+    site.init()
     plain = dump()
-    restore(old, "triggers")
-    site.root("DROP DATABASE galera_lease")
-    assert site.released_init(release).returncode == 0
-    restore(plain, "plain")
+    restore(old)
+    site.install_triggers()
+    restore(plain)
 
 
 @pytest.mark.ci

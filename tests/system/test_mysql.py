@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from cluster.certificates import Authority, fingerprint
-from database.lease_forms import claim
+from database.claims import claim
 from database.sql_session import Session, login, signal_text
 from faults.db_faults import DDL_COUNT
 from members.own_etc import enable
@@ -147,7 +147,6 @@ def replace_all_code(group, times):
         group.init()
 
 
-@pytest.mark.usefixtures("each_form")
 def test_upgrade_has_no_unguarded_moment(lease, group, lab):
     """Takeovers go on, and a stale controller that ignores every error tries to commit."""
     stale, rounds = Session(lab.nodes[0]), 0
@@ -200,22 +199,7 @@ def test_enable_accepts_a_standalone_server(group):
     assert "systemctl" in output and "selftest" not in output, output
 
 
-@pytest.mark.usefixtures("trigger_form")
-def test_init_finishes_an_interrupted_trigger(lease, group):
-    root = lease.root[0]
-    text = root("SHOW CREATE TRIGGER galera_lease.lease_moves_epoch")[0][2]
-    assert root("USE galera_lease", text.replace("lease_moves_epoch", "lease_moves_epoch_twin")) == ()
-    assert root("DROP TRIGGER lease_moves_epoch") == ()
-    group.init()
-    assert [row[0] for row in root("SHOW TRIGGERS") if "moves" in row[0]] == ["lease_moves_epoch"]
-
-
 # ---- what is off, or shorter
-
-
-def test_protect_table_refuses_in_plain_words(held_lease):
-    for call in ("protect_table('app', 'job', 'x')", "unprotect_table('app', 'job')"):
-        assert "needs MariaDB" in signal_text(held_lease.root, f"CALL galera_lease.{call}")
 
 
 def test_event_scheduler_hook_refuses_in_plain_words(lab, tmp_path):

@@ -68,8 +68,7 @@ def start_members(group, nodes, count, ttl_s=TTL_S):
 
 @pytest.mark.slice
 def test_failover_comes_on_overloaded_nodes(group, slow_nodes):
-    """The nodes answer half of what the members send at rest. The next two members have claimed before, so on
-    MariaDB 11 an older schema makes their claims begin with a login (R30.7)."""
+    """The nodes answer half of what the members send at rest. The next two members have claimed before."""
     at_rest = start_members(group, slow_nodes, MEMBERS)
     for member in reversed(group.members[:3]):
         member.node.query("CALL galera_lease.switchover(%s, %s, 'x')", (group.lease, member.name))

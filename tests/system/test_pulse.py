@@ -82,16 +82,15 @@ def test_init_repairs_the_pulse_table(running_group, damage):
     assert len(running_group.observer.spans()) == 1
 
 
-def test_member_that_cannot_read_the_pulse_unmarks_the_row(each_form, running_group):
-    """An account with privileges of its own, as an earlier version needed them. It must still take over."""
+def test_member_that_cannot_read_the_pulse_unmarks_the_row(running_group):
+    """An account with privileges of its own, and none on the pulse table. It must still take over."""
     root, leader = running_group.lab.nodes[0], running_group.leader()
     other, successor = (m for m in running_group.members if m is not leader)
     wait_marked(running_group)
     root.query("CREATE OR REPLACE USER no_role@'%' IDENTIFIED BY 'secret'")
-    for name in ("lease", "lease_and_epoch", "member", "request", "event", "schema_version"):
+    for name in "lease lease_and_epoch member member_detail request event schema_version schema_code".split():
         root.query(f"GRANT SELECT, INSERT, UPDATE, DELETE ON galera_lease.{name} TO no_role@'%'")
-    if each_form == "plain":  # as the upgrade guide says
-        root.query("GRANT EXECUTE ON PROCEDURE galera_lease.write_lease TO no_role@'%'")
+    root.query("GRANT EXECUTE ON PROCEDURE galera_lease.write_lease TO no_role@'%'")
     other.terminate()
     successor.terminate()
     successor.options["user"] = "no_role"

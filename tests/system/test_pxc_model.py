@@ -8,7 +8,7 @@ import time
 import pytest
 
 from cluster.pxc_model import CLUSTER, PxcNode
-from database.lease_forms import claim
+from database.claims import claim
 from database.sql_session import SIGNAL, Session
 from faults.db_faults import DDL_COUNT
 from members.check_report import CheckReport

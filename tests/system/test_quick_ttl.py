@@ -8,13 +8,13 @@ import pytest
 
 from cluster.lab import DEFAULT_TIMEOUTS
 from cluster.topology import arbitrator, bare_hosts
+from database.installed_schema import drop_schema
 from database.lease_row import offered_nodes, pulse, wait_renewals
 from faults import write_stall
 from faults.takeover_faults import findings, firewall
-from members import released
 from members.check_report import CheckReport
 from members.member_steps import start_follower, start_leader
-from members.mixed_versions import drop_schema, install
+from members.mixed_versions import use_release
 from members.quick_steps import seconds_to_next_start, wait_quick
 from members.sidecars import wait_for
 from members.stall_steps import assert_undisturbed, start_members
@@ -232,11 +232,11 @@ def test_leader_that_renews_slowly_is_not_taken_for_lost(group):
 
 @pytest.mark.slice
 def test_released_members_keep_the_ttl(group):
-    """Neither as a challenger nor as a holder does such a member use an offer."""
+    """Neither as a challenger nor as a holder does a member without the option use an offer."""
     new, old = group.add(1, **TIMES), group.add(2, ttl=TIMES["ttl"])
     group.init()
     start_leader(new)
-    install(old, released.LATEST)
+    use_release(old)
     start_follower(old)
     wait_cause(new, "no standby uses it", new)
     assert_fails_over_by_the_ttl(group, new.kill)
@@ -249,7 +249,7 @@ def test_released_members_keep_the_ttl(group):
 def test_released_sidecar_resumes_a_lease_with_an_offer(group, leader):
     """It leaves the offer in the row, and keeps only the ttl."""
     del leader.options["quick_ttl"]
-    install(leader, released.LATEST)
+    use_release(leader)
     leader.kill()
     leader.start()
     assert group.wait_leader(10) is leader

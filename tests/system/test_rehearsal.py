@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from database.lease_forms import claim, rehearsal_sql
+from database.claims import claim, rehearsal_sql
 from database.sql_session import Session
 from faults import takeover_faults as faults
 from faults import write_stall
@@ -49,7 +49,7 @@ NAMED = {
     "lost-routine-on-one-node": (lambda m: faults.without_routine(m.group.lab.nodes[2]), "on n3:3306: "),
     "old-routine-table": (on_each_node(faults.old_routine_table), "mysql.proc"),
     "lost-epoch-row": (statement("DELETE FROM galera_lease.epoch WHERE name = '{lease}'"), "epoch lacks"),
-    "lost-table": (statement("DROP TABLE galera_lease.writer"), "writer"),
+    "lost-table": (statement("DROP TABLE galera_lease.guard"), "guard"),
     "failing-init-connect": (setting("init_connect", "SELECT * FROM no.such"), "init_connect"),
     "read-only-node": (lambda m: global_variable(m.group.lab.nodes[2], "read_only", 1), "read-only"),
     "expired-certificate": (faults.certificate(days=-1), "expired"),
@@ -299,18 +299,6 @@ def test_switchover_that_lands_elsewhere_says_why(group, standby):
     with faults.lost_routine(standby):
         done = group.members[0].cli("switchover", "--to", "m2", "--ignore-rehearsal")
         assert "m1 leads, not m2" in done.stderr and "touch_guard" in done.stderr, done
-
-
-@pytest.mark.slice
-def test_rehearsal_passes_on_the_trigger_form(trigger_form, group, standby):
-    calls, rollbacks = counter(standby.node, "Com_call_procedure"), counter(standby.node, "Com_rollback")
-    reload(standby)
-    wait_for("a rehearsal", lambda: counter(standby.node, "Com_call_procedure") > calls, 5)
-    time.sleep(3)  # for a second one, and its report
-    assert "event=rehearsal" not in standby.log_text()
-    assert counter(standby.node, "Com_rollback") == rollbacks
-    with faults.locked_account(standby):
-        rehearse_until_unready(standby)
 
 
 def test_rehearsal_commits_nothing_and_shares_no_lock(group):

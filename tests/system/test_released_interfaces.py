@@ -1,5 +1,5 @@
-"""What users wrote against a release keeps working. Both builds show their names in the same state,
-and this build may only add some."""
+"""What users wrote against the last release keeps working. Both builds show their names in the same state,
+and this build may only add some, apart from the retired objects of the schema."""
 
 import json
 import re
@@ -7,16 +7,17 @@ import subprocess
 
 import pytest
 
+from database.installed_schema import drop_schema
 from members import released
 from members.member_http import HTTP_PORT, fetch, status_code
-from members.member_steps import start_follower, start_leader
-from members.mixed_versions import drop_schema, install, run_init, run_verb
+from members.member_steps import run_init, run_verb, start_follower, start_leader
+from members.mixed_versions import RETIRED, use_release, use_this_build
 from members.sidecars import BINARY, wait_for
 from members.synced import add_member, mark_as_seed, wait_ready, wait_state, write
 
 pytestmark = pytest.mark.ci
 
-JSON_VERBS = "list", "status", "check", "history", "run --print-config"
+JSON_VERBS = "list", "status", "check", "history", "run --print-config", "files", "files show 1"
 SCHEMA_QUERIES = (
     # Programs may read the columns of SELECT * by their position. member_ages is internal: no role reads it.
     "table_name, column_name, ordinal_position FROM information_schema.columns"
@@ -53,18 +54,13 @@ def fields(path, value):
         yield f"{path}: {type(value).__name__.replace('float', 'int')}"
 
 
-def syncs(member):
-    """A release without file sync also lacks the dashboard."""
-    return "sync" in member.options
-
-
 def outputs(member):
-    for verb in JSON_VERBS + ("files", "files show 1") * syncs(member):
+    for verb in JSON_VERBS:
         command = *member.prefix, *member.node.inside(), member.binary, *verb.split()
         yield from fields(verb, json.loads(output(*command, "--json", "--config", member.config)))
-    for route in ["/status"] + ["/status.json"] * syncs(member):
+    for route in "/status", "/status.json":
         yield from fields(route, json.loads(fetch(member, route).body))
-    for route in ["/leader", "/follower", "/health", "/redirect"] + ["/"] * syncs(member):
+    for route in "/leader", "/follower", "/health", "/redirect", "/":
         yield f"{route}: {status_code(member, route)}"
     for line in fetch(member, "/metrics").body.splitlines():
         if not line.startswith("# HELP"):
@@ -76,7 +72,7 @@ def names(group):
     for query in SCHEMA_QUERIES:
         rows = group.members[0].node.causal(f"SELECT {query} = 'galera_lease'")
         assert rows
-        found.update(map(str, rows))
+        found.update(row for row in map(str, rows) if not RETIRED.search(row))
     return found
 
 
@@ -84,47 +80,34 @@ def start_in_a_hold(leader, follower):
     run_init(leader)
     start_leader(leader)
     start_follower(follower)
-    if syncs(leader):
-        wait_state(leader, "stored")
+    wait_state(leader, "stored")
     run_verb(leader, "hold", "--for", "10m", "--reason", "it fills more fields")
-    if not syncs(leader):
-        return
     wait_ready(follower)
     for member in leader, follower:
         wait_for("the dashboard's data", lambda: "it fills more" in fetch(member, "/status.json").body, 20)
 
 
-@released.each(released.ALL)
-def test_verbs_and_flags_stay(release):
-    old = set(verbs_and_flags(release.tree() / "usr/local/bin/galera-lease"))
-    assert ("alarm ack", "--reason") in old
-    assert (("files", "export") in old) == (release in released.WITH_SYNC)
+def test_verbs_and_flags_stay():
+    old = set(verbs_and_flags(released.program()))
+    assert {("alarm ack", "--reason"), ("files", "export")} <= old
     assert old - set(verbs_and_flags(BINARY)) == set()
 
 
-@released.each(in_ci=[released.LATEST])
-def test_options_fields_metrics_and_views_stay(group, release):
-    paths = ["etc"] if release in released.WITH_SYNC else []
-    leader, follower = add_member(group, 1, paths), add_member(group, 2, paths)
+def test_options_fields_metrics_and_views_stay(group):
+    leader, follower = add_member(group, 1), add_member(group, 2)
     for member in leader, follower:
-        if release is released.FIRST:
-            del member.options["stop_timeout"]
         member.options["http_listen"] = f"{member.node.address}:{HTTP_PORT}"
-        install(member, release)
-        member.write_config()
-    if paths:
-        write(leader, "etc/a.cnf", "a=1\n")
-        mark_as_seed(leader)
+        use_release(member)
+    write(leader, "etc/a.cnf", "a=1\n")
+    mark_as_seed(leader)
     drop_schema(leader.node)
     start_in_a_hold(leader, follower)
     missing = names(group) & names(group)  # without what showed only for a moment
     assert "m1: run --print-config.options[ttl]" in missing
-    missing.discard("('guard_writer', 'PROCEDURE', 'INvarchar')")  # of 0.1.0; VARBINARY takes the same calls
 
     for member in follower, leader:
         assert member.terminate() == 0
-        install(member)
-        member.write_config()
+        use_this_build(member)
     start_in_a_hold(leader, follower)
 
     def all_seen():

@@ -1,12 +1,9 @@
 """No value in the lease row blocks all members permanently: the database refuses it, or `release` repairs
 it."""
 
-import subprocess
-
 import pymysql
 import pytest
 
-from members.released import SECOND
 from members.sidecars import wait_for
 from observers.observer import spans
 
@@ -128,8 +125,7 @@ def test_release_fixes_damaged_row(editable_lease, name):
     if editable_lease.group.lab.dialect != "mariadb":  # there no session can break a CHECK
         edit = edit.replace("ttl_ms = 0", "ttl_ms = 100").replace("mark = ", "hold_reason = ")
         repaired = repaired.removesuffix(", mark")
-    member, key = editable_lease.member, editable_lease.group.lease
-    editable_lease.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (key,))
+    member = editable_lease.member
     first = editable_lease.lead_once()
     editable_lease.edit(edit)
     member.start()
@@ -144,7 +140,7 @@ def test_release_fixes_damaged_row(editable_lease, name):
     wait_for("the next controller", lambda: len(spans(editable_lease.group)) == 2, 15)
     epoch = spans(editable_lease.group)[-1][2]
     assert first < epoch < 2000 and editable_lease.value("bad_columns", "damaged_leases") is None
-    assert editable_lease.value("epoch", "writer") == editable_lease.value("epoch", "epoch") == epoch
+    assert editable_lease.value("epoch", "epoch") == epoch
     assert (editable_lease.guard(first), editable_lease.guard(epoch)) == (1452, 0)
 
 
@@ -182,30 +178,13 @@ def test_counter_is_fixed_only_without_live_leader(editable_lease):
     assert editable_lease.lead() > first
 
 
-@pytest.mark.usefixtures("trigger_form")
-def test_database_refuses_damaging_edits(editable_lease):
-    high = [f"epoch = {epoch}, counter = counter + 1" for epoch in (2**61 + 1, LIMIT - 1, UINT64_MAX)]
-    forged = f"epoch = {LIMIT + 2**48 - 1}, counter = {2**48}, renewed_at = NOW()"
-    for edit in *high, forged, "name = 'other'":
-        with pytest.raises(pymysql.MySQLError, match="too high|cannot be renamed"):
-            editable_lease.node.query(
-                f"UPDATE galera_lease.lease SET {edit} WHERE name = %s", (editable_lease.group.lease,)
-            )
-    assert editable_lease.release().returncode == 3  # nothing to repair
-
-
 def test_release_fixes_damaged_epoch_table(editable_lease):
     """The row was set back by hand. No epoch in between may pass the guard afterwards."""
     editable_lease.edit("epoch = 7")
-    editable_lease.node.query(
-        "CALL galera_lease.allow_writer('app', %s, 'm1')", (editable_lease.group.lease,)
-    )
     editable_lease.edit(f"epoch = {UINT64_MAX}, holder = 'm1'")
-    editable_lease.node.query(f"UPDATE galera_lease.writer SET epoch = {UINT64_MAX} WHERE account = 'app'")
     editable_lease.edit("epoch = 7")
     assert "repaired: epoch" in editable_lease.release().stdout
     assert editable_lease.value("epoch") == editable_lease.value("epoch", "epoch") > 7
-    assert editable_lease.value("epoch", "writer") == 0
 
 
 def test_release_keeps_stop_and_retirement(editable_lease):
@@ -230,30 +209,4 @@ def test_init_restores_renamed_lease(editable_lease):
     )
     assert "run galera-lease init" in editable_lease.release().stderr
     editable_lease.group.init()
-    assert editable_lease.lead() > first
-
-
-@pytest.mark.slice
-@pytest.mark.mariadb_only("a released version")
-def test_damage_on_old_schema_needs_init(editable_lease):
-    member = editable_lease.member
-    editable_lease.node.query("DROP DATABASE galera_lease")
-    released = SECOND.tree() / "usr/local/bin/galera-lease"
-    subprocess.run(
-        [released, "init", "--config", member.config, "--socket", editable_lease.node.socket], check=True
-    )
-    editable_lease.node.query(
-        "INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
-        "VALUES (%s, 0, '', 'old', '2000-01-01')",
-        (editable_lease.group.lease,),
-    )
-    first = editable_lease.lead()
-    wait_for("its cleanup", lambda: editable_lease.value("SUM(what = 'old')", "event") == 0, 10)
-    member.terminate()
-    assert "event=database" not in member.log_text()
-    editable_lease.node.query(f"UPDATE galera_lease.lease SET epoch = {UINT64_MAX}")
-    refused = editable_lease.release()
-    assert refused.returncode == 1 and "do: galera-lease init --config" in refused.stderr, refused
-    editable_lease.group.init()
-    assert "repaired: epoch" in editable_lease.release().stdout
     assert editable_lease.lead() > first

@@ -8,8 +8,9 @@ from cluster.extra_servers import run_ok
 from cluster.replicas import NO_FILTER
 from database import dba_page
 from database.dba_page import leftovers, run_script
-from members import released, synced
-from members.mixed_versions import install, run_init
+from members import synced
+from members.member_steps import run_init
+from members.mixed_versions import use_release, use_this_build
 from members.sidecars import BINARY
 from members.terminal import run_on_terminal, unwrapped
 
@@ -44,13 +45,10 @@ def use_for_a_day(members, replicas):
     run_ok(first, "unhold")
     run_script(
         second.node,
-        f"""CREATE USER clerk@localhost; GRANT INSERT ON shop.* TO clerk@localhost;
-        USE shop; CREATE TABLE jobs (id SERIAL PRIMARY KEY); CREATE TABLE notes LIKE jobs;
+        """CREATE USER clerk@localhost; GRANT INSERT ON shop.* TO clerk@localhost;
+        USE shop; CREATE TABLE jobs (id SERIAL PRIMARY KEY);
         USE galera_lease; GRANT galera_lease_controller TO clerk@localhost;
-        SET DEFAULT ROLE galera_lease_controller FOR clerk@localhost;
-        CALL allow_writer('clerk', '{lease}', '{second.name}');
-        CALL protect_table('shop', 'jobs', '{lease}');
-        CALL protect_table('shop', 'notes', '{lease}'); CALL unprotect_table('shop', 'notes')""",
+        SET DEFAULT ROLE galera_lease_controller FOR clerk@localhost""",
     )
     run_script(
         second.node,
@@ -117,15 +115,13 @@ def test_step_repairs_the_replicas_that_need_it(members, replicas, way):
 
 @pytest.mark.slice
 @pytest.mark.parametrize("way", [run_init, run_printed_sql])
-def test_replicas_that_a_release_has_stopped_follow_the_upgrade(group, members, replicas, way):
+def test_replicas_follow_the_upgrade(group, members, replicas, way):
     replicas.start()
-    install(members[0], released.FIFTH)
-    run_init(members[0])
-    also = {"ignore-db=galera_lease": 1049, "wild-ignore-table=mysql.%": 1449}
-    assert replicas.stopped() == NEED_THE_STEP | also
     replicas.take_step()
+    use_release(members[0])
+    run_init(members[0])
     assert replicas.stopped() == {}
-    install(members[0])
+    use_this_build(members[0])
     way(members[0])
     assert replicas.stopped() == {}
     use_for_a_day(members, replicas)

@@ -341,7 +341,7 @@ def test_detail_is_restored_and_ends_with_its_version_or_member(pair):
     assert column(first, "last_start") == ("good", "never") and column(first, "kind", "outages") == ()
 
     second.terminate()
-    first.node.causal(f"UPDATE galera_lease.member SET sidecar = '0.3.0' {own} AND name = 'm2'")
+    first.node.causal(f"UPDATE galera_lease.member SET sidecar = '0.7.0' {own} AND name = 'm2'")
     assert column(first, "differs") == ("", "")
     assert json.loads(first.cli("list", "--json").stdout)["members"][1]["last_start"] is None
     assert first.cli("forget", "--member", "m2").returncode == 0

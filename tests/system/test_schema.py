@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from database.lease_forms import claim
+from database.claims import claim
 from database.sql_session import execute, login
 from faults.db_faults import DDL_COUNT, LatencyProbe
 from members.sidecars import wait_for
@@ -21,7 +21,7 @@ DAMAGE = {
     "ALTER TABLE galera_lease.member DROP COLUMN digest, DROP COLUMN http_port": "added COLUMN member.digest",
     "DROP INDEX request_unanswered ON galera_lease.request": "added INDEX request_unanswered",
     "DROP VIEW galera_lease.lease_and_epoch": "added VIEW lease_and_epoch",
-    "DROP FUNCTION galera_lease.file_drift": "added FUNCTION file_drift",
+    "DROP PROCEDURE galera_lease.move_epoch": "added PROCEDURE move_epoch",
     "DROP PROCEDURE galera_lease.hold": (
         "granted EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator"
     ),
@@ -35,11 +35,6 @@ DAMAGE = {
     ),
     "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 1 AS lease": "replaced VIEW leader",
     "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 1": "replaced PROCEDURE guard",
-}
-TRIGGER_DAMAGE = {
-    "DROP TRIGGER galera_lease.lease_moves_epoch": "added TRIGGER lease_moves_epoch",
-    "CREATE OR REPLACE TRIGGER galera_lease.lease_keeps_epoch BEFORE INSERT ON galera_lease.lease "
-    "FOR EACH ROW SET NEW.epoch = 1": "replaced TRIGGER lease_keeps_epoch",
 }
 
 
@@ -58,11 +53,11 @@ def initialized_member(group):
     group.init()  # all tests share the schema
 
 
-def test_init_repairs_damaged_objects(each_form, initialized_member, group, lab):
+def test_init_repairs_damaged_objects(initialized_member, group, lab):
     """init repairs and names each damaged object, with its dependencies. A second run finds nothing to do."""
     root = lab.nodes[0].connect()
     lease = execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'")
-    for damage, repair in (TRIGGER_DAMAGE if each_form == "triggers" else DAMAGE).items():
+    for damage, repair in DAMAGE.items():
         assert not isinstance(execute(root, damage), int), damage
         repairs = init(initialized_member)
         assert repair in repairs and len(repairs) <= 28, (damage, repairs)  # a role and its grants
@@ -119,31 +114,6 @@ def test_init_keeps_objects_of_later_revision(initialized_member, lab):
         execute(root, "DELETE FROM galera_lease.schema_code WHERE object IN ('VIEW alarms', 'SCHEMA')")
 
 
-@pytest.mark.mariadb_only("protect_table")
-def test_init_restores_rights_on_protected_tables(initialized_member, group, lab):
-    """The owner's rights were dropped too, so no account could write to the tables."""
-    root = lab.nodes[0].connect()
-    for sql in (
-        "CREATE DATABASE `it's ``app`",
-        "CREATE TABLE `it's ``app`.`a table` (id INT PRIMARY KEY) ENGINE=InnoDB",
-        f"CALL galera_lease.exempt_writer('root', '{group.lease}')",
-        f"CALL galera_lease.protect_table('it''s `app', 'a table', '{group.lease}')",
-        "INSERT INTO `it's ``app`.`a table` VALUES (1)",
-        "DROP USER galera_lease_owner@localhost",
-    ):
-        assert not isinstance(execute(root, sql), int), sql
-    try:
-        assert isinstance(execute(root, "INSERT INTO `it's ``app`.`a table` VALUES (2)"), int)
-        assert "granted TRIGGER ON `it's ``app`.`a table` TO galera_lease_owner@localhost" in init(
-            initialized_member
-        )
-        for node in lab.nodes:  # a new connection, because privileges are read at login
-            node.query(f"INSERT INTO `it's ``app`.`a table` VALUES ({10 + node.index})")
-        assert init(initialized_member) == []
-    finally:
-        execute(root, "DROP DATABASE `it's ``app`")
-
-
 @pytest.mark.slice
 def test_init_completes_dump_without_routines(group, lab):
     """By default, mariadb-dump omits routines."""
@@ -197,13 +167,14 @@ def test_init_names_all_missing_privileges(initialized_member, group, lab):
 def test_init_changes_nothing_without_privileges(initialized_member, group, lab):
     """The administrator has rights only on tables. init checks the rights before it changes anything."""
     root = lab.nodes[0].connect()
+    ((_, create_table),) = execute(root, "SHOW CREATE TABLE galera_lease.timer")
     (group.dir / "dba").write_text("secret\n")
     (group.dir / "dba").chmod(0o600)
     for sql in (
         "CREATE OR REPLACE USER dba3@localhost IDENTIFIED BY 'secret'",
         "GRANT SELECT ON mysql.* TO dba3@localhost",
         "GRANT ALL ON galera_lease.* TO dba3@localhost WITH GRANT OPTION",
-        "DROP TABLE galera_lease.writer",
+        "DROP TABLE galera_lease.timer",
         "CREATE OR REPLACE VIEW galera_lease.alarms AS SELECT 1 AS lease",
     ):
         assert not isinstance(execute(root, sql), int), sql
@@ -224,18 +195,14 @@ def test_init_changes_nothing_without_privileges(initialized_member, group, lab)
     done = initialized_member.cli(*arguments)
     assert done.returncode == 1 and f"it lacks {lacks}. Nothing was changed" in done.stderr, done.stderr
     assert execute(root, DDL_COUNT) == before
-    execute(
-        root,
-        "CREATE TABLE galera_lease.writer (lease VARCHAR(63), account VARCHAR(128), member VARCHAR(63), "
-        "epoch BIGINT, PRIMARY KEY (lease, account))",
-    )
+    assert execute(root, create_table.replace("`timer`", "galera_lease.timer", 1)) == ()
     done = initialized_member.cli(*arguments)  # the remaining difference does no harm
     assert done.returncode == 0 and f"schema: left as it is: this account lacks {lacks}\n" in done.stdout, (
         done.stdout + done.stderr
     )
-    execute(root, "DROP TABLE galera_lease.writer")
+    execute(root, "DROP TABLE galera_lease.timer")
     execute(root, "DROP USER dba3@localhost")
-    assert {"added TABLE writer", "replaced VIEW alarms"} <= set(init(initialized_member))
+    assert {"added TABLE timer", "replaced VIEW alarms"} <= set(init(initialized_member))
 
 
 DEFINERS_SQL = (

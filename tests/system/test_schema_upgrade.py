@@ -1,4 +1,4 @@
-"""init upgrades the schema of a release while that release works, on nodes with several appliers."""
+"""init upgrades the schema of the last release while that release works, on nodes with several appliers."""
 
 import collections
 import concurrent.futures
@@ -10,11 +10,11 @@ import threading
 
 import pytest
 
+from database.installed_schema import drop_schema
 from database.sql_session import DEADLOCK, SIGNAL, Session
 from faults.db_faults import global_variable
-from members import released
-from members.member_steps import start_follower, start_leader
-from members.mixed_versions import drop_schema, install, run_init
+from members.member_steps import run_init, start_follower, start_leader
+from members.mixed_versions import use_release
 from members.sidecars import wait_for
 from members.synced import add_member, mark_as_seed, wait_state, write, write_and_store
 
@@ -73,12 +73,10 @@ def crash_reports(lab):
     return "\n".join(log.partition("got signal")[2][:6000] for log in logs)
 
 
-@released.each((released.FIFTH, released.SIXTH, *released.LATEST_FORMS))
-def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab, release):
+def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab):
     members = leader, *followers = [add_member(group, index, ttl="10s") for index in (1, 2, 3)]
     for member in members:
-        install(member, release)
-        member.write_config()
+        use_release(member)
     drop_schema(leader.node)
     write(leader, "etc/a.cnf", "a=1\n")
     mark_as_seed(leader)
@@ -111,7 +109,7 @@ def test_upgrade_beside_released_sidecars_verbs_and_readers(group, lab, release)
             print(number, {name: dict(counts) for name, counts in results.items()})
             assert lab.is_complete(), crash_reports(lab)
             assert done.returncode == 0, done.stderr
-            assert ("schema: replaced" in done.stdout) == release.has_older_schema(), done.stdout
+            assert "schema: replaced" in done.stdout, done.stdout
     write_and_store(leader, "etc/b.cnf", "b=1\n")
     assert len(group.observer.spans()) == 1 and set(results.pop("guard")) == {"ok"}
     assert all("(error 1213)" in text or text == "ok" for text in results.pop("verbs"))

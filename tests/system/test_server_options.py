@@ -308,10 +308,10 @@ def test_init_lists_missing_privileges(start_cluster, group):
 
     server.query("SET GLOBAL log_bin_trust_function_creators = 0")
     server.query("GRANT SELECT ON mysql.* TO dbas")
-    server.query("DROP FUNCTION galera_lease.schema_objects")
+    server.query("DROP FUNCTION galera_lease.count_replication_filters")
     assert_refused("SUPER")
     server.query("GRANT SUPER ON *.* TO dbas")
-    assert "added FUNCTION schema_objects" in run_ok(member, *as_dba)
+    assert "added FUNCTION count_replication_filters" in run_ok(member, *as_dba)
 
 
 @pytest.mark.slice

@@ -7,7 +7,7 @@ import shlex
 
 import pytest
 
-from database.lease_forms import claim
+from database.claims import claim
 from database.sql_session import execute, login, signal_text
 from members.sidecars import ROOT, wait_for
 
@@ -376,34 +376,23 @@ DRIFT_CASES = [
 ]
 
 
-def test_file_drift_describes_differences(held_lease):
-    for own_digest, leader_digest, expected in DRIFT_CASES:
-        with held_lease.root.cursor() as cursor:
-            cursor.execute("SELECT galera_lease.file_drift(%s, %s)", (own_digest, leader_digest))
-            found = cursor.fetchone()[0]
-        assert len(found) == expected if isinstance(expected, int) else found == expected, (
-            own_digest,
-            leader_digest,
-        )
-
-
 @pytest.mark.slice
-def test_list_describes_drift_as_the_function_does(held_lease):
+def test_list_describes_drift(held_lease):
     member = held_lease.members[0]
     heartbeat = (
         "UPDATE galera_lease.member SET digest = IF(name = 'm2', %s, %s), heartbeat = heartbeat + 1, "
         "incarnation = 'a', seen_at = UTC_TIMESTAMP(3) WHERE lease = %s"
     )
-    for own_digest, leader_digest, _ in DRIFT_CASES:
+    for own_digest, leader_digest, expected in DRIFT_CASES:
         values = own_digest, leader_digest or "", held_lease.lease
-        ((expected,),) = member.node.query("SELECT galera_lease.file_drift(%s, %s)", values[:2])
         member.node.query(heartbeat, values)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             listed = pool.submit(member.cli, "list", "--json")
             while concurrent.futures.wait([listed], 0.1).not_done:
                 member.node.query(heartbeat, values)
         comment = json.loads(listed.result().stdout)["members"][1]["comment"]
-        assert comment == f"Accepting heartbeats. {expected}".strip()
+        found = comment.removeprefix("Accepting heartbeats.").strip()
+        assert expected == (len(found) if isinstance(expected, int) else found), values
 
 
 INJECTING_REASON = 'new" level=error event=lost kernel="'
@@ -494,8 +483,6 @@ def test_man_page_examples_run(group, lab):
         assert not isinstance(execute(root, sql), int), sql
     request = 0
     for sql in man_page_examples():
-        if "protect" in sql and lab.dialect != "mariadb":
-            continue
         got = execute(root, sql.replace("request_outcome(1)", f"request_outcome({request})"))
         assert not isinstance(got, int), (sql, got)
         if sql.startswith("CALL galera_lease.switchover"):

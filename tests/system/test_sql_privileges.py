@@ -3,7 +3,7 @@
 import pymysql
 import pytest
 
-from database.lease_forms import call_sql
+from database.claims import call_sql
 from database.sql_leases import ROLES
 from database.sql_session import execute, login
 
@@ -26,7 +26,6 @@ MATRIX = [
             "member",
             "request",
             "event",
-            "writer",
             "schema_version",
             "schema_code",
             "cluster",
@@ -41,7 +40,6 @@ MATRIX = [
             "lease",
             "epoch",
             "guard",
-            "writer",
             "member",
             "request",
             "schema_version",
@@ -52,7 +50,6 @@ MATRIX = [
     ],
     ("DELETE FROM galera_lease.event", "sidecar", TABLE_DENIED),
     ("UPDATE galera_lease.epoch SET epoch = 9", "", TABLE_DENIED),
-    ("UPDATE galera_lease.writer SET epoch = 9", "", TABLE_DENIED),
     ("UPDATE galera_lease.event SET what = ''", "", TABLE_DENIED),
     ("UPDATE galera_lease.lease SET counter = counter + 1", "sidecar", TABLE_DENIED),
     ("UPDATE galera_lease.lease SET claimed_nonce = NULL", "", (TABLE_DENIED, COLUMN_DENIED)),
@@ -72,7 +69,6 @@ MATRIX = [
     ("INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('x', 1000)", "", TABLE_DENIED),
     ("INSERT INTO galera_lease.epoch VALUES ('x', 1)", "", TABLE_DENIED),
     ("INSERT INTO galera_lease.guard VALUES ('1', 'x', 1)", "", TABLE_DENIED),
-    ("INSERT INTO galera_lease.writer VALUES ('x', 'x', 'x', 1)", "", TABLE_DENIED),
     (
         "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at) "
         "VALUES ('x', 'ack', 1, 'x', NOW())",
@@ -117,40 +113,28 @@ MATRIX = [
     ("CALL galera_lease.guard('{lease}', 7)", "controller", PROCEDURE_DENIED),
     ("CALL galera_lease.guard_row('{lease}', 7)", "", PROCEDURE_DENIED),
     ("CALL galera_lease.refuse_writes()", "", PROCEDURE_DENIED),
-    ("CALL galera_lease.guard_writer('{lease}')", "", PROCEDURE_DENIED),
-    ("CALL galera_lease.guard_account('{lease}')", "", PROCEDURE_DENIED),
-    ("CALL galera_lease.protection_ack('{lease}', 'x')", "", PROCEDURE_DENIED),
-    ("CALL galera_lease.write_receipt('{lease}')", "", PROCEDURE_DENIED),
     ("SELECT * FROM galera_lease.selftest", "reader operator sidecar", TABLE_DENIED),
     ("DELETE FROM galera_lease.selftest", "", TABLE_DENIED),
     ("DELETE FROM galera_lease.selftest_row", "sidecar", TABLE_DENIED),
     ("CALL galera_lease.prune_requests('{lease}', 90)", "sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.repair_version('{lease}')", "", PROCEDURE_DENIED),
-    ("CALL galera_lease.allow_writer('x', '{lease}', 'm1')", "", PROCEDURE_DENIED),
-    ("CALL galera_lease.exempt_writer('x', '{lease}')", "", PROCEDURE_DENIED),
-    ("CALL galera_lease.forget_writer('x', '{lease}')", "", PROCEDURE_DENIED),
-    ("CALL galera_lease.protect_table('x', 'x', '{lease}')", "", PROCEDURE_DENIED),
-    ("CALL galera_lease.unprotect_table('x', 'x')", "", PROCEDURE_DENIED),
-    ("SELECT galera_lease.schema_objects()", "reader operator sidecar", PROCEDURE_DENIED),
-    ("SELECT galera_lease.file_drift('?', '/a:1')", "reader operator sidecar", PROCEDURE_DENIED),
     ("CREATE TABLE galera_lease.x (i INT PRIMARY KEY)", "", TABLE_DENIED),
     ("DROP TABLE galera_lease.guard", "", TABLE_DENIED),
     ("TRUNCATE TABLE galera_lease.event", "", TABLE_DENIED),
     ("DROP PROCEDURE galera_lease.write_lease", "", PROCEDURE_DENIED),
     ("CREATE USER x", "", 1227),
 ]
-PRUNE = {"mariadb": "prune_receipts()", "mysql": "prune_history('{lease}', 90)"}
 
 
 @pytest.mark.ci
 def test_roles_have_exactly_their_privileges(held_lease, lab):
     wrong = []
-    prune = (f"CALL galera_lease.{PRUNE[lab.dialect]}", "sidecar", PROCEDURE_DENIED)
+    prune = ("CALL galera_lease.prune_history('{lease}', 90)", "sidecar", PROCEDURE_DENIED)
     request = execute(held_lease.root, f"CALL galera_lease.unhold('{held_lease.lease}')")[0][0]
     for role in ROLES:
         # The accounts were created on this node, so they exist here already.
         connection = login(lab.nodes[0], f"sql_{role}")
-        for sql, allowed, errors in [*MATRIX, prune]:
+        for sql, allowed, errors in MATRIX + [prune] * (lab.dialect == "mysql"):
             execute(connection, "START TRANSACTION")
             got = execute(connection, sql.format(lease=held_lease.lease, request=request))
             execute(connection, "ROLLBACK")

@@ -5,9 +5,7 @@ import time
 
 import pytest
 
-from members import released
 from members.member_steps import hook_script, start_follower, start_leader
-from members.mixed_versions import TTL_S, run_init, run_verb
 from members.sidecars import wait_for
 from observers.observer import wait_stopped, wait_watched
 
@@ -149,25 +147,3 @@ def test_retired_lease_waits_for_last_member(group, adoptable_controller):
     last.start()
     assert group.wait_leader(20) is last and last.status()["reason"] == "adopt" and controller.poll() is None
     assert json.loads(other.cli("list", "--json").stdout)["retired"] is None
-
-
-@pytest.mark.slice
-@released.each((released.FIRST, released.SECOND))
-@pytest.mark.mariadb_only("released sidecars")
-def test_old_sidecars_obey_stop(group, mixed_members):
-    old, new = mixed_members
-    run_init(old)
-    start_leader(old)
-    done = new.cli("stop", *REASON_ARGS)
-    assert done.returncode == 1 and "run galera-lease init --config" in done.stderr
-    run_init(new)
-    # The first release distrusts a server that is younger than the hold, and tests restart servers.
-    run_verb(old, "hold", "--for", "20s", "--reason", "disks")
-    assert "m1 runs an earlier version" in run_verb(new, "stop", *REASON_ARGS)
-    assert not group.observer.watched and "reason=step-down" in old.log_text()
-    run_init(old)
-    wait_for("a rejected claim", lambda: "the lease is stopped" in old.log_text(), 20)
-    time.sleep(1.5 * TTL_S)  # it gives up after a ttl, and begins again
-    assert len(group.observer.spans()) == 1 and "ALARM" not in new.cli("list").stdout
-    assert run_verb(new, "start").endswith("m1 leads with epoch 2\n")
-    wait_watched(group)

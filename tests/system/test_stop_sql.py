@@ -2,7 +2,7 @@
 
 import pytest
 
-from database.lease_forms import claim
+from database.claims import claim
 from database.sql_session import SIGNAL, execute, login, signal_text
 
 pytestmark = [pytest.mark.ci, pytest.mark.any_server]
@@ -60,7 +60,7 @@ class SidecarView:
 
 
 @pytest.fixture
-def sidecar_view(each_form, held_lease):
+def sidecar_view(held_lease):
     sidecar_view = SidecarView(held_lease)
     yield sidecar_view
     sidecar_view.db.close()
@@ -97,20 +97,13 @@ def test_start_with_hold_files_one_hold_or_changes_nothing(sidecar_view):
         rows = sidecar_view.rows("outcome, action, hold_ms, epoch", "request")
         return [row[1:] for row in rows if not row[0]]
 
-    def set_member(change):
-        sql = f"UPDATE galera_lease.member SET {change} WHERE lease = '{sidecar_view.name}' AND name = 'm2'"
-        assert execute(sidecar_view.root, sql) == ()
-
     assert "is not stopped" in refusal()
     sidecar_view.call("stop", "upgrade")
     assert "has not confirmed the stop" in refusal()
     assert sidecar_view.write("release")
     assert "start_with_hold: for how long?" in refusal("10m") and "give a reason" in refusal(reason=None)
-    set_member("sidecar = '0.5.0'")
-    assert "m2 runs a sidecar before 0.6.0" in refusal()
     assert open_requests() == [] and not sidecar_view.write("claim m1")
 
-    set_member("role = 'ended'")
     for seconds in 60, 90:
         assert sidecar_view.call("start_with_hold", seconds, "x")[0] == sidecar_view.rows("id", "request")[-1]
         assert open_requests() == [("hold", seconds * 1000, 0)]

@@ -9,9 +9,7 @@ from contextlib import closing
 
 import pytest
 
-from members import released
 from members.member_steps import hook_script, start_follower
-from members.mixed_versions import install
 from members.sidecars import BINARY, Raw, wait_for
 from members.synced import add_member, alarms, head, start_synced, tree, write
 from test_sync_verbs import content, damage_large_chunks, files
@@ -221,23 +219,3 @@ def test_partial_restore_ends_if_the_rest_cannot_be_stored(synced_pair):
     assert "etc/huge" in files(first, "restore", 1, *only(first, "a.cnf"), code=1)
     assert first.group.wait_leader() is first and not head(first)["restore_asked"]
     assert content(first) == "a=2\n" and (first.root / "etc/huge").exists()
-
-
-@pytest.mark.ci
-@released.each([released.FOURTH])
-def test_released_sidecar_does_not_take_a_part_for_the_whole(group, release):
-    """The request is made while that member is not listed."""
-    new, old = add_member(group, 1), add_member(group, 2)
-    install(old, release)
-    write(old, "etc/a.cnf", "a=1\n")
-    start_synced(old)
-    new.write_config()
-    write(old, "etc/a.cnf", "a=2\n")
-    write(old, "etc/state", "newest\n")
-    assert old.cli("stop", "--reason", "test").returncode == 0 and old.terminate() == 0
-    assert "m2 has version 0.3.0" in files(new, "restore", 1, *only(new, "a.cnf"), code=1)
-    assert new.cli("forget", old.name).returncode == 0
-    files(new, "restore", 1, *only(new, "a.cnf"))
-    start_follower(old)
-    assert old.cli("start").returncode == 0
-    assert texts(group.wait_leader()) == {"a.cnf": "a=2\n", "state": "newest\n"}

@@ -72,16 +72,6 @@ def test_first_paths_are_planned_or_refused(group):
     assert_refused(m, sync, 2, f'in {m.dir}/more, write: sync = ("/srv/a", "{group.root}/etc");')
     del m.options["priority"]
 
-    # A follower is listed only after its first heartbeat. Its own node has that row first.
-    old = group.add(2, priority=0)
-    start_follower(old)
-    listed = "SELECT sidecar FROM galera_lease.member WHERE lease = %s"
-    wait_for("its row", lambda: old.node.causal(listed, (group.lease,)), 10)
-    assert old.terminate() == 0
-    old.node.query("UPDATE galera_lease.member SET sidecar = '0.2.0' WHERE lease = %s", (group.lease,))
-    assert [row[0] for row in m.node.causal(listed, (group.lease,))] == ["0.2.0"]
-    assert_refused(m, sync, 1, "m2 has version 0.2.0")
-
 
 def test_second_host_needs_the_key_and_adds_no_path(group):
     first, second = add_member(group, 1), add_member(group, 2, paths=())

@@ -14,10 +14,8 @@ import pytest
 
 from faults.disks import reset_host
 from faults.freezer import freeze
-from members import released
 from members.member_http import HTTP_PORT, metrics
 from members.member_steps import start_follower
-from members.mixed_versions import install
 from members.sidecars import wait_for
 from members.synced import (
     add_member,
@@ -108,17 +106,6 @@ def test_snapshots_of_a_steady_writer_are_sound(group, kind, count):
     paused, took_s = pauses(m), time.monotonic() - began
     print(f"{kind}: {count} sound snapshots in {took_s:.0f} s; pauses: {paused}")
     assert paused["total_us"] - 2 * paused["max_us"] <= 0.05 * took_s * 1e6
-
-
-@pytest.mark.slice
-@pytest.mark.parametrize("kind", ["journal", "pair"])
-def test_the_same_writers_damage_snapshots_of_0_3_0(group, kind):
-    m = add_writer(group, 1, kind)
-    install(m, released.FOURTH)
-    start_writer(m)
-    damage = next(((n, v) for n, v in enumerate(judge_snapshots(m, 334), 1) if v != "ok"), None)
-    print(f"{kind}: the first damaged snapshot: {damage}")
-    assert damage
 
 
 @pytest.mark.parametrize(

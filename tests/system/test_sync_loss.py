@@ -264,26 +264,6 @@ def test_each_limit_warns_at_80_percent(pair):
 
 
 @pytest.mark.slice
-def test_older_schema_has_the_alarm_without_the_numbers(pair):
-    first, second = pair
-    first.node.query("ALTER TABLE galera_lease.event DROP COLUMN files_age_ms")
-    try:
-        ((view,),) = first.node.query(
-            "SELECT view_definition FROM information_schema.views WHERE table_name = 'files'"
-        )
-        first.node.query(f"CREATE OR REPLACE VIEW galera_lease.files AS {view.replace('bytes_per_day', 'x')}")
-        write_and_store(first, "etc/more", "")
-        wait_for("its read", lambda: "galera_lease_sync_daily_bytes" not in metrics(second), 10)
-        assert as_json(second, "list")["sync"]["bytes_per_day"] is None
-        assert "a day" not in second.cli("files").stdout
-        exceed_the_limit(first)
-        switch_to(second, "--force")
-        wait_for("the alarm", lambda: alarms(second, "files-old"), 10)
-    finally:
-        first.group.init()
-
-
-@pytest.mark.slice
 def test_loss_on_the_leader_grows_between_two_status_files(group):
     first, second = (add_member(group, n, ttl="20s", poll="2s", renew="2s") for n in (1, 2))
     write(first, "etc/state", "old\n")

@@ -174,9 +174,6 @@ def test_check_knows_what_sync_needs_of_the_database(group):
         report = assert_finding(only, "FAIL", "sync", "max_allowed_packet is 524288", where=str(node.socket))
         assert report.has_finding("FAIL", "rights", "EXECUTE on files_write")
         assert report.has_finding("FAIL", "schema", "VIEW files")
-        node.query("UPDATE galera_lease.schema_code SET revision = 9")
-        assert_finding(only, "FAIL", "sync", "too old", fix="init")
-        assert "sync" not in listed(only)
     finally:
         node.query(f"SET GLOBAL max_allowed_packet = {packet}")
         group.init()

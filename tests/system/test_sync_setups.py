@@ -1,4 +1,4 @@
-"""File sync (R18) with custom hooks, on a single server, in a write stall, and beside released sidecars."""
+"""File sync (R18) with custom hooks, on a single server, and in a write stall."""
 
 import random
 import time
@@ -7,9 +7,7 @@ import pytest
 
 from database.lease_row import wait_marked
 from faults import write_stall
-from members import released as releases
-from members.member_steps import hook_script, start_follower
-from members.mixed_versions import add_released, run_verb
+from members.member_steps import hook_script, run_verb
 from members.sidecars import wait_for
 from members.stall_steps import TTL, assert_undisturbed
 from members.synced import (
@@ -118,22 +116,3 @@ def test_switchover_into_a_long_write_stall_loses_nothing(group, lab, kind, seco
     assert tree(second) == tree(first)
     assert len(first.starts()) == 1 and alarms(first, "files-unstored") == []
     assert "keeps leading" not in first.log_text()
-
-
-@releases.each(releases.WITHOUT_SYNC)
-def test_released_sidecar_leads_only_after_files_off(group, release, released_tree):
-    new = add_member(group, 1)
-    old = add_released(group, 2, release, released_tree)
-    write(new, "etc/a.cnf", "a=1\n")
-    start_synced(new)
-    start_follower(old)
-    sql = "SELECT mark IS NULL FROM galera_lease.lease WHERE name = %s"
-    if release in releases.WITHOUT_PULSES:  # else the mark would reject its claim, too
-        wait_for("an unmarked row", lambda: new.node.query(sql, (group.lease,))[0][0], 15)
-    assert new.terminate() == 0
-    wait_for("the rejected claim", lambda: "from=acquiring to=follower" in old.log_text(), 20)
-    assert old.starts() == [] and old.process.poll() is None
-
-    run_verb(new, "files", "off", "--reason", "test")
-    assert group.wait_leader(30) is old
-    wait_for("its controller", old.starts, 10)

@@ -3,7 +3,7 @@
 import pytest
 from pymysql.constants.SERVER_STATUS import SERVER_STATUS_IN_TRANS
 
-from database.lease_forms import claim
+from database.claims import claim
 from database.sql_session import NO_REFERENCED_ROW, RECORD_CHANGED, SIGNAL, execute, login
 
 pytestmark = pytest.mark.any_server
@@ -98,7 +98,6 @@ def test_late_write_of_the_same_epoch_is_refused(store):
     assert store.write(prune="1,") == RECORD_CHANGED
 
 
-@pytest.mark.usefixtures("each_form")
 def test_open_head_rejects_claims_without_sync(store):
     assert store.claim(EPOCH + 1) == store.claim(EPOCH + 1, "m1") == store.claim(EPOCH) == SIGNAL
     assert store.claim(EPOCH, "m1") == (), "a resume"

@@ -8,9 +8,9 @@ import sys
 import pytest
 
 from cluster.certificates import Authority
+from database.installed_schema import drop_schema
 from members.check_report import CheckReport
 from members.member_steps import reload
-from members.mixed_versions import drop_schema
 from members.own_etc import enable
 from members.sidecars import BUILD, ROOT, UNUSED_PROGRAM, wait_for
 

@@ -122,25 +122,6 @@ def test_event_name_cannot_inject_sql(event_schema, tmp_path):
     assert second.query("SHOW TABLES FROM ev") == (("t",),)
 
 
-@pytest.mark.mariadb_only("protect_table")
-def test_init_escapes_table_name(group):
-    m = group.add(1)
-    group.init()
-    for sql in (
-        "CREATE DATABASE odd",
-        "CREATE TABLE odd.`a\x1b[2J` (id INT PRIMARY KEY)",
-        f"CALL galera_lease.exempt_writer('root', '{group.lease}')",
-        f"CALL galera_lease.protect_table('odd', 'a\x1b[2J', '{group.lease}')",
-        "REVOKE TRIGGER ON odd.`a\x1b[2J` FROM galera_lease_owner@localhost",
-    ):
-        m.node.query(sql)
-    try:
-        done = m.cli("init")
-        assert "granted TRIGGER ON `odd`.`a?[2J`" in done.stdout, repr(done.stdout + done.stderr)
-    finally:
-        m.node.query("DROP DATABASE odd")
-
-
 def test_published_remedy_is_that_members_word(group):
     """R22.7."""
     member, other = group.add(1), group.add(2)

@@ -8,19 +8,17 @@ import subprocess
 import pytest
 
 from database.backups import BACKUP_ACCOUNT, LOGINS
+from database.installed_schema import drop_schema
 from database.sql_session import Session
 from members import released
-from members.mixed_versions import drop_schema, install, run_init
+from members.member_steps import run_init
+from members.mixed_versions import RETIRED, use_release
+from members.sidecars import ROOT
 
 pytestmark = pytest.mark.any_server
 
 # Gives each view a row, except those about stalls.
 # Since 0.4.0
-NEW_COLUMNS = {
-    "member_detail": "proven_fence|conditions|command_identity|nodes",
-    "event": "request_origin|last_push",
-}
-NEW_GRANTS = re.compile(r"EXECUTE ON PROCEDURE| ON `galera_lease`\.`timer` ")
 ROWS = (
     "UPDATE lease SET sync = 1, renewed_at = '2020-01-01', holder = 'a' WHERE name = '{0}'",
     "INSERT INTO lease (name, ttl_ms, stopped_at) VALUES ('{0}.', 100, NOW())",
@@ -81,7 +79,7 @@ def test_no_view_needs_a_function_or_a_definer(root):
 def test_routines_read_views_only_by_text(root):
     """test_schema_upgrade.py has the crash that this prevents."""
     view = "|".join(name for (name,) in catalog(root, "table_name", "views"))
-    source = "".join(path.read_text() for path in sorted((released.ROOT / "sql").glob("*.sql")))
+    source = "".join(path.read_text() for path in sorted((ROOT / "sql").glob("*.sql")))
     routines = re.findall(r"(?ms)^(?:PROCEDURE|FUNCTION|TRIGGER) galera_lease\.(\w+)(.*?)\$\$", source)
     code = [(name, re.sub(r"--.*|'[^']*'", "", body)) for name, body in routines]
     assert len(code) >= len(catalog(root, "routine_name", "routines"))
@@ -200,12 +198,10 @@ def random_history(rng):
 
 
 @pytest.mark.ci
-@released.each((released.FIFTH, released.SIXTH, *released.LATEST_FORMS), in_ci=[released.LATEST])
-def test_upgrade_keeps_rows_and_privileges(group, lab, release):
+def test_upgrade_keeps_rows_and_privileges(group, lab):
     member = group.add(1)
     drop_schema(member.node)
-    install(member, release)
-    member.write_config()
+    use_release(member)
     run_init(member)
     root = Session(member.node)
     assert root("USE galera_lease", *(sql.format(group.lease) for sql in ROWS)) == ()
@@ -216,7 +212,7 @@ def test_upgrade_keeps_rows_and_privileges(group, lab, release):
         )
         assert root(f"INSERT INTO lease (name, ttl_ms, sync) VALUES ('h{seed}', 1000, {seed % 4 > 0})") == ()
         assert root(f"INSERT INTO event (lease, epoch, member, what, reason, at, alarm) VALUES {rows}") == ()
-    views = re.findall(r"GRANT SELECT ON galera_lease\.(\w+)", release.source("sql/80_roles.sql"))
+    views = re.findall(r"GRANT SELECT ON galera_lease\.(\w+)", released.source("sql/80_roles.sql"))
     views = set(views) & set(public_views(root))
     roles = "owner@localhost", "reader", "operator", "sidecar", "controller"
     root("SET timestamp = UNIX_TIMESTAMP() + 100")
@@ -226,7 +222,8 @@ def test_upgrade_keeps_rows_and_privileges(group, lab, release):
         found = {v: sorted(str(row[: widths[v]]) for row in root(f"SELECT * FROM {v}")) for v in views}
         found |= {role: set(root(f"SHOW GRANTS FOR galera_lease_{role}")) for role in roles}
         tables = catalog(root, "table_name", "tables", "table_type = 'BASE TABLE'")
-        return found | {name: root(f"SHOW CREATE TABLE {name}")[0][1].splitlines() for (name,) in tables}
+        kept = (name for (name,) in tables if not RETIRED.search(name))
+        return found | {name: root(f"SHOW CREATE TABLE {name}")[0][1].splitlines() for name in kept}
 
     run_init(member)  # it takes the old renewal for a restore, once
     before = state()
@@ -237,11 +234,7 @@ def test_upgrade_keeps_rows_and_privileges(group, lab, release):
     drop_schema(member.node)
     assert len(before["handovers"]) > 200
     for role in roles:
-        added = {grant for (grant,) in after[role] - before[role]}
-        assert before.pop(role) <= after[role] and all(map(NEW_GRANTS.search, added)), role
-    for name, columns in NEW_COLUMNS.items():
-        after[name] = [
-            line for line in after[name] if line in before[name] or not re.search(f"`({columns})`", line)
-        ]
+        kept = {grant for grant in before.pop(role) if not RETIRED.search(str(grant))}
+        assert kept <= after[role] and all("EXECUTE" in grant for (grant,) in after[role] - kept), role
     for name, rows in before.items():
         assert sorted(set(after[name]) ^ set(rows)) == [] and len(after[name]) == len(rows), name

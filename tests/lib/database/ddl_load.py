@@ -11,7 +11,7 @@ import threading
 
 import pymysql
 
-from database.lease_forms import rehearsal_sql
+from database.claims import rehearsal_sql
 from database.sql_session import NO_REFERENCED_ROW, Session
 from members.synced import write
 
@@ -34,9 +34,6 @@ VERBS = (
     "kill",
 )
 CALLS = (
-    "CALL allow_writer('app', '{0}', 'm1')",
-    "CALL exempt_writer('dba', '{0}')",
-    "CALL forget_writer('dba', '{0}')",
     "REPLACE INTO member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, role) "
     "VALUES ('{0}', 'gone', '', 1, 0, UTC_TIMESTAMP(), 'ended')",
     "CALL forget_member('{0}', 'gone', '')",

@@ -2,7 +2,7 @@
 
 import pytest
 
-from database.lease_forms import claim
+from database.claims import claim
 from database.sql_session import Session, execute
 from faults.db_faults import CREATE_LOCK_TARGET
 from members.sidecars import wait_for
@@ -13,8 +13,6 @@ APP_SCHEMA = (
     "CREATE TABLE IF NOT EXISTS app.work (id BIGINT AUTO_INCREMENT PRIMARY KEY, lease VARCHAR(63), "
     "epoch BIGINT, what VARCHAR(63)) ENGINE=InnoDB",
     "CREATE TABLE IF NOT EXISTS app.job (id INT PRIMARY KEY, v INT) ENGINE=InnoDB",
-    "CREATE USER IF NOT EXISTS cmon_m1@'%', cmon_m2@'%', unlisted@'%', exempted@'%'",
-    "GRANT ALL ON app.* TO cmon_m1@'%', cmon_m2@'%', unlisted@'%', exempted@'%'",
 )
 
 
@@ -43,6 +41,12 @@ class GuardedLease:
     def guard_sql(self, epoch):
         return f"CALL galera_lease.guard('{self.name}', {epoch})"
 
+    def guard_jobs(self):
+        """Adds a user's trigger to app.job, whose column v is then the writer's epoch."""
+        trigger = "CREATE TRIGGER app.own BEFORE INSERT ON app.job FOR EACH ROW " + self.guard_sql("NEW.v")
+        assert self.root[0](trigger) == ()
+        self.wait_applied()
+
     def work_sql(self, epoch, what):
         return f"INSERT INTO app.work (lease, epoch, what) VALUES ('{self.name}', {epoch}, '{what}')"
 
@@ -64,7 +68,7 @@ def lease(group, lab):
     group.add(1)
     group.init()
     for sql in APP_SCHEMA:
-        lab.nodes[0].query(sql.replace("%", "%%"), ())
+        lab.nodes[0].query(sql)
     lab.nodes[0].query("CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT) ENGINE=InnoDB")
     lease = GuardedLease(group, lab)
     lease.claim(1, "m2")
@@ -72,20 +76,6 @@ def lease(group, lab):
     yield lease
     for root in lease.root:
         root.connection.close()
-
-
-@pytest.fixture
-def protected_lease(lease, lab):
-    """Protects app.job. The controllers of m1 and m2 may write to it without knowing an epoch; m2 leads."""
-    for user, member in (("cmon_m1", "m1"), ("cmon_m2", "m2")):
-        assert lease.root[0](f"CALL galera_lease.allow_writer('{user}', '{lease.name}', '{member}')") == ()
-    assert lease.root[0](f"CALL galera_lease.protect_table('app', 'job', '{lease.name}')") == ()
-    lease.wait_applied()
-    yield lease
-    assert lease.root[0]("CALL galera_lease.unprotect_table('app', 'job')") == ()
-    assert lease.root[0](
-        "SELECT COUNT(*) FROM information_schema.triggers WHERE event_object_table = 'job'"
-    ) == ((0,),)
 
 
 @pytest.fixture

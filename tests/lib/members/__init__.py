@@ -1,1 +1,1 @@
-"""Runs the product: sidecars, verbs and hooks, of this build and of earlier releases."""
+"""Runs the product: sidecars, verbs and hooks, of this build and of the last release."""

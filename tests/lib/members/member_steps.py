@@ -3,6 +3,7 @@
 import pathlib
 import shutil
 import signal
+import subprocess
 import time
 
 from members.sidecars import TICKER, wait_for
@@ -16,6 +17,23 @@ def write_script(path, text):
 
 def hook_script(member, name, text):
     return write_script(member.dir / name, text)
+
+
+def run_verb(member, *args):
+    """The verb must succeed. Returns all that it has printed."""
+    done = subprocess.run(
+        [*member.prefix, member.binary, *args, "--config", member.config],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=90,
+    )
+    assert done.returncode == 0, done.stdout
+    return done.stdout
+
+
+def run_init(member, *flags):
+    return run_verb(member, "init", "--socket", member.node.socket, *flags)
 
 
 def reload(member, **options):

@@ -1,37 +1,46 @@
-"""Members of an earlier release beside members of this build."""
+"""Members of the last release beside members of this build."""
 
+import os
 import re
 import shutil
 import subprocess
 
 import pytest
 
-from database.lease_forms import form_of, use_form_of
-from members import released as releases
+from database.installed_schema import drop_schema
+from members import released
 from members.sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC
 
 PREFIX = "usr/local/libexec/galera-lease"
 TTL_S = 10
+# The tables and routines that the release has, and that this build's init drops.
+RETIRED = re.compile(
+    r"\b(writer|protection|guard_receipt|(allow|exempt|forget|guard)_writer|(un)?protect_table|protection_ack"
+    r"|count_unacked_tables|add_exempt_epoch|guard_(account|exempt)|write_receipt|prune_receipts"
+    r"|schema_objects|read_table_times|file_drift|backlog|pulse_age_ms|shared_now"
+    r"|(first|stop|previous_leader)_event|require_plain_form)\b"
+)
 
 
-@pytest.fixture(params=releases.cases(in_ci=(releases.FIRST, releases.LATEST)))
-def release(request):
-    return request.param
-
-
-@pytest.fixture
-def released_tree(release):
-    return release.tree()
+def installed(directory):
+    """Installs this build into DIRECTORY, once."""
+    if not directory.exists():
+        subprocess.run(
+            ["meson", "install", "-C", BUILD, "--no-rebuild", "--quiet"],
+            env=os.environ | {"DESTDIR": str(directory)},  # the meson of Debian 11 has no option for it
+            check=True,
+        )
+    return directory
 
 
 @pytest.fixture
 def current_tree(tmp_path):
-    return releases.installed(BUILD, tmp_path / "root")
+    return installed(tmp_path / "root")
 
 
-def sample_config(member, release):
+def sample_config(member):
     """The release's sample configuration, with the settings that every user must change, and a fixed ttl."""
-    text = release.source("packaging/galera-lease.conf.sample")
+    text = released.source("packaging/galera-lease.conf.sample")
     nodes = [member.node, *(n for n in member.group.lab.nodes if n is not member.node)]
     values = {
         "name": f'"{member.group.lease}"',
@@ -60,61 +69,35 @@ def install_tree(member, root):
     member.binary = root / "usr/local/bin/galera-lease"
 
 
-def install(member, release=None):
-    """The next start runs RELEASE, or this build."""
-    if release and not any(m.process for m in member.group.members):
-        use_form_of(member.group, release)
-    libexec = release.tree() / PREFIX if release else LIBEXEC
-    member.binary = release.tree() / "usr/local/bin/galera-lease" if release else BINARY
-    member.options["libexec_dir"] = str(libexec)
-    member.hook = dict.fromkeys(member.hook, str((libexec / "hooks" if release else HOOK_DIR) / "process"))
+def _use(member, binary, libexec, hooks):
+    member.binary, member.options["libexec_dir"] = binary, str(libexec)
+    member.hook = dict.fromkeys(member.hook, str(hooks / "process"))
     member.trace, member.ignore_stalls = None, True  # both would come from two builds
+    member.write_config()
 
 
-def add_released(group, index, release, root):
-    use_form_of(group, release)
+def use_release(member):
+    """Its verbs and its next start run the release."""
+    _use(member, released.program(), released.tree() / PREFIX, released.tree() / PREFIX / "hooks")
+
+
+def use_this_build(member):
+    _use(member, BINARY, LIBEXEC, HOOK_DIR)
+
+
+def add_with_sample_config(group, index, root):
     member = group.add(index)
     member.trace = None  # only the build that wrote a trace can replay it
     member.ignore_stalls = True  # its stall times come from two builds
     member.write_config()  # this also writes process.conf
-    member.config.write_text(sample_config(member, release))
+    member.config.write_text(sample_config(member))
     member.write_config = lambda: None
     install_tree(member, root)
     return member
 
 
-def run_verb(member, *args):
-    done = subprocess.run(
-        [*member.prefix, member.binary, *args, "--config", member.config],
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=90,
-    )
-    assert done.returncode == 0, done.stdout
-    return done.stdout
-
-
-def run_init(member):
-    """Only a first installation gets the group's flags, and only from a build that knows them."""
-    too_old = any(f"/released-{r.commit}/" in str(member.binary) for r in releases.WITHOUT_PLAIN)
-    installs = member.group.init_flags and not too_old and not form_of(member.node)
-    return run_verb(
-        member, "init", "--socket", member.node.socket, *(member.group.init_flags if installs else ())
-    )
-
-
-def drop_schema(node):
-    node.query_retry("DROP DATABASE IF EXISTS galera_lease")
-    for account in (
-        "USER IF EXISTS galera_lease_owner@localhost",
-        *(f"ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")),
-    ):
-        node.query_retry(f"DROP {account}")
-
-
 @pytest.fixture
-def mixed_members(group, lab, release, released_tree, current_tree):
+def mixed_members(group, lab, current_tree):
     """A released member and a new one. Neither runs, and there is no schema."""
     drop_schema(lab.nodes[0])
-    return add_released(group, 1, release, released_tree), add_released(group, 2, release, current_tree)
+    return add_with_sample_config(group, 1, released.tree()), add_with_sample_config(group, 2, current_tree)

@@ -272,7 +272,6 @@ class Group:
         (directory / "password").write_text("secret\n")
         (directory / "password").chmod(0o600)
         self.members = []
-        self.init_flags = ()
         self.replayed = None
 
     def add(self, index, **options):
@@ -289,7 +288,7 @@ class Group:
     def init(self):
         first = self.members[0]
         first.write_config()
-        done = first.cli("init", "--socket", str(first.node.socket), *self.init_flags)
+        done = first.cli("init", "--socket", str(first.node.socket))
         assert done.returncode == 0, done.stderr
         return self
 

@@ -1,0 +1,44 @@
+"""What a server has of our schema, and its removal."""
+
+from members.sidecars import ROOT
+
+REVISION = int((ROOT / "sql/revisions").read_text().split()[-2])
+LAYOUT_FACTS = """SELECT
+    (SELECT COUNT(*) FROM information_schema.columns WHERE table_schema = 'galera_lease'
+     AND table_name = 'lease' AND column_name IN ('nonce', 'claimed_nonce')),
+    (SELECT COUNT(*) FROM information_schema.triggers WHERE event_object_schema = 'galera_lease'
+     AND event_object_table = 'lease')
+    + (SELECT COUNT(*) FROM information_schema.key_column_usage WHERE table_schema = 'galera_lease'
+       AND table_name IN ('epoch', 'request', 'writer') AND referenced_table_name = 'lease')"""
+
+
+def form_of(node):
+    """Whether the lease table is plain, or still has what a release has put on it (R31). None: no table."""
+    ((columns, old_parts),) = node.causal(LAYOUT_FACTS)
+    return (None, "triggers", "mixed" if old_parts else "plain")[columns]
+
+
+def revision_of(node):
+    """None if the schema has none."""
+    if not node.causal(
+        "SELECT 1 FROM information_schema.tables "
+        "WHERE table_schema = 'galera_lease' AND table_name = 'schema_code'"
+    ):
+        return None
+    return node.causal("SELECT MAX(revision) FROM galera_lease.schema_code WHERE object = 'SCHEMA'")[0][0]
+
+
+def drop_unless_current(node):
+    """Tests share the cluster. None may meet the schema of a release that an earlier test has left."""
+    form = form_of(node)
+    if form and (form, revision_of(node)) != ("plain", REVISION):
+        node.query_retry("DROP DATABASE IF EXISTS galera_lease")
+
+
+def drop_schema(node):
+    node.query_retry("DROP DATABASE IF EXISTS galera_lease")
+    for account in (
+        "USER IF EXISTS galera_lease_owner@localhost",
+        *(f"ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")),
+    ):
+        node.query_retry(f"DROP {account}")
