@@ -20,6 +20,7 @@
 #include "util/utf8.h"
 
 #define LINE_MAX_BYTES 2048
+#define HOOK_TEXT_SIZE (LINE_MAX_BYTES - 400) /* the rest is for the names of lease, hook and step */
 
 static const char *const level_names[] = {"error", "warning", "info", "debug"};
 static atomic_int max_level = LOG_LEVEL_INFO;
@@ -94,22 +95,22 @@ static bool write_to_stderr(enum log_level level, const char *event, const char 
  * Falls back to stderr if the backend fails. In a container the journal's socket may queue only ten entries,
  * so the rest of a burst reaches the journal through stderr.
  */
-static bool write_entry(enum log_level level, const char *event, const char *message)
+static bool write_entry(enum log_level level, const char *event, const char *message, const char *fields)
 {
-    return (backend && backend(level, event, message)) || write_to_stderr(level, event, message);
+    return (backend && backend(level, event, message, fields)) || write_to_stderr(level, event, message);
 }
 
 /* A log that cannot be written must not stop the lease. So lost lines are only counted. */
-static void deliver(enum log_level level, const char *event, const char *message)
+static void deliver(enum log_level level, const char *event, const char *message, const char *fields)
 {
     unsigned missing = atomic_exchange(&lost_lines, 0);
     char notice[96];
 
     snprintf(notice, sizeof notice, "lines=%u msg=\"The log could not be written, and lines were lost\"",
              missing);
-    if (missing > 0 && !write_entry(LOG_LEVEL_WARNING, "log-lost", notice))
+    if (missing > 0 && !write_entry(LOG_LEVEL_WARNING, "log-lost", notice, ""))
         atomic_fetch_add(&lost_lines, missing + 1);
-    else if (!write_entry(level, event, message))
+    else if (!write_entry(level, event, message, fields))
         atomic_fetch_add(&lost_lines, 1);
 }
 
@@ -131,7 +132,22 @@ void log_emit(enum log_level level, const char *event, const char *msg, const ch
     va_end(args);
     strcat(message, suffix);
     utf8_sanitise(message);
-    deliver(level, event, message);
+    deliver(level, event, message, "");
+}
+
+void log_hook_output(enum log_level level, const char *lease, const char *hook, const char *step,
+                     const char *line)
+{
+    char message[LINE_MAX_BYTES], fields[LINE_MAX_BYTES], text[HOOK_TEXT_SIZE];
+
+    if ((int)level > max_level)
+        return;
+    snprintf(message, sizeof message, "lease=%s hook=%s step=%s line=%s msg=\"The hook printed a line\"",
+             lease, hook, step, log_quote(line, text, sizeof text));
+    utf8_sanitise(message);
+    utf8_copy(text, sizeof text, line);
+    snprintf(fields, sizeof fields, JOURNAL_HOOK_FIELD "=%s\n" JOURNAL_LINE_FIELD "=%s\n", hook, text);
+    deliver(level, "hook-output", message, fields);
 }
 
 const char *log_quote(const char *text, char *buf, size_t size)
@@ -160,7 +176,7 @@ const char *log_quote(const char *text, char *buf, size_t size)
 
 /* ------------------------------------------------------------------ the journal */
 
-#define ENTRY_MAX 4096 /* room for a message of LINE_MAX_BYTES, and the other fields */
+#define ENTRY_MAX (2 * LINE_MAX_BYTES + 512) /* room for a message, its own fields, and the common ones */
 
 static char lease_name[64];
 static struct sockaddr_un journal_address = {.sun_family = AF_UNIX};
@@ -170,14 +186,14 @@ static int journal_fd = -1;
  * The journal takes one field per line; log_emit() has replaced any newline in @message. The socket is not
  * connected, so it still works after a restart of the journal.
  */
-static bool send_to_journal(enum log_level level, const char *event, const char *message)
+static bool send_to_journal(enum log_level level, const char *event, const char *message, const char *fields)
 {
     static const int priorities[] = {3, 4, 6, 7};
     char entry[ENTRY_MAX];
     int n = snprintf(entry, sizeof entry,
                      "MESSAGE=%s %s\nPRIORITY=%d\nSYSLOG_IDENTIFIER=galera-lease\nGALERA_LEASE_NAME=%s\n"
-                     "GALERA_LEASE_EVENT=%s\n",
-                     event, message, priorities[level], lease_name, event);
+                     "GALERA_LEASE_EVENT=%s\n%s",
+                     event, message, priorities[level], lease_name, event, fields);
 
     return n < (int)sizeof entry && sendto(journal_fd, entry, (size_t)n, MSG_DONTWAIT | MSG_NOSIGNAL,
                                            (struct sockaddr *)&journal_address, sizeof journal_address) == n;

@@ -15,8 +15,12 @@
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
-/* Gets the finished message, without time and level. False: it goes to stderr instead. */
-typedef bool (*log_backend_fn)(enum log_level level, const char *event, const char *message);
+/*
+ * Gets the finished message, without time and level. @fields has lines of the form NAME=value, for the
+ * journal. False: the message goes to stderr instead.
+ */
+typedef bool (*log_backend_fn)(enum log_level level, const char *event, const char *message,
+                               const char *fields);
 
 void log_set_level(enum log_level level);     /* any time, any thread */
 bool log_set_level_by_name(const char *name); /* "error", "warning", "info" or "debug"; false: none of them */
@@ -31,6 +35,10 @@ void log_set_nonblocking(void);
 
 void log_emit(enum log_level level, const char *event, const char *msg, const char *hint, const char *format,
               ...) __attribute__((format(printf, 5, 6)));
+
+/* A line that a hook has printed. The journal also gets @hook and @line in fields of their own. */
+void log_hook_output(enum log_level level, const char *lease, const char *hook, const char *step,
+                     const char *line);
 
 /* @text with quotes around it and everything unprintable replaced, in @buf; returns @buf. */
 const char *log_quote(const char *text, char *buf, size_t size);
@@ -56,6 +64,8 @@ const char *log_quote(const char *text, char *buf, size_t size);
 
 #define JOURNAL_SOCKET        "/run/systemd/journal/socket"
 #define JOURNAL_STREAM_SOCKET "/run/systemd/journal/stdout"
+#define JOURNAL_HOOK_FIELD    "GALERA_LEASE_HOOK"
+#define JOURNAL_LINE_FIELD    "GALERA_LEASE_LINE"
 
 bool journal_is_used(void);
 

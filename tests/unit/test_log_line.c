@@ -12,11 +12,22 @@
 static char logged[4096];
 static unsigned emitted;
 
-static bool capture_line(enum log_level level, const char *event, const char *message)
+static bool capture_line(enum log_level level, const char *event, const char *message, const char *fields)
 {
-    snprintf(logged, sizeof logged, "%d %s %s", (int)level, event, message);
+    snprintf(logged, sizeof logged, "%d %s %s%s", (int)level, event, message, fields);
     emitted++;
     return true;
+}
+
+static void test_hook_output_has_fields_without_quotes(void **state)
+{
+    (void)state;
+    log_set_backend(capture_line);
+    log_hook_output(LOG_LEVEL_ERROR, "a", "demote", "stop", "no \"x\"\nA=b");
+    log_set_backend(NULL);
+    assert_string_equal(logged, "0 hook-output lease=a hook=demote step=stop line=\"no \\\"x\\\"?A=b\" "
+                                "msg=\"The hook printed a line\""
+                                "GALERA_LEASE_HOOK=demote\nGALERA_LEASE_LINE=no \"x\"?A=b\n");
 }
 
 static void test_log_line_is_sanitised_and_filtered(void **state)
@@ -42,6 +53,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_log_line_is_sanitised_and_filtered),
+        cmocka_unit_test(test_hook_output_has_fields_without_quotes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <systemd/sd-journal.h>
 
 #include "cli/inspect/hook_lint.h"
 #include "cli/inspect/hook_probe.h"
@@ -16,13 +17,14 @@
 #include "controller/command.h"
 #include "controller/hook/hook.h"
 #include "controller/proc/pidref.h"
+#include "controller/systemd/unit_name.h"
 #include "lease/state/adoption.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
+#include "util/log.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
-#include "util/subprocess.h"
 #include "util/utf8.h"
 #include "util/wait.h"
 #include "util/wordlist.h"
@@ -33,111 +35,124 @@
 #define CLAIM_NS        (2 * LEASE_NS_PER_S) /* for a member that need not be the one to claim */
 #define READ_TIMEOUT_NS (5 * LEASE_NS_PER_S)
 
-#define LINES_MAX   10
-#define ENTRIES_MAX 200
-#define ENTRY_SIZE  2048
-#define TIMEOUT_MS  5000
-#define FIELD       " line=\""
+#define LINES_MAX       10
+#define LINE_SIZE       2048
+#define ENTRIES_MAX     200
+#define JOURNAL_REST_NS (300 * NS_PER_MS) /* journald announces its writes every 250 ms */
+#define JOURNAL_WAIT_NS LEASE_NS_PER_S
 
 /* ---------------------------------------------------------------- the scripts' output */
 
 /* What the user's scripts have printed. Only this host has it, because it may hold secrets. */
 
-/* Undoes log_quote(), in place. */
-static const char *unquote(char *text)
-{
-    char *to = text;
-
-    for (const char *from = text; *from && *from != '"'; from++) {
-        from += *from == '\\' && from[1];
-        *to++ = *from;
-    }
-    *to = '\0';
-    utf8_sanitise(text);
-    return text;
-}
-
-/* NULL: it is a line of another hook, or one of ours. */
-static const char *extract_line(char *entry, enum hook_kind hook)
-{
-    char *field = strstr(entry, FIELD);
-
-    if (!field)
-        return NULL;
-    *field = '\0';
-    const char *line = unquote(field + strlen(FIELD));
-    bool is_other = strstr(entry, " hook=") && !strstr(entry, FORMAT(32, " hook=%s ", hook_kind_name(hook)));
-
-    return is_other || starts_with(line, SCRIPTS_NOTICE) || strstr(line, SCRIPTS_STALE_PID_FILE) ? NULL
-                                                                                                 : line;
-}
-
 struct last_lines {
     size_t count;
-    const char *list[LINES_MAX]; /* the newest first */
-    char text[LINES_MAX * ENTRY_SIZE], journal[ENTRIES_MAX * ENTRY_SIZE];
+    char list[LINES_MAX][LINE_SIZE]; /* the newest first */
 };
 
 /* Each retry repeats the lines. */
-static void add_line(struct last_lines *lines, const char *line)
+static void add_line(struct last_lines *lines, const char *text)
 {
+    char line[LINE_SIZE];
+
+    utf8_copy(line, sizeof line, text);
     for (size_t i = 0; i < lines->count; i++)
         if (strcmp(lines->list[i], line) == 0)
             return;
-    if (lines->count < LINES_MAX)
-        lines->list[lines->count++] = line;
+    if (line[0] && lines->count < LINES_MAX)
+        strcpy(lines->list[lines->count++], line);
 }
 
-/* Reads the entries that @matches selects, from @since_ms of the wall clock on. The newest is first. */
-static void query_journal(const char *matches, uint64_t since_ms, char *ret, size_t size)
+static void add_match(sd_journal *journal, const char *field, const char *value)
 {
-    subprocess_capture("journalctl --sync", TIMEOUT_MS, ret, size);
-    subprocess_capture(FORMAT(PATH_MAX,
-                              "journalctl -q -o cat --reverse -n %d --since @%" PRIu64 ".%03" PRIu64 " %s",
-                              ENTRIES_MAX, since_ms / 1000, since_ms % 1000, matches),
-                       TIMEOUT_MS, ret, size);
+    sd_journal_add_match(journal, FORMAT(PATH_MAX, "%s=%s", field, value), 0);
+}
+
+/* What the units have printed, and what systemd has said about them. */
+static void match_units(sd_journal *journal, const char *units)
+{
+    WORDLIST_FOREACH (unit, units) {
+        add_match(journal, unit_name_has_type(unit.word, "slice") ? "_SYSTEMD_SLICE" : "_SYSTEMD_UNIT",
+                  unit.word);
+        sd_journal_add_disjunction(journal);
+        add_match(journal, "_PID", "1");
+        add_match(journal, "UNIT", unit.word);
+        sd_journal_add_disjunction(journal);
+    }
+}
+
+static bool is_our_notice(const char *field, const char *line)
+{
+    return strcmp(field, JOURNAL_LINE_FIELD) == 0 &&
+           (starts_with(line, SCRIPTS_NOTICE) || strstr(line, SCRIPTS_STALE_PID_FILE));
+}
+
+/* Adds the @field of each matching entry, back to @since_ms of the wall clock. */
+static void read_journal(sd_journal *journal, const char *field, uint64_t since_ms, struct last_lines *ret)
+{
+    size_t name_size = strlen(field) + 1, size;
+    const void *data;
+    uint64_t at_us;
+
+    sd_journal_seek_tail(journal);
+    for (int i = 0; i < ENTRIES_MAX && sd_journal_previous(journal) > 0; i++) {
+        if (sd_journal_get_realtime_usec(journal, &at_us) < 0 || at_us / 1000 < since_ms)
+            break;
+        if (sd_journal_get_data(journal, field, &data, &size) < 0)
+            continue;
+        const char *line = FORMAT(LINE_SIZE, "%.*s", (int)(size - name_size), (const char *)data + name_size);
+
+        if (!is_our_notice(field, line))
+            add_line(ret, line);
+    }
+}
+
+/* The last lines may still be in the journal's queue. So this waits a little for its files to rest. */
+static sd_journal *open_journal(void)
+{
+    uint64_t end_ns = clocks_boot_ns() + JOURNAL_WAIT_NS;
+    sd_journal *journal;
+
+    if (sd_journal_open(&journal, SD_JOURNAL_LOCAL_ONLY) < 0)
+        return NULL;
+    while (clocks_boot_ns() < end_ns && sd_journal_wait(journal, JOURNAL_REST_NS / 1000) > SD_JOURNAL_NOP)
+        continue;
+    return journal;
 }
 
 static void read_hook_lines(const struct enable_hooks *h, enum hook_kind hook, struct last_lines *ret)
 {
-    query_journal(FORMAT(PATH_MAX, "_SYSTEMD_UNIT=galera-lease@%s.service GALERA_LEASE_EVENT=hook-output",
-                         h->config->name),
-                  h->began_ms, ret->journal, sizeof ret->journal);
-    for (char *rest = ret->journal, *entry; (entry = strsep(&rest, "\n"));) {
-        const char *line = extract_line(entry, hook);
+    _cleanup_(sd_journal_closep) sd_journal *journal = open_journal();
 
-        if (line)
-            add_line(ret, line);
-    }
+    if (!journal)
+        return;
+    add_match(journal, "_SYSTEMD_UNIT", FORMAT(PATH_MAX, "galera-lease@%s.service", h->config->name));
+    add_match(journal, JOURNAL_HOOK_FIELD, hook_kind_name(hook));
+    read_journal(journal, JOURNAL_LINE_FIELD, h->began_ms, ret);
 }
 
-static void read_unit_lines(const struct enable_hooks *h, const char *units, struct last_lines *ret)
+static void read_unit_lines(const struct enable_hooks *h, struct last_lines *ret)
 {
-    query_journal(units, h->began_ms, ret->journal, sizeof ret->journal);
-    for (char *rest = ret->journal, *line; (line = strsep(&rest, "\n"));) {
-        utf8_sanitise(line);
-        if (line[0])
-            add_line(ret, line);
-    }
+    _cleanup_(sd_journal_closep) sd_journal *journal = open_journal();
+
+    if (!journal)
+        return;
+    match_units(journal, h->config->controller_unit);
+    read_journal(journal, "MESSAGE", h->began_ms, ret);
 }
 
 /* Skips a log that only an earlier start has written. */
 static void read_log(const char *path, uint64_t since_ms, struct last_lines *ret)
 {
+    char text[LINES_MAX * LINE_SIZE];
     struct stat st;
 
     if (stat(path, &st) < 0 || (uint64_t)st.st_mtime < since_ms / 1000)
         return;
-    fsio_read_end(path, ret->text, sizeof ret->text);
-    for (size_t end = strlen(ret->text); end > 0;) {
-        char *newline = memrchr(ret->text, '\n', end), *line = newline ? newline + 1 : ret->text;
-
-        ret->text[end] = '\0';
-        end = newline ? (size_t)(newline - ret->text) : 0;
-        utf8_sanitise(line);
-        if (line[0])
-            add_line(ret, line);
-    }
+    fsio_read_end(path, text, sizeof text);
+    for (char *newline; (newline = strrchr(text, '\n')); *newline = '\0')
+        add_line(ret, newline + 1);
+    add_line(ret, text);
 }
 
 /* Prints on stderr. Returns where all output is, in @ret_log. */
@@ -153,7 +168,7 @@ static void print_last_lines(const struct enable_hooks *h, enum hook_kind hook, 
     snprintf(ret_log, PATH_MAX, "journalctl -u galera-lease@%s%s", c->name, units);
     command_read_log_path(c->run_dir, path, sizeof path);
     if (units[0])
-        read_unit_lines(h, units + 1, &lines);
+        read_unit_lines(h, &lines);
     else if (hook == HOOK_PROMOTE)
         read_log(path, h->began_ms, &lines);
     if (lines.count > 0 && strcmp(path, FSIO_PATH(c->run_dir, RUN_CONTROLLER_LOG)) != 0)

@@ -118,7 +118,6 @@ static bool is_script_error(const char *line)
 static void on_line(void *userdata, const char *line)
 {
     struct guardian *g = userdata;
-    char quoted[HOOK_LINE_MAX * 2];
 
     if (g->quiet)
         return;
@@ -130,9 +129,8 @@ static void on_line(void *userdata, const char *line)
                  words ? (char *)memrchr(line, '/', (size_t)(words - line)) + 1 : line);
         g->last_hook.script_error = is_script_error(line);
     }
-    log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s",
-             g->page->config.lease, hook_kind_name(g->hook.kind), hook_part_name(&g->hook),
-             log_quote(line, quoted, sizeof quoted));
+    log_hook_output(LOG_LEVEL_INFO, g->page->config.lease, hook_kind_name(g->hook.kind),
+                    hook_part_name(&g->hook), line);
 }
 
 static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const char *path,

@@ -63,9 +63,8 @@ static void on_hook_line(void *userdata, const char *line)
     bool repeats = check_has_failed_in_stall(sc) ||
                    (sc->lease.stop.phase == LEASE_STOP_WAIT && stops_is_waiting(&sc->stops));
 
-    log_emit(repeats ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output", "The hook printed a line", NULL,
-             "lease=%s hook=%s step=%s line=%s", sc->config->name, hook_kind_name(sc->hooks.run.kind),
-             hook_part_name(&sc->hooks.run), LOG_QUOTE(line));
+    log_hook_output(repeats ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, sc->config->name,
+                    hook_kind_name(sc->hooks.run.kind), hook_part_name(&sc->hooks.run), line);
 }
 
 static const struct {

@@ -68,8 +68,7 @@ static void on_line(void *userdata, const char *line)
 {
     const struct receiver *r = userdata;
 
-    log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=notify step=%s line=%s",
-             r->facts.lease, hook_part_name(&r->run), LOG_QUOTE(line));
+    log_hook_output(LOG_LEVEL_INFO, r->facts.lease, "notify", hook_part_name(&r->run), line);
 }
 
 static enum delivery_result run_hook(void *userdata, const struct notice *notice)
