@@ -1,21 +1,24 @@
 #pragma once
 /* Runs a tool such as systemctl, and waits for it. Hooks are started by controller/proc/child.h. */
+#include <stdbool.h>
 #include <stddef.h>
 
-/*
- * @line is a program, searched in PATH, and its arguments, with blanks between them. No shell reads it. Both
- * functions return the waitpid() status, or a negative errno.
- */
-int subprocess_run(const char *line);
+/* A list of words that ends with NULL. It lasts until the end of the enclosing block. */
+#define ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+/* Where a tool's output goes. Its environment is then fixed, so the output does not depend on the user. */
+struct subprocess_output {
+    char *text; /* gets the beginning of stdout; stderr is dropped */
+    size_t size;
+    int timeout_ms; /* a tool that is silent for so long is killed: -ETIMEDOUT */
+    bool of_stderr; /* the two streams change places */
+    int fd;         /* without @text: this file gets all of stdout, and stderr stays ours */
+};
+
+#define SUBPROCESS_STDOUT(text, size, timeout_ms) (&(struct subprocess_output){text, size, timeout_ms})
 
 /*
- * Reads the program's stdout, and drops its stderr. The environment is fixed, so the output does not depend
- * on the user. A program that is silent for @timeout_ms is killed: -ETIMEDOUT.
+ * argv[0] is searched in PATH. No shell reads the words. With @output NULL, the tool shares our streams and
+ * environment. Returns the waitpid() status, or a negative errno.
  */
-int subprocess_capture(const char *line, int timeout_ms, char *ret_output, size_t size);
-
-/* The same for stderr, and with arguments that may have blanks. */
-int subprocess_capture_errors(const char *const argv[], int timeout_ms, char *ret_output, size_t size);
-
-/* Like subprocess_capture(), for arguments that may have blanks. */
-int subprocess_capture_words(const char *const argv[], int timeout_ms, char *ret_output, size_t size);
+int subprocess_run(const char *const argv[], const struct subprocess_output *output);

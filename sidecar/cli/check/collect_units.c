@@ -23,10 +23,8 @@
 /* Returns the last line of the output, or NULL if systemctl does not answer. */
 static const char *query_systemctl(const char *verb, const char *unit, char output[OUTPUT_SIZE])
 {
-    char line[UNIT_NAME_SIZE + 64];
-
-    snprintf(line, sizeof line, "systemctl %s --no-pager --no-legend -- %s", verb, unit);
-    int status = subprocess_capture(line, SYSTEMD_TIMEOUT_MS, output, OUTPUT_SIZE);
+    int status = subprocess_run(ARGV("systemctl", verb, "--no-pager", "--no-legend", "--", unit),
+                                SUBPROCESS_STDOUT(output, OUTPUT_SIZE, SYSTEMD_TIMEOUT_MS));
 
     if (status < 0 || !WIFEXITED(status) || WEXITSTATUS(status) == 127) /* 127: it could not be loaded */
         return NULL;

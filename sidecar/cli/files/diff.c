@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -18,6 +17,7 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/subprocess.h"
 
 #define LABEL_SIZE (PATH_MAX + 64)
 
@@ -165,22 +165,15 @@ static int run_diff(const struct diff *d, const char *path, int from_fd, int to_
                           FORMAT(32, "/proc/self/fd/%d", from_fd),
                           FORMAT(32, "/proc/self/fd/%d", to_fd),
                           NULL};
-    const char *environment[] = {"LC_ALL=C", NULL};
-    posix_spawn_file_actions_t actions;
-    int status = 0;
-    pid_t pid;
 
     fcntl(from_fd, F_SETFD, 0);
     fcntl(to_fd, F_SETFD, 0);
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, output_fd, STDOUT_FILENO);
-    int error = posix_spawnp(&pid, argv[0], &actions, NULL, (char **)argv, (char **)environment);
+    int status = subprocess_run(argv, &(struct subprocess_output){.fd = output_fd});
 
-    posix_spawn_file_actions_destroy(&actions);
-    if (error != 0)
-        return output_fail(CLI_FAILED, "cannot run the program diff: %s%s", strerror(error),
-                           error == ENOENT ? "\n      do: install the package diffutils" : "");
-    if (TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0 || !WIFEXITED(status) || WEXITSTATUS(status) > 1)
+    if (status < 0)
+        return output_fail(CLI_FAILED, "cannot run the program diff: %s%s", strerror(-status),
+                           status == -ENOENT ? "\n      do: install the package diffutils" : "");
+    if (!WIFEXITED(status) || WEXITSTATUS(status) > 1)
         return output_fail(CLI_FAILED, "the program diff has failed on %s", FILES_PRINTABLE(path));
     return CLI_OK;
 }

@@ -119,8 +119,8 @@ static bool has_syntax_error(const char *text, const char *path, void *userdata)
     const char *const sh[] = {"/bin/sh", path ? "-n" : "-nc", path ? path : text, check->option, NULL};
     const char *const bash[] = {"/bin/bash", "-O", "extglob", "-n", path, NULL};
     char output[PROBLEM_TEXT_SIZE];
-    int status = subprocess_capture_errors(path && first_line_names(text, "bash") ? bash : sh,
-                                           SYNTAX_TIMEOUT_MS, output, sizeof output);
+    const struct subprocess_output errors = {output, sizeof output, SYNTAX_TIMEOUT_MS, .of_stderr = true};
+    int status = subprocess_run(path && first_line_names(text, "bash") ? bash : sh, &errors);
 
     output[strcspn(output, "\n")] = '\0';
     utf8_sanitise(output);

@@ -103,18 +103,10 @@ static void await_outcome(const struct config *c, const char *name, unsigned fla
            c->name);
 }
 
-static int enable_service(const char *service)
-{
-    char line[CONFIG_PATH_MAX + 32];
-
-    snprintf(line, sizeof line, "systemctl enable --now %s", service);
-    return plan_run_command_now(line);
-}
-
 int adopt_and_start(const struct config *c, const char *service, const char *controller_name, unsigned flags)
 {
     if (sidecar_runs(c))
-        return enable_service(service);
+        return plan_systemctl_now(ARGV("enable", "--now", service));
     int r = adoption_write_request(c->run_dir, flags);
 
     if (r < 0)
@@ -122,7 +114,7 @@ int adopt_and_start(const struct config *c, const char *service, const char *con
                            "cannot write to %s: %s. The sidecar is not started, and %s runs without a lease. "
                            "Fix run_dir, then enable again",
                            c->run_dir, strerror(-r), controller_name);
-    r = enable_service(service);
+    r = plan_systemctl_now(ARGV("enable", "--now", service));
     if (r == CLI_OK)
         await_outcome(c, controller_name, flags);
     else

@@ -92,7 +92,7 @@ static int signal_sidecar(struct enable_reload *r)
 static int reload_service(const struct enable_reload *r)
 {
     int lock = take_lock(r->config);
-    int result = plan_run_command_now(FORMAT(PATH_MAX, "systemctl reload %s", r->service->name));
+    int result = plan_systemctl_now(ARGV("reload", r->service->name));
 
     closep(&lock);
     return result;
@@ -118,7 +118,7 @@ static int restart_follower(void *context)
     const struct enable_reload *r = context;
 
     if (follows(r->config))
-        return plan_run_command_now(FORMAT(PATH_MAX, "systemctl restart %s", r->service->name));
+        return plan_systemctl_now(ARGV("restart", r->service->name));
     printf("this member leads now, so its sidecar only reloads\n");
     return reload_sidecar(context);
 }

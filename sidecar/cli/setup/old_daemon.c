@@ -47,8 +47,8 @@ bool old_daemon_inspect(struct old_daemon *d, const struct config *c, pid_t pid)
     if (d->is_guessed)
         printf("Note: the controller seems to be process %d (%s)\n", (int)d->pid, read_name(d->pid, name));
     fflush(stdout);
-    if (subprocess_capture(FORMAT(PATH_MAX, "systemctl show galera-lease@%s.service", c->name),
-                           SHOW_TIMEOUT_MS, service, sizeof service) != 0)
+    if (subprocess_run(ARGV("systemctl", "show", FORMAT(PATH_MAX, "galera-lease@%s.service", c->name)),
+                       SUBPROCESS_STDOUT(service, sizeof service, SHOW_TIMEOUT_MS)) != 0)
         service[0] = '\0';
     return start_context_compare(&d->context, c, service, stderr) > 0;
 }

@@ -1,5 +1,7 @@
 #include "cli/setup/plan.h"
 
+#include <argz.h>
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -12,7 +14,6 @@
 #include "config/running.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
-#include "util/subprocess.h"
 #include "util/unreadable.h"
 #include "util/wordlist.h"
 
@@ -23,6 +24,7 @@ struct plan_step {
     plan_fn fn;
     void (*path_fn)(const char *path);
     void *context;
+    size_t text_size;     /* STEP_COMMAND: text has the arguments of systemctl, each with its NUL */
     const char *progress; /* NULL: a terminal does not show the step */
 };
 
@@ -103,17 +105,24 @@ void plan_call_with_path(struct plan *plan, void (*fn)(const char *path), const 
     add_step(plan, (struct plan_step){STEP_CALL_WITH_PATH, .path_fn = fn, .context = (void *)path}, true);
 }
 
-void plan_systemctl(struct plan *plan, const char *format, ...)
+/* The command as it is shown. NULL: out of memory. */
+static char *format_systemctl(const char *const arguments[])
 {
-    va_list arguments;
+    _cleanup_(freep) char *words = NULL;
+    size_t size = 0;
 
-    va_start(arguments, format);
-    _cleanup_(freep) char *words = format_line(format, arguments);
+    if (argz_create((char *const *)arguments, &words, &size) != 0)
+        return NULL;
+    argz_stringify(words, size, ' ');
+    return join_words("systemctl", words);
+}
 
-    va_end(arguments);
-    char *line = join_words("systemctl", words);
+void plan_systemctl(struct plan *plan, const char *const arguments[])
+{
+    struct plan_step step = {STEP_COMMAND, format_systemctl(arguments)};
+    bool copied = argz_create((char *const *)arguments, &step.text, &step.text_size) == 0;
 
-    add_step(plan, (struct plan_step){STEP_COMMAND, line}, line != NULL);
+    add_step(plan, step, step.line && copied);
 }
 
 static bool is_absent(const char *path)
@@ -199,12 +208,19 @@ static int remove_now(const char *path)
     return CLI_OK;
 }
 
-int plan_run_command_now(const char *line)
+int plan_systemctl_now(const char *const arguments[])
 {
     /* The log level hides systemctl's "Created symlink". --quiet would also hide why a start has failed. */
-    _cleanup_(freep) char *terse =
-        isatty(STDOUT_FILENO) ? join_words("env SYSTEMD_LOG_LEVEL=notice", line) : NULL;
-    int status = subprocess_run(terse ?: line);
+    const char *argv[3 + PLAN_ARGUMENTS_MAX + 1] = {"env", "SYSTEMD_LOG_LEVEL=notice", "systemctl"};
+    _cleanup_(freep) char *line = format_systemctl(arguments);
+
+    if (!line)
+        return output_fail(CLI_FAILED, "out of memory");
+    for (size_t i = 0; arguments[i]; i++) {
+        assert(i < PLAN_ARGUMENTS_MAX);
+        argv[3 + i] = arguments[i];
+    }
+    int status = subprocess_run(isatty(STDOUT_FILENO) ? argv : argv + 2, NULL);
 
     if (status < 0)
         return output_fail(CLI_FAILED, "%s cannot be run: %s", line, strerror(-status));
@@ -213,10 +229,19 @@ int plan_run_command_now(const char *line)
     return output_fail(CLI_FAILED, "%s has failed. The earlier steps stay; a second run does the rest", line);
 }
 
+static int run_command(const struct plan_step *step)
+{
+    char *arguments[PLAN_ARGUMENTS_MAX + 1];
+
+    assert(argz_count(step->text, step->text_size) <= PLAN_ARGUMENTS_MAX);
+    argz_extract(step->text, step->text_size, arguments);
+    return plan_systemctl_now((const char *const *)arguments);
+}
+
 static int run_step(const struct plan_step *step)
 {
     switch (step->kind) {
-    case STEP_COMMAND: return plan_run_command_now(step->line);
+    case STEP_COMMAND: return run_command(step);
     case STEP_WRITE: return service_write_file(step->path, step->text, 0644);
     case STEP_REMOVE: return remove_now(step->path);
     case STEP_CALL_WITH_PATH: step->path_fn(step->context); return CLI_OK;

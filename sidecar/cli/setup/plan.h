@@ -10,6 +10,8 @@
 #include <stddef.h>
 
 #include "cli/cli.h"
+#include "controller/systemd/unit_set.h"
+#include "util/subprocess.h"
 
 /* Each file that we write begins with this. A plan overwrites and removes no other file. */
 #define PLAN_FILE_HEADER "# Written by galera-lease "
@@ -44,8 +46,10 @@ void plan_call_quietly(struct plan *plan, plan_fn fn, void *context);
 /* The same for a function that cannot fail. @path must outlive the plan. */
 void plan_call_with_path(struct plan *plan, void (*fn)(const char *path), const char *path);
 
-/* @format gives the arguments, with blanks between them. */
-__attribute__((format(printf, 2, 3))) void plan_systemctl(struct plan *plan, const char *format, ...);
+#define PLAN_ARGUMENTS_MAX (1 + UNIT_SET_MAX) /* of systemctl: a verb, and all units */
+
+/* @arguments: as from ARGV(). They are copied. */
+void plan_systemctl(struct plan *plan, const char *const arguments[]);
 
 /* These add no step if the file is already as wanted. True: they have added one. */
 bool plan_write(struct plan *plan, const char *path, const char *text);
@@ -61,7 +65,7 @@ int plan_run(const struct plan *plan, bool dry_run);
 void plan_begin_result(void);
 
 /* For use in a step. CLI_OK, or CLI_FAILED after a line on stderr. */
-int plan_run_command_now(const char *line);
+int plan_systemctl_now(const char *const arguments[]);
 
 /* ---------------------------------------------------------------- --json */
 

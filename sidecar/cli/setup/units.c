@@ -200,7 +200,7 @@ void units_plan_enable(struct plan *plan, const struct units *units)
         /* systemd calls a SysV script "generated", whether it starts at boot or not. */
         if (role != UNIT_JOB && role != UNIT_SLICE &&
             wordlist_has("disabled linked generated enabled-runtime", u->unit_file_state)) {
-            plan_systemctl(plan, "enable %s", u->id);
+            plan_systemctl(plan, ARGV("enable", u->id));
             plan_set_progress(plan, "making the controller start at boot");
         }
     }
@@ -227,7 +227,7 @@ void units_plan_start(struct plan *plan, const struct units *units)
             continue;
         if (u->timers_calendar[0])
             plan_call_quietly(plan, stamp_timer, (void *)unit_set_find(&units->set, u->id));
-        plan_systemctl(plan, "start %s", u->id);
+        plan_systemctl(plan, ARGV("start", u->id));
         plan_set_progress(plan, "starting the controller without the lease");
     }
 }
@@ -235,14 +235,16 @@ void units_plan_start(struct plan *plan, const struct units *units)
 /* No "systemctl disable": it removes links that we did not write, such as a linked unit file. */
 void units_plan_stop(struct plan *plan, const struct config *c, const struct units *units, bool may_start)
 {
-    char own[UNIT_SET_NAMES_SIZE], names[UNIT_SET_NAMES_SIZE] = "";
+    char own[UNIT_SET_NAMES_SIZE];
+    const char *arguments[PLAN_ARGUMENTS_MAX + 1] = {"stop"};
+    size_t count = 1;
 
     units_list_for_lease(c, units, own);
     UNIT_SET_FOREACH (u, &units->set)
         if (wordlist_has(own, u->id) && (!unit_info_inactive(u) || (may_start && unit_info_loaded(u))))
-            wordlist_add(names, sizeof names, u->id);
-    if (names[0]) {
-        plan_systemctl(plan, "stop %s", names);
+            arguments[count++] = u->id;
+    if (count > 1) {
+        plan_systemctl(plan, arguments);
         plan_set_progress(plan, "stopping the controller");
     }
 }

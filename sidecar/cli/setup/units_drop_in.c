@@ -200,7 +200,7 @@ void units_plan_gate(struct plan *plan, const struct config *c, struct units *un
     if (write_gates && any_runs_ungated(units))
         plan_call_quietly(plan, units_open_gate_for_adoption, units);
     if ((write_gates && plan_gate_files(plan, c, units)) || reload)
-        plan_systemctl(plan, "daemon-reload");
+        plan_systemctl(plan, ARGV("daemon-reload"));
     if (!write_gates)
         return;
     if (sidecar_units)

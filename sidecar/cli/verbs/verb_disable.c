@@ -274,7 +274,7 @@ static int print_unstored_files(const struct disable *d)
 static void plan_disable_sidecar(struct plan *plan, const struct disable *d)
 {
     if (d->facts.service_enabled) {
-        plan_systemctl(plan, "disable --now %s", d->service.name);
+        plan_systemctl(plan, ARGV("disable", "--now", d->service.name));
         plan_set_progress(plan, "stopping the sidecar");
     }
 }
@@ -306,7 +306,7 @@ static void plan_leave_as_last(struct plan *plan, struct disable *d)
     bool reload = service_plan_remove_files(plan, &d->config);
 
     if (units_plan_remove_drop_ins(plan, &d->config, &d->units) || reload)
-        plan_systemctl(plan, "daemon-reload");
+        plan_systemctl(plan, ARGV("daemon-reload"));
     units_plan_start(plan, &d->units);
     plan_call_with_path(plan, owned_forget_all, d->config.run_dir);
     plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
@@ -374,7 +374,7 @@ static void plan_leave_to_others(struct plan *plan, struct disable *d)
     bool reload = service_plan_remove_files(plan, &d->config) || d->service.need_daemon_reload;
 
     if ((blocks && units_plan_block(plan, &d->config, &d->units)) || reload)
-        plan_systemctl(plan, "daemon-reload");
+        plan_systemctl(plan, ARGV("daemon-reload"));
     if (!blocks)
         return;
     units_plan_stop(plan, &d->config, &d->units, d->facts.service_enabled);
@@ -501,7 +501,7 @@ static int leave_and_start_as_before(struct disable *d, json_t *lines)
     plan_call(&plan, retire_before_start, d, "retire the lease %s: it has no other member", c->name);
     plan_disable_sidecar(&plan, d);
     if (service_plan_remove_files(&plan, c))
-        plan_systemctl(&plan, "daemon-reload");
+        plan_systemctl(&plan, ARGV("daemon-reload"));
     if (c->floating_ip.count > 0)
         plan_call(&plan, floating_ip_setup_make_permanent, c, "keep the floating IPs on this host");
     plan_call_with_path(&plan, owned_forget_all, c->run_dir);

@@ -428,7 +428,7 @@ static void plan_files(struct plan *plan, struct enable *e)
     if (c->controller_unit[0])
         units_plan_gate(plan, c, &e->units, reload);
     else if (reload)
-        plan_systemctl(plan, "daemon-reload");
+        plan_systemctl(plan, ARGV("daemon-reload"));
 }
 
 static void plan_attach(struct plan *plan, struct enable *e)
@@ -436,7 +436,7 @@ static void plan_attach(struct plan *plan, struct enable *e)
     const struct config *c = &e->config;
 
     if (e->service.running && unit_is_detached(c->run_dir)) { /* a disable did not finish */
-        plan_systemctl(plan, "stop %s", e->service.name);
+        plan_systemctl(plan, ARGV("stop", e->service.name));
         plan_set_progress(plan, "stopping the sidecar");
         e->service.running = false;
     }
@@ -461,7 +461,7 @@ static void plan_start(struct plan *plan, struct enable *e)
     if (adopts)
         plan_call(plan, adopt_controller, e, "systemctl enable --now %s", e->service.name);
     else if (!e->service.running || !e->service.enabled)
-        plan_systemctl(plan, "enable --now %s", e->service.name);
+        plan_systemctl(plan, ARGV("enable", "--now", e->service.name));
     if (!e->service.running)
         plan_set_progress(plan, "starting the sidecar");
     plan_call_quietly(plan, await_start, e);

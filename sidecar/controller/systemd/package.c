@@ -35,9 +35,9 @@ uint64_t package_fingerprint_database(void)
 /* ---------------------------------------------------------------- the version */
 
 /* 1: @ret has the answer. 0: the tool is not installed, or finds nothing. Else it has failed. */
-static int query(const char *line, char ret[LINE_SIZE])
+static int query(const char *const argv[], char ret[LINE_SIZE])
 {
-    int status = subprocess_capture(line, QUERY_TIMEOUT_MS, ret, LINE_SIZE);
+    int status = subprocess_run(argv, SUBPROCESS_STDOUT(ret, LINE_SIZE, QUERY_TIMEOUT_MS));
 
     if (status == -ENOENT || (status > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 1))
         return 0;
@@ -52,7 +52,7 @@ static int find_deb(const char *pattern, char ret[LINE_SIZE])
 {
     char found[LINE_SIZE], *rest = NULL;
     const char *last = "";
-    int r = query(FORMAT(LINE_SIZE, "dpkg-query --search %s", pattern), found);
+    int r = query(ARGV("dpkg-query", "--search", pattern), found);
 
     if (r <= 0)
         return r;
@@ -96,10 +96,10 @@ bool package_read_version(const char *name, char *ret, size_t size)
     int r = find_deb_of_unit(unit, deb);
 
     if (r > 0)
-        r = query(FORMAT(LINE_SIZE, "dpkg-query --show -f ${Version}\\n %s", deb), version);
+        r = query(ARGV("dpkg-query", "--show", "-f", "${Version}\\n", deb), version);
     if (r == 0)
-        r = query(FORMAT(LINE_SIZE, "rpm -qf --qf %%{EVR}\\n /usr/lib/systemd/system/%s",
-                         format_unit_file(unit, file)),
+        r = query(ARGV("rpm", "-qf", "--qf", "%{EVR}\\n",
+                       FSIO_PATH("/usr/lib/systemd/system", format_unit_file(unit, file))),
                   version);
     if (r >= 0)
         snprintf(ret, size, "%.*s", r > 0 ? (int)strcspn(version, "\n") : 0, version);
@@ -192,7 +192,7 @@ static bool debs_were_configured(struct debs *d, const struct unit_set *set)
         return false;
     WORDLIST_FOREACH (deb, d->names) {
         d->touched = d->touched || was_unpacked_since(deb.word, d->stopped_us);
-        int r = query(FORMAT(LINE_SIZE, "dpkg-query --show -f ${db:Status-Status} %s", deb.word), status);
+        int r = query(ARGV("dpkg-query", "--show", "-f", "${db:Status-Status}", deb.word), status);
 
         if (r < 0)
             return false;

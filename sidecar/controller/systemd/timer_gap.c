@@ -69,7 +69,8 @@ uint64_t timer_gap_ask_systemd(const void *calendar, uint64_t after_ms)
         const char *const argv[] = {"systemd-analyze", "calendar", base,
                                     FORMAT(SPEC_SIZE, "%.*s", (int)strcspn(spec + 1, "\n"), spec + 1), NULL};
 
-        if (*spec != ' ' || subprocess_capture_words(argv, ANALYZE_TIMEOUT_MS, output, sizeof output) != 0)
+        if (*spec != ' ' ||
+            subprocess_run(argv, SUBPROCESS_STDOUT(output, sizeof output, ANALYZE_TIMEOUT_MS)) != 0)
             return 0;
         first_ms = min_u64(first_ms, parse_next(output));
     }

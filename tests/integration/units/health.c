@@ -279,7 +279,8 @@ static void test_version_is_that_of_the_units_package(void **state)
     char wanted[64], found[64];
 
     (void)state;
-    assert_int_equal(subprocess_capture("dpkg-query -W -f ${Version} systemd", 30000, wanted, sizeof wanted),
+    assert_int_equal(subprocess_run(ARGV("dpkg-query", "-W", "-f", "${Version}", "systemd"),
+                                    SUBPROCESS_STDOUT(wanted, sizeof wanted, 30000)),
                      0);
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         assert_true(package_read_version(names[i], found, sizeof found));
