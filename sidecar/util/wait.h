@@ -1,6 +1,6 @@
 #pragma once
 /*
- * How a verb waits (tests/lint/check-waits). It blocks, so the sidecar's loop must not use it.
+ * How a verb waits. It blocks, so the sidecar's loop must not use it.
  *
  *     struct wait wait = wait_for(limit_ns, POLL_NS);
  *

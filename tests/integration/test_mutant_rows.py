@@ -1,4 +1,4 @@
-"""tests/mutants/rows.py on a small tree: a mutant survives a move, and never changes another place."""
+"""tests/mutants: a mutant survives a move, never changes another place, and dies only by its own test."""
 
 import pathlib
 import runpy
@@ -6,7 +6,8 @@ import subprocess
 
 import pytest
 
-ROWS = runpy.run_path(str(pathlib.Path(__file__).parent.parent / "mutants/rows.py"))
+FOLDER = pathlib.Path(__file__).parent.parent / "mutants"
+ROWS = runpy.run_path(str(FOLDER / "rows.py"))
 MUTANT = "== late\nFile: a.c\n-if (now < end)\n+if (now)\n     renew();\n"
 SOURCE = '#include "core/a.h"\n{\n    if (now < end)\n        renew();\n}\n'
 
@@ -75,3 +76,24 @@ def test_only_a_change_of_source_or_row_selects_it(tmp_path):
 )
 def test_only_comments_are_ignored(suffix, text, counts):
     assert ("WORD" in str(ROWS["code_of"](text, suffix))) == counts
+
+
+@pytest.fixture
+def kill(monkeypatch):
+    monkeypatch.syspath_prepend(FOLDER)
+    return runpy.run_path(str(FOLDER / "kill"))
+
+
+def test_failure_before_a_crash_is_a_kill(kill):
+    output = (
+        "[  FAILED  ] test_first\n[  ERROR   ] --- Test failed with exception: Segmentation fault(11)\n"
+        "[  FAILED  ] test_crashes\n[  FAILED  ] test_later\n"
+    )
+    assert kill["Driver"]("unit db", "test_first").failures(output, None) == ["test_first"]
+
+
+def test_safety_rule_needs_a_mutant_with_an_existing_test(kill):
+    assert "R5, which prevents two controllers" in kill["uncovered"]([])
+    assert not any(text.startswith("R20") for text in kill["uncovered"]([]))
+    with pytest.raises(kill["MutantError"], match="there is no test"):
+        kill["Driver"]("system test_guard.py::test_absent", "test_absent")

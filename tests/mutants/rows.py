@@ -123,8 +123,8 @@ def code_of(text, suffix):
 
 
 def effect_of(text):
-    """The drivers of a row or a patch, and the code that it removes and adds."""
-    lines = re.findall(r"(?m)^(?!--- a/|\+\+\+ b/)(?:Driver: |Checker: |[-+]).*", text)
+    """The drivers of a row, and the code that it removes and adds."""
+    lines = re.findall(r"(?m)^(?:Driver: |Checker: |[-+]).*", text)
     return tuple(code_of("\n".join(lines), ".c"))
 
 
@@ -138,9 +138,8 @@ def changed_since(commit, rows, root=ROOT):
         return done.stdout
 
     old_files = git("ls-tree", "-r", "--name-only", commit).splitlines()
-    # Up to 0.5.0 each mutant was a patch that began with "Rule:".
-    old_rows = git("grep", "-h", "", commit, "--", "tests/mutants/*.txt", "tests/mutants/*.patch")
-    old_effects = set(map(effect_of, re.split(r"(?m)^(?:==|Rule:) ", old_rows)))
+    old_rows = git("grep", "-h", "", commit, "--", "tests/mutants/*.txt")
+    old_effects = set(map(effect_of, re.split(r"(?m)^== ", old_rows)))
 
     @functools.cache
     def is_unchanged(path):
