@@ -57,7 +57,7 @@ class GaleraLease:
         wait_for(
             "enough server uptime",
             lambda: all(
-                int(n.query("SHOW STATUS LIKE 'Uptime'")[0][1]) > 1.5 * TTL_S for n in self.lab.nodes
+                n.counter("Uptime") > 1.5 * TTL_S for n in self.lab.nodes
             ),
             3 * TTL_S,
         )

@@ -6,7 +6,6 @@ import itertools
 import os
 import random
 import subprocess
-import threading
 import time
 
 import pytest
@@ -15,6 +14,7 @@ from database.sql_session import LOCK_WAIT, Session
 from members.sidecars import wait_for
 from members.synced import add_member, start_synced, write
 from observers.bench_table import RUNS, SHORT, row
+from programs.background import repeated
 
 DUMPS, LOCKS, LOADS = (1, 10, 1) if SHORT else (4 * RUNS, 120 * RUNS, 2 * RUNS)
 FILE_BYTES = 20_000
@@ -25,21 +25,8 @@ CONTROL_WRITES = (  # node, seconds between writes, table, bytes
 )
 
 
-@contextlib.contextmanager
-def repeated(period_s, work, *args):
-    done = threading.Event()
-
-    def run():
-        while not done.wait(period_s * random.uniform(0.9, 1.1)):
-            work(*args)
-
-    thread = threading.Thread(target=run)
-    thread.start()
-    try:
-        yield
-    finally:
-        done.set()
-        thread.join()
+def every(period_s, work, *args):
+    return repeated(lambda: period_s * random.uniform(0.9, 1.1), lambda: work(*args))
 
 
 def start_control(lab, stack):
@@ -50,7 +37,7 @@ def start_control(lab, stack):
         first.query(f"CREATE TABLE control.{table} (id INT PRIMARY KEY, v BLOB)")
     for node, period_s, table, size in CONTROL_WRITES:
         sql = f"REPLACE INTO control.{table} VALUES ({node}, RPAD(RAND(), {size}, 'x'))"
-        stack.enter_context(repeated(period_s, Session(lab.nodes[node]), sql))
+        stack.enter_context(every(period_s, Session(lab.nodes[node]), sql))
     time.sleep(2)
 
 
@@ -72,7 +59,7 @@ def database(request, group, lab):
         else:
             change_file()
             start_synced(*members, busy=True)
-            stack.enter_context(repeated(0.5, change_file))
+            stack.enter_context(every(0.5, change_file))
         yield request.param
     group.end()
     drop_schema(lab.nodes[0])
@@ -86,7 +73,7 @@ def run(program, node, *args, limit_s, **options):
 
 
 def commits(lab):
-    return int(lab.nodes[0].query("SHOW STATUS LIKE 'wsrep_last_committed'")[0][1])
+    return lab.nodes[0].counter("wsrep_last_committed")
 
 
 def test_dump_with_default_locks(lab, database):

@@ -130,7 +130,7 @@ def report_idle_cost(group, what):
     )
     row(f"{what}: RSS of a sidecar", [memory_mb(m.process.pid)[0] for m in members], "MB")
     row(f"{what}: anonymous memory of a sidecar", [memory_mb(m.process.pid)[1] for m in members], "MB")
-    connections = [int(n.query("SHOW STATUS LIKE 'Threads_connected'")[0][1]) - 1 for n in group.lab.nodes]
+    connections = [n.counter("Threads_connected") - 1 for n in group.lab.nodes]
     row(
         f"{what}: connections of a node",
         connections,

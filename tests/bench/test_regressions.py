@@ -20,17 +20,13 @@ from observers.bench_table import RUNS, SHORT, Tolerance, sleep_random_phase
 from observers.observer import Observer
 
 pytestmark = pytest.mark.alone
-# 0.5.0 has none. In 51 s, each of 3 members sends up to 15 statements to each of 3 nodes.
-WITH_REHEARSALS = Tolerance(1.05, 2.7)
-# Their three connections, each with a thread, take 0.22 MB in a member.
-MEMORY_WITH_REHEARSALS = Tolerance(MEMORY.factor, 0.22)
 
 SIDECAR_CPU = Figure("at rest: CPU of a member, with its hooks", "% of a core", CPU, 0.2)
 SERVER_CPU = Figure("at rest: CPU that the members add to a node", "% of a core", CPU)
-STATEMENTS = Figure("at rest: statements of all three members", "/s", WITH_REHEARSALS, 15)
+STATEMENTS = Figure("at rest: statements of all three members", "/s", COUNT, 15)
 REPLICATED = Figure("at rest: replicated by all three members", "bytes/s", COUNT, 2000)
 RESIDENT = Figure("at rest: RSS of a member, with its guardian", "MB", MEMORY)
-PRIVATE = Figure("at rest: its private part", "MB", MEMORY_WITH_REHEARSALS, 3)
+PRIVATE = Figure("at rest: its private part", "MB", MEMORY, 3)
 
 SCRIPTS_CPU = {
     count: [
@@ -42,7 +38,7 @@ SCRIPTS_CPU = {
 
 RENEWAL = Figure("replicated by one renewal", "bytes", Tolerance())
 
-SYNC_STATEMENTS = Figure("at rest with files: statements of all three members", "/s", WITH_REHEARSALS)
+SYNC_STATEMENTS = Figure("at rest with files: statements of all three members", "/s", COUNT)
 SYNC_REPLICATED = Figure("at rest with files: replicated by all three members", "bytes/s", COUNT)
 SYNC_CPU, SYNC_PRIVATE = (
     [Figure(f"at rest with files: {what} of {who}", unit, tolerance) for who in ("the leader", "a follower")]

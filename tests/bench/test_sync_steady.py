@@ -8,7 +8,6 @@ import shutil
 import sqlite3
 import statistics
 import subprocess
-import threading
 import time
 
 import pytest
@@ -16,6 +15,7 @@ from measure import server_counters
 from members.sidecars import wait_for, wait_value
 from members.synced import add_member, head, mark_as_seed, start_synced, sync_status, write
 from observers.bench_table import SHORT, TTL_S, row, row_with_aim, row_with_limit
+from programs.background import repeated
 from programs import steady_writer
 
 pytestmark = pytest.mark.alone
@@ -54,20 +54,9 @@ def watch_snapshots(member):
 @contextlib.contextmanager
 def growing(path):
     """Appends 500 bytes a second, in ten lines."""
-    done = threading.Event()
-
-    def run():
-        with open(path, "ab", buffering=0) as file:
-            while not done.wait(0.1 - time.monotonic() % 0.1):
-                file.write(random.randbytes(49) + b"\n")
-
-    thread = threading.Thread(target=run)
-    thread.start()
-    try:
-        yield
-    finally:
-        done.set()
-        thread.join()
+    with open(path, "ab", buffering=0) as file:
+        with repeated(lambda: 0.1 - time.monotonic() % 0.1, lambda: file.write(random.randbytes(49) + b"\n")):
+            yield
 
 
 @pytest.fixture

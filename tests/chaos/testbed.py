@@ -192,7 +192,7 @@ def _bootstrap(node):
 
 def _last_committed(node):
     try:
-        return int(node.query("SHOW STATUS LIKE 'wsrep_last_committed'")[0][1])
+        return node.counter("wsrep_last_committed")
     except pymysql.MySQLError:
         return -1
 

@@ -4,7 +4,6 @@ test_replicas.py does the same for replicas."""
 import contextlib
 import itertools
 import re
-import threading
 
 import pytest
 
@@ -29,6 +28,7 @@ from members.member_steps import run_init, start_follower, start_leader
 from members.mixed_versions import use_release, use_this_build
 from members.sidecars import wait_for
 from members.synced import add_member, mark_as_seed, wait_ready, wait_state, write
+from programs.background import repeated
 
 pytestmark = pytest.mark.ci
 
@@ -89,20 +89,14 @@ def guard_sql(leader):
 @contextlib.contextmanager
 def application(node, *guard):
     """Commits 20 times a second."""
-    session, done, results = Session(node), threading.Event(), []
+    session, results = Session(node), []
 
     def work():
-        while not done.wait(0.05):
-            results.append(session("BEGIN", *guard, "INSERT INTO shop.jobs VALUES ()", "COMMIT"))
+        results.append(session("BEGIN", *guard, "INSERT INTO shop.jobs VALUES ()", "COMMIT"))
 
-    thread = threading.Thread(target=work)
-    thread.start()
-    try:
+    with repeated(lambda: 0.05, work):
         wait_for("its first commit", lambda: results, 10)
         yield
-    finally:
-        done.set()
-        thread.join()
     assert set(results) == {()}
 
 

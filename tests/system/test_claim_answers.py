@@ -40,10 +40,6 @@ def add_gates(root, procedure, done):
             add_gates(root, called, done)
 
 
-def counter(node, name):
-    return int(node.query("SHOW GLOBAL STATUS LIKE %s", (name,))[0][1])
-
-
 class Claim:
     """On a lease of its own, which m1 holds with epoch 1. It is reviving."""
 
@@ -79,12 +75,12 @@ def abort(lab, claims, open_gates):
 def replay(lab, claims, open_gates):
     """Each claim reads the table cluster at its gates. DDL on that is ordered before its commit."""
     node = lab.nodes[0]
-    replays, sent = counter(node, "wsrep_local_replays"), counter(node, "wsrep_replicated")
+    replays, sent = node.counter("wsrep_local_replays"), node.counter("wsrep_replicated")
     with applier_held(lab, 1):
         lab.nodes[1].query("ALTER TABLE galera_lease.cluster COMMENT ''")
         open_gates()
-        wait_for("their commits", lambda: counter(node, "wsrep_replicated") >= sent + len(claims), 10)
-    wait_for("their replays", lambda: counter(node, "wsrep_local_replays") >= replays + len(claims), 10)
+        wait_for("their commits", lambda: node.counter("wsrep_replicated") >= sent + len(claims), 10)
+    wait_for("their replays", lambda: node.counter("wsrep_local_replays") >= replays + len(claims), 10)
 
 
 def kill(lab, claims, open_gates):

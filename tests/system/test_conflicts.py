@@ -54,16 +54,12 @@ def run(node, *statements):
                 pass
 
 
-def counter(node, name):
-    return int(node.query("SHOW GLOBAL STATUS LIKE %s", (name,))[0][1])
-
-
 def lock_waits(node):
-    return counter(node, "Innodb_row_lock_current_waits")
+    return node.counter("Innodb_row_lock_current_waits")
 
 
 def aborts(node):
-    return counter(node, "wsrep_local_bf_aborts")
+    return node.counter("wsrep_local_bf_aborts")
 
 
 def is_true(node, proof, lease_name):
@@ -160,7 +156,7 @@ def test_replayed_procedures_record_their_change(lease_name, lab):
     ((alarm,),) = local.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease_name,))
     unrecorded = []
     for call, lock, write, proof in REPLAYED_CALLS:
-        replays = counter(local, "wsrep_local_replays")
+        replays = local.counter("wsrep_local_replays")
         with concurrent.futures.ThreadPoolExecutor() as pool, local.connect() as lock_holder:
             lock_holder.begin()
             lock_holder.cursor().execute(lock.format(lease_name, alarm))
@@ -168,10 +164,10 @@ def test_replayed_procedures_record_their_change(lease_name, lab):
             wait_for("its wait for the row", lambda: lock_waits(local) > 0, 20)
             with applier_held(lab, 1):
                 remote.query(write.format(lease_name))
-                sent = counter(local, "wsrep_replicated")
+                sent = local.counter("wsrep_replicated")
                 lock_holder.rollback()
-                wait_for("its commit", lambda: counter(local, "wsrep_replicated") > sent, 10)
-        assert counter(local, "wsrep_local_replays") == replays + 1, call
+                wait_for("its commit", lambda: local.counter("wsrep_replicated") > sent, 10)
+        assert local.counter("wsrep_local_replays") == replays + 1, call
         if called.exception() or not is_true(local, proof, lease_name):
             unrecorded.append((call, called.exception()))
     assert unrecorded == []

@@ -9,7 +9,6 @@ import os
 import random
 import re
 import signal
-import threading
 import time
 
 import pytest
@@ -22,6 +21,7 @@ from faults.write_stall import Alter, Ddl, FlowControl
 from members.member_steps import run_init, run_verb, start_follower, start_leader
 from members.sidecars import wait_for
 from members.synced import add_member, head, mark_as_seed, sync_option, wait_state, write
+from programs.background import repeated
 
 pytestmark = pytest.mark.slice
 
@@ -103,7 +103,7 @@ def appliers(request, group, lab):
 def test_ddl_beside_all_our_statements(group, lab, appliers):
     start_members(group)
     for node in lab.nodes:
-        assert int(node.query("SHOW STATUS LIKE 'wsrep_applier_thread_count'")[0][1]) == appliers
+        assert node.counter("wsrep_applier_thread_count") == appliers
     load, member = Load(group), group.members[0]
     with load.running():
         run_ddl(lab, load)
@@ -122,23 +122,9 @@ def test_ddl_beside_all_our_statements(group, lab, appliers):
     assert starts > 1 and snapshots > 1 and all(load.results[k]["ok"] for k in ("guard", "views", "calls"))
 
 
-@contextlib.contextmanager
 def frequent_rehearsals(members):
     """Each reload repeats the rehearsal. There is time for the second one, which confirms a failure."""
-    done = threading.Event()
-
-    def reload_all():
-        while not done.wait(random.uniform(2.5, 4)):
-            for member in members:
-                member.signal(signal.SIGHUP)
-
-    thread = threading.Thread(target=reload_all)
-    thread.start()
-    try:
-        yield
-    finally:
-        done.set()
-        thread.join()
+    return repeated(lambda: random.uniform(2.5, 4), lambda: [m.signal(signal.SIGHUP) for m in members])
 
 
 @pytest.mark.parametrize("appliers", [8], indirect=True)
@@ -154,7 +140,7 @@ def test_chores_fail_no_rehearsal(group, lab, appliers):
             run_ddl(lab, load)
             next(stalls)(lab, 12).start().finish(prove=False)
             for node in lab.nodes:
-                rollbacks += int(node.query("SHOW GLOBAL STATUS LIKE 'Com_rollback'")[0][1])
+                rollbacks += node.counter("Com_rollback")
                 node.stop()
                 lab.repair()
             logged = [line for m in group.members for line in m.log_text().splitlines()]

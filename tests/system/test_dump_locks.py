@@ -22,7 +22,7 @@ def waits_for_lock(node, user):
 
 
 def position(node):
-    return int(node.query("SHOW STATUS LIKE 'wsrep_last_committed'")[0][1])
+    return node.counter("wsrep_last_committed")
 
 
 @contextlib.contextmanager

@@ -21,7 +21,7 @@ VIEW = "SHOW STATUS WHERE variable_name IN ('wsrep_cluster_status', 'wsrep_clust
 
 
 def queued_write_sets(node):
-    return int(node.query("SHOW STATUS LIKE 'wsrep_local_recv_queue'")[0][1])
+    return node.counter("wsrep_local_recv_queue")
 
 
 @pytest.mark.ci

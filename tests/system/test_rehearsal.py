@@ -83,10 +83,6 @@ def assert_failover(group, successor):
     assert first_promote([successor], began) - began < bound_s(6, 0.15)
 
 
-def counter(node, name):
-    return int(node.query(f"SHOW GLOBAL STATUS LIKE '{name}'")[0][1])
-
-
 def drop_connections(member):
     for node in faults.nodes_of(member):
         faults.unreplicated(node, f"KILL USER {member.options['user']}")
@@ -201,9 +197,9 @@ def test_last_addresses_outlast_the_name_service(group, standby, name_server):
 )
 def test_failure_is_reported_in_time(group, standby, fault, limit_s):
     """The fault comes right after a rehearsal, which is the worst time."""
-    rollbacks = {node: counter(node, "Com_rollback") for node in faults.nodes_of(standby)}
+    rollbacks = {node: node.counter("Com_rollback") for node in faults.nodes_of(standby)}
     standby.signal(signal.SIGHUP)
-    wait_for("a rehearsal", lambda: all(counter(n, "Com_rollback") > old for n, old in rollbacks.items()), 5)
+    wait_for("a rehearsal", lambda: all(n.counter("Com_rollback") > old for n, old in rollbacks.items()), 5)
     with fault(standby):
         wait_for("the warning", lambda: findings(group.members[0], {"cannot-claim"}), limit_s, strict=True)
 
@@ -214,11 +210,11 @@ def test_refused_password_is_not_tried_again(group, standby):
     with global_variable(node, "max_password_errors", 2):
         reload(standby)  # a new login reads that setting
         time.sleep(3)
-        denied = counter(node, "Access_denied_errors")
+        denied = node.counter("Access_denied_errors")
         with faults.old_password(standby):
             rehearse_until_unready(standby)
             time.sleep(45)  # without that limit, it would try again
-            assert counter(node, "Access_denied_errors") == denied + 1
+            assert node.counter("Access_denied_errors") == denied + 1
         (standby.dir / "password").write_text("secret\n")
         wait_for("the end of the warning", lambda: not findings(group.members[0], REHEARSAL_CODES), 15)
 
@@ -306,9 +302,9 @@ def test_rehearsal_commits_nothing_and_shares_no_lock(group):
     group.init()
     real, rehearsing = Session(node), Session(node)
     assert claim(real, group.lease, 1, "m1") == ()
-    sent = counter(node, "wsrep_replicated")
+    sent = node.counter("wsrep_replicated")
     assert rehearsing(rehearsal_sql(group.lease)) == ((1,),)
-    assert counter(node, "wsrep_replicated") == sent
+    assert node.counter("wsrep_replicated") == sent
     assert node.query("SELECT name FROM galera_lease.epoch WHERE name LIKE '~%'") == ()
 
     # The same statements, held open before their rollback.

@@ -76,7 +76,7 @@ def connection_ids(lab, condition="TRUE"):
 
 def logins(lab):
     """Only our sessions begin with a CALL."""
-    return sum(int(node.query("SHOW GLOBAL STATUS LIKE 'Com_call_procedure'")[0][1]) for node in lab.nodes)
+    return sum(node.counter("Com_call_procedure") for node in lab.nodes)
 
 
 @contextlib.contextmanager

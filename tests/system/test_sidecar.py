@@ -10,6 +10,7 @@ import time
 import pytest
 
 from members.member_steps import hook_script
+from members.scripted import is_alive
 from members.sidecars import LIBEXEC, TICKER, boottime_ns, wait_for, wait_value
 from observers.expected_events import (
     FORCED_STOP,
@@ -380,13 +381,6 @@ def test_another_member_leads_after_failed_promote(group, how):
     wait_for("the failed start", lambda: "reason=promote-failed" in group.members[0].log_text(), 10)
     group.members[1].start()
     assert group.wait_leader(20) is group.members[1]
-
-
-def is_alive(pid):
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] not in "ZX"
-    except OSError:
-        return False
 
 
 @pytest.mark.parametrize("cgroup", ("auto", "off"))

@@ -18,7 +18,6 @@ from members.sidecars import ROOT
 pytestmark = pytest.mark.any_server
 
 # Gives each view a row, except those about stalls.
-# Since 0.4.0
 ROWS = (
     "UPDATE lease SET sync = 1, renewed_at = '2020-01-01', holder = 'a' WHERE name = '{0}'",
     "INSERT INTO lease (name, ttl_ms, stopped_at) VALUES ('{0}.', 100, NOW())",

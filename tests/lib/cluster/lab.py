@@ -216,6 +216,10 @@ class Node:
         """Runs the query after this node has applied all commits of the cluster."""
         return self.query_retry(sql, args, init_command=SYNC_WAIT)
 
+    def counter(self, name):
+        """A number of SHOW GLOBAL STATUS."""
+        return int(self.query("SHOW GLOBAL STATUS LIKE %s", (name,))[0][1])
+
     def synced(self):
         try:
             rows = dict(

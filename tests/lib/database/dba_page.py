@@ -5,19 +5,18 @@ import re
 import subprocess
 
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/dba.md"
-DEPRECATED = PAGE.with_name("deprecated.md")
 
 
-def section(heading, page=PAGE):
-    return page.read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+def section(heading):
+    return PAGE.read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
 
 
 def sql(heading):
     return re.search(r"(?s)```sql\n(.*?)```", section(heading))[1]
 
 
-def commands(heading, page=PAGE):
-    return re.findall(r"(?m)^    (.*)", section(heading, page))
+def commands(heading):
+    return re.findall(r"(?m)^    (.*)", section(heading))
 
 
 def run_script(server, script, user="root", check=True):
