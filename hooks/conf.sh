@@ -6,6 +6,7 @@ conf_text='' conf_error=''
 
 # Sets conf_text to what $conf holds, without a byte-order mark and line ends of other systems.
 load_conf() {
+    [ ! -p "$conf" ] || { conf_error="$conf cannot be read: it is a FIFO, not a file" && return 1; }
     conf_text=$(LC_ALL=C sed '/\x00/Q5; 1s/^\xEF\xBB\xBF//; s/\r$//; y/\r/\n/' "$conf" 2>&1)
     case $? in
     0) ;;

@@ -6,6 +6,7 @@
 #include <libgen.h>
 #include <linux/posix_acl.h>
 #include <linux/posix_acl_xattr.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,6 +19,8 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/unreadable.h"
+
+#define WRITER_WAIT_MS 250 /* a writer may be started together with us */
 
 const char *fsio_join(const char *dir, const char *name, char ret[PATH_MAX])
 {
@@ -56,13 +59,65 @@ bool fsio_exists(const char *path)
     return false;
 }
 
+/* Does the pipe @fd have a writer within @wait_ms, or has it had one? Takes nothing out of it. */
+static bool has_writer(int fd, int wait_ms)
+{
+    int copy[2];
+
+    if (TEMP_FAILURE_RETRY(poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, wait_ms)) > 0)
+        return true;
+    if (pipe2(copy, O_CLOEXEC) < 0)
+        return false;
+    bool is_open = tee(fd, copy[1], 1, SPLICE_F_NONBLOCK) != 0; /* 0: the end, as from read() */
+
+    close(copy[0]);
+    close(copy[1]);
+    return is_open;
+}
+
+/* Without O_NONBLOCK, open() would wait for a FIFO's writer for ever. The reads block as usual. */
+static int open_input(const char *path, int wait_ms)
+{
+    _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    struct stat st;
+
+    if (fd < 0 || fstat(fd, &st) < 0 || fcntl(fd, F_SETFL, 0) < 0)
+        return -errno;
+    return S_ISFIFO(st.st_mode) && !has_writer(fd, wait_ms) ? -FSIO_NO_WRITER : steal_fd(&fd);
+}
+
+FILE *fsio_fopen(const char *path)
+{
+    int fd = open_input(path, WRITER_WAIT_MS);
+    FILE *f = fd < 0 ? NULL : fdopen(fd, "r");
+
+    if (fd < 0)
+        errno = -fd;
+    else if (!f)
+        close(fd);
+    return f;
+}
+
+bool fsio_lacks_writer(const char *path)
+{
+    struct stat st;
+    _cleanup_(closep) int fd = stat(path, &st) == 0 && S_ISFIFO(st.st_mode) ? open_input(path, 0) : -1;
+
+    return fd == -FSIO_NO_WRITER;
+}
+
+const char *fsio_strerror(int error)
+{
+    return error == FSIO_NO_WRITER ? "it is a FIFO without a writer" : strerror(error);
+}
+
 static int read_file(const char *path, char *buf, size_t size, size_t *ret_length)
 {
-    _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    _cleanup_(closep) int fd = open_input(path, WRITER_WAIT_MS);
     size_t length = 0;
 
     if (fd < 0)
-        return -errno;
+        return fd;
     for (;;) {
         ssize_t n = TEMP_FAILURE_RETRY(read(fd, buf + length, size - length));
 

@@ -1,9 +1,11 @@
 #pragma once
 /* Small files: read whole and bounded, replaced atomically. 0 or negative errno. See also unreadable.h. */
+#include <errno.h>
 #include <glob.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <sys/types.h>
 #include <stdint.h>
 
@@ -17,6 +19,18 @@ bool fsio_exists(const char *path);
 
 /* glob() for @path followed by @pattern. Only @pattern has wildcards. Returns what glob() returns. */
 int fsio_glob(const char *path, const char *pattern, int flags, glob_t *ret);
+
+/* The errno of fsio_read() and fsio_fopen() for a FIFO without a writer. A pipe with a writer is read. */
+#define FSIO_NO_WRITER EPIPE
+
+/* Like strerror(), but it knows that one. */
+const char *fsio_strerror(int error);
+
+/* For a path that a library will open, and where it would hang. This does not wait for a writer. */
+bool fsio_lacks_writer(const char *path);
+
+/* Like fopen() for reading, for a path that a user names. */
+FILE *fsio_fopen(const char *path);
 
 /* Reads at most size-1 bytes and ends them with NUL; -EFBIG when the file holds more. */
 int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);

@@ -1,3 +1,4 @@
+#include "util/fsio.h"
 #include "util/unreadable.h"
 
 #include <errno.h>
@@ -57,14 +58,14 @@ bool unreadable_any(void)
 
 const char *unreadable_reason(const struct unreadable *file)
 {
-    return file->error == EBADMSG ? "its content is damaged" : strerror(file->error);
+    return file->error == EBADMSG ? "its content is damaged" : fsio_strerror(file->error);
 }
 
 const char *unreadable_remedy(const struct unreadable *file)
 {
     if (file->forbidden)
         return "run this as root";
-    if (file->error == EISDIR)
+    if (file->error == EISDIR || file->error == FSIO_NO_WRITER)
         return "a file is expected there: correct the path";
     if (file->error == EBADMSG)
         return "a running sidecar writes it again. If none runs, remove it";

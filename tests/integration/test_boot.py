@@ -35,8 +35,9 @@ def test_delay_at_start_does_not_extend_stored_deadline(tmp_path):
     the delay."""
     for directory in ("state", "run"):
         (tmp_path / directory).mkdir()
-    # The sidecar reads this after the state file, and blocks until the test opens it.
+    # The sidecar reads this after the state file, and blocks until the test closes it.
     os.mkfifo(tmp_path / "run/incarnation")
+    writer = os.open(tmp_path / "run/incarnation", os.O_RDWR)
     (tmp_path / "conf").write_text(
         VALID_CONFIG + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
         f'ttl = "6s"; libexec_dir = "{BUILD}/sidecar/controller/libexec";\n'
@@ -57,7 +58,7 @@ def test_delay_at_start_does_not_extend_stored_deadline(tmp_path):
         assert "resume=maybe" in log.read_text()
         time.sleep(DELAY_S)
         resumed_at = time.clock_gettime(time.CLOCK_BOOTTIME)
-        os.close(os.open(tmp_path / "run/incarnation", os.O_WRONLY))
+        os.close(writer)
         while not (
             start_line := re.search(
                 r"^start .*remaining=([\d.]+)s", trace.read_text() if trace.exists() else "", re.M

@@ -1,6 +1,7 @@
 """Tests the shipped hooks with configuration files as editors save them. Each file must work like the clean
 file, or give a clear error."""
 
+import os
 import pathlib
 import sys
 
@@ -48,6 +49,8 @@ def write_variant(host, variant):
     host.conf.unlink(missing_ok=True)
     if variant == "directory":
         host.conf.mkdir()
+    elif variant == "fifo":
+        os.mkfifo(host.conf)
     elif isinstance(variant, bytes):
         host.conf.write_bytes(variant.replace(b"VALID", host.config_text.encode()))
     elif variant is not None:
@@ -92,6 +95,7 @@ def test_equivalent_spelling_is_accepted(equivalent_host):
 
 UNREADABLE = {  # the variant, and the expected text in the last line of output
     "directory": ("directory", "CONF cannot be read: Is a directory"),
+    "fifo": ("fifo", "CONF cannot be read: it is a FIFO, not a file"),
     "utf16": (
         lambda t: t.encode("utf-16"),
         "CONF cannot be read: it is not plain text, but maybe UTF-16: save it as UTF-8",

@@ -10,6 +10,7 @@
 #include "lease/trace/replay.h"
 #include "util/build_version.h"
 #include "util/cleanup.h"
+#include "util/fsio.h"
 
 enum outcome { OUTCOME_AS_RECORDED, OUTCOME_DIFFERS, OUTCOME_DAMAGED, OUTCOME_OTHER_CORE };
 
@@ -129,11 +130,11 @@ static enum outcome replay_files(struct trace_reader *r, const char *path)
         r->line = 0;
         if (snprintf(r->path, sizeof r->path, formats[i], path) >= (int)sizeof r->path)
             return set_damaged(r, "the path is too long");
-        _cleanup_(fclosep) FILE *f = fopen(r->path, "re");
+        _cleanup_(fclosep) FILE *f = fsio_fopen(r->path);
 
         if (!f && i == 0 && errno == ENOENT)
             continue;
-        outcome = f ? replay_file(r, f) : set_damaged(r, strerror(errno));
+        outcome = f ? replay_file(r, f) : set_damaged(r, fsio_strerror(errno));
     }
     if (outcome == OUTCOME_AS_RECORDED)
         outcome = outcome_of(replay_end(&r->replay, &r->error));

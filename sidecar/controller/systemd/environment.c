@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "util/cleanup.h"
+#include "util/fsio.h"
 #include "util/wordlist.h"
 
 /* With these variables, the dynamic loader would load foreign code before our program can clear them. */
@@ -32,7 +33,7 @@ static bool file_is_safe(const char *path)
 {
     if (!only_root_changes(path))
         return false;
-    _cleanup_(fclosep) FILE *f = fopen(path, "re");
+    _cleanup_(fclosep) FILE *f = fsio_fopen(path);
     _cleanup_(freep) char *line = NULL;
     size_t size = 0;
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "util/cleanup.h"
+#include "util/fsio.h"
 
 #define PIN_PREFIX "sha256//"
 #define PIN_SIZE   (sizeof PIN_PREFIX + 44) /* a SHA-256 digest in base64 */
@@ -15,11 +16,11 @@
 /* Makes curl's pin from the first certificate in @path. Returns NULL, or the reason why it cannot. */
 static const char *read_pin(const char *path, char ret_pin[PIN_SIZE])
 {
-    _cleanup_(fclosep) FILE *file = fopen(path, "re");
+    _cleanup_(fclosep) FILE *file = fsio_fopen(path);
     unsigned char *der = NULL, digest[SHA256_DIGEST_LENGTH];
 
     if (!file)
-        return strerror(errno);
+        return fsio_strerror(errno);
     X509 *certificate = PEM_read_X509(file, NULL, NULL, (void *)"");
     int length = certificate ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &der) : 0;
     bool found = length > 0 && SHA256(der, (size_t)length, digest);
