@@ -45,6 +45,3 @@ static inline pid_t _Fork(void)
 #define MARIADB_TLS_VERIFY_STATUS ((enum mariadb_value)37)
 #define MARIADB_TLS_VERIFY_TRUST  1
 #endif
-
-/* Does OpenSSL skip a byte-order mark before a PEM block? */
-#define COMPAT_PEM_SKIPS_BOM (OPENSSL_VERSION_NUMBER >= 0x30000000L)
