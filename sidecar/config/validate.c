@@ -1,4 +1,5 @@
 /* Checks the configuration as a whole, for errors that no single setting shows. */
+#include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
@@ -221,6 +222,15 @@ static void complete_once(struct config_reader *r)
         format_text(c->run_dir, sizeof c->run_dir, "%s/%s/%s/run", base, c->member, c->name);
 }
 
+static void check_pid_dir_owner(struct config_reader *r)
+{
+    const char *owner = r->config->scripts.pid_dir_owner;
+    uint64_t uid = 0;
+
+    if (parse_u64(owner, &uid) == -ERANGE || uid >= (uid_t)-1)
+        config_reject_option(r, "pid_dir_owner", "%s is too large for the number of a user", owner);
+}
+
 /* Finds options that depend on another option that is not set. */
 static void check_dependencies(struct config_reader *r)
 {
@@ -403,6 +413,7 @@ void config_complete_and_check(struct config_reader *r)
     set_default_member(r);
     complete_once(r);
     check_dependencies(r);
+    check_pid_dir_owner(r);
     config_check_drift_paths(r);
     check_drift_paths_length(r);
     config_check_sockets(r);

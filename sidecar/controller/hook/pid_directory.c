@@ -12,6 +12,7 @@
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/parse.h"
 
 #define OWNER_FILE "pid-dir-owner" /* in state_dir: "UID GID DIRECTORY" */
 #define OWNER_SIZE 320
@@ -62,12 +63,15 @@ static int find_owner(const struct hook_scripts *s, const char *state_dir, const
 {
     const char *name = configured_owner(s);
     char kept[OWNER_SIZE];
+    uint64_t number;
     uid_t uid;
     gid_t gid;
     int length = 0;
 
+    if (parse_u64(name, &number) == 0 && number < (uid_t)-1)
+        return find_number((uid_t)number, ret);
     if (name[0])
-        return sscanf(name, "%u%c", &uid, &(char){0}) == 1 ? find_number(uid, ret) : user_find(name, ret);
+        return user_find(name, ret);
     int r = fsio_read(FSIO_PATH(state_dir, OWNER_FILE), kept, sizeof kept, NULL);
 
     if (r < 0)
