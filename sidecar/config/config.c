@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "config/reader.h"
 #include "controller/systemd/unit_name.h"
@@ -77,17 +78,15 @@ static bool parse(struct config_reader *r)
 {
     config_t *file = &r->file;
 
-    if (config_text_read(r, r->path, &r->text) != 0)
+    if (config_text_read(r) != 0)
         return false;
     if (config_read_string(file, r->text.text) == CONFIG_TRUE)
         return true;
-    int line = config_error_line(file);
-    struct config_line at = config_text_locate_line(&r->text, line);
+    struct config_line at = config_text_locate_line(&r->text, config_error_line(file));
 
-    if (strncmp(config_error_text(file), "syntax error", strlen("syntax error")) == 0)
-        config_explain_syntax_error(r, line);
-    else if (strcmp(config_error_text(file), "memory exhausted") == 0) /* the parser's stack is full */
-        config_report(r, CONFIG_ERROR, at, "the brackets are nested too deeply: remove the extra ones");
+    if (starts_with(config_error_text(file), "syntax error"))
+        config_report(r, CONFIG_ERROR, at, "syntax error in or before this line; check quotes and brackets%s",
+                      CONFIG_SHOWN_LINE(at));
     else
         config_report(r, CONFIG_ERROR, at, "%s", config_error_text(file));
     return false;
@@ -153,6 +152,10 @@ int config_load_any(const char *path, config_verify_hook_fn verify, struct confi
 
 bool config_is_for_run(const char *path)
 {
+    struct stat st;
+
+    if (stat(path, &st) < 0 || !S_ISREG(st.st_mode)) /* a pipe cannot be read again */
+        return false;
     struct config *c = calloc(1, sizeof *c);
     struct config_errors *errors = calloc(1, sizeof *errors);
     bool is_for_run =

@@ -3,8 +3,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
-#include "util/utf8.h"
+#include "config/tokens.h"
+#include "util/format.h"
 
 void config_errors_add(struct config_errors *e, enum config_severity severity, const char *format, ...)
 {
@@ -40,11 +42,41 @@ void config_report(struct config_reader *r, enum config_severity severity, struc
     va_start(args, format);
     vsnprintf(text + prefix_length, sizeof text - (size_t)prefix_length, format, args);
     va_end(args);
-    utf8_sanitise(text);
     if (at.line > 0)
         snprintf(number, sizeof number, ":%d", at.line);
     if (severity == CONFIG_ERROR && r->errors->count == CONFIG_ERRORS_MAX - 1)
         config_errors_add(r->errors, severity, "%.255s: and more", r->path);
     else
-        config_errors_add(r->errors, severity, "%.255s%s: %s", at.file ? at.file : r->path, number, text);
+        config_errors_add(r->errors, severity, "%.255s%s: %s", at.file ? at.file : r->path, number,
+                          ESCAPED(sizeof text, text, strlen(text)));
+}
+
+const char *config_show_odd_bytes(const char *odd, char *buf, size_t size)
+{
+    size_t length = 1;
+
+    while (length < 4 && (odd[0] & 0xc0) == 0xc0 && (odd[length] & 0xc0) == 0x80)
+        length++;
+    return format_escaped(odd, length, buf, size);
+}
+
+/*
+ * A command or a URL may have a password, and the file may be a key that was named by mistake. So a line is
+ * shown only if it begins with an option, and its value only if that is a time, a number or a truth value.
+ */
+const char *config_show_line(struct config_line line, char *buf, size_t size)
+{
+    struct token name = token_next(line.text ?: "");
+    const struct option_row *o = option_find(FORMAT(64, "%.*s", (int)name.length, name.at));
+
+    if (!o || !line.text || name.at > strchrnul(line.text, '\n'))
+        return "";
+    const char *end = name.at + name.length;
+
+    end += strspn(end, " \t=:");
+    if (o->type == OPTION_DURATION || o->type == OPTION_NUMBER || o->type == OPTION_BOOL)
+        end += strcspn(end, ";#/=\r\n");
+    end += *end == ';';
+    return format_text(buf, size, ": %.*s%s", (int)(end - name.at), name.at,
+                       strchr("\r\n", *end) ? "" : "...");
 }

@@ -51,8 +51,14 @@ __attribute__((format(printf, 4, 5))) void config_report(struct config_reader *r
 /* An error at the line of the option @name itself. */
 #define config_reject_option(r, name, ...) config_error(r, config_find_setting(r, name), name, __VA_ARGS__)
 
-/* syntax.c: reports what is wrong with r->text, which libconfig refuses at @line. */
-void config_explain_syntax_error(struct config_reader *r, int line);
+/* One character that is not printable ASCII, escaped. No more is shown: it may be in a password or a key. */
+const char *config_show_odd_bytes(const char *odd, char *buf, size_t size);
+#define CONFIG_ODD_BYTES(odd) config_show_odd_bytes(odd, (char[20]){""}, 20)
+
+/* The end of a message: ": ttl = 20s;". It has only the beginning of @line that cannot be a secret, if any.
+ */
+const char *config_show_line(struct config_line line, char *buf, size_t size);
+#define CONFIG_SHOWN_LINE(line) config_show_line(line, (char[160]){""}, 160)
 
 /* values.c: stores the value of a setting, or the default, in the field that @o names. */
 void config_store_value(struct config_reader *r, const struct option_row *o, const config_setting_t *s);
@@ -79,7 +85,7 @@ void config_check_timing(struct config_reader *r);
 void config_get_default_timing(const struct config_reader *r, const struct lease_timing *given,
                                struct lease_timing *ret);
 
-/* files.c: these check files on this host. They do nothing without r->verify_hook. */
+/* files.c: these check files on this host. Without r->verify_hook they only refuse what would hang. */
 void config_check_option_file(struct config_reader *r, const struct option_row *o,
                               const config_setting_t *given);
 void config_check_drift_paths(struct config_reader *r);

@@ -1,5 +1,6 @@
 #include "config/text.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdbool.h>
@@ -10,176 +11,82 @@
 
 #include "config/reader.h"
 #include "config/tokens.h"
+#include "util/format.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 
-/* A file that is being copied into the text. */
+/* Kept for the messages. */
+struct config_file {
+    struct config_file *next;
+    char *name, *text;
+};
+
+/* What all files are copied to. A failed write shows when the streams are closed. */
+struct output {
+    struct config_reader *r;
+    FILE *text, *lines;
+    size_t bytes_read, tokens_read;
+};
+
+/* A file that is being copied. */
 struct source {
-    const char *name;
-    char *text;
     const char *at; /* read position */
-    int line;       /* its line number */
+    struct config_line line;
     unsigned depth;
     char brackets[256]; /* stack of open brackets */
     size_t bracket_count;
     bool after_string; /* the last token was a string */
 };
 
-static struct config_line location(const struct source *s)
+static void begin_line(struct output *o, const struct source *s)
 {
-    return (struct config_line){s->name, s->line};
-}
-
-static bool add_line(struct config_text *t, struct config_line line)
-{
-    if (t->line_count == t->line_capacity) {
-        size_t capacity = t->line_capacity ? 2 * t->line_capacity : 256;
-        struct config_line *grown = realloc(t->lines, capacity * sizeof *grown);
-
-        if (!grown)
-            return false;
-        t->lines = grown;
-        t->line_capacity = capacity;
-    }
-    t->lines[t->line_count++] = line;
-    return true;
-}
-
-static bool append(struct config_text *t, const char *text, size_t length)
-{
-    if (t->length + length >= t->capacity) {
-        size_t capacity = 2 * t->capacity + length + 1024;
-        char *grown = realloc(t->text, capacity);
-
-        if (!grown)
-            return false;
-        t->text = grown;
-        t->capacity = capacity;
-    }
-    memcpy(t->text + t->length, text, length);
-    t->length += length;
-    t->text[t->length] = '\0';
-    return true;
-}
-
-static bool append_newline(struct config_text *t, const struct source *s)
-{
-    return append(t, "\n", 1) && add_line(t, location(s));
+    fputc('\n', o->text);
+    fwrite(&s->line, sizeof s->line, 1, o->lines);
 }
 
 /* Skips to @end, and copies only the line ends. */
-static bool skip_to(struct config_text *t, struct source *s, const char *end)
+static void skip_to(struct output *o, struct source *s, const char *end)
 {
-    bool ok = append(t, " ", 1);
-
-    for (; ok && s->at < end; s->at++)
-        if (*s->at == '\n') {
-            s->line++;
-            ok = append_newline(t, s);
+    fputc(' ', o->text);
+    while (s->at < end)
+        if (*s->at++ == '\n') {
+            s->line.line++;
+            s->line.text = s->at;
+            begin_line(o, s);
         }
-    return ok;
 }
 
-/* ---- reading one file ---- */
+/* ---- odd bytes ---- */
 
-/* Converts in place; the text never grows. Returns NULL or an error text. */
-static const char *normalise_text(char *text, size_t length)
+/* Reports the bytes at @odd, and returns false. */
+static bool refuse_bytes(struct output *o, struct source *s, const char *odd)
 {
-    const unsigned char *b = (const unsigned char *)text;
-    size_t from = length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, to = 0;
+    skip_to(o, s, odd);
+    config_report(o->r, CONFIG_ERROR, s->line,
+                  "unexpected \"%s\" in column %td; use UTF-8, plain blanks and quotes, and LF or CRLF%s",
+                  CONFIG_ODD_BYTES(odd), odd - s->line.text + 1, CONFIG_SHOWN_LINE(s->line));
+    return false;
+}
 
-    if ((length >= 2 && ((b[0] == 0xff && b[1] == 0xfe) || (b[0] == 0xfe && b[1] == 0xff))) ||
-        memchr(text, '\0', length))
-        return "is not plain text, but UTF-16 or a binary file: save it as UTF-8";
-    for (; from < length; from++)
-        if (text[from] != '\r')
-            text[to++] = text[from];
-        else if (text[from + 1] != '\n')
-            text[to++] = '\n';
-    text[to] = '\0';
+/* Not even a comment may have these: a NUL would hide the rest of the file, and a lone CR the next line. */
+static const char *find_nul_or_lone_cr(const char *text, size_t length)
+{
+    for (const char *at = text; at < text + length; at++)
+        if (*at == '\0' || (*at == '\r' && at[1] != '\n'))
+            return at;
     return NULL;
 }
 
-/* The whole file at @path, or NULL with what is wrong. */
-static char *load_file(const char *path, const char **ret_problem)
+/* The checks of values find such bytes in a string. */
+static const char *find_odd_byte(const struct token *token)
 {
-    char *text = malloc(CONFIG_FILE_SIZE_MAX + 1);
-    size_t length = 0;
-    int r = text ? fsio_read(path, text, CONFIG_FILE_SIZE_MAX + 1, &length) : -ENOMEM;
-
-    *ret_problem = text && r == 0 ? normalise_text(text, length)
-                   : r == -EFBIG  ? "is larger than 1 MB"
-                                  : "cannot be read";
-    if (!*ret_problem)
-        return text;
-    free(text);
+    for (const char *at = token->at; token->kind != TOKEN_STRING && at < token->at + token->length; at++)
+        if ((*at < ' ' || *at > '~') && *at != '\t' && *at != '\r')
+            return at;
     return NULL;
 }
 
-static const char *store_file_name(struct config_text *t, const char *name)
-{
-    char **grown = realloc(t->files, (t->file_count + 1) * sizeof *grown);
-
-    if (!grown)
-        return NULL;
-    t->files = grown;
-    grown[t->file_count] = strdup(name);
-    return grown[t->file_count] ? grown[t->file_count++] : NULL;
-}
-
-/* ---- included files ---- */
-
-/* NOLINTBEGIN(misc-no-recursion): CONFIG_INCLUDE_DEPTH_MAX bounds it */
-
-static int append_file(struct config_reader *r, struct config_text *t, struct source *s);
-
-/* Finds the file that @s includes as @name. */
-static void find_include(struct config_reader *r, const struct source *s, const char *name, char *ret,
-                         size_t size)
-{
-    const char *slash = strrchr(s->name, '/');
-
-    snprintf(ret, size, "%.*s%s", name[0] != '/' && slash ? (int)(slash - s->name) + 1 : 0, s->name, name);
-    if (strcmp(ret, name) == 0 || access(ret, F_OK) == 0 || access(name, F_OK) < 0)
-        return;
-    config_report(
-        r, CONFIG_WARNING, location(s),
-        "@include \"%s\": there is no %s, so the one in the working directory is read: write its full path",
-        name, ret);
-    snprintf(ret, size, "%s", name);
-}
-
-/* @text is the file name, with its quotes. */
-static int append_included_file(struct config_reader *r, struct config_text *t, struct source *s,
-                                const struct token *text)
-{
-    char name[PATH_MAX], path[2 * PATH_MAX];
-    struct source in = {.line = 1, .depth = s->depth + 1};
-    const char *problem = NULL;
-
-    snprintf(name, sizeof name, "%.*s", (int)text->length - 2, text->at + 1);
-    find_include(r, s, name, path, sizeof path);
-    if (in.depth > CONFIG_INCLUDE_DEPTH_MAX)
-        problem = "exceeds the limit of included files: do the files include each other?";
-    else
-        in.text = load_file(path, &problem);
-    if (problem) {
-        config_report(r, CONFIG_ERROR, location(s), "@include: %s %s", path, problem);
-        return 1;
-    }
-    in.name = store_file_name(t, path);
-    int result = in.name ? append_file(r, t, &in) : -ENOMEM;
-
-    free(in.text);
-    return result == 0 && !append_newline(t, s) ? -ENOMEM : result;
-}
-
-/* Does the token at @at begin its line? */
-static bool begins_line(const struct source *s, const char *at)
-{
-    while (at > s->text && (at[-1] == ' ' || at[-1] == '\t'))
-        at--;
-    return at == s->text || at[-1] == '\n';
-}
+/* ---- one token ---- */
 
 static void track_brackets(struct source *s, const struct token *token)
 {
@@ -206,99 +113,187 @@ static bool is_trailing_comma(const struct source *s, const struct token *token,
            (token_is_punct(next, ',') || token_is_punct(next, ')') || token_is_punct(next, ']'));
 }
 
-static bool is_number(const struct token *token)
+/*
+ * libconfig cuts a number to 32 bits unless it ends with L, and its versions differ about leading zeros. So
+ * we read the number that begins a word, and pass it on in decimal.
+ */
+static bool append_word(struct output *o, struct source *s, const struct token *word)
 {
-    size_t sign = *token->at == '-' || *token->at == '+';
+    const char *digits = word->at + (*word->at == '-' || *word->at == '+'), *end = word->at + word->length;
+    char *rest = (char *)word->at;
 
-    return token->kind == TOKEN_WORD && token->length > sign &&
-           sign + strspn(token->at + sign, "0123456789") == token->length;
+    if (isdigit((unsigned char)*digits)) {
+        errno = 0;
+        long long number = strtoll(word->at, &rest, strncasecmp(digits, "0x", 2) == 0 ? 16 : 10);
+
+        if (errno == ERANGE) {
+            config_report(o->r, CONFIG_ERROR, s->line, "a number is too large%s", CONFIG_SHOWN_LINE(s->line));
+            return false;
+        }
+        fprintf(o->text, "%lld%s", number, number == (int)number || *rest == 'L' ? "" : "L");
+    }
+    fwrite(rest, 1, (size_t)(end - rest), o->text);
+    return true;
 }
 
-/* libconfig 1.5 cuts a number to 32 bits unless it ends with L. Leading zeros are dropped, so that no version
- * can read it as octal. */
-static bool append_number(struct config_text *t, const char *text, size_t length)
-{
-    for (; length > 1 && *text == '0'; length--)
-        text++;
-    return append(t, text, length) && (length < strlen("2147483648") || append(t, "L", 1));
-}
-
-static bool append_token(struct config_text *t, struct source *s, const struct token *token,
+static bool append_token(struct output *o, struct source *s, const struct token *token,
                          const struct token *next)
 {
-    static const char join[] = {'"', CONFIG_JOIN_BYTE};
-    bool joined = token->kind == TOKEN_STRING && s->after_string && in_list(s),
-         trailing = is_trailing_comma(s, token, next);
-
+    if (token->kind == TOKEN_WORD && !append_word(o, s, token))
+        return false;
+    if (token->kind == TOKEN_STRING && s->after_string && in_list(s))
+        fprintf(o->text, "\"%c\"", CONFIG_JOIN_BYTE);
+    if (token->kind != TOKEN_WORD && !is_trailing_comma(s, token, next))
+        fwrite(token->at, 1, token->length, o->text);
     track_brackets(s, token);
     s->after_string = token->kind == TOKEN_STRING;
     s->at = token->at + token->length;
-    if (trailing)
-        return true;
-    if (is_number(token))
-        return append_number(t, token->at, token->length);
-    return append(t, joined ? join : token->at, joined ? 2 : 1) &&
-           append(t, token->at + 1, token->length - 1);
+    return true;
 }
 
-static int append_file(struct config_reader *r, struct config_text *t, struct source *s)
+/* ---- files ---- */
+
+/* Adds the file @path to the front of the list. Returns NULL, or what is wrong. */
+static const char *load_file(struct output *o, const char *path, size_t *ret_length)
 {
-    int result = append_newline(t, s) ? 0 : -ENOMEM;
+    size_t size = CONFIG_FILE_SIZE_MAX - o->bytes_read + 1;
+    struct config_file *f = malloc(sizeof *f);
 
-    s->at = s->text;
-    while (result == 0) {
-        struct token token = token_next(s->at), next;
+    if (!f)
+        return "cannot be read: out of memory";
+    *f = (struct config_file){o->r->text.files, strdup(path), malloc(size)};
+    o->r->text.files = f;
+    int r = f->name && f->text ? fsio_read(path, f->text, size, ret_length) : -ENOMEM;
 
-        if (token.unclosed_comment && skip_to(t, s, token.unclosed_comment))
-            config_report(r, CONFIG_WARNING, location(s),
+    if (r < 0)
+        return r == -EFBIG            ? "makes the configuration larger than 1 MB"
+               : r == -FSIO_NO_WRITER ? "is a FIFO without a writer"
+                                      : "cannot be read";
+    f->text = realloc(f->text, *ret_length + 1) ?: f->text;
+    o->bytes_read += *ret_length;
+    return NULL;
+}
+
+/* NOLINTBEGIN(misc-no-recursion): CONFIG_INCLUDE_DEPTH_MAX bounds it */
+
+static bool append_file(struct output *o, const char *path, const struct source *parent);
+
+/* Finds the file that @s includes as @name. */
+static void find_include(struct config_reader *r, const struct source *s, const char *name, char *ret,
+                         size_t size)
+{
+    const char *slash = strrchr(s->line.file, '/');
+
+    snprintf(ret, size, "%.*s%s", name[0] != '/' && slash ? (int)(slash - s->line.file) + 1 : 0, s->line.file,
+             name);
+    if (strcmp(ret, name) == 0 || access(ret, F_OK) == 0 || access(name, F_OK) < 0)
+        return;
+    config_report(
+        r, CONFIG_WARNING, s->line,
+        "@include \"%s\": there is no %s, so the one in the working directory is read: write its full path",
+        name, ret);
+    snprintf(ret, size, "%s", name);
+}
+
+/* @quoted is the file's name. */
+static bool append_included_file(struct output *o, struct source *s, const struct token *quoted)
+{
+    char path[2 * PATH_MAX];
+
+    find_include(o->r, s, FORMAT(PATH_MAX, "%.*s", (int)quoted->length - 2, quoted->at + 1), path,
+                 sizeof path);
+    if (!append_file(o, path, s))
+        return false;
+    begin_line(o, s);
+    skip_to(o, s, quoted->at + quoted->length);
+    return true;
+}
+
+static bool append_tokens(struct output *o, struct source *s)
+{
+    for (struct token token = token_next(s->at);; token = token_next(s->at)) {
+        skip_to(o, s, token.unclosed_comment ?: token.at);
+        if (token.unclosed_comment)
+            config_report(o->r, CONFIG_WARNING, s->line,
                           "a comment is not closed: nothing after its \"/*\" is read");
-        if (!skip_to(t, s, token.at))
-            return -ENOMEM;
         if (token.kind == TOKEN_END)
-            return 0;
-        if (token.kind == TOKEN_UNCLOSED_STRING) {
-            config_report(r, CONFIG_ERROR, location(s), "a quote is opened and not closed on this line");
-            return 1;
+            return true;
+        const char *odd = find_odd_byte(&token);
+
+        if (odd)
+            return refuse_bytes(o, s, odd);
+        if (token.kind == TOKEN_UNCLOSED_STRING || ++o->tokens_read > CONFIG_TOKENS_MAX) {
+            config_report(o->r, CONFIG_ERROR, s->line, "%s",
+                          token.kind == TOKEN_UNCLOSED_STRING
+                              ? "a quote is opened and not closed on this line"
+                              : "there are far too many options or entries: is this the right file?");
+            return false;
         }
-        next = token_next(token.at + token.length);
-        if (token.length == strlen("@include") && strncmp(token.at, "@include", token.length) == 0 &&
-            next.kind == TOKEN_STRING && begins_line(s, token.at)) {
-            s->at = next.at + next.length;
-            result = append_included_file(r, t, s, &next);
-        } else if (!append_token(t, s, &token, &next)) {
-            result = -ENOMEM;
-        }
+        struct token next = token_next(token.at + token.length);
+        bool includes = token.length == strlen("@include") && starts_with(token.at, "@include") &&
+                        next.kind == TOKEN_STRING;
+
+        if (includes ? !append_included_file(o, s, &next) : !append_token(o, s, &token, &next))
+            return false;
     }
-    return result;
+}
+
+/* @parent includes it; NULL: it is the configuration itself. False: an error is reported. */
+static bool append_file(struct output *o, const char *path, const struct source *parent)
+{
+    struct source s = {.depth = parent ? parent->depth + 1 : 0};
+    size_t length = 0;
+    const char *problem = s.depth > CONFIG_INCLUDE_DEPTH_MAX
+                              ? "exceeds the limit of included files: do the files include each other?"
+                              : load_file(o, path, &length);
+
+    if (problem && parent)
+        config_report(o->r, CONFIG_ERROR, parent->line, "@include: %s %s", path, problem);
+    else if (problem)
+        config_report(o->r, CONFIG_ERROR, (struct config_line){path}, "%s", problem);
+    if (problem)
+        return false;
+    const struct config_file *f = o->r->text.files;
+    const char *odd = find_nul_or_lone_cr(f->text, length);
+
+    s.at = f->text;
+    s.line = (struct config_line){f->name, 1, f->text};
+    begin_line(o, &s);
+    return odd ? refuse_bytes(o, &s, odd) : append_tokens(o, &s);
 }
 
 /* NOLINTEND(misc-no-recursion) */
 
-int config_text_read(struct config_reader *r, const char *path, struct config_text *ret)
+static bool close_stream(FILE *f)
 {
-    struct source s = {.line = 1};
-    const char *problem;
-    int result;
+    bool is_complete = f && !ferror(f);
 
-    *ret = (struct config_text){0};
-    s.text = load_file(path, &problem);
-    if (problem) {
-        config_report(r, CONFIG_ERROR, (struct config_line){path}, "%s", problem);
-        return 1;
-    }
-    s.name = store_file_name(ret, path);
-    result = s.name ? append_file(r, ret, &s) : -ENOMEM;
-    free(s.text);
-    if (result < 0)
-        config_report(r, CONFIG_ERROR, (struct config_line){path}, "cannot be read: %s", strerror(-result));
-    return result != 0;
+    return f && fclose(f) == 0 && is_complete;
+}
+
+int config_text_read(struct config_reader *r)
+{
+    char *lines = NULL;
+    size_t text_size = 0, lines_size = 0;
+    struct output o = {r, open_memstream(&r->text.text, &text_size), open_memstream(&lines, &lines_size)};
+    bool is_valid = o.text && o.lines && append_file(&o, r->path, NULL);
+    bool is_complete = close_stream(o.text);
+
+    is_complete = close_stream(o.lines) && is_complete;
+    r->text.lines = (struct config_line *)lines;
+    r->text.line_count = lines_size / sizeof(struct config_line);
+    if (!is_complete)
+        config_report(r, CONFIG_ERROR, (struct config_line){r->path}, "cannot be read: out of memory");
+    return !is_valid || !is_complete;
 }
 
 void config_text_deinit(struct config_text *t)
 {
-    for (size_t i = 0; i < t->file_count; i++)
-        free(t->files[i]);
-    free(t->files);
+    for (struct config_file *f; (f = t->files); free(f)) {
+        t->files = f->next;
+        free(f->name);
+        free(f->text);
+    }
     free(t->lines);
     free(t->text);
     *t = (struct config_text){0};

@@ -1,14 +1,17 @@
 #pragma once
 /*
- * Prepares the text of a configuration for libconfig. Expands includes, removes byte-order marks and
- * comments, and converts line ends. Remembers the source of each line.
+ * Prepares the text of a configuration, so that each version of libconfig reads it in the same way. Expands
+ * includes, and passes on only the tokens. Remembers the source of each line.
  *
  * An @include is searched for next to the including file first, then in the working directory.
  */
 #include <stddef.h>
 
-#define CONFIG_FILE_SIZE_MAX     (1u << 20)
-#define CONFIG_INCLUDE_DEPTH_MAX 10 /* maximum nesting of includes */
+#define CONFIG_FILE_SIZE_MAX     (1u << 20) /* with all included files */
+#define CONFIG_INCLUDE_DEPTH_MAX 10         /* maximum nesting of includes */
+
+/* Twice what all options and full lists need. libconfig's time grows with the square of the options. */
+#define CONFIG_TOKENS_MAX 4000
 
 /*
  * We insert this byte between two strings of a list that lack a comma. libconfig joins such strings silently,
@@ -20,18 +23,17 @@ struct config_reader;
 
 struct config_text {
     char *text;
-    size_t length, capacity;
     struct config_line {
         const char *file;
         int line;
-    } * lines; /* index 0 is line 1 */
-    size_t line_count, line_capacity;
-    char **files;
-    size_t file_count;
+        const char *text; /* where it begins in its file */
+    } * lines;
+    size_t line_count;
+    struct config_file *files;
 };
 
-/* Returns 0, or 1 after reporting an error. Free @ret in both cases. */
-int config_text_read(struct config_reader *r, const char *path, struct config_text *ret);
+/* Fills r->text from r->path. Returns 0, or 1 after reporting an error. Free r->text in both cases. */
+int config_text_read(struct config_reader *r);
 void config_text_deinit(struct config_text *text);
 
 /* The source of line @line; { NULL, 0 }: none. */

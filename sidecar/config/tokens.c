@@ -3,23 +3,16 @@
 #include <string.h>
 
 #include "util/macro.h"
+#include "util/utf8.h"
 
 static const char punctuation[] = "=:,;()[]{}";
 
-/* The length in bytes of the space or line end at @text; 0: none. */
+/* The length in bytes of the white space at @text; 0: none. A no-break space is \xa0 in Latin-1. */
 static size_t blank_length(const char *text)
 {
-    static const char *const wide[] = {
-        "\xc2\xa0",     "\xe2\x80\x80", "\xe2\x80\x81", "\xe2\x80\x82", "\xe2\x80\x83", "\xe2\x80\x84",
-        "\xe2\x80\x85", "\xe2\x80\x86", "\xe2\x80\x87", "\xe2\x80\x88", "\xe2\x80\x89", "\xe2\x80\x8a",
-        "\xe2\x80\x8b", "\xe2\x80\xaf", "\xe3\x80\x80", "\xef\xbb\xbf", "\xa0"};
-
-    if (*text && strchr(" \t\n\r\f\v", *text))
+    if (*text && strchr(" \t\n\r\f\v\xa0", *text))
         return 1;
-    for (size_t i = 0; *text & 0x80 && i < ARRAY_SIZE(wide); i++)
-        if (starts_with(text, wide[i]))
-            return strlen(wide[i]);
-    return 0;
+    return starts_with(text, "\xc2\xa0") ? 2 : (size_t)(utf8_skip_bom(text) - text);
 }
 
 static bool begins_comment(const char *text)

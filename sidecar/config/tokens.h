@@ -18,10 +18,7 @@ struct token {
     const char *unclosed_comment; /* with TOKEN_END: the start of an unclosed comment; NULL: none */
 };
 
-/*
- * The first token in @text. Skips comments and white space, including the special spaces of word processors
- * and web pages.
- */
+/* The first token in @text. Skips comments, white space, no-break spaces and byte-order marks. */
 struct token token_next(const char *text);
 
 bool token_is_punct(const struct token *token, char punct);

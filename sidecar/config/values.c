@@ -1,5 +1,6 @@
 /* Checks and stores the value of one option. */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -68,21 +69,28 @@ static void config_warn_about_text(struct config_reader *r, const struct option_
 
 /* ------------------------------------------------------------------ storing */
 
+static const char *skip_printable(const char *text)
+{
+    while (*text >= ' ' && *text <= '~')
+        text++;
+    return text;
+}
+
 bool config_is_printable(const char *text)
 {
-    for (; *text; text++)
-        if (*text < ' ' || *text > '~')
-            return false;
-    return true;
+    return *skip_printable(text) == '\0';
 }
 
 static void store_string(struct config_reader *r, const struct option_row *o, const char *text,
                          const config_setting_t *where)
 {
+    const char *odd = skip_printable(text);
+
     if (text[0] == '\0' && (o->flags & OPTION_REQUIRED))
         config_error(r, where, o->name, "must not be empty (%s)", o->help);
-    else if (!config_is_printable(text))
-        config_error(r, where, o->name, "\"%s\" contains characters that are not printable ASCII", text);
+    else if (*odd)
+        config_error(r, where, o->name, "\"%s\" at position %td of its value is not printable ASCII",
+                     CONFIG_ODD_BYTES(odd), odd - text + 1);
     else if (strlen(text) >= o->size)
         config_error(r, where, o->name, "longer than %zu characters", o->size - 1);
     else if (o->type == OPTION_PATH && text[0] != '\0' && text[0] != '/')
@@ -131,12 +139,15 @@ static void store_duration(struct config_reader *r, const struct option_row *o, 
 
     if (zero_turns_off(o) && strcmp(text, "0") == 0)
         text = "0s";
-    if (parse_duration_ns(text, &ns) < 0) {
-        const char *suggestion = parse_suggest_duration(text, min, sizeof min);
+    int result = parse_duration_ns(text, &ns);
 
-        config_error(r, where, o->name, "\"%s\" is not a duration: write %s", text,
-                     suggestion ? suggestion
-                                : "whole numbers with ms, s, m, h or d, like \"20s\" or \"1m30s\"");
+    if (result < 0) {
+        const char *suggestion =
+            result == -ERANGE ? "a shorter time" : parse_suggest_duration(text, min, sizeof min);
+
+        config_error(r, where, o->name, "\"%s\" is %s: write %s", text,
+                     result == -ERANGE ? "too long" : "not a duration",
+                     suggestion ?: "whole numbers with ms, s, m, h or d, like \"20s\" or \"1m30s\"");
         r->errors->timing_invalid = r->errors->timing_invalid || (o->flags & OPTION_TIMING);
     } else if (o->max != 0 && (ns < o->min * LEASE_NS_PER_MS || ns > o->max * LEASE_NS_PER_MS)) {
         format_duration(o->min * LEASE_NS_PER_MS, min, sizeof min);

@@ -111,3 +111,13 @@ const char *format_shell_word(const char *text, const char *placeholder, char *b
     strbuf_add(&word, "%s", quote);
     return word.overflow ? placeholder : buf;
 }
+
+const char *format_escaped(const char *text, size_t length, char *buf, size_t size)
+{
+    struct strbuf escaped;
+
+    strbuf_init(&escaped, buf, size);
+    for (size_t i = 0; i < length && !escaped.overflow; i++)
+        strbuf_add(&escaped, text[i] >= ' ' && text[i] <= '~' ? "%c" : "\\x%02x", (unsigned char)text[i]);
+    return buf;
+}

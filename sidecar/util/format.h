@@ -27,6 +27,11 @@ const char *format_utc_ms(uint64_t ms, char separator, char ret[FORMAT_TIME_SIZE
 void format_hex(const uint8_t *bytes, size_t count, char *buf);
 void format_hex_upper(const uint8_t *bytes, size_t count, char *buf);
 
+/* @length bytes of @text, with each one that is not printable ASCII as \xNN. Cuts what does not fit. */
+const char *format_escaped(const char *text, size_t length, char *buf, size_t size);
+
+#define ESCAPED(size, text, length) format_escaped(text, length, (char[size]){""}, size)
+
 #define FORMAT_AGE_SIZE 24
 
 /* "0.4s", "12m", "5h", "3d". Returns @ret. */

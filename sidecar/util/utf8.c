@@ -11,6 +11,11 @@ static bool is_invisible(uint32_t c)
            (c >= 0xfff9 && c <= 0xfffb) || (c & 0xfffe) == 0xfffe || (c >= 0xe0000 && c <= 0xe0fff);
 }
 
+const char *utf8_skip_bom(const char *text)
+{
+    return strncmp(text, "\xef\xbb\xbf", UTF8_BOM_SIZE) == 0 ? text + UTF8_BOM_SIZE : text;
+}
+
 size_t utf8_printable_length(const char *text)
 {
     static const uint32_t min_code_point[] = {0, 0, 0x80, 0x800, 0x10000};

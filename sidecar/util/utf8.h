@@ -6,6 +6,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define UTF8_BOM_SIZE 3
+
+/* Returns @text without the byte-order mark that some editors put first. */
+const char *utf8_skip_bom(const char *text);
+
 /* Bytes of the printable character that begins at @text; 0: there is none. */
 size_t utf8_printable_length(const char *text);
 

@@ -14,6 +14,7 @@ PRIVATE_RULE = (
 )
 OWNER_RULE = "must belong to root or the running user and be writable only by its owner"
 NO_TEXT = "is not plain text, but UTF-16 or a binary file: save it as UTF-8"
+SYNTAX = "syntax error in or before this line; check quotes and brackets"
 NOBODY = 65534
 
 

@@ -52,6 +52,7 @@ foreach name : need_new_tools + slowest + [
   'command_owners',
   'completion',
   'config_formats',
+  'config_limits',
   'config_text',
   'embed',
   'fake_server',

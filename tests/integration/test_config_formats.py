@@ -2,10 +2,11 @@
 give an error with file and line."""
 
 import json
+import re
 import subprocess
 
 import pytest
-from inputs import NO_TEXT, check, config_text, write
+from inputs import SYNTAX, check, config_text, write
 from program import BINARY, BUILD, VALID_CONFIG, run
 
 CLEAN = VALID_CONFIG + '# für alle\nttl = "12s";\nfiles = ("/etc/passwd", "/etc/group");\naddress = "db-1";\n'
@@ -13,7 +14,6 @@ CLEAN = VALID_CONFIG + '# für alle\nttl = "12s";\nfiles = ("/etc/passwd", "/etc
 
 EQUIVALENT_FORMS = {
     "crlf": lambda t: t.replace("\n", "\r\n").encode(),
-    "cr_alone": lambda t: t.replace("\n", "\r").encode(),
     "byte_order_mark": lambda t: t.encode("utf-8-sig"),
     "byte_order_mark_and_crlf": lambda t: t.replace("\n", "\r\n").encode("utf-8-sig"),
     "latin1": lambda t: t.encode("latin-1"),
@@ -21,7 +21,9 @@ EQUIVALENT_FORMS = {
     "comment_last_without_newline": lambda t: (t + "# the end").encode(),
     "slash_comment_last": lambda t: (t + "// the end").encode(),
     "blanks_at_line_ends": lambda t: t.replace("\n", "  \t\n").encode(),
-    "unicode_spaces": lambda t: t.replace(" = ", "\u00a0=\u2003").replace("\n", "\u00a0\n").encode(),
+    "no_break_spaces": lambda t: t.replace(" = ", "\u00a0=\u00a0").replace("\n", "\u00a0\n").encode(),
+    "two_files_joined": lambda t: t.replace("\nttl", "\n\ufeffttl").encode("utf-8-sig"),
+    "odd_bytes_in_comments": lambda t: (t + '# “a”\u2003\x1b "\n/* \u200b,) 99999999999999999999 */').encode(),
     "no_break_space_in_latin1": lambda t: t.replace(" = ", "\u00a0= ").encode("latin-1"),
     "tabs": lambda t: t.replace(" = ", "\t=\t").encode(),
     "empty_lines": lambda t: ("\n\n" + t.replace("\n", "\n\n\n")).encode(),
@@ -51,54 +53,34 @@ def test_equivalent_encoding_is_accepted(directory, form):
     assert run("run", "--check-config", "--config", str(path))[::2] == (0, "")
 
 
-OTHER_QUOTE = 'is the wrong kind of quote: write "..."'
+def odd(shown, column):
+    return f'unexpected "{shown}" in column {column}; use UTF-8, plain blanks and quotes, and LF or CRLF'
+
+
+OPENING = r"\xe2\x80\x9c"
 MALFORMED_FORMS = {  # text to append to VALID_CONFIG, or the whole file as bytes
-    "utf16": (CLEAN.encode("utf-16"), f"CONF: {NO_TEXT}"),
-    "utf16_without_mark": (CLEAN.encode("utf-16-be"), f"CONF: {NO_TEXT}"),
-    "typographic_quotes": ("ttl = “20s”;\n", f"CONF:2: ttl: “ {OTHER_QUOTE}"),
-    "german_quotes": ("ttl = „20s“;\n", f"CONF:2: ttl: „ {OTHER_QUOTE}"),
-    "french_quotes": ("ttl = «20s»;\n", f"CONF:2: ttl: « {OTHER_QUOTE}"),
-    "single_quotes": ("ttl = '20s';\n", f"CONF:2: ttl: ' {OTHER_QUOTE}"),
+    "utf16": (CLEAN.encode("utf-16"), "CONF:1: " + odd(r"\x00", 4)),
+    "nul_in_a_comment": ('# a\0\nttl = "20s";\n', "CONF:2: " + odd(r"\x00", 4)),
+    "cr_alone": ('# a\rttl = "20s";\r', "CONF:2: " + odd(r"\x0d", 4)),
+    "em_space": ('\u2003ttl = "20s";\n', "CONF:2: " + odd(r"\xe2\x80\x83", 1)),
+    "typographic_quotes": ("ttl = “20s”;\n", rf"CONF:2: {odd(OPENING, 7)}: ttl = {OPENING}20s\xe2\x80\x9d;"),
+    "typographic_end": ('address = "db“;\n', f"CONF:2: {odd(OPENING, 14)}: address = ..."),
     "quotes_within_quotes": (
         'address = "“db”";\n',
-        'CONF:2: address: "“db”" contains characters that are not printable ASCII',
+        f'CONF:2: address: "{OPENING}" at position 1 of its value is not printable ASCII',
     ),
-    "no_as_boolean": ("tls = no;\n", "CONF:2: tls: no is neither true nor false"),
-    "yes_as_boolean": ("standalone = Yes\n", "CONF:2: standalone: Yes is neither true nor false"),
-    "on_as_boolean": ("require_match = on;\n", "CONF:2: require_match: on is neither true nor false"),
-    "no_quotes": ("ttl = 20s\npriority = 5;\n", 'CONF:2: ttl: 20s needs quotes around it: "20s"'),
-    "no_quotes_around_an_address": (
-        "address = 10.0.0.1;\n",
-        'CONF:2: address: 10.0.0.1 needs quotes around it: "10.0.0.1"',
+    "no_break_space_in_a_string": (
+        'files = ("/a\u00a0b");\n',
+        r'CONF:2: files: "/a\xc2\xa0b" contains characters that are not printable ASCII',
     ),
-    "no_quotes_around_a_path": (
-        "password_file = /etc/x;\n",
-        'CONF:2: password_file: /etc/x needs quotes around it: "/etc/x"',
-    ),
+    "single_quotes": ("ttl = '20s';\r\n", f"CONF:2: {SYNTAX}: ttl = '20s';"),
+    "no_as_boolean": ("tls = no; # why\n", f"CONF:2: {SYNTAX}: tls = no;..."),
+    "no_quotes": ("ttl = 20s\npriority = 5;\n", f"CONF:3: {SYNTAX}: priority = 5;"),
     "quote_not_closed": (
-        'address = "db;\nttl = "20s";\n',
+        'address = "db;\r\nttl = "20s";\n',
         "CONF:2: a quote is opened and not closed on this line",
     ),
-    "bracket_not_closed": (
-        'files = ("/etc/passwd"\nttl = "20s";\n',
-        'CONF:3: files: a "," or the ")" that ends its list is missing before "ttl"',
-    ),
-    "bracket_not_closed_at_the_end": (
-        'files = ("/etc/passwd"\n',
-        'CONF:3: files: the ")" that ends its list is missing',
-    ),
-    "brace_not_closed": ('webhooks = ( { url = "http://h"; );\n', 'CONF:2: a "}" is missing before the ")"'),
-    "extra_semicolon": ('ttl = "20s";;\n', 'CONF:2: there is an extra ";"'),
-    "value_missing": ("ttl =\npriority = 5;\n", "CONF:2: ttl: its value is missing"),
-    "no_equals_sign": ('ttl "20s";\n', 'CONF:2: ttl: a "=" is missing after it'),
-    "ini_section": (
-        '[galera-lease]\nttl = "20s";\n',
-        'CONF:2: "[" is found where an option name is expected, as in: ttl = "10s";',
-    ),
-    "csv_quoting": (
-        '"ttl = ""20s"";"\n',
-        'CONF:2: ""ttl = "" is found where an option name is expected, as in: ttl = "10s";',
-    ),
+    "ini_section": ('[galera-lease]\nttl = "20s";\n', f"CONF:2: {SYNTAX}"),
     "comma_missing_between_files": (
         'files = ("/etc/passwd"\n"/etc/group");\n',
         'CONF:3: files: a "," is missing between "/etc/passwd" and "/etc/group"',
@@ -135,6 +117,35 @@ def test_malformed_file_gets_its_message(directory, form):
     path.write_bytes(text if isinstance(text, bytes) else (VALID_CONFIG + text).encode())
     code, out, err = run("run", "--check-config", "--config", str(path))
     assert (code, out, err.replace(str(path), "CONF")) == (2, "", message + "\n")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "hunter2\n",
+        "hunter2ä\n",
+        "hunter2\0\n",
+        "password = hunter2;\n",
+        "password_file = hunter2;\n",
+        "promote_command = “app -p hunter2”;\n",
+        'promote_command = "app -p hunter2\u00a0";\n',
+        'promote_command = "app -p hunter2" ";\n',
+        'ttl = ; health_url = "https://h/hunter2";\n',
+        "ttl = = # hunter2\n",
+        'webhooks = ( { url = "https://h/hunter2" ) );\n',
+    ],
+)
+def test_error_shows_no_secret(directory, text):
+    code, lines = check(directory, text)
+    assert code == 2 and re.match(r"CONF:\d: ", lines[0]) and "hunter" not in "".join(lines)
+
+
+def test_text_in_a_string_stays_as_it_is(directory):
+    text = '(a,) \\"b\\" \\"c\\" 010 4294967346 0x10 # // /* @include \\"x\\"'
+    path = directory / "x.conf"
+    path.write_text(VALID_CONFIG + f'controller_version = "{text}";\nprefer = ("010", "4294967346",);\n')
+    values = effective_values(path)
+    assert (values["controller_version"], values["prefer"]) == (text.replace("\\", ""), ["010", "4294967346"])
 
 
 def test_missing_comma_between_endpoints_is_refused(directory):
@@ -271,7 +282,7 @@ def test_include_is_relative_to_the_including_file(directory):
         done = run_with_option("--check-config")
         return done.returncode, done.stderr.splitlines()
 
-    assert check_config() == (2, ["conf/inner/a.conf:4: address: its value is missing"])
+    assert check_config() == (2, [f"conf/inner/a.conf:4: {SYNTAX}: address = ;"])
     (inner / "a.conf").write_bytes(b'ttl = "30s";\n@include "b.conf"\n')
     assert check_config() == (2, ["conf/x.conf:3: priority: 2000 is not between 0 and 1000"])
     (directory / "conf/x.conf").write_text(VALID_CONFIG + '@include "inner/a.conf"\n')

@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from inputs import DURATION_RULE, NAME_RULE, check, config_text
+from inputs import DURATION_RULE, NAME_RULE, SYNTAX, check, config_text
 from program import VALID_CONFIG, run
 
 
@@ -18,18 +18,14 @@ INVALID_TEXTS = {
     "unknown_key": (VALID_CONFIG + 'tlt = "6s";\n', ["CONF:2: tlt: there is no such option"]),
     "duplicate_key": (VALID_CONFIG + 'ttl = "6s";\nttl = "7s";\n', ["CONF:3: duplicate setting name"]),
     "duplicate_of_the_first_line": (VALID_CONFIG + 'name = "b";\n', ["CONF:2: duplicate setting name"]),
-    "syntax": (VALID_CONFIG + "ttl = ;\n", ["CONF:2: ttl: its value is missing"]),
+    "syntax": (VALID_CONFIG + "ttl = ;\n", [f"CONF:2: {SYNTAX}: ttl = ;"]),
     "nested_too_deeply": (
         VALID_CONFIG + "ttl = " + "(" * 20000 + "\n",
-        ["CONF:2: the brackets are nested too deeply: remove the extra ones"],
+        ["CONF:2: there are far too many options or entries: is this the right file?"],
     ),
     "not_closed": (
         VALID_CONFIG + 'address = "x;\n',
         ["CONF:2: a quote is opened and not closed on this line"],
-    ),
-    "binary": (
-        "\x01\x02\x7f\n",
-        ['CONF:1: "???" is found where an option name is expected, as in: ttl = "10s";'],
     ),
     "missing_key": (config_text(user=None), ["CONF: user: is missing (database account of the sidecar)"]),
     "group_for_a_value": (
@@ -50,12 +46,6 @@ INVALID_TEXTS = {
         VALID_CONFIG + 'restart_window = "10 minutes";\n',
         ['CONF:2: restart_window: "10 minutes" is not a duration: write "10m"'],
     ),
-    "too_many_digits": (
-        VALID_CONFIG + 'ttl = "99999999999999999999s";\n',
-        [f'CONF:2: ttl: "99999999999999999999s" {DURATION_RULE}'],
-    ),
-    # refused, however libconfig parses it
-    "count_too_big": (VALID_CONFIG + "priority = 99999999999999999999;\n", None),
     "hexadecimal_is_a_number": (
         VALID_CONFIG + "priority = 0x400;\n",
         ["CONF:2: priority: 1024 is not between 0 and 1000"],
@@ -121,8 +111,8 @@ INVALID_TEXTS = {
         VALID_CONFIG + 'health_url = "https://h/";\nhealth_pin = "/dev/null";\nhealth_ca = "/dev/null";\n',
         [
             "CONF:3: health_pin: is set although health_ca is set: remove one of them",
-            "CONF:4: health_ca: /dev/null contains no certificate as PEM (-----BEGIN CERTIFICATE-----)",
-            "CONF:3: health_pin: /dev/null contains no certificate as PEM (-----BEGIN CERTIFICATE-----)",
+            "CONF:4: health_ca: /dev/null is not PEM, or has a damaged certificate or none",
+            "CONF:3: health_pin: /dev/null is not PEM, or has a damaged certificate or none",
         ],
     ),
     "health_without_url": (
@@ -268,9 +258,9 @@ def test_invalid_text_gets_its_message(directory, case):
         ("", None),
         ("a'b", None),
         ("a;b", None),
-        ("a\\nb", "a?b"),
-        ("a\\x1b[31m", "a?[31m"),
-        ("ä", None),
+        ("a\\nb", r"a\x0ab"),
+        ("a\\x1b[31m", r"a\x1b[31m"),
+        ("ä", r"\xc3\xa4"),
         ("a" * 64, None),
         ("$(id)", None),
         ("a`id`", None),

@@ -141,7 +141,7 @@ def test_invalid_file_changes_nothing(sidecar):
     sidecar.write("")
     assert any("REFUSED, nothing changed: " in line for line in status_lines(sidecar))
     sidecar.base_config, config_text = "name = ", sidecar.base_config
-    assert sidecar.reload("")[0] == 'level=error event=reload mistake="FILE:1: name: its value is missing"'
+    assert sidecar.reload("")[0].startswith('level=error event=reload mistake="FILE:1: syntax error ')
     sidecar.base_config = config_text
     # If the priority had been applied, this reload would change it back.
     assert sidecar.reload("") == ["level=info event=reload file=FILE taken=0 waiting=0"]
@@ -185,13 +185,14 @@ def test_sighup_during_slow_reload_reloads_again(sidecar):
     changed meanwhile."""
     slow = sidecar.directory / "slow"
     os.mkfifo(slow)
+    writer = os.open(slow, os.O_RDWR)
     sidecar.write(f'priority = 7;\n@include "{slow}"\n')
     sidecar.process.send_signal(signal.SIGHUP)
-    time.sleep(0.3)  # the reader waits for a writer
+    time.sleep(0.3)  # the reader waits for the writer
     sidecar.write("priority = 8;\n")
     sidecar.process.send_signal(signal.SIGHUP)
     time.sleep(0.1)
-    slow.write_text("")
+    os.close(writer)
     sidecar.wait(lambda: "from=100 to=7 " in sidecar.log.read_text())
     sidecar.wait(lambda: "from=7 to=8 " in sidecar.log.read_text())
 

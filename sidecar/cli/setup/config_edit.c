@@ -65,7 +65,7 @@ static bool is_one_of(struct token t, const char *punctuation)
 /* TOKEN_END: the text does not set the option. */
 static struct token find_name(const char *text, const char *name)
 {
-    struct token t = token_next(starts_with(text, "\xef\xbb\xbf") ? text + 3 : text);
+    struct token t = token_next(text);
 
     for (int depth = 0; t.kind != TOKEN_END; t = token_after(t)) {
         depth += is_one_of(t, "([{") - is_one_of(t, ")]}");

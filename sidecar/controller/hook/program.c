@@ -13,6 +13,7 @@
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/unreadable.h"
+#include "util/utf8.h"
 
 #define HEAD_SIZE (PROGRAM_LINE_SIZE - 1)
 
@@ -72,8 +73,8 @@ int program_check(const char *path, char *reason, unsigned size)
         return check_interpreter(path, head + 2, reason, size);
     }
     const char *error =
-        length == 0                         ? "is empty"
-        : starts_with(head, "\xef\xbb\xbf") ? "begins with a byte-order mark: save it without one"
+        length == 0                   ? "is empty"
+        : utf8_skip_bom(head) != head ? "begins with a byte-order mark: save it without one"
         : starts_with(head, "\xff\xfe#") || starts_with(head, "\xfe\xff") ? "is UTF-16: save it as UTF-8"
         : is_text(head, (size_t)length) ? "does not begin with the program that runs it, like #!/bin/sh"
                                         : NULL;

@@ -110,8 +110,7 @@ bool endpoint_is_remote(const struct endpoint *endpoint)
     return inet_pton(AF_INET6, endpoint->host, &v6) != 1 || !IN6_IS_ADDR_LOOPBACK(&v6);
 }
 
-#define BOM        "\xef\xbb\xbf" /* the byte-order mark that some editors put before UTF-8 */
-#define BUFFER_MAX (sizeof BOM - 1 + ENDPOINT_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
+#define BUFFER_MAX (UTF8_BOM_SIZE + ENDPOINT_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
 
 /* Finds no-break spaces and zero-width marks, as in text from a website, and bytes that are not UTF-8. */
 static bool has_invisible_char(const char *text)
@@ -167,7 +166,7 @@ static int read_password(int fd, char *buffer, char *ret_password, const char **
     buffer[size] = '\0';
     if (memchr(buffer, '\0', (size_t)size))
         return ENDPOINT_NOT_TEXT;
-    char *text = buffer + (starts_with(buffer, BOM) ? strlen(BOM) : 0);
+    const char *text = utf8_skip_bom(buffer);
     size_t length = strcspn(text, "\n"), end = length;
     if (length > 0 && text[length - 1] == '\r')
         length--;
