@@ -64,8 +64,6 @@ static void load(struct chunks *store, const struct sync_id *root)
                               &problem) == SYNC_OK);
     FUZZ_ASSERT(manifest_compare(&manifest, &again, NULL, NULL) == 0);
     FUZZ_ASSERT(again.parent_count == manifest.parent_count);
-    FUZZ_ASSERT(manifest_use_old_layout(&again, &key, &problem) == SYNC_OK);
-    FUZZ_ASSERT(!manifest_needs_new_layout(&again) && manifest_same_files(&manifest, &again));
     manifest_deinit(&manifest);
     manifest_deinit(&again);
 }

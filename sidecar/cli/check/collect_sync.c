@@ -26,17 +26,12 @@ static void append_path(char list[FACTS_TEXT_MAX], const char *path)
     strbuf_append_item(list, FACTS_TEXT_MAX, path);
 }
 
-static enum sync_result collect_access(struct store *store, const struct config *c,
-                                       const struct manifest *head, struct review *ret,
-                                       struct problem *problem)
+static void collect_access(const struct config *c, const struct manifest *head, struct review *ret)
 {
     static struct config_sync settings;
-    char old_reader[LEASE_NAME_MAX + 1];
-    enum sync_result r = store_find_old_reader(store, old_reader, problem);
 
     config_get_sync(c, &settings);
-    review_access(&settings.disk, head, old_reader, ret);
-    return r;
+    review_access(&settings.disk, head, ret);
 }
 
 /* Reads the list of the files, and none of their contents. The workers report a damaged list. */
@@ -55,7 +50,8 @@ static enum sync_result compare_paths(struct store *store, const struct config *
     for (size_t i = 0; i < head.path_count; i++)
         if (!is_configured(c, head.paths[i]))
             append_path(s->unconfigured_paths, head.paths[i]);
-    return collect_access(store, c, &head, &s->access, problem);
+    collect_access(c, &head, &s->access);
+    return SYNC_OK;
 }
 
 static void read_head(struct store *store, struct check_facts *facts)

@@ -394,23 +394,15 @@ int files_verify_partial_restore(const struct config *c, struct blocking *db)
 
 /* What a start on another host, or on this one, would do to the files. For `enable`. */
 
-int files_warn_of_access(struct files *f, struct blocking *db, const struct manifest *manifest)
+void files_warn_of_access(struct files *f, const struct manifest *manifest)
 {
-    struct store store = {
-        .db = db, .lease = f->store.lease, .member = f->store.member, .limit_ns = f->store.limit_ns};
-    char old_reader[LEASE_NAME_MAX + 1] = "";
     struct review review = {0};
-    struct problem problem;
-    enum sync_result r = db ? store_find_old_reader(&store, old_reader, &problem) : SYNC_OK;
 
-    if (r != SYNC_OK)
-        return files_print_problem(r, &problem, "Nothing was changed");
-    review_access(&f->settings.disk, manifest, old_reader, &review);
+    review_access(&f->settings.disk, manifest, &review);
     for (const struct problem *p = review.topics; p < review.topics + REVIEW_TOPICS; p++)
         if (p->reason[0])
             output_error("%s: %s\n      do: %s", p == &review.topics[REVIEW_PARENTS] ? "note" : "warning",
                          p->reason, p->remedy);
-    return CLI_OK;
 }
 
 bool files_would_be_replaced(struct files *f)

@@ -120,8 +120,8 @@ bool files_flush_was_missed(const struct config *config);
 
 /* ------------------------------------------------------------------ access on other hosts */
 
-/* Prints what the next host would not get of the access to these files. @db NULL: there are no members. */
-int files_warn_of_access(struct files *files, struct blocking *db, const struct manifest *manifest);
+/* Prints what the next host would not get of the access to these files. */
+void files_warn_of_access(struct files *files, const struct manifest *manifest);
 
 /* Could a start apply the loaded head here? This host's own files then need not fit into a snapshot. */
 bool files_would_be_replaced(struct files *files);

@@ -192,7 +192,7 @@ static int verify_attributes(struct enable_sync *s, const struct manifest *scann
             added[settings.paths.count++] = s->config->sync.text[i];
     if (r != CLI_OK || settings.paths.count == 0)
         return r;
-    review_access(&settings, scanned, "", &review);
+    review_access(&settings, scanned, &review);
     if (review.topics[REVIEW_UNKNOWN].reason[0])
         return files_print_problem(SYNC_FAILED, &review.topics[REVIEW_UNKNOWN], UNCHANGED);
     if (count == 0)
@@ -324,7 +324,7 @@ static unsigned mount_flag(const struct enable_sync *s)
     return s->mount_count > 0 ? DISK_ANY_MOUNT : 0;
 }
 
-static int verify_paths(struct enable_sync *s, struct blocking *db)
+static int verify_paths(struct enable_sync *s)
 {
     const struct config_list *given = paths_to_seed(s);
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
@@ -343,7 +343,8 @@ static int verify_paths(struct enable_sync *s, struct blocking *db)
 
     if (result != CLI_OK || !s->seeds)
         return result;
-    return files_warn_of_access(&s->files, s->lease->exists ? db : NULL, &scan.manifest);
+    files_warn_of_access(&s->files, &scan.manifest);
+    return CLI_OK;
 }
 
 static int verify_seed(struct enable_sync *s, struct blocking *db)
@@ -456,10 +457,13 @@ int enable_sync_verify(struct enable_sync *s, struct blocking *db, bool adopts)
         r = verify_mounts(s);
     if (r == CLI_OK)
         r = verify_databases(s);
-    if (r == CLI_OK && !s->seeds && files_are_on(&s->files))
-        r = files_load_head(&s->files) ?: files_warn_of_access(&s->files, db, &s->files.head);
+    if (r == CLI_OK && !s->seeds && files_are_on(&s->files)) {
+        r = files_load_head(&s->files);
+        if (r == CLI_OK)
+            files_warn_of_access(&s->files, &s->files.head);
+    }
     if (r == CLI_OK && (s->seeds || s->edited))
-        r = verify_paths(s, db);
+        r = verify_paths(s);
     if (r == CLI_OK && adopts && !membership_other_holds(s->lease, c))
         r = verify_adoption(s);
     s->files.store.db = blocking_close(s->files.store.db); /* init may follow */

@@ -194,7 +194,7 @@ static void report_old_files(struct sync_worker *w)
 
     if (age_ms == 0)
         return;
-    if (w->steps.store.db && !w->steps.store.usage.known) /* a schema upgrade may have added it */
+    if (w->steps.store.db && !w->steps.store.usage.known)
         store_read_usage(&w->steps.store, &ignored);
     make_report(w, &report);
     report.has_note = report.alarm = true;

@@ -36,10 +36,6 @@
 #define SYNC_DESCRIBE_SQL                                                                                    \
     "SET @galera_lease_directories = %zu, @galera_lease_busiest = NULLIF(UNHEX('%s'), '')"
 
-#define SYNC_VERSIONS_SQL                                                                                    \
-    "SELECT sidecar, MIN(name) FROM galera_lease.member WHERE lease = '%s' AND name <> '%s' GROUP BY "       \
-    "sidecar"
-
 /*
  * Reads the epochs and snapshots of the controller's last two good starts. The last column is true if all
  * members run a version that records its starts. We recognise such a version by the member's row in

@@ -118,7 +118,7 @@ struct sync_good_start {
  * apply any files.
  */
 struct sync_starts {
-    bool recorded, by_all; /* recorded: the schema has the table; by_all: all members write to it */
+    bool recorded, by_all; /* recorded: the table was read; by_all: each member has a row of details */
     struct sync_good_start last, previous;
 };
 

@@ -263,7 +263,7 @@ bool manifest_same_access(const struct manifest_entry *a, const struct manifest_
         return a->mode == b->mode && strcmp(a->acl, b->acl) == 0;
     /*
      * One entry has the format of release 0.3.0, which records no ACL. That release stored the file's mode
-     * unchanged, but manifest_use_old_layout() stores acl_safe_mode() of it. Accept both modes.
+     * unchanged, but later ones stored acl_safe_mode() of it in that format. Accept both modes.
      */
     return a->mode == b->mode || acl_safe_mode(a->acl, a->mode) == acl_safe_mode(b->acl, b->mode);
 }

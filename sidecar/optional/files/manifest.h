@@ -63,16 +63,6 @@ enum sync_result manifest_load(const struct sync_id *root, const struct chunk_so
  */
 bool manifest_list_chunks(const struct manifest *manifest, struct chunks *into);
 
-/* Does @manifest have ACLs or `parents`? Release 0.3.0 cannot read such a manifest. */
-bool manifest_needs_new_layout(const struct manifest *manifest);
-
-/*
- * Converts @manifest for release 0.3.0: drops ACLs and parents, and computes a new root. Removes permission
- * bits where a user would otherwise gain access through the loss of an ACL.
- */
-enum sync_result manifest_use_old_layout(struct manifest *manifest, const struct seal_key *key,
-                                         struct problem *ret_problem);
-
 /*
  * Do @a and @b have the same paths, excludes and entries? Their roots may still differ, because a root also
  * depends on the format and on the parent directories.

@@ -14,10 +14,7 @@
  * The first exclude may be the marker "/", which matches no path. The marker says that the manifest records
  * all ACLs: an entry without 'A' then has no ACL.
  *
- * 'U' and 'A' make the *new layout*, which release 0.3.0 cannot read. VERSION stays the same on purpose.
- * After a downgrade, 0.3.0 takes such a snapshot for damaged and deletes it, and the host that led last
- * stores its files again. With a higher VERSION, 0.3.0 would fail to delete old snapshots, and then to store
- * new ones.
+ * Releases up to 0.7.0 have also stored manifests without the marker, and without any 'U' or 'A'.
  */
 #include "optional/files/manifest_internal.h"
 #include "optional/files/problem.h"
@@ -172,9 +169,17 @@ static void put_list(struct encoder *e, enum tag tag, char *const *texts, size_t
     }
 }
 
+static bool has_acls_or_parents(const struct manifest *manifest)
+{
+    for (size_t i = 0; i < manifest->entry_count; i++)
+        if (acl_present(manifest->entries[i].acl))
+            return true;
+    return manifest->parent_count > 0;
+}
+
 static void put_excludes(struct encoder *e, const struct manifest *m)
 {
-    if (m->has_access && (m->exclude_count < SYNC_EXCLUDES_MAX || manifest_needs_new_layout(m)) &&
+    if (m->has_access && (m->exclude_count < SYNC_EXCLUDES_MAX || has_acls_or_parents(m)) &&
         (m->exclude_count == 0 || strcmp(m->excludes[0], ACCESS_SENTINEL) != 0))
         put_list(e, TAG_EXCLUDE, (char *[]){(char[]){ACCESS_SENTINEL}}, 1);
     put_list(e, TAG_EXCLUDE, m->excludes, m->exclude_count);
@@ -228,29 +233,6 @@ enum sync_result manifest_encode(struct manifest *manifest, const struct seal_ke
     wire_put(&header, (e.root.at - ROOT_HEADER_SIZE) / ROOT_ITEM_SIZE, 4);
     add_chunk(&e, &e.root, &manifest->root);
     return e.failed ? sync_no_memory(ret_problem) : SYNC_OK;
-}
-
-bool manifest_needs_new_layout(const struct manifest *manifest)
-{
-    for (size_t i = 0; i < manifest->entry_count; i++)
-        if (acl_present(manifest->entries[i].acl))
-            return true;
-    return manifest->parent_count > 0;
-}
-
-enum sync_result manifest_use_old_layout(struct manifest *manifest, const struct seal_key *key,
-                                         struct problem *ret_problem)
-{
-    for (size_t i = 0; i < manifest->entry_count; i++) {
-        struct manifest_entry *entry = &manifest->entries[i];
-
-        entry->mode = acl_safe_mode(entry->acl, entry->mode);
-        entry->acl = NULL;
-    }
-    while (manifest->parent_count > 0)
-        free(manifest->parents[--manifest->parent_count].path);
-    manifest->has_access = false;
-    return manifest_encode(manifest, key, ret_problem);
 }
 
 /* ------------------------------------------------------------------ parsing */

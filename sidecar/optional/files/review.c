@@ -1,7 +1,6 @@
 #include "optional/files/review.h"
 
 #include "optional/files/disk/access.h"
-#include "util/advice.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 
@@ -12,7 +11,6 @@ struct reviewer {
     struct review *review;
     struct disk_tree *tree;
     struct owners *owners;
-    const char *old_reader;
     const char *path; /* of the entry whose attributes are visited */
     struct problem ignored;
 };
@@ -21,19 +19,6 @@ struct reviewer {
 static struct problem *slot(struct reviewer *r, enum review_topic topic)
 {
     return r->review->topics[topic].reason[0] ? &r->ignored : &r->review->topics[topic];
-}
-
-static void note_old_reader(struct reviewer *r, enum review_topic topic, const char *what, const char *path)
-{
-    if (r->old_reader[0])
-        sync_describe(
-            slot(r, topic),
-            FORMAT(SYNC_TEXT_SIZE,
-                   advise("upgrade galera-lease there. If that member is gone: {forget --member %s}"),
-                   r->old_reader),
-            "snapshots lack the %s %s while %s has a version before 0.4.0: access may differ on the "
-            "next host",
-            what, SHORT_PATH(path), r->old_reader);
 }
 
 static int review_attribute(void *userdata, enum attribute_kind kind, const char *name)
@@ -45,10 +30,8 @@ static int review_attribute(void *userdata, enum attribute_kind kind, const char
                                                [ATTRIBUTE_FILE_SYSTEM] = REVIEW_ATTRIBUTES};
     struct reviewer *r = userdata;
 
-    if (kind == ATTRIBUTE_ACL) {
-        note_old_reader(r, REVIEW_OLD_ACL, "ACL of", r->path);
+    if (kind == ATTRIBUTE_ACL)
         return 0;
-    }
 
     struct problem *problem = slot(r, topics[kind]);
 
@@ -78,32 +61,12 @@ static void review_entries(struct reviewer *r, const struct disk *disk, const st
     }
 }
 
-/*
- * While a member runs a version before 0.4.0, snapshots omit the owner and mode of the directories above the
- * synced paths. Warns of that, except for system directories, which exist on each host anyway.
- */
-static void review_own_parents(struct reviewer *r, const struct manifest *manifest)
-{
-    _cleanup_(manifest_deinit) struct manifest own = {0};
-
-    for (size_t i = 0; i < r->tree->count; i++) {
-        const struct manifest_entry *entry = manifest_find(manifest, r->tree->places[i].path);
-
-        if (entry && r->tree->places[i].exists && !manifest_add(&own, entry))
-            sync_no_memory(slot(r, REVIEW_UNKNOWN));
-    }
-    parents_scan(r->tree, r->owners, &own, slot(r, REVIEW_UNKNOWN));
-    for (size_t i = 0; i < own.parent_count; i++)
-        if (!disk_is_system_directory(own.parents[i].path))
-            note_old_reader(r, REVIEW_OLD_PARENTS, "owner and mode of the directory", own.parents[i].path);
-}
-
 void review_access(const struct disk_settings *settings, const struct manifest *manifest,
-                   const char *old_reader, struct review *review)
+                   struct review *review)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
     _cleanup_(disk_tree_close) struct disk_tree tree = {0};
-    struct reviewer r = {.review = review, .tree = &tree, .owners = &owners, .old_reader = old_reader};
+    struct reviewer r = {.review = review, .tree = &tree, .owners = &owners};
     const struct disk disk = {.settings = *settings};
     const char *paths[SYNC_PATHS_MAX];
     struct parents_verdict parents;
@@ -115,7 +78,6 @@ void review_access(const struct disk_settings *settings, const struct manifest *
     if (disk_tree_open(&disk, (struct disk_list){paths, count}, &tree, slot(&r, REVIEW_UNKNOWN)) != SYNC_OK)
         return;
     review_entries(&r, &disk, manifest);
-    review_own_parents(&r, manifest);
     parents_check(&tree, manifest, &parents, slot(&r, REVIEW_NO_START));
     *slot(&r, REVIEW_PARENTS) = parents.note;
 }

@@ -7,11 +7,9 @@
 #include "optional/files/disk/disk.h"
 
 enum review_topic {
-    REVIEW_UNKNOWN,     /* something cannot be read */
-    REVIEW_NO_START,    /* this host lacks a user, a group or ACLs, or a user would gain access */
-    REVIEW_PARENTS,     /* a parent directory's rights would stay different, but no user gains by that */
-    REVIEW_OLD_ACL,     /* a member's version cannot read ACLs */
-    REVIEW_OLD_PARENTS, /* ... or the directories above the synced paths */
+    REVIEW_UNKNOWN,  /* something cannot be read */
+    REVIEW_NO_START, /* this host lacks a user, a group or ACLs, or a user would gain access */
+    REVIEW_PARENTS,  /* a parent directory's rights would stay different, but no user gains by that */
     REVIEW_SETUID,
     REVIEW_CAPABILITIES,
     REVIEW_ATTRIBUTES,
@@ -30,8 +28,7 @@ struct review {
 
 /*
  * Checks the local files that @manifest lists, and adds the problems to @review. Reads no contents, and
- * writes nothing. @old_reader: the name of a member whose version is too old to read stored ACLs; empty:
- * none.
+ * writes nothing.
  */
 void review_access(const struct disk_settings *settings, const struct manifest *manifest,
-                   const char *old_reader, struct review *review);
+                   struct review *review);

@@ -132,9 +132,7 @@ static enum sync_result scan_once(struct steps *s, const struct sync_step *step,
         r = list_sound_chunks(s, problem);
     if (r == SYNC_OK && step->only.count > 0)
         r = check_unselected(s, &step->only, problem);
-    if (r == SYNC_OK)
-        r = disk_scan(s->disk, paths.list, &s->store.ids, flags, &s->scan, problem);
-    return r == SYNC_OK ? store_choose_layout(&s->store, &s->scan.manifest, problem) : r;
+    return r == SYNC_OK ? disk_scan(s->disk, paths.list, &s->store.ids, flags, &s->scan, problem) : r;
 }
 
 /*

@@ -36,13 +36,13 @@ enum sync_result store_new_token(uint64_t *ret, struct problem *problem)
 static enum sync_result explain_error(struct store *s, const struct blocking_error *e,
                                       struct problem *problem)
 {
-    bool old_schema = answer_table_missing(e->error) || answer_procedure_missing(e->error) ||
+    bool lacks_part = answer_table_missing(e->error) || answer_procedure_missing(e->error) ||
                       answer_column_missing(e->error) || e->error == ER_TABLEACCESS_DENIED_ERROR;
     bool lost_race = blocking_is_conflict(e) || e->error == ER_NO_REFERENCED_ROW_2;
     const char *remedy = remedy_at(e->stage, e->error);
 
-    s->broken = !lost_race && !old_schema && e->error != ER_SIGNAL_EXCEPTION;
-    if (old_schema)
+    s->broken = !lost_race && !lacks_part && e->error != ER_SIGNAL_EXCEPTION;
+    if (lacks_part)
         return sync_fail(problem, advise("Run {init}"), "The schema has no tables for files: %s", e->text);
     if (e->error == ER_NET_PACKET_TOO_LARGE)
         remedy = "Set max_allowed_packet to at least 1M on each node";
@@ -472,11 +472,10 @@ enum sync_result store_send_sync_report(struct store *s, const struct statement_
 /* ------------------------------------------------------------------ the last good start */
 
 /*
- * The table file_start has the controller's last good (successful) start, and its snapshot (R24). Schemas
- * before 0.4.0 lack the table; starts.recorded is then false.
+ * The table file_start has the controller's last good (successful) start, and its snapshot (R24).
  */
 
-#define UPGRADE_EVERY_READS 15 /* reread after this many calls, to notice a schema or member upgrade */
+#define REREAD_EVERY_CALLS 15 /* while a member has no row in member_detail, or the table cannot be read */
 
 /*
  * Must the table file_start be read again? Not while the lease is held, and our copy lists the latest start
@@ -488,7 +487,7 @@ static bool may_have_changed(struct store *s)
     if (s->stored.state != SYNC_HEAD_VALID || s->stored.closed ||
         (s->starts.last.epoch == sync_lineage_end(&s->stored.head.lineage).epoch && !s->lease_is_free))
         return false;
-    return ++s->starts_age >= UPGRADE_EVERY_READS || s->starts.by_all || s->starts_epoch != s->stored.epoch;
+    return ++s->starts_age >= REREAD_EVERY_CALLS || s->starts.by_all || s->starts_epoch != s->stored.epoch;
 }
 
 enum sync_result store_read_starts(struct store *s, bool causal, struct problem *problem)
@@ -527,35 +526,4 @@ enum sync_result store_record_starts(struct store *s, uint64_t epoch, const stru
     if (r == SYNC_OK)
         s->stored.starts = s->starts = *starts;
     return r;
-}
-
-/* ------------------------------------------------------------------ a manifest that all members can read */
-
-static bool reads_new_layout(const char *version)
-{
-    unsigned major = 0, minor = 0;
-
-    return sscanf(version, "%3u.%3u", &major, &minor) == 2 && (major > 0 || minor >= 4);
-}
-
-enum sync_result store_find_old_reader(struct store *s, char ret[LEASE_NAME_MAX + 1], struct problem *problem)
-{
-    _cleanup_(table_freep) struct table *t = NULL;
-    enum sync_result r =
-        store_run(s, false, FORMAT(WORKER_SQL_MAX, SYNC_VERSIONS_SQL, s->lease, s->member), &t, problem);
-
-    ret[0] = '\0';
-    for (size_t i = 0; r == SYNC_OK && i < t->rows; i++)
-        if (!reads_new_layout(table_text(t, i, 0)))
-            utf8_copy(ret, LEASE_NAME_MAX + 1, table_text(t, i, 1));
-    return r;
-}
-
-enum sync_result store_choose_layout(struct store *s, struct manifest *manifest, struct problem *problem)
-{
-    char old_reader[LEASE_NAME_MAX + 1] = "";
-    enum sync_result r =
-        manifest_needs_new_layout(manifest) ? store_find_old_reader(s, old_reader, problem) : SYNC_OK;
-
-    return old_reader[0] ? manifest_use_old_layout(manifest, s->key, problem) : r;
 }

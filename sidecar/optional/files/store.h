@@ -90,7 +90,7 @@ enum sync_result store_verify(struct store *store, const struct manifest *manife
 enum sync_result store_ask_restore(struct store *store, const struct sync_snapshot *snapshot,
                                    const struct sync_selection *only, struct problem *ret_problem);
 
-/* Fills store->usage. With an older schema it succeeds, too, but leaves store->usage.known false. */
+/* Fills store->usage. If the view cannot be read, it succeeds, too, but leaves store->usage.known false. */
 enum sync_result store_read_usage(struct store *store, struct problem *ret_problem);
 
 /* Builds the sync report of a member with @status. The result points into @status. */
@@ -101,19 +101,6 @@ struct statement_sync_report store_make_sync_report(const struct sync_status *st
 bool store_has_sync_report(const struct store *store, const struct statement_sync_report *report);
 enum sync_result store_send_sync_report(struct store *store, const struct statement_sync_report *report,
                                         struct problem *ret_problem);
-
-/* ------------------------------------------------------------------ mixed versions */
-
-/*
- * Finds another member, even one that is down, with a version before 0.4.0, which cannot read a manifest with
- * ACLs or parent directories. An empty @ret: none.
- */
-enum sync_result store_find_old_reader(struct store *store, char ret[LEASE_NAME_MAX + 1],
-                                       struct problem *ret_problem);
-
-/* Converts @manifest to the format of release 0.3.0 if store_find_old_reader() finds a member. */
-enum sync_result store_choose_layout(struct store *store, struct manifest *manifest,
-                                     struct problem *ret_problem);
 
 /* ------------------------------------------------------------------ writes that check the epoch */
 

@@ -24,12 +24,12 @@ static unsigned mode_of(const char *path)
     return status_of(path).st_mode & 07777;
 }
 
-static const char *reviewed(const struct manifest *snapshot, const char *old_reader, enum review_topic topic)
+static const char *reviewed(const struct manifest *snapshot, enum review_topic topic)
 {
     static struct review review;
 
     review = (struct review){0};
-    review_access(&t.settings, snapshot, old_reader, &review);
+    review_access(&t.settings, snapshot, &review);
     return review.topics[topic].reason;
 }
 
@@ -101,16 +101,13 @@ static void test_change_of_only_the_acl_is_seen_as_root(void **state)
     assert_int_equal(t.kept.count, 1);
 }
 
-static void test_old_layout_gives_the_group_no_mask_as_root(void **state)
+static void test_snapshot_without_acls_keeps_the_local_one_as_root(void **state)
 {
     struct manifest *snapshot = push_key();
 
     (void)state;
     note_access("live");
-    assert_has(reviewed(snapshot, "node3", REVIEW_OLD_ACL), "live/key while node3");
-    assert_string_equal(reviewed(snapshot, "", REVIEW_OLD_ACL), "");
-    assert_ok(manifest_use_old_layout(snapshot, &t.key, &t.problem));
-    assert_false(manifest_needs_new_layout(snapshot));
+    drop_access(snapshot);
     assert_true(manifest_same_files(snapshot, &t.scan.manifest));
     put("live/key", "older");
     apply(snapshot);
@@ -129,7 +126,7 @@ static void test_impossible_acl_is_found_beforehand_as_root(void **state)
     mount_tmpfs("live", "");
     assert_int_equal(mount("none", "live", "ramfs", 0, NULL), 0);
     assert_fault(disk_dry_run(t.disk, snapshot, &t.problem), "cannot hold");
-    assert_has(reviewed(snapshot, "", REVIEW_NO_START), "cannot hold");
+    assert_has(reviewed(snapshot, REVIEW_NO_START), "cannot hold");
     assert_ok(disk_export(snapshot, &t.source, "live/out", &t.problem));
     assert_int_equal(mode_of(FORMAT(128, "live/out%s", at("live/key"))), 0600);
     assert_int_equal(umount("live"), 0);
@@ -163,7 +160,7 @@ static void test_replaced_file_keeps_its_label_as_root(void **state)
     const struct manifest *snapshot = push();
 
     assert_int_equal(setxattr("live/file", "security.selinux", label, sizeof label, 0), 0);
-    assert_string_equal(reviewed(snapshot, "", REVIEW_ATTRIBUTES), "");
+    assert_string_equal(reviewed(snapshot, REVIEW_ATTRIBUTES), "");
     for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
         char found[sizeof label] = "";
 
@@ -185,9 +182,9 @@ static void test_what_is_not_kept_is_named_as_root(void **state)
 
     const struct manifest *snapshot = push();
 
-    assert_has(reviewed(snapshot, "", REVIEW_SETUID), "live/a has a setuid bit");
-    assert_has(reviewed(snapshot, "", REVIEW_CAPABILITIES), "live/b has file capabilities");
-    assert_has(reviewed(snapshot, "", REVIEW_ATTRIBUTES), "live/c has the extended attribute trusted.tag");
+    assert_has(reviewed(snapshot, REVIEW_SETUID), "live/a has a setuid bit");
+    assert_has(reviewed(snapshot, REVIEW_CAPABILITIES), "live/b has file capabilities");
+    assert_has(reviewed(snapshot, REVIEW_ATTRIBUTES), "live/c has the extended attribute trusted.tag");
 }
 
 static void set_effective(unsigned capability, bool on)
@@ -249,7 +246,7 @@ static void test_acl_on_xfs_is_no_lost_attribute_as_root(void **state)
     mount_tmpfs("live", "");
     assert_int_equal(setxattr("live", "trusted.SGI_ACL_FILE", "1", 1, 0), 0);
     assert_int_equal(setxattr("live", "trusted.SGI_ACL_DEFAULT", "1", 1, 0), 0);
-    assert_string_equal(reviewed(push(), "", REVIEW_ATTRIBUTES), "");
+    assert_string_equal(reviewed(push(), REVIEW_ATTRIBUTES), "");
 }
 
 /* ------------------------------------------------------------------ the directories above */
@@ -272,7 +269,7 @@ static void test_parents_get_the_leaders_access_as_root(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(hosts); i++) {
         shell("rm -r a; %s", hosts[i]);
-        assert_string_equal(reviewed(snapshot, "", REVIEW_PARENTS), "");
+        assert_string_equal(reviewed(snapshot, REVIEW_PARENTS), "");
         apply(snapshot);
         assert_noted_access("a");
     }
@@ -293,7 +290,7 @@ static void test_shared_parent_is_only_reported_as_root(void **state)
     apply(snapshot); /* the test's directory is closed to all users */
     assert_int_equal(mode_of("a"), 0755);
     assert_int_equal(mode_of("a/b/c"), 0710);
-    assert_has(reviewed(snapshot, "", REVIEW_PARENTS), "/a is root:root 0755 here, and daemon:bin 2750 in");
+    assert_has(reviewed(snapshot, REVIEW_PARENTS), "/a is root:root 0755 here, and daemon:bin 2750 in");
 }
 
 static void test_parents_behind_a_link_as_root(void **state)
@@ -307,7 +304,7 @@ static void test_parents_behind_a_link_as_root(void **state)
     shell("rm -r disk");
     apply(snapshot);
     assert_true(mode_of("disk") == 0750 && mode_of("disk/real") == 0750);
-    assert_string_equal(reviewed(snapshot, "", REVIEW_PARENTS), "");
+    assert_string_equal(reviewed(snapshot, REVIEW_PARENTS), "");
     shell("rm -r disk app");
     apply(snapshot);
     assert_int_equal(mode_of("app"), 0750);
@@ -442,7 +439,7 @@ static void test_parent_that_fills_after_the_stage_stays_closed_as_root(void **s
     assert_int_equal(mode_of("a"), 0700);
 }
 
-static void test_plain_files_keep_the_old_layout_as_root(void **state)
+static void test_usual_parents_are_not_stored_as_root(void **state)
 {
     (void)state;
     mount_tmpfs("/var", "mode=755");
@@ -451,7 +448,7 @@ static void test_plain_files_keep_the_old_layout_as_root(void **state)
 
     const struct manifest *snapshot = push();
 
-    assert_true(snapshot->has_access && snapshot->exclude_count == 0 && !manifest_needs_new_layout(snapshot));
+    assert_true(snapshot->has_access && snapshot->exclude_count == 0 && snapshot->parent_count == 0);
 }
 
 /* ------------------------------------------------------------------ DynamicUser= */
@@ -485,7 +482,7 @@ static void test_dynamic_user_is_that_of_this_host_as_root(void **state)
         assert_true(sync_id_equal(&push()->root, &snapshot->root));
 
         shell("rm -r /var/lib/app /var/lib/private; %s", i % 2 ? "mkdir /var/lib/app" : "");
-        assert_string_equal(reviewed(snapshot, "", REVIEW_PARENTS), "");
+        assert_string_equal(reviewed(snapshot, REVIEW_PARENTS), "");
         apply(snapshot);
         assert_int_equal(mode_of("/var/lib/private"), 0700);
         assert_string_equal(text_of("/var/lib/private/app/db"), FORMAT(16, "%u\n", leader));
@@ -538,7 +535,7 @@ int access_tests(void)
         TEST(test_text_of_an_acl),
         TEST(test_acls_move_with_the_files_as_root),
         TEST(test_change_of_only_the_acl_is_seen_as_root),
-        TEST(test_old_layout_gives_the_group_no_mask_as_root),
+        TEST(test_snapshot_without_acls_keeps_the_local_one_as_root),
         TEST(test_impossible_acl_is_found_beforehand_as_root),
         TEST(test_copies_inherit_no_acl_as_root),
         TEST(test_replaced_file_keeps_its_label_as_root),
@@ -552,7 +549,7 @@ int access_tests(void)
         TEST(test_link_around_a_shared_parent_as_root),
         TEST(test_owners_that_this_host_lacks_as_root),
         TEST(test_parent_that_fills_after_the_stage_stays_closed_as_root),
-        TEST(test_plain_files_keep_the_old_layout_as_root),
+        TEST(test_usual_parents_are_not_stored_as_root),
         TEST(test_dynamic_user_is_that_of_this_host_as_root),
         TEST(test_runtime_directory_of_a_dynamic_user_is_hidden_as_root),
         TEST(test_advised_chown_can_be_pasted_as_root),

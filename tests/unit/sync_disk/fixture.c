@@ -339,3 +339,17 @@ bool die_in_apply(const struct manifest *manifest, unsigned changes)
     assert_true(WIFEXITED(status) && WEXITSTATUS(status) != 1);
     return WEXITSTATUS(status) != 0;
 }
+
+void drop_access(struct manifest *snapshot)
+{
+    for (size_t i = 0; i < snapshot->entry_count; i++) {
+        struct manifest_entry *entry = &snapshot->entries[i];
+
+        entry->mode = acl_safe_mode(entry->acl, entry->mode);
+        entry->acl = NULL;
+    }
+    while (snapshot->parent_count > 0)
+        free(snapshot->parents[--snapshot->parent_count].path);
+    snapshot->has_access = false;
+    assert_ok(manifest_encode(snapshot, &t.key, &t.problem));
+}

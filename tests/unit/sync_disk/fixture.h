@@ -85,6 +85,9 @@ const struct manifest_entry *scanned(const char *name);
 /* Scans, stores and remembers, as a leader does. Returns the manifest that it loads from the store. */
 struct manifest *push(void);
 
+/* Gives @snapshot the stored format that has neither ACLs nor parents. */
+void drop_access(struct manifest *snapshot);
+
 enum sync_result stage(const struct manifest *manifest);
 
 /* Checks, stages and applies. */

@@ -383,7 +383,7 @@ static void test_old_layout_inherits_only_a_trusted_directorys_acl(void **state)
 
     struct manifest *snapshot = push();
 
-    assert_ok(manifest_use_old_layout(snapshot, &t.key, &t.problem));
+    drop_access(snapshot);
     shell("rm -r live/file live/open/*");
     assert_int_equal(setxattr("live", "system.posix_acl_default", acl, sizeof acl - 1, 0), 0);
     assert_int_equal(setxattr("live/open", "system.posix_acl_default", acl, sizeof acl - 1, 0), 0);

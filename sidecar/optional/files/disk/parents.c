@@ -118,7 +118,7 @@ static enum sync_result add_parent(struct parent_walk *w)
 
 /*
  * A directory above two synced paths is listed even if one of them leads around it through a link. So this
- * lists each path below it that has no link, as a plain parent. Released versions never look that entry up.
+ * lists each path below it that has no link, as a plain parent. Release 0.7.0 never looks that entry up.
  */
 static bool mark_if_direct(const struct place *place, struct manifest *manifest)
 {
