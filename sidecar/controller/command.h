@@ -1,7 +1,7 @@
 #pragma once
 /*
  * The state files of the command that hooks/process has started. The command's processes form one tree
- * (proc/tree.h); a directory of hooks can start more trees. Earlier versions, and users' copies of their
+ * (proc/tree.h); a directory of hooks can start more trees. Release 0.7.0, and users' copies of the
  * hook, use the same files in run_dir.
  */
 #include <limits.h>

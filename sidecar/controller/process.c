@@ -18,7 +18,7 @@ int process_write_record(const char *run_dir, const char *cgroup, uint64_t main_
     return record_write(run_dir, RUN_PROCESS_RECORD, &entry, 1);
 }
 
-/* The entry is empty if there is no record, as after a promote by an earlier version. */
+/* The entry is empty if there is no record, as after the promote of an older copy of the hook. */
 static struct record_entry read_record(const char *run_dir)
 {
     _cleanup_(fclosep) FILE *record = NULL;

@@ -21,11 +21,10 @@
 /* The time limit of the search for escaped processes, which delays a kill. */
 #define TRACK_MAX_NS UINT64_C(100000000)
 
-/* Iterates over the record's entries, then over the legacy record's cgroup unless it was among them. */
+/* Iterates over the record's entries. */
 struct cursor {
     FILE *record;
-    bool incomplete; /* a record cannot be read */
-    char legacy_cgroup[CGROUP_PATH_MAX];
+    bool incomplete; /* the record cannot be read */
     struct record_entry entry;
 };
 
@@ -47,8 +46,6 @@ static struct cursor cursor_open(const char *run_dir)
                 : -errno;
 
     c.incomplete = r < 0 && !is_missing(r);
-    r = fsio_read(FSIO_PATH(run_dir, RUN_LEGACY_RECORD), c.legacy_cgroup, sizeof c.legacy_cgroup, NULL);
-    c.legacy_cgroup[r < 0 ? 0 : strcspn(c.legacy_cgroup, "\n")] = '\0';
     return c;
 }
 
@@ -62,15 +59,7 @@ static bool cursor_next(struct cursor *c)
     int r = c->record ? record_next(c->record, &c->entry) : 0;
 
     c->incomplete = c->incomplete || r < 0;
-    if (r <= 0) {
-        if (c->legacy_cgroup[0] != '/')
-            return false;
-        c->entry = (struct record_entry){.kind = RECORD_PASSIVE};
-        strcpy(c->entry.cgroup, c->legacy_cgroup);
-    }
-    if (strcmp(c->entry.cgroup, c->legacy_cgroup) == 0)
-        c->legacy_cgroup[0] = '\0';
-    return true;
+    return r > 0;
 }
 
 static bool has_process(const struct record_entry *e)
@@ -180,7 +169,7 @@ void unit_remove_records(const char *run_dir)
     unit_gate_close(run_dir);
     if (unit_probe(run_dir) != CONTROLLER_STOPPED)
         return;
-    unlink(FSIO_PATH(run_dir, RUN_LEGACY_RECORD));
+    unlink(FSIO_PATH(run_dir, RUN_UNIT_NAMES));
     unlink(FSIO_PATH(run_dir, RUN_UNIT_RECORD));
     escaped_clear(run_dir);
     unit_attach(run_dir);
@@ -214,10 +203,8 @@ bool unit_gate_is_open(const char *run_dir)
     return fsio_exists(FSIO_PATH(run_dir, RUN_GATE));
 }
 
-/* Removes the suspended gate first, so that a concurrent unit_gate_resume() cannot reopen the gate. */
 void unit_gate_close(const char *run_dir)
 {
-    unlink(FSIO_PATH(run_dir, RUN_SUSPENDED_GATE));
     unlink(FSIO_PATH(run_dir, RUN_GATE));
 }
 
@@ -244,15 +231,4 @@ int unit_gate_record_started(const char *run_dir, const char *unit)
     _cleanup_(closep) int fd = open(FSIO_PATH(started, unit), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
 
     return fd < 0 ? -errno : 0;
-}
-
-void unit_gate_suspend(const char *run_dir)
-{
-    if (rename(FSIO_PATH(run_dir, RUN_GATE), FSIO_PATH(run_dir, RUN_SUSPENDED_GATE)) < 0)
-        unlink(FSIO_PATH(run_dir, RUN_GATE));
-}
-
-void unit_gate_resume(const char *run_dir)
-{
-    rename(FSIO_PATH(run_dir, RUN_SUSPENDED_GATE), FSIO_PATH(run_dir, RUN_GATE));
 }

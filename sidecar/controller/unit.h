@@ -61,11 +61,3 @@ int unit_gate_record_started(const char *run_dir, const char *unit);
 /* The promote hook tells the sidecar that a stop job has replaced its start. That is no failure (R9). */
 void unit_record_start_cancelled(const char *run_dir, uint64_t epoch);
 bool unit_start_was_cancelled(const char *run_dir, uint64_t epoch);
-
-/*
- * The drop-in of version 0.1.0 does not know RUN_STARTED_DIR, so an open gate would let a daemon start twice
- * in an epoch. unit_gate_suspend() therefore renames the gate after the start. unit_gate_resume() renames it
- * back once that drop-in is replaced. After unit_gate_close() it does nothing.
- */
-void unit_gate_suspend(const char *run_dir);
-void unit_gate_resume(const char *run_dir);

@@ -64,16 +64,13 @@
 
 /* ---- units (controller/unit.h) ---- */
 #define RUN_GATE           "only-galera-lease-starts-it" /* systemd shows this name in a refusal */
-#define RUN_SUSPENDED_GATE "unit.suspended-gate"
-#define RUN_STARTED_DIR    "started-by-galera-lease" /* a file for each daemon that may not start again */
-#define RUN_UNIT_ENV       "controller.env"          /* the lease variables for the units */
+#define RUN_STARTED_DIR    "started-by-galera-lease"     /* a file for each daemon that may not start again */
+#define RUN_UNIT_ENV       "controller.env"              /* the lease variables for the units */
 #define RUN_UNIT_RECORD    "unit.record"
+#define RUN_UNIT_NAMES     "unit.cgroup" /* its second line: the configured units of that record */
 #define RUN_UNIT_CANCELLED "unit.cancelled"
 #define RUN_UNIT_DETACHED  "unit.detached"
 #define RUN_ESCAPED_PREFIX "unit.escaped." /* and the boot id (controller/escaped.h) */
-
-#define RUN_LEGACY_RECORD  "unit.cgroup"  /* "CGROUP\nUNIT\n", for guardians and copied hooks of 0.1.0 */
-#define RUN_LEGACY_REMAINS "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
 
 /* ---- timers (controller/systemd/timer_run.h) ---- */
 #define RUN_TIMERS_ORDER "timers.order" /* for the promote hook: covered_ms, quiet_ms, and the two flags */

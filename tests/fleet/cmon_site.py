@@ -52,7 +52,7 @@ def read_doc_blocks():
         "start",
         "unhold",
     )
-    assert len(blocks) == len(names), f"the pages have other blocks of commands: {blocks}"
+    assert len(blocks) == len(names), f"the page has other blocks of commands: {blocks}"
     return dict(zip(names, blocks))
 
 

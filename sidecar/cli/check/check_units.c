@@ -40,9 +40,6 @@ static void check_gate(const struct check_facts *facts, const struct unit_facts 
         findings_add(f, FINDING_FAIL, "unit", u->name, "systemctl daemon-reload",
                      "systemd has not read the newest files of the controller's unit: the unit might start "
                      "without the lease");
-    else if (u->outdated && facts->host.legacy_drop_in)
-        findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, remedy,
-                     "its drop-in is from an earlier version: a second ExecReload= command fails under it");
     else if (u->unsafe_hold)
         findings_add(f, FINDING_FAIL, "unit", u->name, remedy,
                      "its drop-in runs a command as root, and the unit's environment or root directory could "
@@ -120,8 +117,7 @@ static void check_shape(const struct check_facts *facts, struct findings *f)
             findings_add(f, FINDING_WARN_EXIT_0, "unit", p->unit, p->remedy, "accepted risk: it %s",
                          p->reason);
         else
-            findings_add(f, h->legacy_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->remedy,
-                         "it %s", p->reason);
+            findings_add(f, FINDING_FAIL, "unit", p->unit, p->remedy, "it %s", p->reason);
     }
     if (h->stopped_requirement[0])
         findings_add(

@@ -39,7 +39,7 @@ static void read_status(struct check_facts *facts)
     h->guardian_up = s.guardian_up;
     h->regression = s.regression;
     h->controller_starting = s.starting;
-    h->units_changed = s.names_units && strcmp(s.units, c->controller_unit) != 0;
+    h->units_changed = strcmp(s.units, c->controller_unit) != 0;
     utf8_copy(h->role, sizeof h->role, s.role);
     utf8_copy(h->reason, sizeof h->reason, s.why_not);
     utf8_copy(h->remedy, sizeof h->remedy, s.remedy);

@@ -72,7 +72,7 @@ static void collect_unit_facts(const struct config *c, struct manager *m, const 
         struct unit_facts *d = &h->units[h->unit_count++];
 
         settings.syncs_runtime_directory = config_syncs_runtime_directory(c, u->runtime_directory);
-        *d = (struct unit_facts){.gated = drop_in_state(u) != DROP_IN_NONE,
+        *d = (struct unit_facts){.gated = drop_in_is_loaded(u),
                                  .is_volatile = unit_info_is_volatile(u),
                                  .needs_reload = u->need_daemon_reload,
                                  .outdated = !drop_in_up_to_date(&settings, set, u)};
@@ -118,7 +118,6 @@ void collect_units(struct check_facts *facts)
     collect_unit_facts(c, &m, &set, h);
     inspect_shape(&shape, &m, c->run_dir);
     shape_check(&shape, &h->shape);
-    h->legacy_drop_in = drop_in_any_legacy(&set);
     dependencies_find_stopped_required(&m, &set, c->run_dir, h->stopped_requirement);
 }
 

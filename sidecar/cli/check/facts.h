@@ -199,7 +199,6 @@ struct host_facts {
     size_t unit_count;
     struct unit_facts units[UNIT_SET_MAX];
     struct shape_problems shape;
-    bool legacy_drop_in;  /* 0.1.0 has enabled the unit */
     struct copies copies; /* R13.5 */
     struct rival_units rivals;
     bool units_changed;                       /* the sidecar runs with another controller_unit */

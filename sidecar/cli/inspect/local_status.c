@@ -88,7 +88,6 @@ struct local_status local_status_decode(const json_t *json)
         .name_pending = json_is_false(json_object_get(json, "name_confirmed")),
         .holder_unknown = json_is_false(json_object_get(json, "holder_known")),
         .watchdog = {.configured = watchdog != NULL, .armed = json_field_true(watchdog, "armed")},
-        .names_units = json_is_string(json_object_get(json, "units")),
         .adoption = {.asked = adoption != NULL,
                      .done = json_field_true(adoption, "done"),
                      .restarted = json_field_true(adoption, "restarted"),

@@ -19,7 +19,6 @@ struct local_status {
     bool guardian_up, regression, starting, name_pending, holder_unknown;
     char health[ROWS_WORD_MAX + 1], health_text[VIEW_LONG_TEXT_MAX]; /* empty: there is no health_url */
 
-    bool names_units; /* the status has the field "units"; that of 0.1.0 does not */
     char units[VIEW_UNITS_MAX];
 
     long long reload_at_s;

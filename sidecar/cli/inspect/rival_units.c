@@ -130,7 +130,7 @@ static void examine(const char *name, void *userdata)
         unit_name_is_listed(s->config->controller_exclude, name) ||
         (s->error = unit_info_read(&s->manager, name, &u)) < 0)
         return;
-    if ((!starts_at_boot(&u) && unit_info_inactive(&u)) || drop_in_state(&u) != DROP_IN_NONE ||
+    if ((!starts_at_boot(&u) && unit_info_inactive(&u)) || drop_in_is_loaded(&u) ||
         !runs_controller(s, &u, &program))
         return;
     struct rival_unit *rival = &s->found->list[s->found->count++];

@@ -122,17 +122,11 @@ int units_verify_configured(const struct config *c, struct units *units, bool qu
 {
     struct shape shape = {.set = &units->set, .excluded = c->controller_exclude};
     struct shape_problems problems;
-    int r = CLI_OK;
 
     find_problems(&shape, c->run_dir, &problems);
-    if (!drop_in_any_legacy(&units->set))
-        r = refuse_problems(&problems, c->controller_accept_risk,
+    int r = refuse_problems(&problems, c->controller_accept_risk,
                             "set controller_accept_risk = true on every host");
-    else
-        for (size_t i = 0; i < problems.count; i++)
-            units->legacy_risk_accepted |=
-                !problems.list[i].is_advice &&
-                (!problems.list[i].is_acceptable_risk || !c->controller_accept_risk);
+
     if (r == CLI_OK && !quiet)
         warn_about_problems(&problems);
     return r;
@@ -261,7 +255,7 @@ static void warn_of_faults(const struct unit_set *set, const struct unit_info *u
 {
     struct trackable faults;
 
-    if (!unit_info_active(u) && drop_in_state(u) == DROP_IN_NONE)
+    if (!unit_info_active(u) && !drop_in_is_loaded(u))
         output_error("warning: %s does not run here, so this member is not eligible\n"
                      "      do: systemctl enable --now %s",
                      u->id, u->id);

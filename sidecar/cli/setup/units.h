@@ -13,7 +13,6 @@
 struct units {
     struct unit_set set;
     char names[UNIT_SET_NAMES_SIZE]; /* the units, as systemd names them */
-    bool legacy_risk_accepted;       /* 0.1.0 enabled the units; the current rules refuse them */
     const struct config *config;     /* for the steps of units_plan_gate() */
 };
 

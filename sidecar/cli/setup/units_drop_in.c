@@ -46,9 +46,9 @@ bool units_are_blocked(const struct config *c, const struct units *units)
 }
 
 /* Even an unchanged file can need a daemon-reload: an earlier run may have ended just after writing it. */
-static bool needs_reload(const struct unit_info *u, enum drop_in_state wanted)
+static bool needs_reload(const struct unit_info *u, bool wants_gate)
 {
-    return unit_info_loaded(u) && (u->need_daemon_reload || drop_in_state(u) != wanted);
+    return unit_info_loaded(u) && (u->need_daemon_reload || drop_in_is_loaded(u) != wants_gate);
 }
 
 /*
@@ -80,7 +80,7 @@ int units_open_gate_for_adoption(void *context)
 static bool any_runs_ungated(const struct units *units)
 {
     UNIT_SET_FOREACH (u, &units->set)
-        if (unit_info_active(u) && takes_drop_in(u) && drop_in_state(u) == DROP_IN_NONE)
+        if (unit_info_active(u) && takes_drop_in(u) && !drop_in_is_loaded(u))
             return true;
     return false;
 }
@@ -130,9 +130,9 @@ static bool plan_spare(struct plan *plan, const char *unit, const char *text)
 
 static bool plan_gate_files(struct plan *plan, const struct config *c, const struct units *units)
 {
-    struct drop_in_settings settings = {
-        c->name, c->run_dir, c->controller_accept_risk || units->legacy_risk_accepted,
-        c->sync.count > 0 ? config_libexec_dir(c) : NULL, c->controller_recycles};
+    struct drop_in_settings settings = {c->name, c->run_dir, c->controller_accept_risk,
+                                        c->sync.count > 0 ? config_libexec_dir(c) : NULL,
+                                        c->controller_recycles};
     char path[PATH_MAX], text[DROP_IN_SIZE];
     bool reload = false;
 
@@ -149,7 +149,7 @@ static bool plan_gate_files(struct plan *plan, const struct config *c, const str
         drop_in_format_gate(&settings, &units->set, u, text);
         if (drop_in_probe_file(u->id, c->name) == DROP_IN_FILE_OTHER_LEASE)
             refuse_other_lease(plan, u->id);
-        reload = plan_write(plan, path, text) || needs_reload(u, DROP_IN_CURRENT) || reload;
+        reload = plan_write(plan, path, text) || needs_reload(u, true) || reload;
         reload = plan_spare(plan, u->id, text) || reload;
     }
     return reload;
@@ -173,40 +173,17 @@ static void print_former_units(const struct config *c, const struct unit_set *se
         }
 }
 
-/* True: the drop-in of 0.1.0 must stay for now. */
-static bool keeps_legacy_drop_in(const struct config *c, const struct units *units, bool legacy_sidecar)
-{
-    if (units->legacy_risk_accepted && units->set.count == 1) {
-        printf("the drop-in of the earlier version stays until these warnings are fixed\n");
-        return true;
-    }
-    if (legacy_sidecar && drop_in_any_legacy(&units->set)) {
-        printf("the sidecar of the earlier version still runs, so its drop-in stays. To finish the upgrade:\n"
-               "    systemctl restart galera-lease@%s\n"
-               "    galera-lease enable --lease %s\n",
-               c->name, c->name);
-        return true;
-    }
-    return false;
-}
-
 void units_plan_gate(struct plan *plan, const struct config *c, struct units *units, bool reload)
 {
     const struct local_status status = local_status_running(c);
-    const char *sidecar_units = status.names_units ? status.units : NULL;
-    bool write_gates = !keeps_legacy_drop_in(c, units, status.exists && !sidecar_units);
 
     units->config = c;
-    if (write_gates && any_runs_ungated(units))
+    if (any_runs_ungated(units))
         plan_call_quietly(plan, units_open_gate_for_adoption, units);
-    if ((write_gates && plan_gate_files(plan, c, units)) || reload)
+    if (plan_gate_files(plan, c, units) || reload)
         plan_systemctl(plan, ARGV("daemon-reload"));
-    if (!write_gates)
-        return;
-    if (sidecar_units)
-        plan_call_with_path(plan, unit_gate_resume, c->run_dir);
     print_former_units(c, &units->set);
-    if (status.exists && (!sidecar_units || strcmp(sidecar_units, c->controller_unit) != 0))
+    if (status.exists && strcmp(status.units, c->controller_unit) != 0)
         printf(
             "the running sidecar does not control these units yet. Type: systemctl restart galera-lease@%s\n",
             c->name);
@@ -240,7 +217,7 @@ static bool plan_own_drop_ins(struct plan *plan, const struct config *c, const s
 
         drop_in_format_spare_path(name.word, path);
         changes = plan_remove(plan, path) || changes;
-        reload = reload || changes || (u && needs_reload(u, DROP_IN_NONE));
+        reload = reload || changes || (u && needs_reload(u, false));
     }
     return reload;
 }

@@ -36,7 +36,6 @@ struct disable {
     enum departure departure;
     struct membership_rows silent_members;
     struct lease_version watched_row; /* see membership_watch_free_row() */
-    bool sidecar_can_detach;          /* it is new enough to leave the units alone */
     bool self_unelectable;            /* the sidecar said that it cannot lead, before we stopped it */
     bool retire_failed;
     bool ends_service; /* disable ends the service: the controller has no units, and no successor */
@@ -60,7 +59,6 @@ static int read_host(struct disable *d)
     if (r != CLI_OK)
         return r;
     d->service = service_read(c);
-    d->sidecar_can_detach = !status.exists || status.names_units;
     d->facts = (struct departure_facts){
         .member = c->member,
         .has_units = d->units.set.count > 0,
@@ -293,8 +291,7 @@ static void plan_leave_as_last(struct plan *plan, struct disable *d)
         plan_call_quietly(plan, retire_lease, d); /* undoes an enable that did not finish */
     else if (d->facts.db_answered)
         plan_call(plan, retire_lease, d, "retire the lease %s: no other member can lead", d->config.name);
-    if (d->sidecar_can_detach)
-        plan_call_quietly(plan, detach_units, d);
+    plan_call_quietly(plan, detach_units, d);
     if (d->facts.leads) /* the floating IPs could expire while the sidecar ends */
         plan_call_quietly(plan, floating_ip_setup_make_permanent, &d->config);
     plan_disable_sidecar(plan, d);

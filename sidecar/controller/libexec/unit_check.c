@@ -11,7 +11,7 @@
 #include "util/wordlist.h"
 #include "util/run_dir.h"
 
-#define LEGACY_RECORD_SIZE (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
+#define NAMES_FILE_SIZE (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
 
 /*
  * `galera-lease check --hooks` must not change the records or the gate. It runs beside the sidecar, maybe
@@ -22,37 +22,34 @@ static bool is_read_only_check(const struct unit_hook *h)
     return strcmp(h->reason, "doctor") == 0;
 }
 
-/*
- * The text of RUN_LEGACY_RECORD: the cgroup, and a line with the configured units. For one unit, it is the
- * same as in version 0.1.0.
- */
-static void format_legacy_record(const struct unit_hook *h, const char *cgroup, char ret[LEGACY_RECORD_SIZE])
+/* The text of RUN_UNIT_NAMES. The first line is not read: 0.7.0 writes a cgroup there. */
+static void format_names(const struct unit_hook *h, char ret[NAMES_FILE_SIZE])
 {
-    snprintf(ret, LEGACY_RECORD_SIZE, "%s\n%s%s\n", cgroup, h->unit_names,
-             strchr(h->unit_names, '.') ? "" : ".service");
+    snprintf(ret, NAMES_FILE_SIZE, "\n%s%s\n", h->unit_names, strchr(h->unit_names, '.') ? "" : ".service");
 }
 
-static int save_legacy_record(const struct unit_hook *h)
+static bool names_match(const struct unit_hook *h)
 {
-    const char *path = FSIO_PATH(h->run_dir, RUN_LEGACY_RECORD);
-    char wanted[LEGACY_RECORD_SIZE], found[LEGACY_RECORD_SIZE];
+    char wanted[NAMES_FILE_SIZE], found[NAMES_FILE_SIZE];
 
-    format_legacy_record(h, h->health.entries[0].cgroup, wanted);
-    if (fsio_read(path, found, sizeof found, NULL) == 0 && strcmp(found, wanted) == 0)
-        return 0;
-    return fsio_replace(path, wanted, strlen(wanted), 0644, false);
+    format_names(h, wanted);
+    return fsio_read(FSIO_PATH(h->run_dir, RUN_UNIT_NAMES), found, sizeof found, NULL) == 0 &&
+           strcmp(strchrnul(found, '\n'), wanted) == 0;
+}
+
+static int save_names(const struct unit_hook *h)
+{
+    char text[NAMES_FILE_SIZE];
+
+    format_names(h, text);
+    return names_match(h)
+               ? 0
+               : fsio_replace(FSIO_PATH(h->run_dir, RUN_UNIT_NAMES), text, strlen(text), 0644, false);
 }
 
 bool unit_hook_record_matches(const struct unit_hook *h)
 {
-    const char *path = FSIO_PATH(h->run_dir, RUN_LEGACY_RECORD);
-    char wanted[LEGACY_RECORD_SIZE], found[LEGACY_RECORD_SIZE];
-
-    format_legacy_record(h, "", wanted);
-    if (fsio_read(path, found, sizeof found, NULL) < 0 || strcmp(strchrnul(found, '\n'), wanted) != 0)
-        return false;
-    return unit_has_record(h->run_dir) ||
-           (wordlist_count(h->unit_names) == 1 && !fsio_exists(FSIO_PATH(h->run_dir, RUN_LEGACY_REMAINS)));
+    return names_match(h) && unit_has_record(h->run_dir);
 }
 
 int unit_hook_refresh(struct unit_hook *h)
@@ -63,7 +60,7 @@ int unit_hook_refresh(struct unit_hook *h)
         return r;
     r = health_save(&h->health, h->run_dir);
     if (r == 0)
-        r = save_legacy_record(h);
+        r = save_names(h);
     return r < 0 ? manager_set_error(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r))
                  : 0;
 }

@@ -47,7 +47,7 @@ int main(int argc, char **argv)
         unit_hook_hold_stop(&h, argv[3]);
         return 0;
     }
-    /* A sidecar of 0.1.0 sets only UNIT, and so may a script that wraps the hook. */
+    /* A script that wraps the hook may set only UNIT. */
     h.unit_names = getenv_or_empty("GALERA_LEASE_UNITS");
     if (!wordlist_has(h.unit_names, getenv_or_empty("GALERA_LEASE_UNIT")))
         h.unit_names = getenv_or_empty("GALERA_LEASE_UNIT");

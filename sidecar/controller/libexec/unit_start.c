@@ -1,12 +1,10 @@
 /* promote: opens the gate and starts the units. */
 #include <inttypes.h>
-#include <poll.h>
 #include <string.h>
 
 #include "controller/controller.h"
 #include "controller/libexec/unit_hook.h"
 #include "controller/systemd/dependencies.h"
-#include "controller/systemd/drop_in.h"
 #include "controller/systemd/package.h"
 #include "controller/systemd/package_stop.h"
 #include "controller/systemd/startable.h"
@@ -174,33 +172,12 @@ static int start_units(struct unit_hook *h)
     return r;
 }
 
-/*
- * Waits until the main process has executed the unit's program, so that the gate can be removed. With
- * Type=simple, the start job ends before that process has read the gate. Until the exec, it has a name that
- * systemd gave it.
- */
-static void await_exec(const struct unit_hook *h, const struct unit_info *u)
-{
-    char path[64], name[32];
-
-    snprintf(path, sizeof path, "/proc/%" PRIu64 "/comm", u->main_pid);
-    while (
-        fsio_read(path, name, sizeof name, NULL) == 0 && clocks_boot_ns() < h->manager.deadline_ns &&
-        (name[0] == '(' || strcmp(name, "systemd\n") == 0 || strcmp(name, "systemd-executo\n") == 0 ||
-         name[strspn(name, "0123456789")] == '\n')) /* systemd runs its executor by a descriptor's number */
-        poll(NULL, 0, 2);
-}
-
 /* Keeps systemd from starting the daemons again, because each start needs a new epoch (R9). */
 static void forbid_restarts(const struct unit_hook *h)
 {
     UNIT_SET_FOREACH (u, &h->set)
         if (unit_set_role(&h->set, u) == UNIT_DAEMON && unit_gate_record_started(h->run_dir, u->id) < 0)
             printf("%s cannot be written: a restart of %s by hand keeps its epoch\n", h->run_dir, u->id);
-    if (h->set.count == 1 && drop_in_any_legacy(&h->set)) {
-        await_exec(h, &h->set.units[0]);
-        unit_gate_suspend(h->run_dir);
-    }
 }
 
 int unit_hook_promote(struct unit_hook *h)

@@ -42,7 +42,7 @@ static bool stop_beside_starts(struct unit_hook *h, const struct unit_info *u, u
 {
     char state[MANAGER_STATE_SIZE];
 
-    if (drop_in_state(u) == DROP_IN_CURRENT && manager_get_active_state(&h->manager, u->id, state) == 0 &&
+    if (drop_in_is_loaded(u) && manager_get_active_state(&h->manager, u->id, state) == 0 &&
         wordlist_has("inactive failed", state))
         return false;
     /* The mode "fail" also spares the jobs of dependent units, to which a stop spreads. */

@@ -12,7 +12,7 @@
     UNIT_SET_FOREACH (u, &(h)->set)                                                                          \
         if (unit_name_has_type((u)->id, "timer"))
 
-/* Without an order, as from an older sidecar, all past times are skipped. */
+/* Without an order, all past times are skipped. */
 static void plan_start(const struct unit_info *timer, const struct timer_run *order, struct timer_run *ret)
 {
     uint64_t now_ms = clocks_wall_ms();

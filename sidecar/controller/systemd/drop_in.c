@@ -184,7 +184,7 @@ void drop_in_format_block(const char *lease, const char *key, char ret[DROP_IN_S
              lease, key);
 }
 
-/* The first line names the lease, also in the drop-in of 0.1.0. */
+/* The first line names the lease. */
 enum drop_in_file drop_in_probe_file(const char *unit, const char *lease)
 {
     char text[DROP_IN_SIZE], phrase[128];
@@ -219,19 +219,9 @@ bool drop_in_has_unsafe_hold(const char *run_dir, const struct unit_info *u)
            !environment_is_safe_for_root(u, FSIO_PATH(run_dir, RUN_UNIT_ENV));
 }
 
-enum drop_in_state drop_in_state(const struct unit_info *u)
+bool drop_in_is_loaded(const struct unit_info *u)
 {
-    if (!strstr(u->conditions, "/" RUN_GATE))
-        return DROP_IN_NONE;
-    return strstr(u->conditions, "/" RUN_STARTED_DIR "/") ? DROP_IN_CURRENT : DROP_IN_LEGACY;
-}
-
-bool drop_in_any_legacy(const struct unit_set *set)
-{
-    UNIT_SET_FOREACH (u, set)
-        if (drop_in_state(u) == DROP_IN_LEGACY)
-            return true;
-    return false;
+    return strstr(u->conditions, "/" RUN_GATE) && strstr(u->conditions, "/" RUN_STARTED_DIR "/");
 }
 
 bool drop_in_has_credential(const struct unit_info *service)
@@ -243,8 +233,7 @@ bool drop_in_accepts_risk(const struct unit_info *u)
 {
     char text[DROP_IN_SIZE];
 
-    return drop_in_state(u) == DROP_IN_LEGACY ||
-           (read_drop_in(u->id, text) && strstr(text, ACCEPT_RISK_LINE));
+    return read_drop_in(u->id, text) && strstr(text, ACCEPT_RISK_LINE);
 }
 
 /*

@@ -18,13 +18,6 @@
 #define DROP_IN_SIZE          4096
 #define TIMER_STAMP_DIRECTORY "/var/lib/systemd/timers"
 
-/* What systemd has loaded. */
-enum drop_in_state {
-    DROP_IN_NONE,
-    DROP_IN_LEGACY, /* of 0.1.0: its gate must close after each start */
-    DROP_IN_CURRENT,
-};
-
 struct drop_in_settings {
     const char *lease, *run_dir;
     bool accept_risk;
@@ -62,8 +55,8 @@ bool drop_in_has_spare(const char *unit);
 /* For a message: the files that an operator must remove to free @unit. Returns @ret. */
 const char *drop_in_name_files(const char *unit, char ret[PATH_MAX]);
 
-enum drop_in_state drop_in_state(const struct unit_info *unit);
-bool drop_in_any_legacy(const struct unit_set *set);
+/* Has systemd loaded both conditions of the gate? */
+bool drop_in_is_loaded(const struct unit_info *unit);
 
 /* Does systemd remove the RuntimeDirectory= of @unit at a stop? */
 bool drop_in_loses_runtime_directory(const struct unit_info *unit);
@@ -71,9 +64,7 @@ bool drop_in_loses_runtime_directory(const struct unit_info *unit);
 /* Does each new process of this service read the gate? */
 bool drop_in_has_credential(const struct unit_info *service);
 
-/*
- * Was this unit enabled with --accept-risk (shape.h)? Also true for version 0.1.0, which accepted every unit.
- */
+/* Was this unit enabled with --accept-risk (shape.h)? */
 bool drop_in_accepts_risk(const struct unit_info *unit);
 
 /* Finds a later drop-in that undoes ours, or would. Returns the setting's name, or NULL. */

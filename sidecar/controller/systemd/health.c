@@ -238,14 +238,12 @@ static enum health_state assess_slice(const struct unit_set *set, struct record_
 /*
  * Does this unit without a process count as stopped only after a successful ExecStop=? Yes if it may work
  * outside its cgroup, because nothing else proves that the work has ended. Most other such units have only
- * lost their daemon at the start. Units with the drop-in of 0.1.0 are exempt: that version's guardian makes
- * ExecStop= fail, and counts that as a stop.
+ * lost their daemon at the start.
  */
 static bool needs_successful_stop(const struct unit_info *u)
 {
-    return drop_in_state(u) != DROP_IN_LEGACY &&
-           (drop_in_accepts_risk(u) || command_line_find_delegator(u->exec_start) ||
-            command_line_opens_session(u->exec_start, true));
+    return drop_in_accepts_risk(u) || command_line_find_delegator(u->exec_start) ||
+           command_line_opens_session(u->exec_start, true);
 }
 
 /* @e holds the recorded entry, and is updated. */
@@ -267,9 +265,6 @@ static enum health_state assess_unit(const struct unit_set *set, const struct un
     }
     if (role == UNIT_DAEMON || role == UNIT_WORKER)
         return assess_service(set, u, e);
-    /* 0.1.0 gave no gate to the units that this one starts, so systemd must confirm its stop. */
-    if (unit_info_active(u) && drop_in_state(u) == DROP_IN_LEGACY)
-        e->kind = RECORD_EXTERNAL;
     return unit_info_inactive(u) && u->job == 0 ? HEALTH_DEAD : HEALTH_RUNNING;
 }
 

@@ -355,8 +355,7 @@ static void check_gate(const struct unit_check *m)
                     "save that file without this setting as /etc/systemd/system/%s.d/%s. Then: systemctl "
                     "daemon-reload",
                     f->overriding_path, f->overridden_setting, u->id, basename(f->overriding_path));
-    else if (unit_name_has_type(u->id, "service") && drop_in_state(u) != DROP_IN_NONE &&
-             !drop_in_has_credential(u))
+    else if (unit_name_has_type(u->id, "service") && drop_in_is_loaded(u) && !drop_in_has_credential(u))
         add_problem(m, RISK,
                     "has lost our LoadCredential=: a pending start could survive a fence\n"
                     "use systemd 247 or later, and find the setting: systemctl cat %s",

@@ -37,13 +37,12 @@ static bool find_unit_refusal(const struct unit_set *set, const struct unit_info
             ret, "%s exits right after its start (Type=oneshot, RemainAfterExit=no)\nname its timer", u->id);
     if (unit_set_role(set, u) == UNIT_SLICE)
         return false;
-    if (drop_in_state(u) == DROP_IN_NONE)
+    if (!drop_in_is_loaded(u))
         return problem_set(ret,
                            advise("our drop-in for %s is missing or not loaded, so the unit could also start "
                                   "on a follower\n{enable}"),
                            u->id);
-    if (unit_name_has_type(u->id, "service") && !drop_in_has_credential(u) &&
-        (drop_in_state(u) == DROP_IN_LEGACY || !drop_in_accepts_risk(u)))
+    if (unit_name_has_type(u->id, "service") && !drop_in_has_credential(u) && !drop_in_accepts_risk(u))
         return problem_set(ret, advise("another drop-in removes the gate of %s\n{check}"), u->id);
     int r = u->persistent ? drop_in_check_stamp(u) : 0;
 

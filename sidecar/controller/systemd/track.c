@@ -123,7 +123,7 @@ static void assess_units(struct track *t)
     for (size_t i = 0; i < t->set.count; i++) {
         const struct unit_info *u = &t->set.units[i];
         enum track_state state = track_assess(u, t->states[i], t->has_process[i]);
-        bool has_gate = unit_info_loaded(u) && drop_in_state(u) != DROP_IN_NONE;
+        bool has_gate = unit_info_loaded(u) && drop_in_is_loaded(u);
 
         t->states[i] = state;
         t->mains[i] = state == TRACK_UP ? pidref_from_pid((pid_t)u->main_pid) : 0;

@@ -38,7 +38,7 @@ static void check_boot(const struct unit_info *u, struct problem *ret)
     else if (!unit_info_loaded(u))
         problem_set(ret, "%s is masked or removed, so it does not start at boot\nunmask or install it",
                     u->id);
-    else if (!starts_at_boot(u) && drop_in_state(u) == DROP_IN_NONE)
+    else if (!starts_at_boot(u) && !drop_in_is_loaded(u))
         problem_set(ret, "%s does not start at boot, and galera-lease never starts it\nsystemctl enable %s",
                     u->id, u->id);
 }

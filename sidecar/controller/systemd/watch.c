@@ -245,21 +245,10 @@ static void track_escaped_if_due(struct watch *w)
     w->ticks_until_track = new_session ? 0 : TRACK_ESCAPED_TICKS;
 }
 
-static enum watch_result watch_legacy_record(const char *run_dir, int cancel_fd)
-{
-    /* Nothing to watch: custom hooks have started the controller, or its unit has no process. */
-    if (unit_probe_processes(run_dir) != CONTROLLER_RUNNING)
-        return WATCH_CANCELLED;
-    while (!await_cancel(cancel_fd, TICK_MS))
-        if (unit_probe_processes(run_dir) == CONTROLLER_STOPPED)
-            return WATCH_LEGACY_CGROUP_EMPTY;
-    return WATCH_CANCELLED;
-}
-
 enum watch_result watch_units(const struct watch_spec *spec, struct health *ret)
 {
-    if (!unit_has_record(spec->run_dir))
-        return watch_legacy_record(spec->run_dir, spec->cancel_fd);
+    if (!unit_has_record(spec->run_dir)) /* the user's own hooks have started the controller */
+        return WATCH_CANCELLED;
     _cleanup_(watch_deinit) struct watch w = {.spec = spec,
                                               .names = spec->names,
                                               .run_dir = spec->run_dir,

@@ -16,8 +16,6 @@ enum watch_result {
     WATCH_STOPPED_FOR_GOOD, /* ... and they could not start again: masked, or a required service is stopped */
     WATCH_UPGRADING,        /* ... while a package manager runs, and no start has followed (R25) */
     WATCH_SHUTDOWN,         /* they ended while systemd is about to stop the sidecar, too */
-    WATCH_LEGACY_CGROUP_EMPTY, /* a copied hook of 0.1.0 runs the unit, and its cgroup has emptied: that hook
-                                  decides */
 };
 
 struct watch_spec {

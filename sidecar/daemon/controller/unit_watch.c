@@ -144,20 +144,18 @@ static void on_watch_report(void *userdata)
     w->stopping = m.stopping;
     if (m.result == WATCH_CANCELLED)
         return;
-    bool dead = m.result == WATCH_DEAD;
-
-    if (!dead && m.result != WATCH_LEGACY_CGROUP_EMPTY) {
+    if (m.result != WATCH_DEAD) {
         apply_requested_stop(sc, m.result, m.text);
         return;
     }
-    if (dead && !w->death_logged)
+    if (!w->death_logged)
         log_warning("controller", "The controller has ended. What is left of it is stopped",
                     m.stopped_cleanly ? advise(HEALTH_RESTART_HINT)
                                       : "journalctl -u with the unit's name says why",
                     "lease=%s epoch=%" PRIu64 " why=%s", sc->config->name, w->epoch, LOG_QUOTE(m.text));
     w->death_logged = true;
     event_queue_push(&sc->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
-                                                        .ended = {.parts_left = dead, .dead = dead}});
+                                                        .ended = {.parts_left = true, .dead = true}});
 }
 
 static void stop_thread(struct sidecar *sc)

@@ -58,20 +58,6 @@ static void test_open_gate_does_not_count_as_stopped(void **state)
     assert_true(unit_known_stopped(run_dir));
 }
 
-static void test_fenced_gate_cannot_be_resumed(void **state)
-{
-    (void)state;
-    assert_int_equal(unit_gate_open(run_dir, 7), 0);
-    unit_gate_suspend(run_dir);
-    assert_false(file_exists(RUN_GATE));
-    unit_gate_resume(run_dir);
-    assert_true(file_exists(RUN_GATE));
-    unit_gate_suspend(run_dir);
-    unit_kill(run_dir);
-    unit_gate_resume(run_dir);
-    assert_false(file_exists(RUN_GATE));
-}
-
 static void test_child_in_another_cgroup_is_killed(void **state)
 {
     (void)state;
@@ -177,25 +163,29 @@ static bool hook_exits_with(const char *hook, int code)
     return file_exists(script);
 }
 
-static void test_hook_fences_by_the_old_record(void **state)
+/* 0.7.0 writes a cgroup into the first line. */
+static void test_hook_fences_by_the_record(void **state)
 {
     (void)state;
+    write_record(RECORD_PASSIVE, 0);
     uint64_t a =
-        spawn("a.service", "printf '%s\\n' $CGROUPS/a.service a+.service >" RUN_LEGACY_RECORD "; " SLEEPER);
+        spawn("a.service", "printf '%s\\n' $CGROUPS/a.service a+.service >" RUN_UNIT_NAMES "; " SLEEPER);
 
     assert_true(hook_exits_with("check", 0));
     assert_true(hook_exits_with("fence", 0));
     wait_exit(a);
     assert_true(hook_exits_with("check", 3));
-    write_file("unit.remains", "");
-    assert_true(hook_exits_with("check", 1));
 }
 
-static void test_check_fails_with_record_of_another_unit(void **state)
+static void test_check_fails_without_a_record_of_its_unit(void **state)
 {
     (void)state;
     assert_true(hook_exits_with("check", 1));
-    write_file(RUN_LEGACY_RECORD, "/nowhere\nother.service\n");
+    write_file(RUN_UNIT_NAMES, "\na+.service\n");
+    assert_true(hook_exits_with("check", 1));
+    write_record(RECORD_PASSIVE, 0);
+    assert_true(hook_exits_with("check", 3));
+    write_file(RUN_UNIT_NAMES, "\nother.service\n");
     assert_true(hook_exits_with("check", 1));
 }
 
@@ -204,7 +194,6 @@ int driver_tests(void)
     const struct CMUnitTest tests[] = {
         TEST(test_every_unit_of_the_set_is_killed),
         TEST(test_open_gate_does_not_count_as_stopped),
-        TEST(test_fenced_gate_cannot_be_resumed),
         TEST(test_child_in_another_cgroup_is_killed),
         TEST(test_scope_is_followed_after_first_process_ends),
         TEST(test_administrator_session_is_not_killed),
@@ -212,8 +201,8 @@ int driver_tests(void)
         TEST(test_records_are_removed_only_after_stop),
         TEST(test_detached_units_are_left_alone),
         TEST(test_damaged_record_is_unknown),
-        TEST(test_hook_fences_by_the_old_record),
-        TEST(test_check_fails_with_record_of_another_unit),
+        TEST(test_hook_fences_by_the_record),
+        TEST(test_check_fails_without_a_record_of_its_unit),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -178,21 +178,12 @@ static void test_set_of_skipped_workers_is_dead(void **state)
     assert_int_equal(assess(), HEALTH_RUNNING);
 }
 
-static void test_timer_with_old_drop_in_is_stopped_only_by_systemd(void **state)
-{
-    (void)state;
-    add_unit("a.timer")->conditions = "ConditionPathExists /run/a/" RUN_GATE;
-    assert_int_equal(assess(), HEALTH_RUNNING);
-    assert_int_equal(unit_probe(run_dir), CONTROLLER_UNKNOWN);
-}
-
-static void test_oneshot_with_old_drop_in_outlives_its_helper(void **state)
+static void test_oneshot_outlives_its_helper(void **state)
 {
     (void)state;
     struct unit_info *u = add_unit("address.service");
     uint64_t helper = spawn(u->id, SLEEPER);
 
-    u->conditions = "ConditionPathExists /run/a/" RUN_GATE;
     u->type = "oneshot";
     u->remain_after_exit = true;
     assert_int_equal(assess(), HEALTH_RUNNING);
@@ -338,8 +329,7 @@ int health_tests(void)
         TEST(test_daemon_that_dies_at_its_start_frees_the_lease),
         TEST(test_daemon_may_replace_itself),
         TEST(test_set_of_skipped_workers_is_dead),
-        TEST(test_timer_with_old_drop_in_is_stopped_only_by_systemd),
-        TEST(test_oneshot_with_old_drop_in_outlives_its_helper),
+        TEST(test_oneshot_outlives_its_helper),
         TEST(test_only_a_stop_job_is_a_requested_stop),
         TEST(test_only_a_requested_restart_of_a_tracked_unit_gets_grace),
         TEST(test_version_is_that_of_the_units_package),

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controller/record.h"
 #include "controller/hook/hook.h"
 #include "controller/proc/pidref.h"
 #include "controller/proc/tree.h"
@@ -357,6 +358,7 @@ static void set_unit_events(const char *events)
 static pid_t start_unit(void)
 {
     static const char *const sleep_argv[] = {"/bin/sleep", "600", NULL};
+    struct record_entry entry = {RECORD_PASSIVE, "a.service"};
     char text[256];
     pid_t controller = start_session(sleep_argv);
     int length = snprintf(text, sizeof text, "%d\n", (int)controller);
@@ -364,8 +366,8 @@ static pid_t start_unit(void)
     assert_int_equal(mkdir(in_dir("unit"), 0755), 0);
     assert_int_equal(fsio_replace(in_dir("unit/cgroup.procs"), text, (size_t)length, 0644, false), 0);
     set_unit_events("populated 1\n");
-    length = snprintf(text, sizeof text, "%s\n", in_dir("unit"));
-    assert_int_equal(fsio_replace(in_dir(RUN_LEGACY_RECORD), text, (size_t)length, 0644, false), 0);
+    strcpy(entry.cgroup, in_dir("unit"));
+    assert_int_equal(record_write(in_dir("."), RUN_UNIT_RECORD, &entry, 1), 0);
     touch(RUN_GATE);
     return controller;
 }
