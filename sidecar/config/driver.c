@@ -39,8 +39,7 @@ bool driver_hook_is_shipped(const char *hook, const char *libexec_dir)
     for (const struct driver *d = driver_rows; d < driver_rows + DRIVERS; d++)
         if (d->hook && is_shipped_as(hook, libexec_dir, d->hook))
             return true;
-    return is_shipped_as(hook, libexec_dir, "event-scheduler") ||
-           is_shipped_as(hook, libexec_dir, "floating-ip");
+    return is_shipped_as(hook, libexec_dir, "event-scheduler");
 }
 
 enum driver_id driver_of_hook(const char *hook, const char *libexec_dir)

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * The files in run_dir. Other versions and users' copies of our hooks use them, too, so the names must stay.
- * The hooks event-scheduler and floating-ip add event-scheduler.started and floating-ip.added.
+ * The hook event-scheduler adds event-scheduler.started.
  */
 
 /* ---- the sidecar ---- */

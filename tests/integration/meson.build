@@ -58,7 +58,6 @@ foreach name : need_new_tools + slowest + [
   'fake_server',
   'galera_package',
   'hook_event_scheduler',
-  'hook_floating_ip',
   'hook_formats',
   'hook_process_command',
   'http_process',

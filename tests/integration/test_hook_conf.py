@@ -30,7 +30,7 @@ def cases_of(forms, for_each_hook):
     return [
         (hook, form)
         for form in forms
-        for hook in (VALID_CONFIG if form in for_each_hook else ["floating-ip"])
+        for hook in (VALID_CONFIG if form in for_each_hook else ["event-scheduler"])
     ]
 
 
@@ -73,7 +73,7 @@ EQUIVALENT = {
     # They are shell files.
     "substitution": lambda t: t.replace('="', '="$(echo)', 1).encode(),
     "ulimit_and_include": lambda t: (t + "ulimit -n 100\n[ -r /nowhere ] && . /nowhere\n").encode(),
-    "return": lambda t: (t + "return 1\nSOCKET= ADDRESS=\n").encode(),
+    "return": lambda t: (t + "return 1\nSOCKET=\n").encode(),
     "failing_command": lambda t: (t + "false\n").encode(),
 }
 
@@ -112,23 +112,7 @@ UNREADABLE = {  # the variant, and the expected text in the last line of output
     "missing_file": (b"VALID. /nowhere/default\n", "/nowhere/default"),
     "exits": (b"VALIDexit 3\n", "CONF cannot be understood: it ends the shell that reads it"),
 }
-NOT_SET = ' (is its name misspelt, or is there a blank beside the "="?). '
-NO_ADDRESS = f'CONF: ADDRESS "" is not an IPv4 address with a prefix length, like 10.0.0.100/24{NOT_SET}'
 INVALID = {
-    "floating-ip": {
-        "missing": (None, "CONF cannot be read: No such file or directory"),
-        "empty": (b"", NO_ADDRESS),
-        "misspelt": (b'ADRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS),
-        "blanks": (b'ADDRESS = "10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS),
-        "no_interface": (
-            b'ADDRESS="10.0.0.100/24"\nINTERFACE=""\n',
-            f'CONF: INTERFACE "" is not a valid interface name{NOT_SET}',
-        ),
-        "option_as_interface": (
-            b'ADDRESS="10.0.0.100/24"\nINTERFACE="-all"\n',
-            'CONF: INTERFACE "-all" is not a valid interface name',
-        ),
-    },
     "event-scheduler": {
         "misspelt": (
             b'SOKET="DIR/mysqld.sock"\n',
@@ -223,7 +207,7 @@ def test_broken_file_starts_nothing_and_never_reports_stopped(broken_host):
         last = message.splitlines()[-1]
         assert broken_host.expected in last and last.startswith("CONF"), message
         assert (STARTS_NOTHING if kind == "promote" else STATE_UNKNOWN) in last
-    assert not broken_host.is_running() and broken_host.addresses.read_text() == ""
+    assert not broken_host.is_running()
 
 
 @parametrize_fixture(
@@ -259,7 +243,7 @@ SPACE = "it has a no-break or invisible space: type the line again"
 BLANKS = 'it sets nothing: remove the blanks around the "="'
 MISREAD = {  # the hook, a line after its valid file, and the error of check-config for that line
     "quotes": ("process", "COMMAND=“/bin/sleep 600”", QUOTES),
-    "german_quotes": ("floating-ip", "INTERFACE=„eth0“", QUOTES),
+    "german_quotes": ("process", "LOG=„DIR/log“", QUOTES),
     "space_after": ("process", 'LOG="DIR/log"\u00a0', SPACE),
     "space_before": ("process", '\u00a0\u00a0LOG="DIR/log"', SPACE),
     "space_between_words": ("process", 'COMMAND="/bin/sleep\u00a0600"', SPACE),

@@ -108,7 +108,7 @@ static void test_copy_of_a_hook_is_not_shipped(void **state)
               hooks);
     assert_hook(hooks, "process", DRIVER_COMMAND, true);
     assert_hook(hooks, "systemd", DRIVER_UNIT, true);
-    assert_hook(hooks, "floating-ip", DRIVER_HOOKS, true);
+    assert_hook(hooks, "event-scheduler", DRIVER_HOOKS, true);
     assert_hook(hooks, ".", DRIVER_HOOKS, false);
     assert_hook(base_dir, "link", DRIVER_COMMAND, true);
     assert_hook(base_dir, "process", DRIVER_HOOKS, false);

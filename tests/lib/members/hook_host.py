@@ -1,7 +1,7 @@
 """A directory in which a shipped hook runs without a sidecar.
 
-Scripts replace ip, arping and mariadb, and keep the address or the scheduler's state in a file. The hook
-`process` starts a real controller, which logs how it was called."""
+A script replaces mariadb, and keeps the scheduler's state in a file. The hook `process` starts a real
+controller, which logs how it was called."""
 
 import pathlib
 import subprocess
@@ -13,16 +13,6 @@ RUNNING, STOPPED = 0, 3
 DASH, BASH = "dash", "bash --posix"  # what /bin/sh is on most hosts
 STARTS_NOTHING = "Nothing is started"
 STATE_UNKNOWN = "So the hook cannot tell whether"
-
-IP = r"""#!/bin/sh
-here=$TOOLS/addresses
-case "$*" in
-"-o -4 address show to "*) grep -F " ${6%/32}/" "$here" ;;
-"address add "*) echo "2: $5 inet $3 scope global" >>"$here" ;;
-"address del "*) grep -vF " $3 " "$here" >"$here.new"; mv "$here.new" "$here" ;;
-esac
-exit 0
-"""
 
 # The fake server is a file that contains "ON 0" or "OFF 0". The defaults file must exist.
 MARIADB = r"""#!/bin/sh
@@ -56,16 +46,8 @@ class Host:
         self.dir, self.name = directory, hook
         self.conf = directory / f"{hook}.conf"
         self.server = directory / "mysqld.sock"
-        self.addresses = directory / "addresses"
-        self.addresses.write_text("")
         self.called = directory / "called"
-        tools = {
-            "ip": IP,
-            "mariadb": MARIADB,
-            "arping": "#!/bin/sh\n",
-            "sleep": "#!/bin/sh\n",
-            "controller": CONTROLLER,
-        }
+        tools = {"mariadb": MARIADB, "sleep": "#!/bin/sh\n", "controller": CONTROLLER}
         for tool, text in tools.items():
             (directory / tool).write_text(text)
             (directory / tool).chmod(0o755)
@@ -104,11 +86,7 @@ class Host:
         """Whether the resource that promote starts is up."""
         if self.name == "process":
             return self.controller_is_running()
-        return (
-            "10.0.0.100/24" in self.addresses.read_text()
-            if self.name == "floating-ip"
-            else self.server.read_text() == "ON 0\n"
-        )
+        return self.server.read_text() == "ON 0\n"
 
     def controller_is_running(self):
         """Whether the recorded process is alive. If so, asserts that it got the expected arguments."""
@@ -129,7 +107,6 @@ class Host:
 
 
 VALID_CONFIG = {
-    "floating-ip": 'ADDRESS="10.0.0.100/24"\nINTERFACE="eth0"\n',
     "event-scheduler": 'SOCKET="DIR/mysqld.sock"\n',
     "process": 'COMMAND="DIR/controller --in foreground"\nLOG="DIR/own.log"\n',
 }
