@@ -24,7 +24,7 @@ CHANGES = [
     {"extra_hooks": "/usr/local/sbin/twin#-hook"},
     {"controller_exclude": "cron.service"},
     {"controller_accept_risk": True, "controller_untracked": False},
-    {"controller_recycles": True, "timer_catch_up": True},
+    {"controller_recycles": True, "timer_catch_up": False},
     {"endpoints": ["unix:/run/mysqld/mysqld.sock", "10.78.0.3:3306"], "own_node_first": False},
     {"controller_endpoint": "unix:/run/mysqld/mysqld.sock"},
     {"tls_ca": f"{TLS}/ca.pem", "tls_cert": f"{TLS}/server.pem", "tls_key": "/srv/twin#/key"},

@@ -158,13 +158,12 @@ def test_each_time_runs_once_or_is_named(timer, half):
 
 
 @pytest.mark.parametrize("persistent, catches_up", [(True, True), (True, False), (False, True)])
-def test_missed_runs_are_made_up_once_and_only_on_request(timer, persistent, catches_up):
+def test_missed_runs_are_made_up_once_unless_that_is_turned_off(timer, persistent, catches_up):
     lease = timer(f"missed{persistent:d}{catches_up:d}", f"OnCalendar=*:*:0/6\nPersistent={persistent}", 0)
     lease.period_s = 6
-    for machine in [] if catches_up else lease.machines:  # as a released `enable` has written it
-        write(machine, lease.config, (machine.root / lease.config).read_text().replace("timer_catch_up", "#"))
+    for machine in [] if catches_up else lease.machines:
+        write(machine, lease.config, (machine.root / lease.config).read_text() + "timer_catch_up = false;\n")
         machine.run(f"systemctl reload {lease.sidecar}")
-    assert ("timer_catch_up = true" in lease.findings(lease.first, "WARN")) == (not catches_up)
     lease.sleep_until(1)
     lease.run(lease.first, "stop --reason test")
     time.sleep(8)

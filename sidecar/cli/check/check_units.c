@@ -179,10 +179,6 @@ void check_units(const struct check_facts *facts, struct findings *f)
         const struct unit_facts *u = &h->units[i];
 
         check_active_without_lease(h, u, f);
-        if (u->is_persistent && !facts->config->timer_catch_up)
-            findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name,
-                         "on each host, set timer_catch_up = true, and reload the sidecar",
-                         "it has Persistent=true, but a run that falls due while no host leads is skipped");
         if (needs_gate(facts) || !u->unloaded)
             check_startable(facts, u, f);
         if (!needs_gate(facts) || !u->unloaded) /* systemd shows no drop-in for an unloaded unit */

@@ -79,7 +79,6 @@ static void collect_unit_facts(const struct config *c, struct manager *m, const 
         d->unsafe_hold = geteuid() == 0 && drop_in_has_unsafe_hold(c->run_dir, u);
         d->loses_files = settings.syncs_runtime_directory && drop_in_loses_runtime_directory(u);
         d->blocked = drop_in_probe_file(u->id, c->name) == DROP_IN_FILE_BLOCK;
-        d->is_persistent = timer_is_persistent(u);
         d->lacks_spare = !drop_in_has_spare(u->id);
         d->lacks_hold = d->outdated && drop_in_up_to_date(&without_hold, set, u);
         snprintf(d->name, sizeof d->name, "%s", u->id);

@@ -168,9 +168,8 @@ struct unit_facts {
      * It lacks only the command that stores the synced files when a package upgrade stops the unit (0.5.0).
      */
     bool lacks_hold;
-    bool unloaded;      /* masked, not installed, or with a bad setting */
-    bool is_volatile;   /* it is gone after a boot */
-    bool is_persistent; /* a timer whose own unit says Persistent=true */
+    bool unloaded;    /* masked, not installed, or with a bad setting */
+    bool is_volatile; /* it is gone after a boot */
     enum startable startable;
     struct problem start_problem; /* why not */
 };

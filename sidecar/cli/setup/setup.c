@@ -351,10 +351,8 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
     strcpy(s->name, f->name);
     strcpy(s->user, SETUP_USER);
     strcpy(s->password_file, SETUP_PASSWORD_FILE);
-    if (s->controller_unit[0]) {
+    if (s->controller_unit[0])
         strcpy(s->controller_unit, units->names);
-        s->timer_catch_up = unit_set_has_timer(&units->set);
-    }
     pid_directory_choose_owner(s->scripts.pid_file, s->scripts.run_as, s->scripts.pid_dir_owner,
                                sizeof s->scripts.pid_dir_owner);
     int r = setup_probe(o, s, &f->db, ca, sizeof ca);
