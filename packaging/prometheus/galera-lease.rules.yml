@@ -26,7 +26,7 @@ groups:
         Run "galera-lease list --lease {{ $labels.lease }}" on each host that says it leads. If the answers
         differ, the database was bootstrapped twice: decide which half is the right one, and on the hosts of
         the other one run "systemctl stop galera-lease@{{ $labels.lease }}".
-  # The second half needs no report: the database may be down, or the sidecars older than 0.4.0.
+  # The second half needs no report: the database may be down.
   - alert: GaleraLeaseNoLeader
     expr: >-
       max by (lease) (galera_lease_finding{code="outage"})
@@ -126,15 +126,8 @@ groups:
     annotations:
       summary: "Only {{ $value }} member of {{ $labels.lease }} is seen to be well: a failover may not come"
       action: Run "galera-lease check --lease {{ $labels.lease }}", and start the sidecars that are down.
-  # The second half is for sidecars of 0.3.0. It is silent while an older one runs, which has neither time.
   - alert: GaleraLeaseNoFailover
-    expr: >-
-      max by (lease) (galera_lease_finding{code="no-failover"})
-      or max by (lease) (galera_lease_leader) == 1
-      unless on (lease)
-        min by (lease) (galera_lease_takeover_seconds) <= max by (lease) (galera_lease_failover_limit_seconds)
-      unless on (lease) (galera_lease_leader unless on (lease, instance) galera_lease_failover_limit_seconds)
-      unless on (lease) (galera_lease_hold_remaining_seconds > 0 or galera_lease_write_stall_seconds > 0)
+    expr: max by (lease) (galera_lease_finding{code="no-failover"})
     for: 2m
     labels: {severity: warning}
     # when: no follower could take over in the promised time
