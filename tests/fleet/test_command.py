@@ -41,13 +41,18 @@ def test_command_is_handed_over_fenced_and_disabled(install):
 
 
 @pytest.mark.slice
-@pytest.mark.parametrize(
-    "command, words", [("python3 worker.py", "can't open file"), ("/opt/none/worker", "/opt/none/worker")]
-)
-def test_enable_fails_with_the_first_start(install, command, words):
-    name = f"fails{len(command)}"
-    failed = install(Shape(name, [], {}, (), f"--command '{command}' --run-as nobody")).enable(check=False)
-    assert failed.returncode == 1 and words in failed.stderr and "Next, add" not in failed.stdout
+def test_enable_fails_with_the_first_start(install):
+    lease = install(Shape("fails", [], {}, (), "--command 'python3 worker.py' --run-as nobody"))
+    failed = lease.enable(check=False)
+    assert failed.returncode == 1 and "can't open file" in failed.stderr and "Next, add" not in failed.stdout
+
+
+@pytest.mark.slice
+def test_enable_refuses_a_new_lease_whose_program_is_missing(install):
+    lease = install(Shape("absent", [], {}, (), "--command /opt/none/worker"))
+    refused = lease.enable(check=False)
+    assert refused.returncode == 1 and "/opt/none/worker, which is missing" in refused.stderr
+    assert not (lease.first.root / lease.config).exists()
 
 
 @pytest.mark.slice

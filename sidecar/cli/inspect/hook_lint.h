@@ -10,7 +10,7 @@ struct hook_lint {
     struct problem errors[HOOK_LINT_MAX]; /* a hook cannot work */
     struct problem escape;                /* another daemon seems to run the controller */
     struct problem unsafe; /* root runs a program that another user can change; no start is refused for it */
-    bool only_warns; /* the errors are in controller_command, where earlier releases have accepted them */
+    bool only_warns;       /* the errors are in controller_command: they refuse only a new lease */
 };
 
 void hook_lint_run(const struct config *config, struct hook_lint *ret);

@@ -205,31 +205,32 @@ static int refuse(const struct problem *problem, const char *more)
                        problem->remedy, more);
 }
 
+static void warn(const struct problem *problem)
+{
+    output_error("warning: %s\n      do: %s", problem->reason, problem->remedy);
+}
+
 /* ---------------------------------------------------------------- mistakes */
 
 /*
- * Refuses mistakes in scripts, and in hooks with run_as. For other hooks and for a command it only warns,
- * because earlier releases accepted them. It also only warns while the sidecar runs, so that a reload does
- * not fail.
+ * Refuses mistakes in scripts, and in hooks with run_as, unless the sidecar runs: a reload must not fail.
+ * verify_new_lease() judges all others.
  */
 static int verify_mistakes(struct enable_hooks *h)
 {
     const struct config *c = h->config;
-    struct hook_lint lint;
+    const struct hook_lint *lint = &h->lint;
 
-    hook_lint_run(c, &lint);
-    h->unsafe = lint.unsafe;
-    bool refuses = !h->service->running && !lint.only_warns && (uses_scripts(c) || c->scripts.run_as[0]);
+    hook_lint_run(c, &h->lint);
+    bool refuses = !h->service->running && !lint->only_warns && (uses_scripts(c) || c->scripts.run_as[0]);
 
-    if (lint.error_count > 0 && refuses)
-        return refuse(&lint.errors[0], "");
-    for (size_t i = 0; i < lint.error_count; i++)
-        output_error("warning: %s\n      do: %s", lint.errors[i].reason, lint.errors[i].remedy);
-    if (!lint.escape.reason[0])
+    if (lint->error_count > 0 && (refuses || (h->options->adopt && !h->service->running)))
+        return refuse(&lint->errors[0], "");
+    if (!lint->escape.reason[0])
         return CLI_OK;
     if (refuses && !c->controller_accept_risk && !c->controller_untracked)
-        return refuse(&lint.escape, ". If that call does not concern the controller, add --accept-risk");
-    printf("Note: %s\n      do: %s\n", lint.escape.reason, lint.escape.remedy);
+        return refuse(&lint->escape, ". If that call does not concern the controller, add --accept-risk");
+    printf("Note: %s\n      do: %s\n", lint->escape.reason, lint->escape.remedy);
     return CLI_OK;
 }
 
@@ -242,7 +243,7 @@ static const char *find_adoption_obstacle(const struct config *c)
     if (uses_scripts(c) && strcmp(c->scripts.fence_command, c->scripts.demote_command) == 0)
         return "a fence that kills, but yours is the graceful stop";
     hook_lint_run(c, &lint);
-    return lint.error_count > 0 ? "hooks without the mistakes above" : NULL;
+    return lint.error_count > 0 ? "hooks without mistakes" : NULL;
 }
 
 int enable_hooks_verify_host(struct enable_hooks *h)
@@ -333,19 +334,23 @@ static int compare_check_hook_with_pid_file(const struct enable_hooks *h)
 }
 
 /*
- * R32.13: refuses a new lease whose command another user can change. A lease that has had a member only gets
- * a warning: its hosts must still join, and start again.
+ * R32.13: refuses a new lease whose command or hook cannot work, or can be changed by another user. A lease
+ * that has had a member only gets a warning: its hosts must still join, and start again.
  */
-static int verify_owners(const struct enable_hooks *h, const struct membership_rows *members)
+static int verify_new_lease(const struct enable_hooks *h, const struct membership_rows *members)
 {
     bool is_in_use = h->service->running || h->lease->held || h->lease->has_other_members ||
                      (members->count > 0 && fsio_exists(h->config->file));
+    const struct problem *first = h->lint.error_count > 0 ? &h->lint.errors[0] : &h->lint.unsafe;
 
-    if (!h->unsafe.reason[0])
+    if (!first->reason[0])
         return CLI_OK;
     if (!is_in_use)
-        return refuse(&h->unsafe, "");
-    output_error("warning: %s\n      do: %s", h->unsafe.reason, h->unsafe.remedy);
+        return refuse(first, "");
+    for (size_t i = 0; i < h->lint.error_count; i++)
+        warn(&h->lint.errors[i]);
+    if (h->lint.unsafe.reason[0])
+        warn(&h->lint.unsafe);
     return CLI_OK;
 }
 
@@ -355,14 +360,14 @@ int enable_hooks_find_controller(struct enable_hooks *h, struct blocking *db)
     const struct config *c = h->config;
 
     if (h->service->running)
-        return verify_owners(h, &members);
+        return verify_new_lease(h, &members);
     int r =
         h->lease->exists ? session_read_members(db, false, c->name, &members.list, &members.count) : CLI_OK;
     const struct rows_member *self = find_self(c, &members);
 
     h->last_start_epoch = self ? self->detail.start.epoch : 0;
     if (r == CLI_OK)
-        r = verify_owners(h, &members);
+        r = verify_new_lease(h, &members);
     if (r == CLI_OK && c->scripts.pid_file[0])
         r = read_pid_file(h, rows_controller_identity(members.list, members.count));
     if (r != CLI_OK || !can_ask_check_hook(c))

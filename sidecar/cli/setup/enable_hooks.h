@@ -5,6 +5,7 @@
  */
 #include "cli/membership.h"
 #include "cli/service.h"
+#include "cli/inspect/hook_lint.h"
 #include "cli/setup/old_daemon.h"
 #include "cli/setup/plan.h"
 #include "controller/pid_file.h"
@@ -19,7 +20,7 @@ struct enable_hooks {
     enum controller_state state; /* of a controller that runs without a sidecar */
     char unknown_reason[PROBLEM_TEXT_SIZE];
     struct pid_file pid_file;
-    struct problem unsafe;     /* of struct hook_lint */
+    struct hook_lint lint;
     uint64_t last_start_epoch; /* of this member, before the plan */
     uint64_t began_ms;         /* of the plan, on the wall clock */
     struct old_daemon old;
