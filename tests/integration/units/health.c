@@ -1,9 +1,13 @@
 /* When a set counts as running, and what its record contains. */
+#include <libgen.h>
+#include <sched.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "controller/systemd/drop_in.h"
 #include "controller/unit.h"
 #include "fixture.h"
 #include "controller/proc/pidref.h"
@@ -11,6 +15,7 @@
 #include "controller/systemd/package.h"
 #include "controller/systemd/stop_request.h"
 #include "controller/systemd/track.h"
+#include "util/fsio.h"
 #include "util/macro.h"
 #include "util/subprocess.h"
 #include "util/run_dir.h"
@@ -178,6 +183,20 @@ static void test_set_of_skipped_workers_is_dead(void **state)
     assert_int_equal(assess(), HEALTH_RUNNING);
 }
 
+/* Writes the drop-in of --accept-risk, in a /etc/systemd that only this process sees. */
+static void accept_risk(const struct unit_info *u)
+{
+    char path[PATH_MAX], text[DROP_IN_SIZE];
+
+    assert_int_equal(unshare(CLONE_NEWNS), 0);
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    assert_int_equal(mount("none", "/etc/systemd", "tmpfs", 0, NULL), 0);
+    drop_in_format_gate(&(struct drop_in_settings){"app", run_dir, .accept_risk = true}, &set, u, text);
+    drop_in_format_path(u->id, path);
+    assert_int_equal(fsio_mkdir_public(dirname(strdupa(path))), 0);
+    assert_int_equal(fsio_replace(path, text, strlen(text), 0644, false), 0);
+}
+
 static void test_oneshot_outlives_its_helper(void **state)
 {
     (void)state;
@@ -186,10 +205,12 @@ static void test_oneshot_outlives_its_helper(void **state)
 
     u->type = "oneshot";
     u->remain_after_exit = true;
+    accept_risk(u);
     assert_int_equal(assess(), HEALTH_RUNNING);
     crash(helper);
     assert_int_equal(waitpid(pidref_pid(helper), NULL, 0), pidref_pid(helper));
     assert_int_equal(assess(), HEALTH_RUNNING);
+    assert_int_equal(umount("/etc/systemd"), 0);
 }
 
 static void test_only_a_stop_job_is_a_requested_stop(void **state)
