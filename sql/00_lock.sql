@@ -15,9 +15,9 @@ CREATE DATABASE IF NOT EXISTS galera_lease CHARACTER SET utf8mb4 COLLATE utf8mb4
 USE galera_lease;
 
 -- Only one init at a time runs the other files. Galera can deadlock when two nodes create the same function
--- and a view that calls it. Then no node commits until one of them is killed. If you run these files by hand,
+-- and a view that calls it. Then no node commits until one of them is killed. If you run this script by hand,
 -- use only one node, and not while an init runs.
--- The CHECK keeps an older init away from a plain lease table, where it would create its triggers (R31).
+-- The CHECK keeps an init before 0.5.0 away. It would put triggers on the lease table (R31).
 CREATE TABLE IF NOT EXISTS galera_lease.schema_lock (
     id       TINYINT UNSIGNED NOT NULL,
     nonce    BINARY(16) NOT NULL DEFAULT '' COMMENT 'which init holds it; all zero: none',

@@ -4,8 +4,12 @@
 
 -- One row per lease. Each write compares and sets its version: (epoch, counter, nonce).
 -- Only write_lease sets claimed_epoch and claimed_nonce. So the last CHECK refuses a claim by UPDATE, which
--- would fence nobody. An older table gets these three only from init --lease-table plain (R31).
+-- would fence nobody. init adds it to an older table (R31).
 -- Each renewal replicates the whole row, so claimed_nonce is short. The fence depends only on the epoch.
+-- only: mariadb
+-- A member that cannot read pulses leaves the mark unchanged, so its CHECK refuses that member's claim.
+-- init makes one more table for each lease, pulse_<MD5 of its name>.
+-- end only
 CREATE TABLE IF NOT EXISTS galera_lease.lease (
     name        VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     epoch       BIGINT UNSIGNED NOT NULL DEFAULT 0
@@ -44,28 +48,6 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
         OR nonce = x'00000000000000000000000000000000'
         OR (LEFT(nonce, 4) = claimed_nonce AND epoch <= claimed_epoch))
 ) ENGINE = InnoDB;
--- only: mariadb
--- A sidecar that does not know the mark leaves it unchanged, so the CHECK refuses its claim.
--- init makes one more table for each lease, pulse_<MD5 of its name>: see galera-lease init --print-sql.
-ALTER TABLE galera_lease.lease ADD COLUMN IF NOT EXISTS (
-    pulse_ttl_ms INT UNSIGNED NULL COMMENT 'during a hold: how long a pulse lasts',
-    mark BINARY(16) NULL COMMENT 'this holder may pulse' CHECK (mark IS NULL OR mark = nonce),
-    stopped_at  DATETIME(3) NULL COMMENT 'no member may claim until start',
-    stopped_by  VARCHAR(255) NOT NULL DEFAULT '',
-    stop_reason VARCHAR(255) NOT NULL DEFAULT '',
-    retired_at  DATETIME(3) NULL COMMENT 'the controller may run on retired_by, without the lease',
-    retired_by  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '',
-    reviving    BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'retired_by may claim',
-    sync        TINYINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'of files: 0 never began, 1 on, 2 off'
-);
--- The first release had no table schema_lock, so that may be new beside a lease table with triggers.
-DELIMITER $$
-IF NOT EXISTS (SELECT 1 FROM information_schema.columns
-    WHERE table_schema = 'galera_lease' AND table_name = 'lease' AND column_name = 'claimed_nonce') THEN
-ALTER TABLE galera_lease.schema_lock DROP CONSTRAINT IF EXISTS init_needs_galera_lease_0_5_0;
-END IF$$
-DELIMITER ;
--- end only
 
 -- At most one row per lease: the epoch whose work may commit. Only a claim, init and a repair change it.
 -- The primary key must be (name, epoch): with a foreign key to any other key, a stale transaction could
@@ -85,37 +67,6 @@ CREATE TABLE IF NOT EXISTS galera_lease.guard (
     KEY guard_epoch (name, epoch),
     CONSTRAINT guard_epoch FOREIGN KEY (name, epoch) REFERENCES galera_lease.epoch (name, epoch)
         ON DELETE RESTRICT ON UPDATE RESTRICT
-) ENGINE = InnoDB;
-
--- only: mariadb
--- Shows a large statement on a protected table that its transaction has a guard: see guard_writer. Each row
--- belongs to one connection, so writers do not conflict. A committed row means nothing.
-CREATE TABLE IF NOT EXISTS galera_lease.guard_receipt (
-    day   INT UNSIGNED NOT NULL COMMENT 'since 1970: only for prune_receipts',
-    id    BINARY(16) NOT NULL COMMENT 'random, one for each connection',
-    stamp VARBINARY(160) NOT NULL,
-    PRIMARY KEY (day, id)
-) ENGINE = InnoDB;
-
--- Who has accepted the risks of a lease's protected tables.
-CREATE TABLE IF NOT EXISTS galera_lease.protection (
-    lease    VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
-    acked_at DATETIME(3) NOT NULL,
-    acked_by VARCHAR(255) NOT NULL,
-    reason   VARCHAR(255) NOT NULL,
-    PRIMARY KEY (lease)
-) ENGINE = InnoDB;
--- end only
-
--- The accounts that may write to protected tables. An account has the last epoch that its member won, not the
--- current epoch of the lease. A claim sets it, so a stale leader's account keeps the old epoch.
-CREATE TABLE IF NOT EXISTS galera_lease.writer (
-    lease   VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
-    account VARCHAR(128) NOT NULL COMMENT 'user name, without the host: one for each member',
-    member  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL
-            COMMENT 'empty: it writes without a guard',
-    epoch   BIGINT UNSIGNED NOT NULL COMMENT '0: its member has not led since it was named',
-    PRIMARY KEY (lease, account)
 ) ENGINE = InnoDB;
 
 CREATE TABLE IF NOT EXISTS galera_lease.event (
@@ -145,22 +96,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.event (
     KEY event_alarm (lease, alarm, acked_at),
     KEY event_kind (lease, what, epoch)
 ) ENGINE = InnoDB;
--- only: mariadb
--- Before the columns of member: sidecars take those as a sign for this one.
-ALTER TABLE galera_lease.event ADD COLUMN IF NOT EXISTS (
-    clock_offset_ms BIGINT NOT NULL DEFAULT 0 COMMENT 'plus at: the shared time'
-);
--- end only
--- Before the view files: sidecars take its column bytes_per_day as a sign for this one.
-ALTER TABLE galera_lease.event ADD COLUMN IF NOT EXISTS (
-    files_age_ms BIGINT UNSIGNED NULL COMMENT 'of files-old: the age of the oldest change that is missing',
-    login VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'user@host, as the verb has said it'
-);
--- Sidecars take the last one as a sign for both. Those before 0.5.0 leave them empty.
-ALTER TABLE galera_lease.event ADD COLUMN IF NOT EXISTS (
-    request_origin VARCHAR(15) NOT NULL DEFAULT '' COMMENT 'of the request that caused it',
-    last_push VARCHAR(15) NOT NULL DEFAULT '' COMMENT 'of released: stored, failed or unknown'
-);
+-- Older tables lack this index.
 ALTER TABLE galera_lease.event ADD INDEX IF NOT EXISTS event_kind (lease, what, epoch);
 
 CREATE TABLE IF NOT EXISTS galera_lease.member (
@@ -187,13 +123,6 @@ CREATE TABLE IF NOT EXISTS galera_lease.member (
                 COMMENT 'why_not as one word',
     PRIMARY KEY (lease, name)
 ) ENGINE = InnoDB;
-ALTER TABLE galera_lease.member ADD COLUMN IF NOT EXISTS (
-    pulses_at   DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses',
-    ready_at    DATETIME(3) NULL COMMENT 'less seen_at: how soon it could take over; NULL: it could not',
-    clock_offset_ms BIGINT NULL COMMENT 'plus seen_at: the shared time; NULL: not measured',
-    reason_code VARCHAR(31) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
-                COMMENT 'why_not as one word'
-);
 
 -- What must agree between members, and each one's last start (R22). A heartbeat replicates its whole row, so
 -- these have a row of their own. A setting that is NULL is not known, and is no difference.
@@ -235,42 +164,6 @@ CREATE TABLE IF NOT EXISTS galera_lease.member_detail (
     nodes          VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the database nodes on which the member depends',
     PRIMARY KEY (lease, member)
 ) ENGINE = InnoDB;
-
-ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
-    access_warning VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'a directory above a synced path differs',
-    edited_files   VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'its next start would replace them',
-    edited_digest  BIGINT UNSIGNED NOT NULL DEFAULT 0,
-    acked_digest   BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'equal to edited_digest: acknowledged',
-    suspects_since BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the snapshot of the last good start',
-    suspect_files  VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'changed between that and its failed start',
-    suspect_paths  VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the settings among them, for a restore'
-);
-
-ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
-    old_program    VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'it was replaced, and still runs',
-    pending_step   VARCHAR(31) NOT NULL DEFAULT '' COMMENT 'what a changed configuration still needs',
-    pending_for    VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the options or the path that need it',
-    answered_ips   INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'a bit for each floating IP: a neighbour answers',
-    silent_ips     INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the same: none answers',
-    neighbours     VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the silent ones, else all that it asks',
-    ip_conflict    VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'another machine answers for a floating IP'
-);
-
-ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
-    proven_fence   INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'digest of the hooks that passed a forced stop'
-);
-
-ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
-    conditions     VARCHAR(3071) NOT NULL DEFAULT '' COMMENT 'JSON: all that is wrong with the member'
-);
-
-ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
-    command_identity VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'what the process of controller_command runs'
-);
-
-ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
-    nodes          VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the database nodes on which the member depends'
-);
 
 -- The last run of each timer of the controller (R37). The times are those of the leader's wall clock. No job
 -- waits for its row, so a row may lack the last runs, unless stopped_at is set.
@@ -315,28 +208,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
     KEY request_age (lease, asked_at),
     KEY request_epoch (lease, epoch)
 ) ENGINE = InnoDB;
--- only: mariadb
--- With triggers, each renewal locks this table. So its foreign key must be the first change: see
--- 78_triggers.sql. init does the same in database/schema/layout.c.
-DELIMITER $$
-IF NOT EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease'
-    AND (table_name, column_name) IN (('lease', 'claimed_nonce'), ('request', 'lease_link'))) THEN
-ALTER TABLE galera_lease.request
-    ADD COLUMN lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE
-        COMMENT 'always NULL',
-    ADD CONSTRAINT request_lease_link FOREIGN KEY (lease_link) REFERENCES galera_lease.lease (name);
-END IF$$
-DELIMITER ;
--- end only
-ALTER TABLE galera_lease.request ADD COLUMN IF NOT EXISTS (
-    origin      VARCHAR(15) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
-                COMMENT 'operator, stop, failback or drill; empty: not said',
-    drill_id    BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'random: the same for all requests of one drill',
-    drill_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the drill caused the later epochs up to this one',
-    drill_until DATETIME(3) NULL COMMENT 'the drill counts as running until then',
-    login       VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'user@host, as the verb has said it'
-);
--- Each renewal checks for an open request. The table of the first release lacks these two indexes.
+-- Older tables lack these indexes.
 ALTER TABLE galera_lease.request ADD INDEX IF NOT EXISTS request_unanswered (lease, outcome(1));
 ALTER TABLE galera_lease.request ADD INDEX IF NOT EXISTS request_age (lease, asked_at);
 ALTER TABLE galera_lease.request ADD INDEX IF NOT EXISTS request_epoch (lease, epoch);
@@ -360,14 +232,6 @@ CREATE TABLE IF NOT EXISTS galera_lease.file_head (
     counted_at  DATETIME(3) NULL COMMENT 'when they had these values',
     PRIMARY KEY (lease)
 ) ENGINE = InnoDB;
-ALTER TABLE galera_lease.file_head ADD COLUMN IF NOT EXISTS (
-    directories INT UNSIGNED NULL COMMENT 'of the snapshot; NULL: its sidecar did not say',
-    busiest     VARBINARY(512) NULL COMMENT 'sealed: the file that causes the most writes',
-    day_bytes   DOUBLE NOT NULL DEFAULT 0 COMMENT 'written, without seeds; decays by 1/e in a day',
-    burst_bytes DOUBLE NOT NULL DEFAULT 0 COMMENT 'written; decays by 1/e in 580 s',
-    counted_from DATETIME(3) NULL COMMENT 'when these two sums began',
-    counted_at  DATETIME(3) NULL COMMENT 'when they had these values'
-);
 
 CREATE TABLE IF NOT EXISTS galera_lease.file_snapshot (
     lease     VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
@@ -401,8 +265,8 @@ CREATE TABLE IF NOT EXISTS galera_lease.file_chunk (
     PRIMARY KEY (lease, id)
 ) ENGINE = InnoDB;
 
--- A member has a row only while it has files that are not stored, or a problem with them. From 0.4.0 on, an
--- owner's number is the snapshot that lacks its changes.
+-- A member has a row only while it has files that are not stored, or a problem with them. An owner's number is
+-- the snapshot that lacks its changes.
 CREATE TABLE IF NOT EXISTS galera_lease.file_member (
     lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     member      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
@@ -465,9 +329,8 @@ CREATE TABLE IF NOT EXISTS galera_lease.cluster (
     PRIMARY KEY (id)
 ) ENGINE = InnoDB;
 
--- The revision and digests of each view, procedure, function and trigger. init replaces an object that
--- differs from its own text, unless a later revision wrote it. The row SCHEMA has the revision of the whole
--- schema.
+-- The revision and digests of each view and routine. init replaces an object that differs from its own text,
+-- unless a later revision wrote it. The row SCHEMA has the revision of the whole schema.
 CREATE TABLE IF NOT EXISTS galera_lease.schema_code (
     object   VARCHAR(80) CHARACTER SET ascii COLLATE ascii_bin NOT NULL COMMENT 'like VIEW leader',
     revision INT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'that wrote it last',

@@ -1,6 +1,6 @@
 -- galera-lease, schema version 1: the owner, and what each kind of server does in its own way.
 
--- The definer of all triggers, procedures and views. It is locked, and has no password that a password plugin
+-- The definer of all our routines and views. It is locked, and has no password that a password plugin
 -- could refuse. With an administrator as the definer, every takeover would fail with error 1449 once that
 -- account is dropped (measured).
 -- only: mariadb
@@ -9,6 +9,7 @@ CREATE USER IF NOT EXISTS galera_lease_owner@localhost IDENTIFIED VIA unix_socke
 CREATE USER IF NOT EXISTS galera_lease_owner@localhost IDENTIFIED WITH caching_sha2_password
     AS '$A$005$NoPasswordHasThisHashNoPasswordHasThisHashNoPasswordHasThisHash' ACCOUNT LOCK;
 -- end only
+-- TRIGGER lets list_objects see the triggers on our tables.
 GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON galera_lease.* TO galera_lease_owner@localhost;
 -- only: pxc
 GRANT REPLICATION CLIENT ON *.* TO galera_lease_owner@localhost;

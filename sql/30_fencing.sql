@@ -39,6 +39,7 @@ END$$
 
 -- Internal: adds the guard to the caller's transaction. It inserts a row and deletes it. The foreign key of
 -- that row makes the write set depend on the row of that epoch.
+-- Keep its text, even the COMMENT. Users' triggers run it, and to replace it meanwhile can hang the cluster.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.guard_row(
         IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
@@ -198,8 +199,7 @@ END$$
 
 -- A sidecar's write on another node aborts any statement that holds a lock on the same row. So the procedures
 -- for operators repeat their writes, and call this in between. Inside the caller's transaction they have one
--- try, because the conflict has rolled back all of it. No handler sees an abort that hits the statement
--- inside a trigger (measured), so the verbs repeat the call, too.
+-- try, because the conflict has rolled back all of it. The verbs repeat the call, too.
 -- To lock no more than needed, they read by SELECT ... INTO (a subquery in SET, IF or DEFAULT locks what it
 -- reads), and compare names in the column's character set (with another one no index is used).
 -- A write that depends on the lease row first locks it FOR UPDATE, in a statement of its own (R30). The
@@ -220,107 +220,6 @@ BEGIN
             'galera_lease: a conflict with another write has rolled back the transaction: try again';
     END IF;
     DO SLEEP(RAND() / 20);
-END$$
-
--- Registers the account of a member's controller. If the member leads now, its account gets the current
--- epoch.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-PROCEDURE galera_lease.allow_writer(IN writer_account TEXT, IN lease_name TEXT, IN member_name TEXT)
-    MODIFIES SQL DATA
-    SQL SECURITY DEFINER
-    COMMENT 'the controller of this member writes to protected tables with this account'
-BEGIN
-    DECLARE tries INT;
-    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
-    DECLARE error_text TEXT;
-    DECLARE own_transaction BOOLEAN;
-    DECLARE writer_epoch BIGINT UNSIGNED;
-
-    SELECT MAX(name) INTO lease_key FROM galera_lease.lease WHERE name = lease_name;
-    SET error_text = CASE
-        WHEN COALESCE(writer_account, '') = '' OR CHAR_LENGTH(writer_account) > 128
-            THEN 'which account? Give the user name alone, without the host'
-        WHEN lease_key IS NULL
-            THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
-        WHEN COALESCE(member_name, '') = '' OR CHAR_LENGTH(member_name) > 63
-            OR member_name REGEXP '[^A-Za-z0-9._-]'
-            THEN 'of which member? SELECT name FROM galera_lease.controllers lists them'
-        END;
-    IF error_text IS NOT NULL THEN
-        CALL galera_lease.fail(CONCAT('galera_lease.allow_writer: ', error_text));
-    END IF;
-    CALL galera_lease.count_tries(tries);
-    SET own_transaction = tries > 1;
-    SELECT COUNT(*) INTO writer_epoch FROM galera_lease.writer WHERE FALSE; -- see preload
-    attempt: LOOP BEGIN
-        DECLARE EXIT HANDLER FOR 1213, 1020 BEGIN
-            IF own_transaction THEN ROLLBACK AND NO CHAIN NO RELEASE; END IF;
-            CALL galera_lease.after_conflict(tries);
-        END;
-        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
-            IF own_transaction THEN ROLLBACK AND NO CHAIN NO RELEASE; END IF;
-            RESIGNAL;
-        END;
-        IF own_transaction THEN START TRANSACTION; END IF;
-        SELECT COALESCE(MAX(IF(state <> 'free' AND holder = member_name, epoch, 0)), 0) INTO writer_epoch
-            FROM galera_lease.lease WHERE name = lease_key FOR UPDATE;
-        REPLACE INTO galera_lease.writer (lease, account, member, epoch)
-            VALUES (lease_key, writer_account, member_name, writer_epoch);
-        IF own_transaction THEN COMMIT AND NO CHAIN NO RELEASE; END IF;
-        LEAVE attempt;
-    END; END LOOP;
-END$$
-
--- For users and programs other than the controller. Their writes are not fenced.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-PROCEDURE galera_lease.exempt_writer(IN writer_account TEXT, IN lease_name TEXT)
-    MODIFIES SQL DATA
-    SQL SECURITY DEFINER
-    COMMENT 'this account writes to protected tables without a guard'
-BEGIN
-    DECLARE tries INT;
-    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
-
-    SELECT MAX(name) INTO lease_key FROM galera_lease.lease WHERE name = lease_name;
-    IF COALESCE(writer_account, '') = '' OR CHAR_LENGTH(writer_account) > 128 OR lease_key IS NULL THEN
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
-            'galera_lease.exempt_writer: give the user name alone, without the host, '
-            'and the name of a lease that is there';
-    END IF;
-    CALL galera_lease.count_tries(tries);
-    attempt: LOOP BEGIN
-        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
-        REPLACE INTO galera_lease.writer (lease, account, member, epoch)
-            VALUES (lease_key, writer_account, '', 0);
--- only: mariadb
-        CALL galera_lease.add_exempt_epoch();
--- end only
-        LEAVE attempt;
-    END; END LOOP;
-END$$
-
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-PROCEDURE galera_lease.forget_writer(IN writer_account TEXT, IN lease_name TEXT)
-    MODIFIES SQL DATA
-    SQL SECURITY DEFINER
-    COMMENT 'this account writes to protected tables no more'
-BEGIN
-    DECLARE tries INT;
-    DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
-
-    SELECT MAX(lease) INTO lease_key FROM galera_lease.writer
-        WHERE lease = lease_name AND account = writer_account;
-    IF lease_key IS NULL THEN
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
-            'galera_lease.forget_writer: there is no such writer of this lease; '
-            'SELECT * FROM galera_lease.writer lists them';
-    END IF;
-    CALL galera_lease.count_tries(tries);
-    attempt: LOOP BEGIN
-        DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
-        DELETE FROM galera_lease.writer WHERE lease = lease_key AND account = writer_account;
-        LEAVE attempt;
-    END; END LOOP;
 END$$
 
 DELIMITER ;

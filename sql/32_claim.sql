@@ -18,8 +18,7 @@ BEGIN
     DECLARE ignored INT;
     DECLARE CONTINUE HANDLER FOR 1146, 1305, 1318 BEGIN END;
 
-    SELECT COUNT(*) INTO ignored
-        FROM galera_lease.request, galera_lease.epoch, galera_lease.guard, galera_lease.writer WHERE FALSE;
+    SELECT COUNT(*) INTO ignored FROM galera_lease.request, galera_lease.epoch, galera_lease.guard WHERE FALSE;
     CALL galera_lease.obey_bars();
     CALL galera_lease.move_epoch();
     CALL galera_lease.touch_guard();
@@ -144,8 +143,7 @@ BEGIN
         WHERE table_schema = 'galera_lease' AND table_name = 'lease' AND engine = 'InnoDB';
     IF matches THEN
         CALL galera_lease.obey_bars(lease_key, member_key, new_epoch, new_state = 'handover', syncs);
-        -- For the trigger lease_bars_claims, which exists until a change of the form is complete.
-        SET @galera_lease_syncs = new_epoch, @galera_lease_written = NULL;
+        SET @galera_lease_written = NULL;
         UPDATE galera_lease.lease SET epoch = new_epoch, claimed_epoch = new_epoch,
             counter = (@galera_lease_written := old_counter + 1),
             nonce = new_nonce, claimed_nonce = LEFT(new_nonce, 4), holder = member_key, ttl_ms = new_ttl_ms,
@@ -170,35 +168,6 @@ BEGIN
                 'galera_lease: the table epoch lacks this lease, as during a restore. Run galera-lease init');
         END IF;
         CALL galera_lease.move_epoch(lease_key, new_epoch);
-        UPDATE galera_lease.writer SET epoch = new_epoch
-            WHERE lease = lease_key AND member = member_key AND epoch < new_epoch;
-    END IF;
-END$$
-
--- Fails with error 1305 on the trigger layout (R31), as a schema without this procedure does. The caller then
--- sends an UPDATE. While a dump is loaded, that layout has its rows before its triggers.
-CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-PROCEDURE galera_lease.require_plain_form()
-    READS SQL DATA
-    SQL SECURITY DEFINER
-    COMMENT 'for write_lease and selftest_triggers'
-BEGIN
-    DECLARE parts INT;
-
-    BEGIN -- not information_schema.columns: that needs a file in tmpdir
-        DECLARE EXIT HANDLER FOR 1054 BEGIN END;
-
-        SELECT COUNT(claimed_nonce) INTO parts FROM galera_lease.lease WHERE FALSE;
-    END;
-    IF parts IS NULL THEN
-        SELECT COUNT(*) INTO parts FROM information_schema.triggers WHERE event_object_schema = 'galera_lease'
-            AND event_object_table = 'lease' AND trigger_name LIKE 'lease_moves_epoch%';
-        IF parts = 0 THEN
-            CALL galera_lease.fail(
-                'galera_lease: a trigger is missing, so a claim would fence nobody. Run galera-lease init');
-        END IF;
-        SIGNAL SQLSTATE '42000' SET MYSQL_ERRNO = 1305,
-            MESSAGE_TEXT = 'galera_lease.write_lease: on a lease table with triggers, use UPDATE';
     END IF;
 END$$
 
@@ -229,8 +198,8 @@ BEGIN
         SELECT COUNT(*) INTO parts FROM galera_lease.lease l LEFT JOIN galera_lease.epoch e ON e.name = l.name
             WHERE l.name = lease_key AND l.epoch > 0 AND e.name IS NULL;
         INSERT INTO galera_lease.lease (name, epoch, ttl_ms) VALUES (scratch, 1, 10000);
-        IF parts = 0 THEN -- IGNORE: a trigger has added it, while the form of the table changes
-            INSERT IGNORE INTO galera_lease.epoch (name, epoch) VALUES (scratch, 1);
+        IF parts = 0 THEN
+            INSERT INTO galera_lease.epoch (name, epoch) VALUES (scratch, 1);
         END IF;
     END IF;
 END$$
@@ -252,7 +221,18 @@ PROCEDURE galera_lease.write_lease(
     SQL SECURITY DEFINER
     COMMENT 'for sidecars: claims the lease'
 BEGIN
-    CALL galera_lease.require_plain_form();
+    DECLARE real_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin
+        DEFAULT IF(lease_key = '~', new_target, lease_key);
+    DECLARE is_too_old BOOLEAN DEFAULT FALSE;
+
+    -- R31. A row without an incarnation comes from a dump: see raise_epoch.
+    IF new_epoch > old_epoch THEN
+        SELECT COUNT(*) INTO is_too_old FROM galera_lease.member WHERE lease = real_key AND name = member_key
+            AND sidecar REGEXP '^0[.][0-6][.]' AND incarnation <> UNHEX(REPEAT('0', 32));
+    END IF;
+    IF is_too_old THEN
+        CALL galera_lease.fail('galera_lease: a sidecar before 0.7.0 may not lead. Upgrade this host');
+    END IF;
     CALL galera_lease.preload();
     -- Otherwise the claims of two leases lock the same gap in the table guard, and deadlock.
     IF @@binlog_format <> 'STATEMENT' THEN

@@ -22,13 +22,11 @@ BEGIN
             WHERE lease = lease_key AND epoch_seen < (1 << 62) + (1 << 48)
         UNION ALL SELECT epoch FROM galera_lease.lease WHERE name = lease_key AND epoch < 1 << 62
         UNION ALL SELECT MAX(epoch) FROM galera_lease.epoch WHERE name = lease_key AND epoch < 1 << 62
-        UNION ALL SELECT MAX(epoch) FROM galera_lease.writer WHERE lease = lease_key AND epoch < 1 << 62
         UNION ALL SELECT MAX(epoch) FROM galera_lease.event WHERE lease = lease_key AND epoch < 1 << 62) u;
     CALL galera_lease.move_epoch(lease_key, new_epoch);
     UPDATE galera_lease.epoch SET epoch = new_epoch WHERE name = lease_key AND epoch > new_epoch;
     CALL galera_lease.touch_guard(lease_key, new_epoch);
-    UPDATE galera_lease.writer SET epoch = 0 WHERE lease = lease_key AND epoch >= new_epoch;
-    -- Without a holder, no writer's account gets the new epoch.
+    -- No member has held the new epoch.
     UPDATE galera_lease.lease SET epoch = new_epoch, holder = '',
         counter = GREATEST(IF(counter > 1 << 61, 0, counter), GREATEST(new_epoch, 1 << 62) - (1 << 62)) + 1
         WHERE name = lease_key;

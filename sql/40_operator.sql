@@ -23,7 +23,7 @@ BEGIN
     DECLARE member_reason VARCHAR(255) DEFAULT '';
     DECLARE member_role VARCHAR(63) DEFAULT '';
     DECLARE member_seen DATETIME DEFAULT NULL;
-    DECLARE backs_off, is_damaged, is_barred BOOLEAN DEFAULT FALSE;
+    DECLARE backs_off, is_damaged BOOLEAN DEFAULT FALSE;
     DECLARE able_members TEXT;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 -- only: mysql pxc
@@ -57,9 +57,8 @@ BEGIN
         SELECT epoch, state, holder INTO lease_epoch, lease_state, lease_holder
             FROM galera_lease.lease WHERE name = lease_key;
         -- A member that backs off has priority 0, but says when it could take over.
-        SELECT priority, why_not, role, seen_at, COALESCE(priority = 0 AND ready_at >= seen_at, FALSE),
-               role <> 'ended' AND LEFT(sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.')
-            INTO member_priority, member_reason, member_role, member_seen, backs_off, is_barred
+        SELECT priority, why_not, role, seen_at, COALESCE(priority = 0 AND ready_at >= seen_at, FALSE)
+            INTO member_priority, member_reason, member_role, member_seen, backs_off
             FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
         IF action_name = 'release' THEN
             CALL galera_lease.read_view('SELECT COUNT(*) INTO @galera_lease_read
@@ -70,17 +69,12 @@ BEGIN
                 INTO @galera_lease_read FROM galera_lease.controllers
                 WHERE lease = ? AND standing = "follower" AND priority > 0', lease_key);
             SET able_members = @galera_lease_read;
-        ELSEIF is_barred THEN
-            SELECT COUNT(*) INTO is_barred FROM information_schema.columns WHERE table_schema = 'galera_lease'
-                AND table_name = 'lease' AND column_name = 'claimed_nonce';
         END IF;
         SELECT CASE
             WHEN lease_state IS NULL
                 THEN CONCAT('there is no such lease as ', lease_key,
                     '; SELECT lease FROM galera_lease.leader lists them')
             WHEN is_damaged OR origin_name = 'start' THEN NULL
-            WHEN is_barred
-                THEN CONCAT(member_key, ' cannot take the lease: upgrade it to galera-lease 0.5.0 or later')
             WHEN action_name = 'switchover' AND backs_off
                 AND (lease_state = 'free' OR lease_holder <> member_key)
                 THEN NULL
@@ -108,8 +102,7 @@ BEGIN
                 ELSE IF(origin_name = 'start', 'start_with_hold', action_name) END,
             ': ', error_text));
     END IF;
-    -- A new action would block the requests of a released leader. So a restart is a step_down whose epoch has
-    -- bit 63 set. No leader has that epoch: one that does not know restarts refuses the request.
+    -- The column action has no value for a restart. It is a step_down whose epoch has bit 63 set.
     IF action_name = 'restart' THEN
         SET action_name = 'step_down', lease_epoch = lease_epoch | 1 << 63;
     ELSEIF origin_name = 'start' THEN
@@ -134,8 +127,7 @@ BEGIN
     SELECT LAST_INSERT_ID() AS request;
 END$$
 
--- Internal: an operator's request. A sidecar of 0.3.0 asks for a failback in this way, too, with one fixed
--- reason. The origin of that request is not said.
+-- Internal: an operator's request.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.ask(
         IN action_name TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT)
@@ -143,11 +135,10 @@ PROCEDURE galera_lease.ask(
     SQL SECURITY DEFINER
     COMMENT 'writes a request of an operator; for the other procedures'
 BEGIN
-    CALL galera_lease.write_request(action_name, lease_name, to_member, seconds, reason,
-        IF(reason = CONCAT('failback: ', to_member, ' is preferred'), '', 'operator'), 0);
+    CALL galera_lease.write_request(action_name, lease_name, to_member, seconds, reason, 'operator', 0);
 END$$
 
--- R20. Sidecars of 0.3.0 know a failback by this reason.
+-- R20
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.failback(IN lease_name TEXT, IN to_member TEXT)
     MODIFIES SQL DATA
@@ -233,7 +224,7 @@ BEGIN
     UNION ALL SELECT CONCAT('TRIGGER ', trigger_name), 0 FROM information_schema.triggers
         WHERE event_object_schema = 'galera_lease'
     UNION ALL SELECT CONCAT('CONSTRAINT ', constraint_name), 0 FROM information_schema.table_constraints
-        WHERE table_schema = 'galera_lease' AND table_name IN ('lease', 'epoch', 'request', 'writer')
+        WHERE table_schema = 'galera_lease' AND table_name IN ('lease', 'epoch', 'request')
     UNION ALL SELECT 'USER galera_lease_owner@localhost', BIT_XOR(CRC32(privilege_type))
         FROM information_schema.schema_privileges
         WHERE table_schema = 'galera_lease' AND grantee LIKE '_galera_lease_owner_@_localhost_'

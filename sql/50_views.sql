@@ -7,7 +7,7 @@
 --   of a literal from another session (error 1267).
 -- - It groups by an expression, never by a column. MariaDB plans such a subquery again for each join, and can
 --   crash if the statement is aborted meanwhile (measured).
--- A view comes after the procedures that read it: those of 0.4.0 can crash the server when it is replaced.
+-- A view comes after the procedures that read it: an older one can crash the server if it is replaced.
 
 -- only: mariadb
 -- A dump locks one table after the other, by name, and a view's tables in the place of that view. An applier
@@ -90,16 +90,13 @@ JOIN galera_lease.member m
     ON m.seen_at + INTERVAL m.clock_offset_ms * 1000 MICROSECOND > n.newest - INTERVAL 10 SECOND;
 -- end only
 
--- Internal: each member with the age of its heartbeat. A sidecar before 0.3.0 does not measure its offset, so
--- the clock of this node has to do. A sidecar before 0.4.0 publishes no code for its reason.
+-- Internal: each member with the age of its heartbeat. Until a member has measured its offset, the clock of
+-- this node has to do.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.member_ages AS
 SELECT m.*, COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, c.now) / 1000 - m.clock_offset_ms,
                      TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) / 1000) AS age_ms,
-       IF(m.reason_code = '' OR LEFT(m.sidecar, 4) IN ('0.1.', '0.2.', '0.3.'),
-          CASE m.why_not WHEN 'Another member holds the lease.' THEN 'held'
-                         WHEN 'Its controller is starting.' THEN 'starting' ELSE 'other' END,
-          m.reason_code) AS reason
+       m.reason_code AS reason
 FROM galera_lease.member m JOIN galera_lease.shared_clock c;
 
 -- Internal: one row for each lease whose writes do not arrive on this node. The same rules as
@@ -166,8 +163,7 @@ JOIN (SELECT name, state, holder, epoch,
       FROM galera_lease.lease) l ON l.name = m.lease
 LEFT JOIN galera_lease.stalled_leases w ON w.lease = m.lease;
 
--- The function file_drift names the files that differ. A digest with '~' leaves out synced paths, so it is
--- compared only with another such digest.
+-- A digest with '~' leaves out synced paths, so it is compared only with another such digest.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.controllers AS
 SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS version,
@@ -178,7 +174,6 @@ SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS ve
             WHEN s.standing = 'ended' THEN CONCAT('Ended at ', s.seen_at, '.')
             WHEN s.standing = 'not seen'
                 THEN CONCAT('Not seen since ', s.seen_at, '.', IF(s.holds, ' It holds the lease.', ''))
-            WHEN s.barred THEN 'Its version of galera-lease cannot claim on the plain lease table.'
             ELSE CONCAT(IF(s.reason IN ('held', 'watches'), 'Accepting heartbeats.', s.why_not),
                         IF(s.standing = 'follower', s.drift, ''),
                         IF(s.standing = 'follower' AND s.differs <> '',
@@ -186,7 +181,7 @@ SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS ve
                         IF(s.standing = 'follower' AND s.last_start = 'failed',
                            ' Its last start failed.', ''))
        END AS comment,
-       IF(s.standing = 'follower' AND s.ready_at >= s.seen_at AND NOT s.barred,
+       IF(s.standing = 'follower' AND s.ready_at >= s.seen_at,
           CAST(TIMESTAMPDIFF(MICROSECOND, s.seen_at, s.ready_at) / 1000000 AS DECIMAL(12,1)),
           NULL) AS takeover_s,
        CONVERT(s.differs USING utf8mb4) AS differs, s.last_start AS last_start, s.start_at AS last_start_at,
@@ -202,12 +197,8 @@ FROM (SELECT m.*,
                        IF(HEX(d.sync_paths) <> HEX(hd.sync_paths), 'sync', NULL),
                        IF(HEX(d.extra_hooks) <> HEX(hd.extra_hooks), 'extra_hooks', NULL)) AS differs,
              IF(d.acked_start_at = d.start_at, 'acknowledged', d.start_result) AS last_start,
-             d.start_at, d.start_cause,
-             LEFT(v.sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.') AND EXISTS (
-                 SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease'
-                 AND table_name = 'lease' AND column_name = 'claimed_nonce') AS barred
+             d.start_at, d.start_cause
       FROM galera_lease.member_standings m
-      JOIN galera_lease.member v ON v.lease = m.lease AND v.name = m.name
       LEFT JOIN galera_lease.current_details d ON d.lease = m.lease AND d.member = m.name
       LEFT JOIN galera_lease.current_details hd ON hd.lease = m.lease AND hd.member = m.holder
       LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = m.holder) s
@@ -271,9 +262,7 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.decoded_requests AS
 SELECT id, lease, IF(action = 'step_down' AND epoch >> 63, 'restart', action) AS action, target, hold_ms,
        IF(action = 'step_down', epoch << 1 >> 1, epoch) AS epoch, who, why, asked_at, claimed_by,
-       IF(action = 'step_down' AND epoch >> 63 AND outcome = 'refused: it was meant for another epoch',
-          'refused: the sidecar of this leader is too old for a restart. Nothing was stopped; upgrade it',
-          outcome) AS outcome, finished_at, login
+       outcome, finished_at, login
 FROM galera_lease.request;
 
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER

@@ -98,7 +98,7 @@ WHERE l.what = 'leading' AND l.epoch > 0
               AND e.what = 'demoting' AND e.epoch = GREATEST(l.epoch, 1) - 1 AND e.reason = 'restart') > 0);
 
 -- Internal: the same, with what is known about the synced files. Only a planned stop waits for its last push.
--- The release has the result. A sidecar before 0.5.0 only raises an alarm if that push fails (R18.13).
+-- The release has the result. Events from before 0.5.0 have only an alarm if that push failed (R18.13).
 CREATE OR REPLACE ALGORITHM = MERGE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.handover_files AS
 SELECT h.*, GREATEST(0, TIMESTAMPDIFF(MICROSECOND, h.down_at, h.up_at)) / 1000000 AS down_s,

@@ -1,7 +1,7 @@
 -- galera-lease, schema version 1: the procedures of galera-lease selftest (R21).
 DELIMITER $$
 
--- Claims a scratch lease as a sidecar does, on either layout of the table (R31).
+-- Claims a scratch lease as a sidecar does.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.selftest_claim(
         IN scratch VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN old_epoch BIGINT UNSIGNED)
@@ -10,12 +10,8 @@ PROCEDURE galera_lease.selftest_claim(
     COMMENT 'for selftest_triggers'
 BEGIN
     DECLARE matches BOOLEAN;
-    DECLARE EXIT HANDLER FOR 1305
-        UPDATE galera_lease.lease SET epoch = old_epoch + 1, counter = old_epoch + 1, nonce = 'a',
-            holder = 'a', state = 'held' WHERE name = scratch;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
-    CALL galera_lease.require_plain_form();
     CALL galera_lease.change_lease(scratch, old_epoch, old_epoch, IF(old_epoch = 0, '', 'a'), old_epoch + 1,
         'a', 'a', 10000, 'held', '', NULL, 0, 0, NULL, FALSE, matches);
 END$$

@@ -116,8 +116,7 @@ BEGIN
         unclaimed: LOOP
             SELECT MIN(id) INTO request_id FROM galera_lease.request WHERE lease = lease_key
                 AND claimed_by = '' AND outcome = '' AND id <> own_hold AND id > request_id
-                AND (origin IN ('stop', 'start')
-                     OR (origin = '' AND action = 'step_down' AND why LIKE 'stop: %'));
+                AND origin IN ('stop', 'start');
             IF request_id IS NULL THEN LEAVE unclaimed; END IF;
             UPDATE galera_lease.request SET outcome = 'refused: the lease was started again',
                 claimed_at = UTC_TIMESTAMP(3), finished_at = UTC_TIMESTAMP(3)
@@ -148,20 +147,16 @@ PROCEDURE galera_lease.start_with_hold(IN lease_name TEXT, IN seconds TEXT, IN r
     COMMENT 'ends a stop: the next leader begins a hold, and then starts its controller'
 BEGIN
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
-    DECLARE old_member, error_text TEXT;
+    DECLARE error_text TEXT;
     DECLARE has_changed BOOLEAN;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION RESIGNAL;
 
     CALL galera_lease.check_bar('start_with_hold', lease_name, NULL, NULL);
     SET lease_key = lease_name;
-    -- R12.4: it would start its controller first.
-    SELECT MIN(name) INTO old_member FROM galera_lease.member WHERE lease = lease_key AND role <> 'ended'
-        AND LEFT(sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.', '0.5.');
     SELECT CASE
         WHEN retired_at IS NOT NULL THEN 'the lease is retired: run galera-lease enable first'
         WHEN stopped_at IS NULL THEN 'the lease is not stopped; for a running controller, use hold'
         WHEN state <> 'free' THEN 'the leader has not confirmed the stop: repeat stop first'
-        ELSE CONCAT(old_member, ' runs a sidecar before 0.6.0: upgrade it, end it, or forget it')
         END INTO error_text FROM galera_lease.lease WHERE name = lease_key;
     IF error_text IS NOT NULL THEN
         CALL galera_lease.fail(CONCAT('galera_lease.start_with_hold: ', error_text));

@@ -9,7 +9,7 @@ DELIMITER $$
 --   old_snapshots: numbers to delete, with commas
 --   new_head:      NULL: the head stays. With file_count it is a new snapshot, too.
 -- The quota counts 128 bytes more for each chunk, so it also limits the rows.
--- With a snapshot, a sidecar from 0.4.0 on sets @galera_lease_directories and @galera_lease_busiest.
+-- With a snapshot, the sidecar sets @galera_lease_directories and @galera_lease_busiest.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.files_write(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED,

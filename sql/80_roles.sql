@@ -5,9 +5,6 @@ CREATE ROLE IF NOT EXISTS galera_lease_operator;
 CREATE ROLE IF NOT EXISTS galera_lease_sidecar;
 CREATE ROLE IF NOT EXISTS galera_lease_controller;
 
--- First: a running sidecar begins to write this table as soon as it may see it.
-GRANT SELECT, INSERT, UPDATE ON galera_lease.member_detail TO galera_lease_sidecar;
-
 -- Read-only access.
 GRANT SELECT ON galera_lease.lease_and_epoch TO galera_lease_reader;
 GRANT SELECT ON galera_lease.lease TO galera_lease_reader;
@@ -16,7 +13,6 @@ GRANT SELECT ON galera_lease.member_detail TO galera_lease_reader;
 GRANT SELECT ON galera_lease.timer TO galera_lease_reader;
 GRANT SELECT ON galera_lease.request TO galera_lease_reader;
 GRANT SELECT ON galera_lease.event TO galera_lease_reader;
-GRANT SELECT ON galera_lease.writer TO galera_lease_reader;
 GRANT SELECT ON galera_lease.schema_version TO galera_lease_reader;
 GRANT SELECT ON galera_lease.schema_code TO galera_lease_reader;
 GRANT SELECT ON galera_lease.cluster TO galera_lease_reader;
@@ -36,14 +32,6 @@ GRANT SELECT ON galera_lease.file_start TO galera_lease_reader;
 GRANT SELECT ON galera_lease.file_member TO galera_lease_reader;
 GRANT SELECT ON galera_lease.selftest TO galera_lease_reader;
 GRANT EXECUTE ON PROCEDURE galera_lease.list_objects TO galera_lease_reader;
--- As released: see 75_compat.sql.
-GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
-GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO galera_lease_reader;
-GRANT EXECUTE ON FUNCTION galera_lease.first_event TO galera_lease_reader;
-GRANT EXECUTE ON FUNCTION galera_lease.stop_event TO galera_lease_reader;
-GRANT EXECUTE ON FUNCTION galera_lease.previous_leader_event TO galera_lease_reader;
--- only: mariadb
-GRANT EXECUTE ON PROCEDURE galera_lease.count_unacked_tables TO galera_lease_reader;
 -- only: pxc
 GRANT EXECUTE ON PROCEDURE galera_lease.show_binary_log TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.count_replication_filters TO galera_lease_reader;
@@ -75,11 +63,10 @@ GRANT UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until,
     hold_reason, acquired_at, renewed_at, mark, pulse_ttl_ms) ON galera_lease.lease TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.write_lease TO galera_lease_sidecar;
 GRANT INSERT, UPDATE ON galera_lease.member TO galera_lease_sidecar;
+GRANT SELECT, INSERT, UPDATE ON galera_lease.member_detail TO galera_lease_sidecar;
 GRANT UPDATE (claimed_by, claimed_at, outcome, finished_at) ON galera_lease.request TO galera_lease_sidecar;
 GRANT INSERT, DELETE ON galera_lease.event TO galera_lease_sidecar;
 GRANT INSERT, UPDATE, DELETE ON galera_lease.timer TO galera_lease_sidecar;
--- only: mariadb
-GRANT EXECUTE ON PROCEDURE galera_lease.prune_receipts TO galera_lease_sidecar;
 -- only: mysql pxc
 GRANT EXECUTE ON PROCEDURE galera_lease.prune_history TO galera_lease_sidecar;
 -- end only
@@ -100,7 +87,7 @@ GRANT SELECT, INSERT, UPDATE, DELETE ON galera_lease.selftest_guard TO galera_le
 GRANT EXECUTE ON PROCEDURE galera_lease.selftest_triggers TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.selftest_record TO galera_lease_sidecar;
 
--- For the account of a controller that guards its transactions. A writer to protected tables needs no role.
+-- For the account of a controller that guards its transactions.
 GRANT EXECUTE ON PROCEDURE galera_lease.guard TO galera_lease_controller;
 
 INSERT IGNORE INTO galera_lease.schema_version (version, applied_at) VALUES (1, UTC_TIMESTAMP(3));

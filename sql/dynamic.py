@@ -11,8 +11,8 @@ block that declares the variables that it names. So they have the same types and
 import re
 import textwrap
 
-# Triggers and functions call these, and must not run dynamic SQL. The server does not crash there.
-KEPT = ("guard_row", "guard_writer", "guard_account", "guard_exempt", "write_receipt")
+# Users' triggers and functions call it, and must not run dynamic SQL. The server does not crash there.
+KEPT = "guard_row"
 
 PROCEDURE = re.compile(
     r"^(PROCEDURE galera_lease\.(\w+)\((.*?)\)\n    [A-Z].*?BEGIN\n)(.*?)(?=^END\$\$)", re.M | re.S
@@ -72,7 +72,7 @@ def wrap_body(body: str, parameters: dict[str, str]) -> str:
 
 def wrap_procedure(found: re.Match[str]) -> str:
     head, name, parameters, body = found.groups()
-    if name in KEPT:
+    if name == KEPT:
         return found[0]
     if re.search(r"ROW_COUNT|FOR NOT FOUND\s+SET", code_of(body)):
         raise ValueError(f"{name}: dynamic SQL changes ROW_COUNT(), and what a NOT FOUND handler sets")

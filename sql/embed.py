@@ -2,7 +2,6 @@
 """Turns the schema files into the C tables of sidecar/database/schema/part.h: embed.py OUTPUT FILE...
 
 The lines from "-- only: SERVER..." to the next such line, or to "-- end only", are for those servers alone.
-Beside OUTPUT it writes each file as MariaDB gets it; those are installed.
 
 It knows only the forms of statement that sql/ uses. Any other form fails the build.
 """
@@ -23,12 +22,10 @@ FORMS = [
     ("DATABASE", r"CREATE DATABASE IF NOT EXISTS (\w+)", r"DATABASE \1"),
     ("TABLE", r"CREATE TABLE IF NOT EXISTS galera_lease\.(\w+)", r"TABLE \1"),
     ("INDEX", r"ALTER TABLE \S+ ADD INDEX IF NOT EXISTS (\w+)", r"INDEX \1"),
-    ("COLUMNS", r"(?:IF .* THEN )?ALTER TABLE galera_lease\.(\w+)", r"COLUMNS \1"),
-    ("CODE", r"CREATE OR REPLACE [^.]* (VIEW|PROCEDURE|FUNCTION|TRIGGER) galera_lease\.(\w+)", r"\1 \2"),
+    ("CODE", r"CREATE OR REPLACE [^.]* (VIEW|PROCEDURE|FUNCTION) galera_lease\.(\w+)", r"\1 \2"),
     ("ACCOUNT", r"CREATE (USER|ROLE) IF NOT EXISTS (\S+)", r"\1 \2"),
     ("GRANT", r"GRANT ([^(]*)(?:\([^)]*\) )?(.*)", r"\1\2"),  # without the list of columns
     ("ROWS", r"(?:INSERT IGNORE|REPLACE) INTO galera_lease\.(\w+)", r"ROWS \1"),
-    ("ROWS", r"CALL galera_lease\.add_(exempt_epoch)", r"ROWS \1"),
 ]
 SERVERS = ("mariadb", "mysql", "pxc")
 # Never dropped. Controllers call the first two (30_fencing.sql), and renewals on PXC need the others.
@@ -78,62 +75,36 @@ def select(text: str, server: str) -> str:
     return wrap_procedures(text) if server == "mariadb" else SIGNATURE.sub(add_character_sets, text)
 
 
-def run_if_missing(ddl: str, catalog: str, table: str, condition: str) -> list[str]:
-    """MySQL has no IF NOT EXISTS for a column or an index."""
-    quoted = ddl.replace("'", "''")
+def add_index_if_missing(alter: str, index: str) -> list[str]:
+    """MySQL has no IF NOT EXISTS for an index."""
     return [
-        f"SET @galera_lease_ddl = (SELECT IF(COUNT(*) > 0, 'DO 0',\n    '{quoted}')\n"
-        f"    FROM information_schema.{catalog} WHERE table_schema = 'galera_lease'\n"
-        f"    AND table_name = '{table}' AND {condition})",
+        "SET @galera_lease_ddl = (SELECT IF(COUNT(*) > 0, 'DO 0',\n"
+        f"    '{alter.replace(' IF NOT EXISTS', '', 1)}')\n"
+        "    FROM information_schema.statistics WHERE table_schema = 'galera_lease'\n"
+        f"    AND table_name = '{table_of(alter)}' AND index_name = '{index}')",
         "PREPARE galera_lease_ddl FROM @galera_lease_ddl",
         "EXECUTE galera_lease_ddl",
     ]
 
 
-def add_column_if_missing(table: str, definition: str) -> list[str]:
-    alter = f"ALTER TABLE galera_lease.{table} ADD COLUMN {definition}"
-    return run_if_missing(alter, "columns", table, f"column_name = '{definition.split()[0]}'")
+def table_of(alter: str) -> str:
+    return alter.partition("galera_lease.")[2].split()[0]
 
 
 def steps(part: Part, server: str) -> list[str]:
     """The statements that create or replace the part. MySQL can replace only a view in one step."""
     kind, _, name = part.name.partition(" ")
-    if server != "mariadb" and part.kind == "INDEX":
-        create, table = part.sql.replace(" IF NOT EXISTS", "", 1), part.sql.split(".")[1].split()[0]
-        return run_if_missing(create, "statistics", table, f"index_name = '{name}'")
-    if server != "mariadb" and part.kind == "COLUMNS":
-        return [step for column in columns(part.sql) for step in add_column_if_missing(name, column)]
-    if server == "mariadb" or part.kind != "CODE" or kind == "VIEW":
-        return [part.sql]
-    drop, create = f"DROP {kind} IF EXISTS galera_lease.{name}", part.sql.replace(" OR REPLACE", "", 1)
-    if kind != "TRIGGER":
-        return [drop, create]
-    # A twin does the trigger's work meanwhile. After an interruption it may be the only one, so it stays.
-    twin = create.replace(f"galera_lease.{name}", f"IF NOT EXISTS galera_lease.{name}_twin", 1)
-    return [twin, drop, create, f"{drop}_twin"]
-
-
-def trigger_script(triggers: list[Part], server: str) -> str:
-    """Only MariaDB 10.6 and later can create a trigger under a condition. Elsewhere the old ones stay."""
-    if server != "mariadb":
-        return ""
-    texts = (trigger.sql.replace("'", "''") for trigger in triggers)
-    return (
-        "-- galera-lease, schema version 1: only a lease table from before 0.5.0 gets these triggers.\n"
-        "SET @galera_lease_triggers = FALSE /*M!100602 OR NOT EXISTS (\n"
-        "    SELECT 1 FROM information_schema.columns\n"
-        "    WHERE table_schema = 'galera_lease' AND table_name = 'lease' AND column_name = 'claimed_nonce'\n"
-        ") */;\n"
-    ) + "".join(f"EXECUTE IMMEDIATE IF(@galera_lease_triggers,\n'{text}', 'DO 0');\n" for text in texts)
+    if server != "mariadb" and kind == "INDEX":
+        return add_index_if_missing(part.sql, name)
+    if server != "mariadb" and kind in ("PROCEDURE", "FUNCTION"):
+        return [f"DROP {kind} IF EXISTS galera_lease.{name}", part.sql.replace(" OR REPLACE", "", 1)]
+    return [part.sql]
 
 
 def script(text: str, server: str) -> str:
     """The file for a command-line client, which cannot look at what exists."""
     text = select(text, server)
-    parts = list(map(classify, split(text)))
-    if parts and all(part.name.startswith("TRIGGER ") for part in parts):
-        return trigger_script(parts, server)
-    for part in parts if server != "mariadb" else ():
+    for part in list(map(classify, split(text))) if server != "mariadb" else ():
         new = ("$$\n" if part.kind == "CODE" else ";\n").join(steps(part, server))
         if part.name in PERMANENT:
             new = steps(part, server)[-1].replace(" galera_lease.", " IF NOT EXISTS galera_lease.", 1)
@@ -202,7 +173,7 @@ def c_part(part: Part, server: str, file: str, step: str) -> str:
     if part.kind == "TABLE":
         fields["columns"] = c_list(columns(part.sql))
     if part.kind == "INDEX":
-        fields["table"] = c_string("TABLE " + part.sql.partition("galera_lease.")[2].split()[0])
+        fields["table"] = c_string("TABLE " + table_of(part.sql))
     if server != "mariadb" and part.name in PERMANENT:
         body = part.sql[part.sql.index("BEGIN\n") :]
         fields["permanent_body"] = c_string(hashlib.sha256(body.encode()).hexdigest())
@@ -240,8 +211,6 @@ def main(output: str, paths: list[str]) -> None:
         "",
     ]
     pathlib.Path(output).write_text("\n".join(lines), encoding="ascii")
-    for name, text in texts.items():
-        pathlib.Path(output).with_name(name).write_text(script(text, "mariadb"), encoding="ascii")
 
 
 if __name__ == "__main__":

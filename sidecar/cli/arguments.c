@@ -104,7 +104,7 @@ static const struct flag {
      "do not run selftest on a series of MariaDB that this project has not tested"},
     {"dialect", "NAME", GROUP_OTHER, STORE_TEXT, FIELD(dialect), "with --print-sql: mariadb, mysql or pxc"},
     {"lease-table", "LAYOUT", GROUP_OTHER, STORE_TEXT, FIELD(lease_table),
-     "change its layout, while all leases are stopped: plain, or triggers for sidecars before 0.5.0"},
+     "only plain, which init makes anyway"},
     {"change-password", NULL, GROUP_DATABASE, STORE_TRUE, FIELD(change_password),
      "set an existing account's password from password_file; copy that file to every host first"},
     {"accept-cluster", NULL, GROUP_RISK, STORE_TRUE, FIELD(accept_cluster),

@@ -24,6 +24,7 @@ pytest.register_assert_rewrite(
     "members.adoption",
     "members.check_report",
     "members.drill_steps",
+    "members.init_site",
     "members.member_http",
     "members.member_steps",
     "members.mixed_versions",
@@ -48,6 +49,7 @@ from observers.observer import Observer
 # Fixtures that several test files use. pytest finds them by their names.
 from cluster.extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
 from cluster.replicas import replicas  # noqa: F401
+from members.init_site import site  # noqa: F401
 from database.sql_leases import held_lease, lease  # noqa: F401
 from faults.disks import small_disk_member  # noqa: F401
 from faults.fault_fixtures import (  # noqa: F401

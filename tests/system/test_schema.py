@@ -188,8 +188,8 @@ def test_init_changes_nothing_without_privileges(initialized_member, group, lab)
         str(group.dir / "dba"),
     )
     lacks = {
-        "mariadb": "CREATE USER, SET USER, SUPER",
-        "mysql": "CREATE USER, SET_ANY_DEFINER, SUPER, ROLE_ADMIN, SELECT ON *.*",
+        "mariadb": "CREATE USER, SET USER",
+        "mysql": "CREATE USER, SET_ANY_DEFINER, ROLE_ADMIN, SELECT ON *.*",
     }[lab.dialect]
     before = execute(root, DDL_COUNT)
     done = initialized_member.cli(*arguments)

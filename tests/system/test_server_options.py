@@ -267,8 +267,7 @@ def test_printed_sql_sets_up_empty_server(start_cluster, group, privilege):
 
 @pytest.mark.slice
 def test_init_lists_missing_privileges(start_cluster, group):
-    """Without the right to create functions, init changes nothing. With only the rights that it names, it
-    creates everything."""
+    """Without a right, init changes nothing. With only the rights that it names, it creates everything."""
     server = start_cluster()
     member = add_member_on(group, server)
     for sql in (
@@ -296,22 +295,14 @@ def test_init_lists_missing_privileges(start_cluster, group):
             output.stderr
         )
 
-    assert_refused("SUPER, UPDATE ON mysql.*")
+    assert_refused("UPDATE ON mysql.*")
     assert server.query(
         "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'"
     ) == ((0,),)
-    server.query("SET GLOBAL log_bin_trust_function_creators = 1")
     server.query("GRANT UPDATE ON mysql.* TO dbas")
     run_ok(member, *as_dba)
     member.start()
     group.wait_leader(10)
-
-    server.query("SET GLOBAL log_bin_trust_function_creators = 0")
-    server.query("GRANT SELECT ON mysql.* TO dbas")
-    server.query("DROP FUNCTION galera_lease.count_replication_filters")
-    assert_refused("SUPER")
-    server.query("GRANT SUPER ON *.* TO dbas")
-    assert "added FUNCTION count_replication_filters" in run_ok(member, *as_dba)
 
 
 @pytest.mark.slice

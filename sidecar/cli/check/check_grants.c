@@ -215,8 +215,6 @@ static size_t check_excess_grants(const struct catalog_facts *c, struct findings
             what = "rights on epoch";
         else if (scope == GRANT_ON_TABLE && strcmp(object, "guard") == 0)
             what = "rights on guard";
-        else if (scope == GRANT_ON_TABLE && strcmp(object, "writer") == 0 && grant_writes(c->grants[i]))
-            what = "rights to write to writer";
         else if (scope == GRANT_ON_TABLE && starts_with(object, "file_") && grant_writes(c->grants[i]))
             what = "rights to write to the tables of the stored files";
         if (!what)

@@ -287,13 +287,11 @@ static int print_failure(const struct cli_options *o, int r, bool timed_out, boo
 
 static int print_guard_failure(const struct cli_options *o, const struct blocking_error *error)
 {
-    const char *remedy = answer_absent(error->error)
-                             ? "if the schema is old, repeat this as an administrator (--user)"
-                             : remedy_for_server_fault(error->error);
+    const char *remedy = answer_absent(error->error) ? "repeat this as an administrator (--user)"
+                                                     : remedy_for_server_fault(error->error);
 
     output_error("the schema is installed, but galera_lease.guard() does not "
-                 "work: %s. Do not rely on it or on protect_table. A takeover uses the same tables, and may "
-                 "fail, too",
+                 "work: %s. Do not rely on it. A takeover uses the same tables, and may fail, too",
                  error->text);
     if (remedy)
         fprintf(stderr, "      do: %s\n", remedy);
@@ -302,28 +300,33 @@ static int print_guard_failure(const struct cli_options *o, const struct blockin
     return CLI_FAILED;
 }
 
-static int print_layout_refusal(int r, const char *names)
+#define NOT_UPGRADED "the schema was not upgraded, and nothing was changed: "
+
+static int print_migration_refusal(int r, const char *names)
 {
+    if (r == SCHEMA_PROTECTED)
+        return output_fail(CLI_FAILED,
+                           NOT_UPGRADED
+                           "this version has no protected tables, so each write to one would fail. "
+                           "In the way: %s\n"
+                           "      do: let the controller call guard(), or use the watchdog. Then drop those "
+                           "triggers and writers, as docs/guides/upgrade.md shows, and repeat this",
+                           names);
     if (r == SCHEMA_OLD_MEMBERS)
         return output_fail(CLI_FAILED,
-                           "the layout of the lease table was not changed, because a sidecar before 0.5.0 "
-                           "could not lead afterwards: %s\n"
-                           "      do: upgrade each of them, and restart its sidecar. If its host is gone for "
-                           "good: galera-lease forget --lease NAME --member MEMBER",
-                           names);
-    if (r == SCHEMA_CLAIMING_MEMBERS)
-        return output_fail(CLI_FAILED,
-                           "the layout of the lease table was not changed, because a sidecar of 0.1.0 writes "
-                           "to it even while the lease is stopped: %s\n"
-                           "      do: end each of these sidecars, and repeat this",
+                           NOT_UPGRADED
+                           "a sidecar before 0.7.0 could not lead afterwards: %s\n"
+                           "      do: upgrade each of them to 0.7.0, and restart its sidecar. If it will not "
+                           "run again: CALL galera_lease.forget_member('LEASE', 'MEMBER', 'REASON')\n"
+                           "          If these rows come from a backup, add --restored",
                            names);
     return output_fail(CLI_FAILED,
-                       "the layout of the lease table was not changed, because that DDL can hang the cluster "
-                       "while a lease is in use: %s\n"
-                       "      do: stop each of these, and so its controller: galera-lease stop --lease NAME "
-                       "--reason TEXT\n"
-                       "          Also stop all writers of protected tables. Repeat this command. Then: "
-                       "galera-lease start --lease NAME",
+                       NOT_UPGRADED
+                       "the lease table has triggers, and to drop them can hang the cluster while a lease "
+                       "is in use. These are not stopped: %s\n"
+                       "      do: end their sidecars on all hosts, and so their controllers: systemctl stop "
+                       "galera-lease@NAME\n"
+                       "          Repeat this command, and start the sidecars again",
                        names);
 }
 
@@ -338,9 +341,9 @@ static int explain_result(const struct cli_options *o, const struct schema_plan 
     switch (r) {
     case SCHEMA_WRONG_CLUSTER: return admin_refuse_cluster(db, step);
     case SCHEMA_ROLES_UNSAFE: return admin_refuse_roles(db);
+    case SCHEMA_PROTECTED:
     case SCHEMA_OLD_MEMBERS:
-    case SCHEMA_CLAIMING_MEMBERS:
-    case SCHEMA_LEASES_BUSY: return print_layout_refusal(r, step);
+    case SCHEMA_LEASES_BUSY: return print_migration_refusal(r, step);
     case SCHEMA_GUARD_BROKEN: return print_guard_failure(o, error);
     default: return print_failure(o, r, timed_out, plan->sidecar.password != NULL, step, error);
     }
@@ -407,13 +410,6 @@ static int print_sql(const struct cli_options *o, const struct config *c, const 
     return output_verb_fail(CLI_USAGE, "init", "--dialect: \"%s\" is not mariadb, mysql or pxc", name);
 }
 
-static enum schema_layout parse_layout(const char *name)
-{
-    if (name && strcmp(name, "plain") == 0)
-        return SCHEMA_LAYOUT_PLAIN;
-    return name && strcmp(name, "triggers") == 0 ? SCHEMA_LAYOUT_TRIGGERS : SCHEMA_LAYOUT_NONE;
-}
-
 static struct schema_plan make_plan(const struct cli_options *o, const struct config *c)
 {
     return (struct schema_plan){.lease = c->name,
@@ -424,7 +420,7 @@ static struct schema_plan make_plan(const struct cli_options *o, const struct co
                                 .standalone = c->standalone,
                                 .has_quick_ttl =
                                     c->timing.quick_ttl_ns != 0 || o->given->timing.quick_ttl_ns != 0,
-                                .layout = parse_layout(o->lease_table)};
+                                .restored = o->restored};
 }
 
 /* For the configuration that enable will write. That may have both a socket and TCP endpoints. */
@@ -462,11 +458,6 @@ static int preview(const struct cli_options *o, const struct schema_plan *plan, 
 
     if (r != SCHEMA_OK)
         return explain_result(o, plan, db, r, step, &error);
-    if (change == SCHEMA_CHANGE_PROTECTION)
-        print_warning("init replaces procedures that the triggers of protected tables call. Beside a write "
-                      "to such a table, that can hang the cluster\n"
-                      "      do: keep their writers stopped until init has ended. If no node commits, see "
-                      "docs/troubleshooting.md");
     return change == SCHEMA_CHANGE_NONE ? CLI_OK
                                         : warn_of_replicas(o, db, change == SCHEMA_CHANGE_FIRST_INSTALLATION);
 }
@@ -481,6 +472,7 @@ int verb_init_preview(const struct cli_options *o, const struct config *c, struc
 
     if (r != CLI_OK)
         return r;
+    plan.keeps_revision = true;
     db = db ?: own_db;
     /* The password is unknown if enable has yet to write its file, or a dry run's user may not read it. */
     bool known = c->password_file[0] && endpoint_password_read(c->password_file, password) == ENDPOINT_OK;
@@ -506,6 +498,7 @@ static int run(const struct cli_options *o, bool previewed)
         return r;
     struct schema_plan plan = make_plan(o, &config);
 
+    plan.keeps_revision = previewed; /* enable is the caller */
     if (session_read_password(o, &config, &plan.sidecar.password) != CLI_OK)
         return CLI_USAGE;
     if (o->change_password && admin_refuse_short_password(&config) != CLI_OK)
@@ -549,13 +542,10 @@ int verb_init(const struct cli_options *o)
         return output_verb_fail(CLI_USAGE, "init", "--json or --print-sql: give one of them");
     if (o->restored && o->print_sql)
         return output_verb_fail(CLI_USAGE, "init", "--restored or --print-sql: give one of them");
-    if (o->lease_table && parse_layout(o->lease_table) == SCHEMA_LAYOUT_NONE)
-        return output_verb_fail(CLI_USAGE, "init", "--lease-table: \"%s\" is not plain or triggers",
-                                o->lease_table);
-    if (o->lease_table && o->print_sql)
+    if (o->lease_table && strcmp(o->lease_table, "plain") != 0)
         return output_verb_fail(CLI_USAGE, "init",
-                                "--lease-table cannot be printed, because init checks the leases between its "
-                                "steps. A DBA can log in here with --user");
+                                "--lease-table: \"%s\" is not plain, the only layout that this version has",
+                                o->lease_table);
     if (o->print_sql && !o->config_path[0])
         return output_fail(CLI_USAGE,
                            "%s\n      do: for a new lease, just name it: --lease app for app.service",

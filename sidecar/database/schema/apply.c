@@ -5,13 +5,6 @@
 #include "database/blocking/cluster.h"
 #include "database/schema/work.h"
 #include "util/cleanup.h"
-#include "util/utf8.h"
-
-/*
- * An older version's init takes no lock. It counts as finished once the schema is unchanged for this many
- * polls.
- */
-#define STABLE_POLLS 10
 
 /* Sets @ret_version to 0 if the schema is missing or incomplete. */
 static int read_version(struct sink *sink, uint64_t *ret_version)
@@ -25,43 +18,6 @@ static int read_version(struct sink *sink, uint64_t *ret_version)
     else if (r == BLOCKING_FAILED && (answer_table_missing(sink->error->error) || sink_denied(sink)))
         return 0;
     return sink_result(r);
-}
-
-/* Reads values that change while an older init, which takes no lock, creates the schema. */
-static void read_progress(struct sink *sink, char ret[static 128])
-{
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
-        sink->db, "SELECT CONCAT_WS(' ', "
-                  "(SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'), "
-                  "(SELECT COUNT(*) FROM information_schema.triggers WHERE trigger_schema = 'galera_lease'), "
-                  "(SELECT CONCAT(COUNT(*), ' ', MAX(modified)) FROM mysql.proc WHERE db = 'galera_lease'), "
-                  "(SELECT COUNT(*) FROM mysql.tables_priv WHERE Db = 'galera_lease'), "
-                  "(SELECT COUNT(*) FROM mysql.procs_priv WHERE Db = 'galera_lease'))");
-
-    utf8_copy(ret, 128, table_text(t, 0, 0));
-}
-
-/* Polls three times to detect an older init. If one is running, waits until it ends. */
-static void wait_for_legacy_init(struct sink *sink)
-{
-    char before[128], now[128];
-    unsigned unchanged = 0, wanted = 3;
-
-    read_progress(sink, before);
-    while (unchanged < wanted && blocking_endpoint(sink->db)[0]) {
-        struct blocking_error error;
-
-        sink_pause();
-        if (sink->lock && schema_lock_renew(sink->lock, &error) != BLOCKING_OK)
-            return;
-        read_progress(sink, now);
-        unchanged++;
-        if (strcmp(before, now) != 0) {
-            unchanged = 0;
-            wanted = STABLE_POLLS;
-            strcpy(before, now);
-        }
-    }
 }
 
 /*
@@ -83,13 +39,18 @@ static int accept_cluster(struct sink *sink)
     return r == SCHEMA_FAILED && optional ? 0 : r;
 }
 
+static bool needs_log_less(const struct schema_work *w)
+{
+    return w->needs_log_less && !w->keeps_revision && !(w->skip_schema && w->older_revision);
+}
+
 /*
  * Installs the procedure that reduces replication traffic. It is optional, because it needs a privilege that
  * not every administrator may grant.
  */
 static int install_log_less(struct schema_work *w)
 {
-    if (!w->needs_log_less)
+    if (!needs_log_less(w))
         return 0;
     int r = schema_work_run(w, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
 
@@ -140,27 +101,30 @@ static int create_offers(struct schema_work *w)
     return r;
 }
 
-/* Runs under the lock. The version is written last, so the next init completes a partial schema. */
+/*
+ * The lease table is plain before any routine is replaced: our write_lease works on no other. The version and
+ * the revision are written last, so the next init completes a partial schema.
+ */
+static int update_schema(struct schema_work *w)
+{
+    int r = schema_layout_drop_links(w);
+
+    if (r == 0)
+        r = schema_work_run(w, SCHEMA_FILE_LOCK, SCHEMA_FILE_TABLES);
+    if (r == 0)
+        r = schema_layout_make_plain(w);
+    if (r == 0)
+        r = schema_work_run(w, SCHEMA_FILE_DIALECT, SCHEMA_FILE_CLUSTER);
+    if (r == 0 && w->migrates)
+        r = schema_migration_drop_retired(w);
+    return r == 0 ? schema_work_record_revision(w) : r;
+}
+
+/* Runs under the lock. */
 static int install(struct schema_work *w)
 {
-    enum schema_file from = SCHEMA_FILE_LOCK;
-    int r = 0;
+    int r = schema_work_is_needed(w) ? update_schema(w) : 0;
 
-    if (w->version != SCHEMA_VERSION) {
-        /* These files are safe even while an older init, which takes no lock, runs them too. */
-        r = schema_work_run(w, from, SCHEMA_FILE_TABLES);
-        if (r == 0 && w->sink->server == SERVER_MARIADB)
-            wait_for_legacy_init(w->sink);
-        if (r == 0)
-            r = read_version(w->sink, &w->version);
-        if (r == 0)
-            r = schema_work_survey(w);
-        from = SCHEMA_FILE_DIALECT;
-    }
-    if (r == 0 && !w->skip_schema)
-        r = schema_work_run(w, from, SCHEMA_FILE_CLUSTER);
-    if (r == 0 && !w->skip_schema)
-        r = schema_work_record_revision(w);
     if (r == 0)
         r = accept_cluster(w->sink);
     if (r == 0)
@@ -169,24 +133,17 @@ static int install(struct schema_work *w)
         r = sink_insert_lease(w->sink, w->plan);
     if (r == 0)
         r = schema_accounts_set_up(w->sink, w->plan);
-    if (r == 0 && !w->skip_schema)
-        r = schema_work_grant_triggers(w);
-    if (r == 0 && !w->skip_schema && !schema_layout_ready(w))
-        r = schema_layout_set(w);
     /* This comes last, because the server may refuse it, and we may have to reconnect after that error. */
     return r == 0 ? install_log_less(w) : r;
 }
 
 static bool is_up_to_date(const struct schema_work *w)
 {
-    bool lacks_trigger_grant = w->survey.ungranted_tables && w->survey.ungranted_tables->rows > 0;
     bool schema_ok =
-        w->version == SCHEMA_VERSION &&
-        (w->skip_schema || (!w->parts_missing && !w->parts_differ && !w->older_revision &&
-                            !lacks_trigger_grant && schema_layout_ready(w) &&
-                            schema_pulse_ready(w->sink, w->plan) && schema_offers_ready(w->sink, w->plan)));
+        w->version == SCHEMA_VERSION && !schema_work_is_needed(w) &&
+        (w->skip_schema || (schema_pulse_ready(w->sink, w->plan) && schema_offers_ready(w->sink, w->plan)));
 
-    return schema_ok && !w->needs_log_less && cluster_is_accepted(w->sink->db) &&
+    return schema_ok && !needs_log_less(w) && cluster_is_accepted(w->sink->db) &&
            lease_row_exists(w->sink, w->plan) && schema_accounts_ready(w->sink, w->plan);
 }
 
@@ -237,12 +194,11 @@ static int check_uuid(const struct schema_work *w)
  */
 static int check_lease_privileges(struct schema_work *w)
 {
-    bool repairs = !w->skip_schema && (w->parts_missing || w->parts_differ || w->older_revision);
-
-    return schema_work_check_lease_privileges(w, repairs || lease_row_exists(w->sink, w->plan));
+    return schema_work_check_lease_privileges(w,
+                                              schema_work_is_needed(w) || lease_row_exists(w->sink, w->plan));
 }
 
-/* Checks all reasons to refuse before anything is changed. */
+/* Checks the reasons to refuse that need no write and no wait. */
 static int check_preconditions(struct schema_work *w)
 {
     int r = read_version(w->sink, &w->version);
@@ -261,6 +217,8 @@ static int check_preconditions(struct schema_work *w)
         r = schema_work_check_privileges(w);
     if (r == 0 && w->version == SCHEMA_VERSION)
         r = check_lease_privileges(w);
+    if (r == 0 && w->migrates && schema_work_is_needed(w))
+        r = schema_migration_refuse(w);
     if (r == 0 && !w->skip_schema && schema_roles_are_unsafe(w->sink->db))
         r = SCHEMA_ROLES_UNSAFE;
     return r == 0 ? schema_accounts_check_plan_roles(w->sink, w->plan) : r;
@@ -275,6 +233,8 @@ static int apply_missing(struct schema_work *w, struct schema_lock *lock)
         int verdict = check_preconditions(w);
         int r = sink_require_reads(w->sink) ?: verdict;
 
+        if (r == 0 && schema_work_is_needed(w))
+            r = schema_layout_refuse_leases_in_use(w);
         if (r == 0 && !proven)
             r = schema_proof_test_replication(w->sink, w->plan);
         proven = true;
@@ -307,11 +267,9 @@ int schema_preview(struct blocking *db, const struct schema_plan *plan, enum sch
 
     if (r == 0 && work.version != SCHEMA_VERSION)
         *ret = SCHEMA_CHANGE_FIRST_INSTALLATION;
-    else if (r == 0 && !work.skip_schema && schema_survey_changes_protection(&work.survey))
-        *ret = SCHEMA_CHANGE_PROTECTION;
     else if (r == 0)
         *ret = is_up_to_date(&work) ? SCHEMA_CHANGE_NONE : SCHEMA_CHANGE_SOME;
-    schema_survey_deinit(&work.survey);
+    schema_work_deinit(&work);
     return sink_require_reads(&sink) ?: r;
 }
 
@@ -341,7 +299,7 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
         r = apply_missing(&work, &lock);
     if (r == 0)
         schema_password_others_warn(&sink, plan);
-    schema_survey_deinit(&work.survey);
+    schema_work_deinit(&work);
     schema_lock_release(&lock);
     int read_failure = sink_require_reads(&sink);
 

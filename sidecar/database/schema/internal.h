@@ -58,6 +58,8 @@ int sink_runf(struct sink *sink, const char *step, const char *format, ...)
 int sink_run_part(struct sink *sink, const struct schema_part *part);
 int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows);
 int sink_insert_lease(struct sink *sink, const struct schema_plan *plan);
+/* Lists the first column of @names in sink->step, and returns @refusal. */
+int sink_refuse(struct sink *sink, const struct table *names, enum schema_result refusal);
 void sink_warn(const struct sink *sink, const char *text);
 void sink_pause(void); /* between two polls or attempts */
 
@@ -85,6 +87,13 @@ int schema_roles_refuse(struct sink *sink, const char *role);
 /* Calls schema_roles_refuse() if @sql grants a role and MariaDB would refuse it. Needs no privilege. */
 int schema_roles_check_grant(struct sink *sink, const char *sql);
 void schema_roles_print_grant_check(FILE *file);
+
+/* layout.c. Prints an SQL condition: the lease table is plain. */
+void schema_layout_print_test(FILE *file);
+
+/* migration.c. The printed script begins with the first, and has the second after all routines and views. */
+void schema_migration_print_refusals(const struct sink *sink);
+int schema_migration_print_removal(struct sink *sink);
 
 /* pulse.c */
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);

@@ -14,15 +14,12 @@ enum schema_file {
     SCHEMA_FILE_FENCING,
     SCHEMA_FILE_CLAIM,
     SCHEMA_FILE_REPAIR,
-    SCHEMA_FILE_PROTECT,
     SCHEMA_FILE_OPERATOR,
     SCHEMA_FILE_VIEWS,
     SCHEMA_FILE_HANDOVERS,
     SCHEMA_FILE_SELFTEST,
     SCHEMA_FILE_STOP,
     SCHEMA_FILE_SYNC,
-    SCHEMA_FILE_COMPAT,
-    SCHEMA_FILE_TRIGGERS, /* runs only if the lease table is to have triggers */
     SCHEMA_FILE_ROLES,
     SCHEMA_FILE_CLUSTER,
     SCHEMA_FILE_LOG, /* the last one; optional */
@@ -32,8 +29,7 @@ enum schema_part_kind {
     SCHEMA_PART_SESSION, /* a setting of the connection */
     SCHEMA_PART_DATABASE,
     SCHEMA_PART_TABLE,
-    SCHEMA_PART_COLUMNS, /* adds columns in the printed script; init derives them from CREATE TABLE */
-    SCHEMA_PART_CODE,    /* a view, procedure, function or trigger: it is replaced as a whole */
+    SCHEMA_PART_CODE, /* a view, procedure or function: it is replaced as a whole */
     SCHEMA_PART_INDEX,
     SCHEMA_PART_ACCOUNT,
     SCHEMA_PART_GRANT,

@@ -63,9 +63,7 @@ static void print_summary(const struct sink *sink, const struct schema_plan *pla
             plan->change_logins ? "of the sidecars gets the new login" : "keeps its password");
     if (sink->server == SERVER_MARIADB)
         fputs("-- A dump with --system=users then needs the database galera_lease, with --routines.\n", file);
-    fputs("-- It binds all leases to this cluster. On a restored copy, first stop the old cluster.\n"
-          "-- A lease table from before 0.5.0 keeps its triggers. With those, stop the sidecars first: DDL\n"
-          "-- beside their writes can hang the cluster.\n--\n",
+    fputs("-- It binds all leases to this cluster. On a restored copy, first stop the old cluster.\n--\n",
           file);
     fputs("-- First run this on each asynchronous replica that has a replication filter, or it may stop:\n",
           file);
@@ -96,8 +94,7 @@ static void print_permanent_checks(FILE *file, const struct schema_part_set *cod
 }
 
 /*
- * Records the revision and hashes of views, routines and triggers, for the next init and `galera-lease
- * check`.
+ * Records the revision and hashes of views and routines, for the next init and `galera-lease check`.
  */
 static int print_revision_record(FILE *file, enum server server, enum schema_file from, enum schema_file to)
 {
@@ -106,8 +103,7 @@ static int print_revision_record(FILE *file, enum server server, enum schema_fil
     int r = schema_survey_record_sql(sql, sizeof sql, &code, true);
 
     if (r > 0)
-        fprintf(file, "-- which texts these are\n%s%s;\n\n", sql,
-                from == SCHEMA_FILE_TRIGGERS ? " WHERE @galera_lease_triggers" : "");
+        fprintf(file, "-- which texts these are\n%s;\n\n", sql);
     print_permanent_checks(file, &code);
     return r < 0 ? r : 0;
 }
@@ -124,7 +120,7 @@ static int print_file(FILE *file, enum server server, enum schema_file index)
 
     if (r < 0)
         return r;
-    if (r > 0 && index != SCHEMA_FILE_TRIGGERS) /* the script may leave the triggers unchanged */
+    if (r > 0)
         fprintf(file, "%s;\n", claim);
     fprintf(file, "%s\n", schema_texts[server].files[index]);
     return 0;
@@ -153,6 +149,7 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
     print_summary(&sink, plan);
+    schema_migration_print_refusals(&sink);
     if (server == SERVER_MARIADB)
         schema_roles_print_grant_check(file);
     if (server == SERVER_PXC)
@@ -162,11 +159,11 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
     for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG; i++)
         r = print_file(file, server, i);
     if (r == 0)
+        r = schema_migration_print_removal(&sink);
+    if (r == 0)
         r = print_lease_and_accounts(&sink, plan);
     if (r == 0)
         r = print_revision_record(file, server, SCHEMA_FILE_LOCK, SCHEMA_FILE_CLUSTER);
-    if (r == 0 && server == SERVER_MARIADB)
-        r = print_revision_record(file, server, SCHEMA_FILE_TRIGGERS, SCHEMA_FILE_TRIGGERS);
     if (r == 0)
         r = print_file(file, server, SCHEMA_FILE_LOG);
     if (r == 0)

@@ -1,8 +1,8 @@
 #pragma once
 /*
  * The built-in database schema, and how `init` installs it. Idempotent: existing objects stay, missing ones
- * are added, and views, routines and triggers that differ are replaced. A second run changes nothing. The
- * plan can also be printed for an administrator to run.
+ * are added, and views and routines that differ are replaced, and retired ones dropped. A second run changes
+ * nothing. The plan can also be printed for an administrator to run.
  *
  * In Galera, DDL blocks all writes while it runs. On empty tables that takes milliseconds.
  */
@@ -11,7 +11,6 @@
 #include <stdio.h>
 
 #include "database/blocking/blocking.h"
-#include "database/schema/layout.h"
 #include "database/sql/version.h"
 
 #define SCHEMA_STEP_SIZE 384 /* also holds the list of all privileges that init needs */
@@ -32,7 +31,9 @@ struct schema_plan {
     bool accept_cluster; /* the leases belong to another cluster, which this one replaces */
     bool standalone;     /* a single server: no replication needed */
     bool has_quick_ttl;  /* the lease table needs the column for offers */
-    enum schema_layout layout;
+    bool restored;       /* the listed members come from a dump */
+    /* Leave a complete, plain schema of 0.7.0 as it is. Other hosts may still have that version. */
+    bool keeps_revision;
     /* Called for each part that is added or replaced in an existing schema. May be NULL. */
     void (*on_change)(void *context, const char *what);
     void *context;
@@ -42,7 +43,7 @@ struct schema_plan {
 enum schema_result {
     SCHEMA_OK = 0,
     SCHEMA_FAILED, /* see the error and @ret_step */
-    /* The next nine results mean that nothing was changed. */
+    /* The results up to SCHEMA_WRONG_CLUSTER mean that nothing was changed. */
     SCHEMA_TOO_NEW,         /* the database has a version that this program does not know */
     SCHEMA_FOREIGN_ACCOUNT, /* the account in @ret_step is used for something else */
     SCHEMA_LOGIN_DIFFERS,   /* the account in @ret_step has other credentials */
@@ -52,17 +53,13 @@ enum schema_result {
     SCHEMA_ROLE_DENIED,     /* our account lacks the right to grant the role that @ret_step names */
     SCHEMA_ROLE_ORPHANED,   /* no account at all has the right to grant that role */
     SCHEMA_ROLES_UNSAFE,    /* this Percona XtraDB Cluster node might not replicate CREATE ROLE */
+    SCHEMA_PROTECTED,       /* @ret_step names protected tables, or their writers */
+    SCHEMA_OLD_MEMBERS,     /* @ret_step names listed members before 0.7.0 */
+    SCHEMA_LEASES_BUSY,     /* the lease table has triggers, and @ret_step names leases that may be in use */
     SCHEMA_WRONG_CLUSTER,   /* the leases belong to cluster @ret_step, or this cluster has no uuid */
     SCHEMA_NOT_REPLICATED,  /* the error names the option at fault. No lease or account was changed */
     SCHEMA_GUARD_BROKEN,    /* all is installed, but the epoch check guard() is broken; see the error */
-    /*
-     * The next three results mean that all is installed, but init could not add or drop the lease table's
-     * triggers. @ret_step names the members or leases in the way.
-     */
-    SCHEMA_OLD_MEMBERS,
-    SCHEMA_CLAIMING_MEMBERS,
-    SCHEMA_LEASES_BUSY,
-    SCHEMA_BAD_PLAN, /* a name, user, host or password is invalid */
+    SCHEMA_BAD_PLAN,        /* a name, user, host or password is invalid */
 };
 
 /*
@@ -77,14 +74,12 @@ int schema_print(const struct schema_plan *plan, enum server server, bool hide_p
 enum schema_change {
     SCHEMA_CHANGE_NONE,
     SCHEMA_CHANGE_SOME,
-    /* the changes include a procedure that our triggers on the user's tables call */
-    SCHEMA_CHANGE_PROTECTION,
     SCHEMA_CHANGE_FIRST_INSTALLATION,
 };
 
 /*
  * Finds out what schema_apply() would change. It only reads, and returns those refusals of schema_apply()
- * that need no write to detect.
+ * that need no write and no wait.
  */
 int schema_preview(struct blocking *db, const struct schema_plan *plan, enum schema_change *ret,
                    char *ret_step, struct blocking_error *ret_error);

@@ -4,6 +4,7 @@
 
 #include "database/schema/internal.h"
 #include "database/sql/statement.h"
+#include "util/strbuf.h"
 #include "util/utf8.h"
 
 #define ATTEMPTS_MAX 20 /* tries of one statement */
@@ -18,6 +19,15 @@ void sink_warn(const struct sink *sink, const char *text)
 {
     if (sink->warn)
         sink->warn(text);
+}
+
+int sink_refuse(struct sink *sink, const struct table *names, enum schema_result refusal)
+{
+    sink->step[0] = '\0';
+    for (size_t i = 0; i < names->rows; i++)
+        strbuf_append_item(sink->step, SCHEMA_STEP_SIZE, table_text(names, i, 0));
+    utf8_sanitise(sink->step);
+    return (int)refusal;
 }
 
 int sink_require_reads(struct sink *sink)
@@ -108,8 +118,8 @@ int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows)
 }
 
 /*
- * Creates the lease by the procedure add_lease. If that is missing or denied, inserts only the lease row; the
- * first claim then adds the row in the table `epoch`. INSERT IGNORE would hide real errors.
+ * Creates the lease by the procedure add_lease. If that is denied, inserts only the lease row; the first
+ * claim then adds the row in the table `epoch`. INSERT IGNORE would hide real errors.
  */
 int sink_insert_lease(struct sink *sink, const struct schema_plan *plan)
 {

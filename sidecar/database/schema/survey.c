@@ -33,26 +33,6 @@
     "SELECT CONCAT(table_name, '.', column_name) FROM information_schema.columns WHERE table_schema = "      \
     "'galera_lease'" EXCEPT_PULSE_TABLES
 
-/*
- * These queries find the protected tables on which the triggers' definer, galera_lease_owner, lacks the
- * TRIGGER privilege, as after that account was dropped. All writes to such a table fail.
- */
-#define WRITERS_SQL "SELECT 1 FROM galera_lease.writer LIMIT 1" /* empty if no table is protected */
-#define UNGRANTED_TABLES_SQL                                                                                 \
-    "SELECT t.s, t.t FROM (SELECT DISTINCT event_object_schema AS s, event_object_table AS t FROM "          \
-    "information_schema.triggers WHERE trigger_name LIKE 'galera\\_lease\\_%' AND definer = "                \
-    "'galera_lease_owner@localhost' AND event_object_schema <> 'galera_lease') t WHERE NOT EXISTS (SELECT "  \
-    "1 FROM mysql.tables_priv p WHERE p.User = 'galera_lease_owner' AND p.Host = 'localhost' AND p.Db = "    \
-    "t.s AND p.Table_name = t.t AND FIND_IN_SET('Trigger', p.Table_priv)) LIMIT 1000"
-
-/*
- * Accounts that may write a protected table without the lease need a special row in the table `epoch`
- * (sql/37_protect.sql). This query finds out whether that row is missing, as after a restore.
- */
-#define LACKS_EXEMPT_EPOCH_SQL                                                                               \
-    "SELECT 1 FROM galera_lease.writer WHERE member = '' AND NOT EXISTS "                                    \
-    "(SELECT 1 FROM galera_lease.epoch WHERE name = '' AND epoch = 0) LIMIT 1"
-
 static const char *const grantees[SCHEMA_GRANTEES] = {"galera_lease_owner@localhost", "galera_lease_reader",
                                                       "galera_lease_operator", "galera_lease_sidecar",
                                                       "galera_lease_controller"};
@@ -70,32 +50,10 @@ static int survey_grants(struct blocking *db, struct schema_survey *ret, struct 
     return BLOCKING_OK;
 }
 
-static int survey_ungranted_tables(struct blocking *db, struct schema_survey *ret,
-                                   struct blocking_error *error)
-{
-    _cleanup_(table_freep) struct table *writers = NULL;
-    int r = blocking_query(db, false, WRITERS_SQL, &writers, error);
-
-    if (r == BLOCKING_FAILED && answer_table_missing(error->error))
-        return BLOCKING_OK;
-    ret->has_writers = r == BLOCKING_OK && writers->rows > 0;
-    return ret->has_writers ? blocking_query(db, false, UNGRANTED_TABLES_SQL, &ret->ungranted_tables, error)
-                            : r;
-}
-
-static int survey_exempt_epoch(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
-{
-    _cleanup_(table_freep) struct table *t = NULL;
-    int r = blocking_query(db, false, LACKS_EXEMPT_EPOCH_SQL, &t, error);
-
-    ret->lacks_exempt_epoch = r != BLOCKING_OK || t->rows > 0;
-    return r == BLOCKING_FAILED && answer_table_missing(error->error) ? BLOCKING_OK : r;
-}
-
 /*
  * Lists the objects. The lease table has either triggers, or a CHECK that refuses claims by UPDATE. If it
- * seems to have neither, we try again: a running ALTER can hide the CHECK, and init would then wrongly add
- * the triggers. The retry uses wsrep_sync_wait, so it waits for the end of that ALTER.
+ * seems to have neither, we try again: a running ALTER can hide the CHECK, and init would then add it
+ * again. The retry uses wsrep_sync_wait, so it waits for the end of that ALTER.
  */
 static int survey_objects(struct blocking *db, const char *sql, struct table **ret,
                           struct blocking_error *error)
@@ -142,10 +100,6 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
         r = BLOCKING_OK;
     if (r == BLOCKING_OK)
         r = survey_grants(db, ret, error);
-    if (r == BLOCKING_OK && dialect->has_protected_tables)
-        r = survey_ungranted_tables(db, ret, error);
-    if (r == BLOCKING_OK && ret->has_writers)
-        r = survey_exempt_epoch(db, ret, error);
     ret->known = r == BLOCKING_OK;
     ret->layout = schema_layout_of(ret->objects);
     return r == BLOCKING_FAILED && answer_permanent(error->error) ? BLOCKING_OK : r;
@@ -156,7 +110,6 @@ void schema_survey_deinit(struct schema_survey *s)
     table_free(s->objects);
     table_free(s->columns);
     table_free(s->code);
-    table_free(s->ungranted_tables);
     for (size_t i = 0; i < SCHEMA_GRANTEES; i++)
         table_free(s->grants[i]);
     *s = (struct schema_survey){0};
@@ -187,8 +140,6 @@ bool schema_survey_needs_column(const struct schema_survey *s, const struct sche
 {
     snprintf(ret_name, SCHEMA_NAME_SIZE, "%s.%.*s", table->name + strlen("TABLE "),
              (int)strcspn(definition, " "), definition);
-    if (starts_with(ret_name, "lease.claimed_")) /* init adds these only when it drops the triggers */
-        return false;
     return !schema_names_have(s->columns, ret_name);
 }
 
@@ -217,18 +168,11 @@ static bool is_outdated(const struct table *code, const struct schema_part *part
            ((shown && !table_equals(code, row, 3, shown)) || !table_equals(code, row, 2, part->digest));
 }
 
-static bool belongs_to_layout(const struct schema_part *part, enum schema_layout layout)
-{
-    return part->file != SCHEMA_FILE_TRIGGERS || layout == SCHEMA_LAYOUT_TRIGGERS;
-}
-
 enum schema_part_state schema_survey_part_state(const struct schema_survey *s, const struct schema_part *part)
 {
     bool exists = schema_names_have(s->objects, part->name);
     const char *shown = table_text(s->objects, find_row(s->objects, part->name), 1);
 
-    if (!belongs_to_layout(part, s->layout))
-        return SCHEMA_PRESENT;
     switch (part->kind) {
     case SCHEMA_PART_TABLE: return exists && has_all_columns(s, part) ? SCHEMA_PRESENT : SCHEMA_MISSING;
     case SCHEMA_PART_CODE:
@@ -242,26 +186,11 @@ enum schema_part_state schema_survey_part_state(const struct schema_survey *s, c
             if (schema_grants_cover_statement(part->sql[0], s->grants[i]))
                 return SCHEMA_PRESENT;
         return SCHEMA_MISSING;
-    case SCHEMA_PART_COLUMNS:
     case SCHEMA_PART_SESSION:
-    case SCHEMA_PART_DATABASE: break;
-    case SCHEMA_PART_ROWS:
-        if (s->lacks_exempt_epoch && strcmp(part->name, "ROWS exempt_epoch") == 0)
-            return SCHEMA_DIFFERS;
-        break;
+    case SCHEMA_PART_DATABASE:
+    case SCHEMA_PART_ROWS: break;
     }
     return SCHEMA_PRESENT;
-}
-
-bool schema_survey_changes_protection(const struct schema_survey *s)
-{
-    SCHEMA_FOREACH_PART (part, SERVER_MARIADB) {
-        bool called = strstr(part->name, "PROCEDURE guard_") || strstr(part->name, "PROCEDURE write_receipt");
-
-        if (called && s->has_writers && schema_survey_part_state(s, part) == SCHEMA_DIFFERS)
-            return true;
-    }
-    return false;
 }
 
 uint64_t schema_survey_revision(const struct schema_survey *s)
@@ -285,8 +214,7 @@ struct schema_part_set schema_survey_pending_code(enum server server, const stru
 
     SCHEMA_FOREACH_PART (part, server)
         if (part->kind == SCHEMA_PART_CODE && part->file >= from && part->file <= to &&
-            (s ? schema_survey_part_state(s, part) != SCHEMA_PRESENT
-               : part->file != SCHEMA_FILE_TRIGGERS || from == to))
+            (!s || schema_survey_part_state(s, part) != SCHEMA_PRESENT))
             schema_part_set_add(&code, part);
     return code;
 }
@@ -326,32 +254,6 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_se
     return statement_end(&s);
 }
 
-/*
- * Lists the schema's objects. Before 0.5.0 a schema has no procedure for that, only a function. It returns
- * all names in one text, without the constraints.
- */
-static struct table *read_objects(struct blocking *db, bool *ret_has_constraints)
-{
-    struct table *objects = blocking_query_or_null(db, "CALL galera_lease.list_objects()");
-    _cleanup_(table_freep) struct table *list =
-        objects ? NULL : blocking_query_or_null(db, "SELECT galera_lease.schema_objects()");
-
-    *ret_has_constraints = objects != NULL;
-    if (!list)
-        return objects;
-    objects = table_new(1);
-    for (const char *rest = table_text(list, 0, 0); objects && *rest;) {
-        char name[SCHEMA_NAME_SIZE], *cell = name;
-        size_t span = strcspn(rest, ",");
-
-        snprintf(name, sizeof name, "%.*s", (int)span, rest);
-        if (!table_add_row(objects, &cell, &(unsigned long){strlen(name)}))
-            objects = table_free(objects);
-        rest += span + (rest[span] == ',');
-    }
-    return objects;
-}
-
 static void read_checksums(enum server server, const struct table *objects, uint32_t *ret)
 {
     uint64_t checksum;
@@ -363,23 +265,22 @@ static void read_checksums(enum server server, const struct table *objects, uint
 
 static void read_report(struct blocking *db, struct schema_inventory *ret)
 {
-    bool has_constraints;
-    _cleanup_(table_freep) struct table *objects = read_objects(db, &has_constraints);
+    _cleanup_(table_freep) struct table *objects =
+        blocking_query_or_null(db, "CALL galera_lease.list_objects()");
     _cleanup_(table_freep) struct table *code =
         blocking_query_or_null(db, "SELECT object, revision, source FROM galera_lease.schema_code");
     uint64_t revision = schema_survey_revision(&(struct schema_survey){.code = code});
 
     *ret = (struct schema_inventory){.known = objects && code,
-                                     .lacks_list = !objects && revision >= SCHEMA_REVISION_FOR_DUMPS};
+                                     .lacks_list = !objects && revision >= SCHEMA_REVISION_OLDEST};
     if (!ret->known)
         return;
     read_checksums(blocking_facts(db)->server, objects, ret->checksums);
     ret->revision = revision;
     ret->older_revision = ret->revision < SCHEMA_REVISION;
-    if (has_constraints || ret->revision < SCHEMA_REVISION_FOR_PLAIN)
-        ret->layout = schema_layout_of(objects);
+    ret->layout = schema_layout_of(objects);
     SCHEMA_FOREACH_PART (part, blocking_facts(db)->server) {
-        if (part->file == SCHEMA_FILE_LOG || !belongs_to_layout(part, ret->layout) ||
+        if (part->file == SCHEMA_FILE_LOG ||
             (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))
             continue;
         bool exists = schema_names_have(objects, part->name);

@@ -2,7 +2,7 @@
 /*
  * Compares the schema in a database with the schema that this program would create.
  *
- * The *owner* is the account that our views, routines and triggers run as.
+ * The *owner* is the account that our views and routines run as.
  */
 #include "database/blocking/blocking.h"
 #include "database/schema/layout.h"
@@ -18,9 +18,6 @@ struct schema_survey {
     struct table *code;    /* the table schema_code: the revision and hashes recorded for each object */
     enum schema_layout layout;
     struct table *grants[SCHEMA_GRANTEES];
-    bool has_writers;               /* false: no table is protected */
-    bool lacks_exempt_epoch;        /* `epoch` lacks the row for accounts that write without the lease */
-    struct table *ungranted_tables; /* protected tables (schema, name) where the owner lacks TRIGGER */
 };
 
 enum schema_part_state {
@@ -49,9 +46,6 @@ bool schema_survey_needs_column(const struct schema_survey *survey, const struct
 enum schema_part_state schema_survey_part_state(const struct schema_survey *survey,
                                                 const struct schema_part *part);
 
-/* Would init replace a procedure that the triggers of protected tables may be running? */
-bool schema_survey_changes_protection(const struct schema_survey *survey);
-
 /* The revision that last completed the schema; 0: no revision is recorded. */
 uint64_t schema_survey_revision(const struct schema_survey *survey);
 
@@ -65,8 +59,8 @@ struct schema_part_set {
 void schema_part_set_add(struct schema_part_set *set, const struct schema_part *part);
 
 /*
- * The views, routines and triggers of the files @from to @to that are missing or differ. If @survey is NULL,
- * returns all of them. SCHEMA_FILE_TRIGGERS then counts only if it is the only file asked for.
+ * The views and routines of the files @from to @to that are missing or differ. If @survey is NULL, returns
+ * all of them.
  */
 struct schema_part_set schema_survey_pending_code(enum server server, const struct schema_survey *survey,
                                                   enum schema_file from, enum schema_file to);

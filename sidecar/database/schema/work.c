@@ -4,20 +4,20 @@
 #include <string.h>
 
 #include "database/schema/grants.h"
-#include "database/sql/statement.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/macro.h"
+#include "util/strbuf.h"
 #include "util/utf8.h"
 
 /* Lists the privileges that sql/ needs and that the account and its active role lack. Returns the refusal. */
 static int list_missing_privileges(enum server server, const struct table *grants, const struct table *facts,
-                                   char *buf, size_t size)
+                                   bool drops_triggers, char *buf, size_t size)
 {
-    bool super_defines = table_equals(facts, 0, 0, "1"), needs_super = table_equals(facts, 0, 1, "1"),
-         exists = table_equals(facts, 0, 2, "1");
-    bool has_super = schema_grants_have_privilege("SUPER", NULL, grants);
     bool mysql = server != SERVER_MARIADB, pxc = server == SERVER_PXC;
+    bool super_defines = table_equals(facts, 0, 0, "1"), exists = table_equals(facts, 0, 2, "1");
+    bool needs_super = table_equals(facts, 0, 1, "1") && (drops_triggers || pxc); /* PXC has a function */
+    bool has_super = schema_grants_have_privilege("SUPER", NULL, grants);
     static const char ours[] = "galera_lease";
     const struct {
         const char *name, *schema; /* NULL: a privilege on *.* */
@@ -70,7 +70,6 @@ int schema_work_survey(struct schema_work *w)
         return sink_result(r);
     w->parts_missing = w->parts_differ = w->needs_log_less = false;
     w->role_to_grant[0] = '\0';
-    schema_layout_choose(w);
     w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
     w->older_revision = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
     SCHEMA_FOREACH_PART (part, w->sink->server) {
@@ -86,7 +85,23 @@ int schema_work_survey(struct schema_work *w)
             w->parts_differ |= need == SCHEMA_DIFFERS;
         }
     }
+    w->migrates = schema_migration_is_needed(w);
+    w->keeps_revision = w->plan->keeps_revision && !w->parts_missing && schema_layout_ready(w) &&
+                        schema_survey_revision(&w->survey) == SCHEMA_REVISION_OLDEST;
     return 0;
+}
+
+void schema_work_deinit(struct schema_work *w)
+{
+    schema_survey_deinit(&w->survey);
+    w->silent_leases = table_free(w->silent_leases);
+}
+
+bool schema_work_is_needed(const struct schema_work *w)
+{
+    return !w->skip_schema && !w->keeps_revision &&
+           (w->parts_missing || w->parts_differ || w->older_revision || w->migrates ||
+            !schema_layout_ready(w));
 }
 
 void schema_work_announce(const struct schema_work *w, const char *what, const char *name)
@@ -97,7 +112,6 @@ void schema_work_announce(const struct schema_work *w, const char *what, const c
         return;
     snprintf(line, sizeof line, "%s%s", what, name);
     line[strcspn(line, "\n")] = '\0';
-    utf8_sanitise(line); /* it may name a user's table */
     w->plan->on_change(w->plan->context, line);
 }
 
@@ -112,10 +126,6 @@ int schema_work_check_privileges(struct schema_work *w)
 {
     _cleanup_(table_freep) struct table *grants = NULL, *facts = NULL;
 
-    if (!w->survey.known && w->plan->layout != SCHEMA_LAYOUT_NONE) {
-        strcpy(w->sink->step, "SELECT ON mysql.*");
-        return SCHEMA_NO_PRIVILEGE;
-    }
     if (!w->survey.known && w->skip_schema)
         report_skip_once(w, "not checked: this account may not read ", "the database mysql");
     bool grants_role = w->role_to_grant[0] && !w->skip_schema;
@@ -123,14 +133,14 @@ int schema_work_check_privileges(struct schema_work *w)
 
     if (r != 0)
         return r;
-    if (w->skip_schema ||
-        (!w->parts_missing && !w->parts_differ && !w->older_revision && schema_layout_ready(w)))
+    if (!schema_work_is_needed(w))
         return 0;
     grants = blocking_query_or_null(w->sink->db, "SHOW GRANTS");
     facts = blocking_query_or_null(w->sink->db, "%s", sink_dialect(w->sink)->schema->privilege_facts);
     if (!grants || !facts)
         return sink_require_reads(w->sink);
-    r = list_missing_privileges(w->sink->server, grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
+    r = list_missing_privileges(w->sink->server, grants, facts, schema_layout_has_triggers(w), w->sink->step,
+                                SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])
         return 0;
     if (w->parts_missing || schema_layout_must_change(w))
@@ -198,7 +208,7 @@ static int add_columns(struct schema_work *w, const struct schema_part *table)
 }
 
 /*
- * Replaces a view, routine or trigger. On MySQL a routine must be dropped first, and loses all its grants,
+ * Replaces a view or routine. On MySQL a routine must be dropped first, and loses all its grants,
  * including those that an administrator has added. So we read the grants before, and restore them after.
  */
 static int replace_code(struct sink *sink, const struct schema_part *part)
@@ -256,7 +266,7 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
 }
 
 /*
- * Records the new revision, without a hash, before views, routines or triggers are replaced. This matters if
+ * Records the new revision, without a hash, before views or routines are replaced. This matters if
  * init is interrupted. An older init would otherwise treat the new ones as edited, and restore its own. An
  * init of this revision sees that the hash is missing, and replaces them again.
  */
@@ -269,55 +279,15 @@ static int reserve_revision(struct schema_work *w, enum schema_file file)
     return r > 0 ? sink_run(w->sink, "the revision of what is replaced next", sql) : r;
 }
 
-static bool alters_requests(const struct schema_work *w)
-{
-    static const char table[] = "TABLE request";
-
-    SCHEMA_FOREACH_PART (part, w->sink->server)
-        if (strcmp(part->table ?: part->name, table) == 0 &&
-            schema_survey_part_state(&w->survey, part) != SCHEMA_PRESENT)
-            return schema_survey_has_object(&w->survey, table);
-    return false;
-}
-
 int schema_work_run(struct schema_work *w, enum schema_file from, enum schema_file to)
 {
-    int r = from <= SCHEMA_FILE_TABLES && alters_requests(w) ? schema_layout_link_requests(w) : 0;
+    int r = 0;
 
     for (enum schema_file file = from; r == 0 && file <= to; file++) {
         r = reserve_revision(w, file);
         SCHEMA_FOREACH_PART (part, w->sink->server)
             if (r == 0 && part->file == file)
                 r = run_part(w, part);
-    }
-    return r;
-}
-
-static void add_identifier(struct strbuf *s, const char *name)
-{
-    strbuf_add(s, "`");
-    for (; *name; name++)
-        strbuf_add(s, *name == '`' ? "%c`" : "%c", *name);
-    strbuf_add(s, "`");
-}
-
-int schema_work_grant_triggers(struct schema_work *w)
-{
-    const struct table *t = w->survey.ungranted_tables;
-    char sql[1024];
-    struct strbuf s;
-    int r = 0;
-
-    for (size_t i = 0; r == 0 && t && i < t->rows; i++) {
-        strbuf_init(&s, sql, sizeof sql);
-        strbuf_add(&s, "GRANT TRIGGER ON ");
-        add_identifier(&s, table_text(t, i, 0));
-        strbuf_add(&s, ".");
-        add_identifier(&s, table_text(t, i, 1));
-        strbuf_add(&s, " TO galera_lease_owner@localhost");
-        r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(w->sink, sql, sql);
-        if (r == 0)
-            schema_work_announce(w, "granted ", sql + strlen("GRANT "));
     }
     return r;
 }

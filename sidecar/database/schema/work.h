@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Finds and runs the schema statements that init needs. Only for apply.c and layout.c.
+ * Finds and runs the schema statements that init needs. Only for apply.c, layout.c and migration.c.
  *
- * *Code* means views, routines and triggers.
+ * *Code* means views and routines.
  */
 #include "database/schema/internal.h"
 #include "database/schema/survey.h"
@@ -20,13 +20,20 @@ struct schema_work {
     char role_to_grant[64]; /* a role to grant to another role; empty: none */
     bool skip_schema;       /* our account lacks the privileges to read the schema, or to change it */
     bool skip_reported;
-    enum schema_layout wanted_layout;
+    bool migrates;       /* the schema has what only earlier revisions have */
+    bool keeps_revision; /* it stays that of 0.7.0: see schema_plan.keeps_revision */
+
+    struct table *silent_leases; /* what the watch for leases in use has seen; NULL: it has not begun */
 
     struct schema_part_set unrecorded_code; /* installed, but not yet listed in the table schema_code */
 };
 
-/* Reads the schema, and sets the fields from `survey` to `skip_schema`, and `wanted_layout`. */
+/* Reads the schema, and sets the fields from `survey` to `keeps_revision`. */
 int schema_work_survey(struct schema_work *work);
+void schema_work_deinit(struct schema_work *work);
+
+/* Must init change the parts that all leases share? */
+bool schema_work_is_needed(const struct schema_work *work);
 
 /* Checks our account's privileges. SCHEMA_NO_PRIVILEGE, SCHEMA_NO_SUPER: it lacks a required one. */
 int schema_work_check_privileges(struct schema_work *work);
@@ -37,22 +44,26 @@ int schema_work_check_lease_privileges(struct schema_work *work, bool lease_exis
 /* Runs the needed statements of the files @from to @to. */
 int schema_work_run(struct schema_work *work, enum schema_file from, enum schema_file to);
 
-/* Grants our owner account TRIGGER on the user's tables that have our triggers, where that is missing. */
-int schema_work_grant_triggers(struct schema_work *work);
-
 /* Records the revision of the installed code. Runs last, so that interrupted work is repeated. */
 int schema_work_record_revision(struct schema_work *work);
 
 /* Tells the user of a change to an existing schema. */
 void schema_work_announce(const struct schema_work *work, const char *what, const char *name);
 
-/* layout.c. The first one sets wanted_layout, after a survey. */
-void schema_layout_choose(struct schema_work *work);
+/* layout.c */
+bool schema_layout_has_triggers(const struct schema_work *work);
 bool schema_layout_must_change(const struct schema_work *work);
 bool schema_layout_ready(const struct schema_work *work);
-int schema_layout_set(struct schema_work *work);
-/*
- * Call before DDL on the table `request`. If the lease table has triggers, each renewal locks `request`. This
- * adds a foreign key between the two, which makes Galera order that DDL and the renewals.
- */
-int schema_layout_link_requests(struct schema_work *work);
+/* DDL beside a write that runs a trigger can hang the cluster (R30). May return SCHEMA_LEASES_BUSY. */
+int schema_layout_refuse_leases_in_use(struct schema_work *work);
+/* Call before any DDL on `lease`. With these foreign keys, it would wait for each guarded transaction. */
+int schema_layout_drop_links(struct schema_work *work);
+/* Call once the tables have all columns. */
+int schema_layout_make_plain(struct schema_work *work);
+
+/* migration.c */
+bool schema_migration_is_needed(const struct schema_work *work);
+/* Only reads. May return SCHEMA_PROTECTED or SCHEMA_OLD_MEMBERS. */
+int schema_migration_refuse(struct schema_work *work);
+/* Call once no routine or view of ours uses them. */
+int schema_migration_drop_retired(struct schema_work *work);

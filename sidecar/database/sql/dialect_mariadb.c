@@ -16,7 +16,7 @@ static const struct dialect_schema schema = {
     .accounts = "SELECT CONCAT(IF(Host = '', 'ROLE ', 'USER '), User, IF(Host = '', '', CONCAT('@', Host))), "
                 "'' FROM mysql.global_priv WHERE User LIKE 'galera\\_lease\\_%'",
     .add_column = "ALTER TABLE galera_lease.%s ADD COLUMN IF NOT EXISTS %s",
-    /* Creating triggers and functions needs SUPER, even in Galera without a binary log (measured). */
+    /* DDL on triggers and functions needs SUPER, even in Galera without a binary log (measured). */
     .privilege_facts = "SELECT VERSION() < '11', (@@GLOBAL.log_bin OR @@wsrep_on) AND NOT "
                        "@@GLOBAL.log_bin_trust_function_creators, " DIALECT_LEASE_TABLE_EXISTS,
     .definer_privilege = "SET USER",

@@ -157,7 +157,8 @@ static void test_interrupted_init_is_completed(void **state)
     blocking_close(root);
 }
 
-/* A replicating server requires SUPER to create functions. Without it, init changes nothing. */
+/* A replicating server requires SUPER to drop an older release's triggers. Without it, init changes nothing.
+ */
 static void test_init_without_super_changes_nothing(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
@@ -170,7 +171,12 @@ static void test_init_without_super_changes_nothing(void **state)
     exec_expect(root, "GRANT ALL ON *.* TO dba@localhost WITH GRANT OPTION", 0);
     exec_expect(root, "REVOKE SUPER ON *.* FROM dba@localhost", 0);
     exec_expect(root, "DROP VIEW galera_lease.alarms", 0);
-    exec_expect(root, "DROP FUNCTION galera_lease.schema_objects", 0);
+    exec_expect(
+        root,
+        "CREATE TRIGGER galera_lease.lease_keeps_epoch BEFORE INSERT ON galera_lease.lease FOR EACH ROW DO 0",
+        0);
+    exec_expect(root, "UPDATE galera_lease.lease SET nonce = '', state = 'free', mark = NULL", 0);
+    exec_expect(root, "DELETE FROM galera_lease.member", 0);
     struct blocking *dba = open_as("dba", "d", false, &error);
 
     assert_non_null(dba);

@@ -214,7 +214,6 @@ FAULT(grant_on_whole_schema, add_grant("GRANT SELECT, UPDATE ON `galera\\_lease`
 FAULT(grant_on_epoch, add_grant("GRANT SELECT ON `galera_lease`.`epoch` TO `x`"))
 FAULT(grant_on_guard, add_grant("GRANT INSERT ON `galera_lease`.`guard` TO `x`"))
 FAULT(grant_on_guard_procedure, add_grant("GRANT EXECUTE ON PROCEDURE `galera_lease`.`guard` TO `x`"))
-FAULT(grant_on_writer, add_grant("GRANT SELECT, UPDATE ON `galera_lease`.`writer` TO `x`"))
 FAULT(no_grants, catalog->grant_count = 0)
 FAULT(duplicate_name, strcpy(members[0].address, "10.0.0.9"))
 FAULT(name_of_ended_member_reused, strcpy(config.member, "node3"); strcpy(members[2].address, "10.0.0.9");

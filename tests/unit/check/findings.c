@@ -150,7 +150,6 @@ static const struct {
     {CASE(grant_on_whole_schema), FINDING_WARN, "rights", "epoch and guard included", "REVOKE"},
     {CASE(grant_on_epoch), FINDING_WARN, "rights", "rights on epoch", "REVOKE"},
     {CASE(grant_on_guard), FINDING_WARN, "rights", "rights on guard", "REVOKE"},
-    {CASE(grant_on_writer), FINDING_WARN, "rights", "write to writer", "REVOKE"},
     {CASE(no_grants), FINDING_SKIP, "rights", "answered nothing", NULL},
     {CASE(duplicate_name), FINDING_FAIL, "members",
      "uses this member's name (\"10.0.0.9\", here \"10.0.0.1\")", "its own name"},
