@@ -38,6 +38,7 @@ pytest.register_assert_rewrite(
 from cluster.lab import Lab
 from cluster.mysql_lab import MySQLLab
 from cluster.service_network import ServiceNetwork
+from database import stored
 from database.installed_schema import drop_unless_current
 from members.sidecars import Group, closest_wait, open_to_all_users, wait_for
 from observers import role_coverage
@@ -172,6 +173,7 @@ def group(lab, tmp_path, request):
     replayed."""
     request.addfinalizer(lambda: replace_hung_cluster(lab, request.node))
     lab.repair()
+    stored.unload_all(lab.nodes)
     drop_unless_current(lab.nodes[0])
     lab.flush_grant_tables()
     open_to_all_users(tmp_path)
