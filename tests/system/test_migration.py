@@ -29,7 +29,7 @@ WRITES = re.compile(r"(ALTER|CREATE|DROP|GRANT|REVOKE|REPLACE|INSERT|EXECUTE|UPD
 def load(site, name):
     """A stored schema. Its sidecars' account has another password."""
     stored.load(site.node, name)
-    site.node.query("DROP USER sidecar@localhost")
+    site.node.query("DROP USER sidecar")
 
 
 def state_of(site):
