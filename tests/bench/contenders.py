@@ -56,9 +56,7 @@ class GaleraLease:
         # On a newly started server, members wait a whole ttl for a free lease. Do not measure that.
         wait_for(
             "enough server uptime",
-            lambda: all(
-                n.counter("Uptime") > 1.5 * TTL_S for n in self.lab.nodes
-            ),
+            lambda: all(n.counter("Uptime") > 1.5 * TTL_S for n in self.lab.nodes),
             3 * TTL_S,
         )
         self.group.init().start()
