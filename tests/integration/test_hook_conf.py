@@ -118,6 +118,10 @@ INVALID = {
             b'SOKET="DIR/mysqld.sock"\n',
             "CONF: line 1 seems meant for SOCKET, but does not set it",
         ),
+        "fifo_as_defaults": (
+            b'VALID[ -p "$conf.p" ] || mkfifo "$conf.p"; DEFAULTS_FILE=$conf.p\n',
+            "CONF: DEFAULTS_FILE CONF.p is a FIFO, not a file",
+        ),
         "misspelt_after_another": (
             b'DEFAULTS_FILE=/dev/null\nMYSQL_SOCK="DIR/mysqld.sock"\n',
             "CONF: line 2 seems meant for SOCKET, but does not set it",
