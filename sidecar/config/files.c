@@ -34,13 +34,11 @@ static void pem_deinit(struct pem *pem)
 /* Reads the private key in @path, or else its certificates. */
 static struct pem pem_read(const char *path, bool is_key)
 {
-    _cleanup_(freep) char *text = malloc(PEM_SIZE_MAX);
+    char *text = OPENSSL_malloc(PEM_SIZE_MAX);
     struct pem pem = {0};
     size_t length = 0;
-
-    if (!text || fsio_lacks_writer(path) || fsio_read(path, text, PEM_SIZE_MAX, &length) < 0)
-        return pem;
-    BIO *bio = BIO_new_mem_buf(text, (int)length);
+    bool is_read = text && !fsio_lacks_writer(path) && fsio_read(path, text, PEM_SIZE_MAX, &length) == 0;
+    BIO *bio = is_read ? BIO_new_mem_buf(text, (int)length) : NULL;
 
     if (bio && is_key)
         pem.key = PEM_read_bio_PrivateKey(bio, NULL, NULL, (void *)"");
@@ -50,7 +48,7 @@ static struct pem pem_read(const char *path, bool is_key)
         pem.cert = sk_X509_INFO_value(pem.blocks, i)->x509;
     BIO_free(bio);
     ERR_clear_error();
-    explicit_bzero(text, length);
+    OPENSSL_clear_free(text, length);
     return pem;
 }
 

@@ -23,7 +23,7 @@ EQUIVALENT_FORMS = {
     "blanks_at_line_ends": lambda t: t.replace("\n", "  \t\n").encode(),
     "no_break_spaces": lambda t: t.replace(" = ", "\u00a0=\u00a0").replace("\n", "\u00a0\n").encode(),
     "two_files_joined": lambda t: t.replace("\nttl", "\n\ufeffttl").encode("utf-8-sig"),
-    "odd_bytes_in_comments": lambda t: (t + '# “a”\u2003\x1b "\n/* \u200b,) 99999999999999999999 */').encode(),
+    "odd_comments": lambda t: (t + '# “a”\u2003\x1b "\n/* \u200b,) 99999999999999999999 */').encode(),
     "no_break_space_in_latin1": lambda t: t.replace(" = ", "\u00a0= ").encode("latin-1"),
     "tabs": lambda t: t.replace(" = ", "\t=\t").encode(),
     "empty_lines": lambda t: ("\n\n" + t.replace("\n", "\n\n\n")).encode(),
