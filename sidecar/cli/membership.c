@@ -1,9 +1,9 @@
 #include "cli/membership.h"
 
-#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "database/link/schema_age.h"
 #include "database/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
@@ -23,24 +23,25 @@ static int read_lease(struct blocking *db, const struct config *c, struct member
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
+    /* Only an administrator's connection gets here with such a schema. enable may add a new lease to it. */
+    bool is_old = schema_age_is_unusable(blocking_facts(db)->schema_age);
     char sql[512];
 
-    snprintf(sql, sizeof sql, HOLDER_AND_STOP_SQL, c->name);
+    snprintf(sql, sizeof sql, is_old ? LEASE_EXISTS_SQL : HOLDER_AND_STOP_SQL, c->name);
     int r = blocking_query(db, true, sql, &t, &error);
-    bool can_retire = r == BLOCKING_OK;
 
-    if (r == BLOCKING_FAILED && error.error == ER_BAD_FIELD_ERROR) {
-        snprintf(sql, sizeof sql, HOLDER_SQL(""), c->name);
-        r = blocking_query(db, true, sql, &t, &error);
-    }
     if (r == BLOCKING_FAILED && answer_table_missing(error.error))
         return CLI_OK;
     if (r != BLOCKING_OK)
         return session_print_error("cannot read the lease", r, &error);
     if (t->rows == 0)
         return CLI_OK;
+    if (is_old)
+        return output_fail(
+            CLI_FAILED,
+            "cannot read the lease %s: %s\n      do: run {init} on a host that has its configuration",
+            c->name, schema_age_describe(blocking_facts(db), error.text));
     *m = (struct membership){.exists = true,
-                             .can_retire = can_retire,
                              .held = column_is_true(t, 0),
                              .stopped = column_is_true(t, 2),
                              .retired = column_is_true(t, 3)};

@@ -3,8 +3,7 @@
 #include "cli/cli.h"
 
 struct membership {
-    bool exists;     /* the lease row; the other fields are zero without it */
-    bool can_retire; /* the schema is new enough */
+    bool exists; /* the lease row; the other fields are zero without it */
     bool held, stopped, retired;
     char holder[LEASE_NAME_MAX + 1], retired_by[LEASE_NAME_MAX + 1];
     bool has_other_members; /* another member is listed, and has not ended */

@@ -33,7 +33,7 @@ int service_refuse_other_sidecar(const struct config *config, const struct servi
 /* Waits until the sidecar has checked its name and this host. CLI_FAILED: it has exited. */
 int service_await_start(const struct config *config);
 
-/* Did the running sidecar start in a sandbox that is too old for its floating IPs? */
+/* Did the running sidecar start without the right to add its floating IPs? */
 bool service_lacks_network_rights(const struct config *config);
 
 /* The role in the status of the local sidecar; "": none answers. */

@@ -172,6 +172,9 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
     if (r != BLOCKING_UNREACHABLE)
         return r == 0 ? CLI_OK : session_print_connect_error(r, &error);
     for (size_t i = 0; i < c->endpoint_count; i++)
+        if (errors[i].error == WORKER_ERROR_OLD_SCHEMA) /* all nodes have the same schema */
+            return session_print_connect_error(BLOCKING_FAILED, &errors[i]);
+    for (size_t i = 0; i < c->endpoint_count; i++)
         session_print_connect_error(r, &errors[i]);
     return CLI_UNREACHABLE;
 }
@@ -357,8 +360,8 @@ static const char *remedy_for_verb(const struct blocking_error *e)
     if (e->error == ER_PROCACCESS_DENIED_ERROR)
         return advise(
             "use an account with the role galera_lease_operator: galera_lease_reader can only read. "
-            "If this is the sidecars' account, or has that role, the schema is from an earlier "
-            "version or incomplete: run {init} on that node");
+            "If this is the sidecars' account, or has that role, the schema is incomplete: "
+            "run {init} on that node");
     /* A verb prints this for each endpoint, and "can't connect" explains itself. */
     if (e->error == CR_CONNECTION_ERROR || e->error == CR_CONN_HOST_ERROR)
         return NULL;

@@ -13,7 +13,6 @@ void endpoints_fill_config(const struct sidecar *sc, const struct config *c, str
                                   .standalone = c->standalone,
                                   .experimental_pxc = c->experimental_pxc,
                                   .has_quick_ttl = c->timing.quick_ttl_ns != 0,
-                                  .reads_identity = c->driver == DRIVER_COMMAND,
                                   .hedge_ns = c->timing.poll_ns,
                                   .probe_idle_ns = 2 * c->timing.ttl_ns,
                                   .silence_ns = lease_timing_endpoint_timeout_ns(&c->timing)};

@@ -80,7 +80,7 @@ void failback_request_if_allowed(struct sidecar *sc, const struct client_answer 
     log_info("failback", "This member ranks above the leader, and asks for a switchover", NULL,
              "lease=%s member=%s leader=%s failures=%" PRIu64, sc->config->name, sc->config->member,
              f->holder, facts.failures);
-    client_request_failback(sc->client, facts.has_procedure);
+    client_request_failback(sc->client);
     f->since_slow_ns = 0;
 }
 

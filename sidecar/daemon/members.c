@@ -90,8 +90,6 @@ bool members_accept_list(struct sidecar *sc, const struct client_answer *a)
     }
     if (a->duplicate_address)
         snprintf(m->duplicate_address, sizeof m->duplicate_address, "%s", a->duplicate_address);
-    if (a->lacks_details)
-        members_read(sc);
     monitors_set_drift(sc, a->drift);
     return true;
 }
@@ -100,6 +98,8 @@ void members_record_sightings(struct sidecar *sc, const struct client_answer *a)
 {
     struct sightings *s = client_sightings(sc->client);
 
+    if (a->kind == CLIENT_MEMBERS)
+        sc->members.read_failed = a->outcome != LEASE_RESULT_OK;
     if (a->outcome != LEASE_RESULT_OK)
         return;
     sightings_set_timing(s, lease_timing_heartbeat_ns(&sc->config->timing),

@@ -18,7 +18,13 @@ struct members {
     uint64_t exchanged_ns;                        /* the last routine heartbeat and read */
     char duplicate_address[ROWS_ADDRESS_MAX + 1]; /* the address of another sidecar with our name (R10) */
     bool read_causally; /* another sidecar may have our name: only a causal read can tell */
+    bool read_failed;   /* the last read of the member table */
 };
+
+static inline bool members_read_has_failed(const struct members *members)
+{
+    return members->read_failed;
+}
 
 /* Sends our heartbeat, and reads the member table. Call once in each heartbeat interval. */
 void members_exchange(struct sidecar *sidecar);

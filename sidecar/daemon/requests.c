@@ -571,7 +571,7 @@ static void execute_if_current(struct sidecar *sc)
     if (!accepts_requests(sc))
         finish_request(sc, "refused: this member does not lead any more");
     else if (sc->requests.current.epoch != 0 && sc->requests.current.epoch != sc->lease.own.epoch)
-        /* A restart needs its own text: with the second one, our tools would report a too old sidecar. */
+        /* The verbs of 0.7.0 would take the second text, for a restart, as a sign of an old sidecar. */
         finish_request(sc, sc->requests.current.action == ACTION_RESTART
                                ? "refused: the controller was started again after this was asked"
                                : "refused: it was meant for another epoch");

@@ -273,10 +273,8 @@ static void on_answer(const struct client_answer *a, void *userdata)
 {
     struct sidecar *sc = userdata;
     bool ok = a->outcome == LEASE_RESULT_OK;
-    bool is_about_timers = a->kind == CLIENT_TIMERS || a->kind == CLIENT_WRITE_TIMER;
 
-    /* An older schema has no table for timers. */
-    if (a->kind != CLIENT_PROBE && !(is_about_timers && answer_absent(a->error))) {
+    if (a->kind != CLIENT_PROBE) {
         errors_report_if_failed(sc, a);
         stop_if_schema_foreign(sc, a);
     }

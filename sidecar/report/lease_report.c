@@ -145,7 +145,7 @@ static void add_withheld(const struct rows_member *m, struct lease_report *repor
                       advise("free that address, or correct floating_ip. To see the cause, on %s: {status}"),
                       m->member.name),
                "it does not add the new floating IP %s, which is in use elsewhere or does not fit its host",
-               m->detail.pending.what);
+               m->detail.withheld);
 }
 
 static void add_network_findings(const struct lease_facts *f, struct lease_report *report)
@@ -153,7 +153,7 @@ static void add_network_findings(const struct lease_facts *f, struct lease_repor
     FACTS_FOREACH_MEMBER (m, f) {
         if (!facts_member_is_alive(f, m))
             continue;
-        if (m->detail.pending.step == CONDITION_WITHHELD)
+        if (m->detail.withheld[0])
             add_withheld(m, report);
         if (m->cut_off)
             add_cut_off(f, m, report);

@@ -60,20 +60,13 @@ bool member_status_start_failed(const struct rows_member *m)
     return m->detail.start.result == START_FAILED && !m->detail.start.acknowledged;
 }
 
-static bool is_too_old_for_sync(const struct member_context *s, const struct rows_member *m)
-{
-    return s->row->syncs && (starts_with(m->sidecar, "0.1.") || starts_with(m->sidecar, "0.2."));
-}
-
 bool member_status_lacks_sync(const struct member_context *s, const struct rows_member *m)
 {
-    return is_too_old_for_sync(s, m) || (s->row->syncs && rows_member_reason(m) == ROWS_REASON_NO_SYNC);
+    return s->row->syncs && rows_member_reason(m) == ROWS_REASON_NO_SYNC;
 }
 
-const char *member_status_why_not(const struct member_context *s, const struct rows_member *m)
+const char *member_status_why_not(const struct rows_member *m)
 {
-    if (is_too_old_for_sync(s, m))
-        return "The lease syncs files, and this member's version of galera-lease cannot.";
     return m->why_not[0] ? m->why_not : "It was the leader at its last heartbeat.";
 }
 
@@ -92,9 +85,8 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
     case 'f':
         /* The member list has its own wording for a normal follower. */
         snprintf(buf, size, "%s%s%s%s%s%s",
-                 rows_member_reason(m) == ROWS_REASON_HELD && !member_status_lacks_sync(s, m)
-                     ? "Accepting heartbeats."
-                     : member_status_why_not(s, m),
+                 rows_member_reason(m) == ROWS_REASON_HELD ? "Accepting heartbeats."
+                                                           : member_status_why_not(m),
                  m->drift[0] ? " " : "", m->drift, m->differs ? " " : "", m->difference,
                  member_status_start_failed(m) ? " Its last start failed." : "");
         break;
@@ -116,12 +108,7 @@ bool member_status_can_take_over(const struct member_context *s, const struct ro
         member_status_lacks_sync(s, m) || m->differs || m->cut_off || m->member.cannot_claim ||
         member_status_start_failed(m))
         return false;
-    if (m->has_takeover)
-        return m->takeover_ms <= limit_ms;
-    if (rows_member_reason(m) == ROWS_REASON_OTHER_LEASE)
-        return true;
-    return m->member.priority > 0 &&
-           (rows_member_reason(m) == ROWS_REASON_HELD || rows_member_reason(m) == ROWS_REASON_WAITS);
+    return m->has_takeover ? m->takeover_ms <= limit_ms : rows_member_reason(m) == ROWS_REASON_OTHER_LEASE;
 }
 
 bool member_status_leader_unknown(const struct member_context *s, const struct rows_member *members,
@@ -137,7 +124,7 @@ bool member_status_leader_unknown(const struct member_context *s, const struct r
 bool member_status_blocked_by_mark(const struct member_context *s, const struct rows_member *members,
                                    size_t count)
 {
-    bool legacy_alive = false;
+    bool has_candidate = false;
 
     if (!s->row->marked || s->freshness.stale_ms > 0 || s->freshness.evidence != EVIDENCE_NONE)
         return false;
@@ -148,9 +135,9 @@ bool member_status_blocked_by_mark(const struct member_context *s, const struct 
             continue;
         if (m->member.reads_pulse && (m->member.priority > 0 || member_status_is_holder(s, m)))
             return false;
-        legacy_alive = legacy_alive || !m->member.reads_pulse;
+        has_candidate = has_candidate || !m->member.reads_pulse;
     }
-    return legacy_alive;
+    return has_candidate;
 }
 
 uint64_t member_status_epoch(const struct member_context *s, const struct rows_member *m)

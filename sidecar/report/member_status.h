@@ -31,15 +31,14 @@ bool member_status_start_failed(const struct rows_member *member);
 /* The lease syncs files, but this member's sidecar does not. So the database refuses its claims (R18). */
 bool member_status_lacks_sync(const struct member_context *member_context, const struct rows_member *member);
 
-/* Why the member does not lead, in its own words. A sidecar too old for file sync gets a fixed text. */
-const char *member_status_why_not(const struct member_context *member_context,
-                                  const struct rows_member *member);
+/* Why the member does not lead, in its own words. */
+const char *member_status_why_not(const struct rows_member *member);
 
 /* Describes the member in one sentence. */
 void member_status_comment(const struct member_context *member_context, const struct rows_member *member,
                            char *buf, size_t size);
 
-/* Could it provide the service within @limit_ms (R17, R22)? Sidecars up to 0.2.0 publish no time. */
+/* Could it provide the service within @limit_ms (R17, R22)? */
 bool member_status_can_take_over(const struct member_context *member_context,
                                  const struct rows_member *member, uint64_t limit_ms);
 
@@ -48,16 +47,17 @@ bool member_status_leader_unknown(const struct member_context *member_context,
                                   const struct rows_member *members, size_t count);
 
 /*
- * True if no member can take over from a silent holder: the lease row is marked for pulses, and all
- * candidates run a version that cannot read pulses (R15).
+ * True if no member can take over from a silent holder: the lease row is marked for pulses, and no
+ * candidate can read pulses (R15).
  */
 bool member_status_blocked_by_mark(const struct member_context *member_context,
                                    const struct rows_member *members, size_t count);
 
 #define MEMBER_STATUS_MARK_TEXT                                                                              \
-    "the lease is marked for pulses, and all candidates run an earlier version: they cannot take it"
+    "the lease is marked for pulses, and no candidate can read them, so none can take it"
 #define MEMBER_STATUS_MARK_REMEDY                                                                            \
-    "start an upgraded sidecar on any host. Or make sure that the last leader's controller is stopped, and " \
+    "run {init}: it lets them read the pulse. Or make sure that the last leader's controller is stopped, "   \
+    "and "                                                                                                   \
     "run {release --i-stopped-it} --reason TEXT"
 
 /* The epoch it acts under, or the highest it has seen. */

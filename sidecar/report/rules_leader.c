@@ -169,17 +169,14 @@ static void find_outage(const struct lease_facts *f, struct lease_report *report
         add_outage_without_start(f, report);
 }
 
-/*
- * Adds a note if the holder is starting or stopping its controller within the time limit. A stop by a sidecar
- * up to 0.3.0 gets no note: those versions do not say whether the stop has failed.
- */
+/* Adds a note if the holder is starting or stopping its controller within the time limit. */
 static void find_change_in_time(const struct lease_facts *f, struct lease_report *report)
 {
     const struct rows_member *m = facts_find_holder(f);
 
     if (!m || !facts_member_is_alive(f, m) || report_has(report, REPORT_OUTAGE))
         return;
-    bool stops = rows_member_has_role(m, "demoting") && m->detail.known && !stop_has_failed(f, m);
+    bool stops = rows_member_has_role(m, "demoting") && !stop_has_failed(f, m);
 
     if (stops || rows_member_has_role(m, "acquiring") || rows_member_has_role(m, "promoting") ||
         member_status_unproven(m))

@@ -124,7 +124,7 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
     else if (!best->has_takeover)
         report_add(report, REPORT_NO_FAILOVER, NULL, remedy,
                    "no other member could lead if %s failed. %s: %s", leader, name,
-                   member_status_why_not(&f->context, best));
+                   member_status_why_not(best));
     else if (best->takeover_ms <= limit_ms &&
              (best->differs || best->cut_off || member_status_start_failed(best)))
         report_add(report, REPORT_NO_FAILOVER, NULL, FORMAT(160, "follow the advice for %s", name),
@@ -215,10 +215,7 @@ static bool add_sync_findings(const struct lease_facts *f, const struct rows_mem
     if (member_status_lacks_sync(&f->context, m)) {
         report_add(
             report, REPORT_NOT_ELECTED_FOR_SYNC, m->member.name,
-            rows_member_reason(m) == ROWS_REASON_NO_SYNC
-                ? advise("on that host, " SYNC_SUMMARY_JOIN_REMEDY
-                         ". If it has the option, restart its sidecar")
-                : advise("on that host, upgrade galera-lease, " SYNC_SUMMARY_JOIN_REMEDY),
+            advise("on that host, " SYNC_SUMMARY_JOIN_REMEDY ". If it has the option, restart its sidecar"),
             "the lease syncs files, but its sidecar runs without the option sync: it cannot take over");
         return true;
     }
@@ -228,8 +225,7 @@ static bool add_sync_findings(const struct lease_facts *f, const struct rows_mem
         report_add(report, unfit ? REPORT_NOT_ELECTED_FOR_SYNC : REPORT_SYNC_PROBLEM, m->member.name,
                    REPORT_ATTRIBUTE(m->member.name, files->remedy), "%s%s",
                    unfit ? "it is not eligible: " : "", files->problem);
-    /* Version 0.3.0 publishes no reason code for a sync problem, so also search its text. */
-    return rows_member_reason(m) == ROWS_REASON_SYNC_BLOCKED || strstr(m->why_not, files->problem);
+    return rows_member_reason(m) == ROWS_REASON_SYNC_BLOCKED;
 }
 
 /*
@@ -248,12 +244,7 @@ static void add_eligibility_findings(const struct lease_facts *f, const struct r
     if (report_has(report, REPORT_OUTAGE) && reason == ROWS_REASON_UNSTOPPED &&
         member_status_is_holder(&f->context, m))
         return; /* the outage finding already gives this reason */
-    if (m->blocked)
-        report_add(report, REPORT_NOT_ELECTED, m->member.name,
-                   advise("upgrade it to 0.5.0 or later, and restart its sidecar. Or bring back the old "
-                          "layout: {init --lease-table triggers}"),
-                   "it is not eligible. %s", m->why_not);
-    else if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_SYNC_BLOCKED)
+    if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_SYNC_BLOCKED)
         report_add(report, REPORT_NOT_ELECTED, m->member.name,
                    local && f->local.remedy ? f->local.remedy : advise(STATUS_REMEDY),
                    "it is not eligible. %s", m->why_not);

@@ -17,9 +17,11 @@
 #define HOSTILE_HTML "</script><img src=x onerror=\"alert('ü')\">"
 
 static struct view view;
+enum { MEMBER_COLUMNS = ROWS_COLUMN_REASON_CODE + 1 };
+
 static struct view_now now;
 static struct dashboard dashboard;
-static struct table_cell member_cells[3 * 17], history_cells[60 * 10];
+static struct table_cell member_cells[3 * MEMBER_COLUMNS], history_cells[60 * 10];
 static json_t *rendered;
 static const struct view_constants site = {
     .lease = "cmon", .member = "m2", .version = "1.2.3", .redirect_template = "http://{address}:{port}/"};
@@ -33,6 +35,7 @@ static void add_row(struct table *t, const char *const *texts)
 
 static void add_member(const char *name, const char *role, const char *why_not, const char *seen_ms)
 {
+    bool is_normal = strcmp(why_not, "Another member holds the lease.") == 0;
     const char *const texts[] = {name,
                                  "00000000000000000000000000000001",
                                  "1",
@@ -49,7 +52,12 @@ static void add_member(const char *name, const char *role, const char *why_not, 
                                  "1.2.3",
                                  "2026-01-02 03:04:05.678",
                                  "1",
-                                 "-1"};
+                                 is_normal ? "100" : "-1",
+                                 "",
+                                 "",
+                                 "",
+                                 "",
+                                 is_normal ? "held" : "other"};
 
     add_row(&dashboard.members.table, texts);
 }
@@ -81,7 +89,7 @@ static int setup(void **state)
     strcpy(view.leader_address, "10.0.0.1");
     view.leader_port = 9501;
     now = (struct view_now){.clocks = view.at, .wall_s = 1767323045};
-    dashboard.members.table = (struct table){.columns = 17, .cells = member_cells};
+    dashboard.members.table = (struct table){.columns = MEMBER_COLUMNS, .cells = member_cells};
     dashboard.history.table = (struct table){.columns = 10, .cells = history_cells};
     dashboard.members.read_at_fast_ns = 998 * S;
     dashboard.history.read_at_fast_ns = 997 * S;
@@ -182,12 +190,12 @@ static void test_health_code_names_the_fault(void **state)
 static void test_follower_is_ready_only_with_nothing_to_report(void **state)
 {
     (void)state;
-    add_member("m3", "follower", LEASE_HELD_TEXT, "100");
+    add_member("m3", "follower", "Another member holds the lease.", "100");
     render();
     assert_true(json_is_false(json_object_get(entry("members", 0), "ready")));
     assert_true(json_is_true(json_object_get(entry("members", 2), "ready")));
     dashboard.members.table.rows = 2;
-    add_member("m3", "follower", ROWS_CANNOT_START_PREFIX "its unit is masked.", "100");
+    add_member("m3", "follower", "Its controller cannot start: its unit is masked.", "100");
     render();
     assert_true(json_is_false(json_object_get(entry("members", 2), "ready")));
 }

@@ -228,7 +228,7 @@ static void test_malformed_lease_row_is_rejected(void **state)
     assert_true(decode_lease(good, 8, "4000", &row) && row.pulse_ttl_ms == 4000);
     assert_false(decode_lease(good, 8, "x", &row));
     assert_true(decode_lease(good, 9, "17", &row) && row.pulse == 17);
-    assert_true(!row.stopped && !row.retired); /* an older schema */
+    assert_true(!row.stopped && !row.retired);
     assert_true(decode_lease(good, 10, "100", &row) && row.stopped && !row.retired);
     assert_true(decode_lease(good, 10, "011node2", &row) && !row.stopped && row.retired && row.reviving);
     assert_string_equal(row.retired_by, "node2");
@@ -257,10 +257,10 @@ static void test_members_and_requests_are_checked_and_sanitised(void **state)
     assert_true(m.member.drifted && m.member.heartbeat == 5 && m.port == 9501);
     assert_string_equal(m.address, "10.0.0.1?[2J");
     assert_string_equal(m.drift, "x? differs from the leader's.");
-    assert_false(m.has_ready_column || m.has_takeover);
+    assert_false(m.has_takeover);
     member[16] = "-1";
     table = make_table(cells, member, 17);
-    assert_true(rows_member_decode(&table, 0, &m) && m.has_ready_column && !m.has_takeover);
+    assert_true(rows_member_decode(&table, 0, &m) && !m.has_takeover);
     member[5] = "";
     table = make_table(cells, member, 17);
     assert_true(rows_member_decode(&table, 0, &m));
@@ -324,7 +324,7 @@ static void test_quote_escapes_and_truncates(void **state)
     strbuf_init(&s, buffer, 4);
     statement_add_quoted(&s, "abcdef", 100);
     assert_int_equal(statement_end(&s), -E2BIG);
-    assert_int_equal(statement_read_lease(buffer, sizeof(buffer), "cmon' OR '1", false, false), -EINVAL);
+    assert_int_equal(statement_read_lease(buffer, sizeof(buffer), "cmon' OR '1", false), -EINVAL);
 }
 
 static void test_next_statement_follows_only_a_certain_answer(void **state)
@@ -339,7 +339,7 @@ static void test_next_statement_follows_only_a_certain_answer(void **state)
         {WRITE_STEP_PROBE, LEASE_RESULT_REFUSED, ER_COLUMNACCESS_DENIED_ERROR, WRITE_STEP_PROBE},
         {WRITE_STEP_RENEW, LEASE_RESULT_OK, 0, WRITE_STEP_RENEW},
         {WRITE_STEP_RENEW, LEASE_RESULT_MISMATCH, 0, WRITE_STEP_CALL},
-        {WRITE_STEP_RENEW, LEASE_RESULT_REFUSED, ER_BAD_FIELD_ERROR, WRITE_STEP_UPDATE},
+        {WRITE_STEP_RENEW, LEASE_RESULT_REFUSED, ER_BAD_FIELD_ERROR, WRITE_STEP_RENEW},
         {WRITE_STEP_RENEW, LEASE_RESULT_UNKNOWN, ER_LOCK_DEADLOCK, WRITE_STEP_RENEW},
         {WRITE_STEP_CALL, LEASE_RESULT_REFUSED, ER_SP_DOES_NOT_EXIST, WRITE_STEP_UPDATE},
         {WRITE_STEP_CALL, LEASE_RESULT_REFUSED, ER_PROCACCESS_DENIED_ERROR, WRITE_STEP_UPDATE},
@@ -352,12 +352,15 @@ static void test_next_statement_follows_only_a_certain_answer(void **state)
     (void)state;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct write_plan plan = {.step = cases[i].from};
+        struct write_plan plan = {.step = cases[i].from, .kind = LEASE_WRITE_RENEW};
 
         assert_int_equal(write_plan_advance(&plan, cases[i].outcome, cases[i].error),
                          cases[i].to != cases[i].from);
         assert_int_equal(plan.step, cases[i].to);
     }
+    struct write_plan claim = {.step = WRITE_STEP_CALL, .kind = LEASE_WRITE_ACQUIRE};
+
+    assert_false(write_plan_advance(&claim, LEASE_RESULT_REFUSED, ER_SP_DOES_NOT_EXIST));
 }
 
 static void test_write_statement_needs_valid_next_version(void **state)
@@ -370,22 +373,19 @@ static void test_write_statement_needs_valid_next_version(void **state)
     ours.nonce.bytes[0] = 0xab;
     wanted.version = ours;
     assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_ACQUIRE, &free_version, &wanted,
-                                      NULL, 0) > 0);
-    assert_string_equal(
-        sql, "UPDATE galera_lease.lease SET epoch = 5, counter = 10, nonce = "
-             "x'ab000000000000000000000000000000', holder = 'n1', ttl_ms = 20000, state = 'held', target = "
-             "'', acquired_at = UTC_TIMESTAMP(3), renewed_at = UTC_TIMESTAMP(3), hold_until = NULL, "
-             "hold_reason = '' "
-             "WHERE name = 'cmon' AND "
-             "epoch = 4 AND counter = 9 AND nonce = x'00000000000000000000000000000000'");
+                                      NULL, STATEMENT_CALL) > 0);
+    /* R31: an UPDATE would fence nobody. */
+    assert_int_equal(
+        statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_ACQUIRE, &free_version, &wanted, NULL, 0),
+        -EINVAL);
     wanted.version.counter = 11;
     assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0) >
                 0);
-    assert_null(strstr(sql, "acquired_at"));
-    /* In a cluster (R3); only a raised epoch moves another row, which may replicate alone. */
-    assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL,
-                                      STATEMENT_REPLICATED) > 0);
-    assert_null(strstr(sql, "engine"));
+    assert_string_equal(
+        sql, "UPDATE galera_lease.lease SET epoch = 5, counter = 11, nonce = "
+             "x'ab000000000000000000000000000000', holder = 'n1', ttl_ms = 20000, state = 'held', target = "
+             "'', renewed_at = UTC_TIMESTAMP(3), hold_until = NULL, hold_reason = '' WHERE name = 'cmon' AND "
+             "epoch = 5 AND counter = 10 AND nonce = x'ab000000000000000000000000000000'");
     wanted.hold_ms = 600000;
     assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted,
                                       "me: it's due", 0) > 0);
@@ -396,22 +396,21 @@ static void test_write_statement_needs_valid_next_version(void **state)
                 0);
     assert_null(strstr(sql, "hold_reason"));
     wanted.hold_ms = 0;
-    assert_int_equal(
-        statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0), -EINVAL);
+    assert_int_equal(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL,
+                                           STATEMENT_CALL),
+                     -EINVAL);
     assert_int_equal(
         statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0),
         -EINVAL);
     wanted.version.epoch = 6;
     assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL,
-                                      STATEMENT_REPLICATED) > 0);
-    assert_non_null(strstr(sql, " = 'InnoDB'"));
-    assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0) >
-                0);
+                                      STATEMENT_CALL) > 0);
     assert_int_equal(
         statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0), -EINVAL);
     wanted.version.epoch = 4; /* never back */
-    assert_int_equal(
-        statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0), -EINVAL);
+    assert_int_equal(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL,
+                                           STATEMENT_CALL),
+                     -EINVAL);
     wanted.version = (struct lease_version){.epoch = 5, .counter = 11};
     wanted.state = LEASE_ROW_FREE;
     assert_true(
@@ -420,6 +419,19 @@ static void test_write_statement_needs_valid_next_version(void **state)
     assert_int_equal(
         statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0),
         -EINVAL);
+}
+
+static void test_receipts_are_pruned_only_in_the_previous_schema(void **state)
+{
+    char sql[1024];
+
+    (void)state;
+    for (enum server server = 0; server < SERVER_KINDS; server++)
+        for (enum schema_age age = 0; age <= SCHEMA_AGE_TRIGGERS; age++) {
+            assert_true(statement_prune_events(sql, sizeof sql, server, age, "cmon", 30) > 0);
+            assert_int_equal(strstr(sql, "prune_receipts") != NULL,
+                             server == SERVER_MARIADB && age == SCHEMA_AGE_PREVIOUS);
+        }
 }
 
 static void test_offer_is_read_whole_or_not_at_all(void **state)
@@ -610,6 +622,7 @@ int main(void)
         cmocka_unit_test(test_quote_escapes_and_truncates),
         cmocka_unit_test(test_next_statement_follows_only_a_certain_answer),
         cmocka_unit_test(test_write_statement_needs_valid_next_version),
+        cmocka_unit_test(test_receipts_are_pruned_only_in_the_previous_schema),
         cmocka_unit_test(test_offer_is_read_whole_or_not_at_all),
         cmocka_unit_test(test_malformed_endpoints_are_rejected),
         cmocka_unit_test(test_password_needs_a_private_text_file),

@@ -366,8 +366,6 @@ static void test_hold_ends_the_drill_in_place(void **state)
 static int set_up_forced(void **state)
 {
     set_up(state);
-    for (size_t i = 0; i < HOSTS; i++)
-        strcpy(members[i].sidecar, i == A ? "0.5.0" : "0.10.0");
     return drill_plan(&times, true, &view, &files, &drill);
 }
 
@@ -438,15 +436,12 @@ static void test_interrupt_waits_for_the_forced_stop(void **state)
     expect_end("puu", "a", "told");
 }
 
-static void test_no_kill_beside_an_old_or_lost_standby(void **state)
+static void test_no_kill_beside_a_lost_standby(void **state)
 {
     (void)state;
     members[C].pace = ROWS_PACE_STOPPED;
     assert_int_equal(drill_plan(&times, true, &view, &files, &drill), CLI_OK);
     assert_int_equal(drill_kills(&drill) + drill_moves(&drill), 0);
-    strcpy(members[B].sidecar, "0.4.0+git912");
-    assert_int_equal(drill_plan(&times, true, &view, &files, &drill), CLI_FAILED);
-    assert_non_null(strstr(drill.reason, "on b is too old"));
 }
 
 int main(void)
@@ -475,7 +470,7 @@ int main(void)
         cmocka_unit_test_setup(test_failed_fence_ends_the_kills, set_up_forced),
         cmocka_unit_test_setup(test_forced_stop_is_never_repeated, set_up_forced),
         cmocka_unit_test_setup(test_interrupt_waits_for_the_forced_stop, set_up_forced),
-        cmocka_unit_test_setup(test_no_kill_beside_an_old_or_lost_standby, set_up_forced),
+        cmocka_unit_test_setup(test_no_kill_beside_a_lost_standby, set_up_forced),
         cmocka_unit_test_setup(test_no_move_to_a_host_that_cannot_claim, set_up),
         cmocka_unit_test_setup(test_no_move_while_a_job_runs, set_up),
         cmocka_unit_test_setup(test_interrupt_waits_for_no_lease_that_stays_free, set_up),

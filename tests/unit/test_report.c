@@ -91,8 +91,6 @@ static void test_only_failed_starts_in_a_row_make_a_start_an_outage(void **state
     assert_string_equal(codes(), "leader, start-unproven");
     set_holder("demoting", ROWS_REASON_OTHER);
     assert_string_equal(codes(), "changing, no-leader");
-    holder->detail = (struct member_detail){0}; /* a sidecar of 0.3.0 may have had a good start */
-    assert_string_equal(codes(), "no-leader");
 }
 
 static void test_failed_stop_is_an_outage_after_the_bound(void **state)
@@ -199,24 +197,33 @@ static void test_tracked_unit_of_the_leader_becomes_an_outage(void **state)
 static void test_withheld_address_is_not_in_use(void **state)
 {
     struct member_detail d = {.settings[SETTING_ADDRESSES].text = "10.0.0.1/8, 10.0.0.11/8, fd00::1/64",
-                              .pending = {CONDITION_WITHHELD, "10.0.0.11, fd00::1"}};
+                              .withheld = "10.0.0.11, fd00::1"};
 
     (void)state;
     assert_true(member_detail_uses_address(&d, "10.0.0.1"));
     assert_false(member_detail_uses_address(&d, "10.0.0.11"));
     assert_false(member_detail_uses_address(&d, "fd00::1"));
     assert_false(member_detail_uses_address(&d, "10.0.0.2"));
-    strcpy(d.pending.what, "10.0.0.11, ...");
+    strcpy(d.withheld, "10.0.0.11, ...");
     assert_false(member_detail_uses_address(&d, "fd00::1"));
+}
+
+static void publish_step(struct rows_member *m, enum condition_code step)
+{
+    static struct conditions all;
+
+    all.count = 0;
+    conditions_add(&all, step, "sync", NULL);
+    conditions_encode(&all, m->detail.conditions);
+    strcpy(m->detail.withheld, step == CONDITION_WITHHELD ? "10.0.0.1" : "");
 }
 
 static void test_each_unfinished_change_names_a_command(void **state)
 {
     (void)state;
     strcpy(holder->version, "2");
-    strcpy(holder->detail.pending.what, "sync");
     for (enum condition_code step = CONDITION_WITHHELD; step < CONDITION_OTHER; step++) {
-        holder->detail.pending.step = step;
+        publish_step(holder, step);
         assert_string_equal(codes(), step == CONDITION_DECLARATION ? "leader, untracked"
                                      : step == CONDITION_WITHHELD  ? "leader, address-withheld"
                                      : step == CONDITION_PID_FILE  ? "leader, pid-file"
@@ -226,7 +233,7 @@ static void test_each_unfinished_change_names_a_command(void **state)
                                                                    : "leader, pending");
         assert_non_null(strstr(report.list[1].remedy, " --lease app"));
     }
-    holder->detail.pending.step = CONDITION_SEED;
+    publish_step(holder, CONDITION_SEED);
     strcpy(standby->version, "1");
     strcpy(holder->detail.old_program, "/usr/sbin/app");
     assert_string_equal(codes(), "leader, old-program, pending, version-differs");
@@ -235,10 +242,10 @@ static void test_each_unfinished_change_names_a_command(void **state)
 static void test_unstored_path_is_named_once(void **state)
 {
     (void)state;
-    standby->detail.pending.step = CONDITION_SEED;
+    publish_step(standby, CONDITION_SEED);
     assert_string_equal(codes(), "leader, pending");
     assert_non_null(strstr(report.list[1].remedy, "on the leader"));
-    holder->detail.pending.step = CONDITION_SEED;
+    publish_step(holder, CONDITION_SEED);
     assert_string_equal(codes(), "leader, pending");
     assert_string_equal(report.list[1].where, "m1");
 }
@@ -255,7 +262,6 @@ static void test_no_warning_hides_another(void **state)
     for (size_t i = 0; i < sizeof held / sizeof *held; i++)
         conditions_add(&all, held[i], condition_kind(held[i])->name, NULL);
     conditions_encode(&all, standby->detail.conditions);
-    standby->detail.pending.step = CONDITION_CORRECTION;
     standby->member.priority = 0;
     standby->reason = ROWS_REASON_OTHER;
     standby->has_takeover = false;

@@ -189,7 +189,6 @@ static const char *const part_names[FACTS_PARTS] = {
     [FACTS_PART_SCHEMA] = "the tables of the schema",
     [FACTS_PART_CLUSTER] = "which cluster the lease belongs to",
     [FACTS_PART_PULSE] = "the pulse table",
-    [FACTS_PART_PROTECTION] = "whether tables are protected",
     [FACTS_PART_LEASE] = "the lease",
     [FACTS_PART_MEMBERS] = "the members, or how current their rows are",
     [FACTS_PART_SUMMARY] = "the alarms, the hold, the history or the state of the files",
@@ -269,7 +268,6 @@ void check_all(const struct check_facts *facts, struct findings *f)
     check_clocks(facts, f);
     check_certificates(facts, f);
     check_schema(facts, f);
-    check_protection(facts, f);
     check_selftest(facts, f);
     check_sync(facts, &report, f);
     check_members(facts, &report, f);

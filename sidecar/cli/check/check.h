@@ -19,7 +19,6 @@ void check_times(const struct check_facts *facts, struct findings *f);
 void check_clocks(const struct check_facts *facts, struct findings *f);
 void check_certificates(const struct check_facts *facts, struct findings *f);
 void check_schema(const struct check_facts *facts, struct findings *f);
-void check_protection(const struct check_facts *facts, struct findings *f);
 void check_selftest(const struct check_facts *facts, struct findings *f);
 void check_members(const struct check_facts *facts, const struct lease_report *report, struct findings *f);
 void check_sync(const struct check_facts *facts, const struct lease_report *report, struct findings *f);

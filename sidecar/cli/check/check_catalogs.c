@@ -44,15 +44,16 @@ static void check_objects(const struct schema_inventory *r, struct findings *f)
         findings_add(f, FINDING_FAIL, "schema", NULL, advise(CHECK_INIT_REMEDY),
                      "routines or their grants are missing, even list_objects, which would name them");
     else if (!r->known)
-        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL, advise(CHECK_INIT_REMEDY),
-                     "the schema is from an earlier version of galera-lease, or parts of it are missing");
+        findings_add(
+            f, FINDING_WARN_EXIT_0, "schema", NULL, advise(CHECK_INIT_REMEDY),
+            "the schema records no revision, or the account may not read that: its parts are not checked");
     if (r->missing_count > 0)
         findings_add(f, FINDING_FAIL, "schema", NULL, advise(CHECK_INIT_REMEDY), "%u part(s) are missing: %s",
                      r->missing_count, r->missing);
     if (r->outdated_count > 0)
-        findings_add(f, r->older_revision ? FINDING_WARN_EXIT_0 : FINDING_WARN, "schema", NULL,
-                     advise(CHECK_INIT_REMEDY), "%u part(s) are from an earlier version of galera-lease: %s",
-                     r->outdated_count, r->outdated);
+        findings_add(f, FINDING_WARN, "schema", NULL, advise(CHECK_INIT_REMEDY),
+                     "%u part(s) are from an earlier version of galera-lease: %s", r->outdated_count,
+                     r->outdated);
 }
 
 /* check_unknown() reports the other failures. */

@@ -7,7 +7,6 @@
 #include "database/link/remedy.h"
 #include "database/schema/grants.h"
 #include "database/sql/action.h"
-#include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/format.h"
 #include "util/macro.h"
@@ -45,9 +44,7 @@ static const struct need {
     {"INSERT", "event", NULL},
     {"DELETE", "event", NULL},
     {"EXECUTE", "request_outcome", NULL},
-};
-
-static const struct need detail_grants[] = {
+    {"EXECUTE", "write_lease", NULL},
     {"SELECT", "member_detail", NULL},
     {"INSERT", "member_detail", NULL},
     {"UPDATE", "member_detail", NULL},
@@ -75,8 +72,6 @@ static const struct need sync_grants[] = {
     {"EXECUTE", "files_ask_restore", NULL},
     {"EXECUTE", "files_off", NULL},
 };
-
-static const struct need claim_grant = {"EXECUTE", "write_lease", NULL};
 
 static bool is_granted(const struct catalog_facts *c, const struct need *need)
 {
@@ -115,27 +110,20 @@ static bool add_if_missing(const struct catalog_facts *c, const struct need *nee
     return true;
 }
 
-/* Skips the grants on objects that an older schema lacks. Other checks report that the schema is old. */
 static size_t check_missing_grants(const struct check_facts *facts, const struct catalog_facts *c,
                                    struct findings *f)
 {
-    bool syncs = facts->config->sync.count > 0 && c->schema.revision >= SCHEMA_REVISION_FOR_SYNC;
-    bool has_timer = config_has_timer(facts->config) && c->schema.revision >= SCHEMA_REVISION_FOR_TIMERS;
+    bool syncs = facts->config->sync.count > 0;
+    bool has_timer = config_has_timer(facts->config);
     char missing[MISSING_SIZE] = "";
     size_t count = 0;
 
     for (size_t i = 0; i < ARRAY_SIZE(needed_grants); i++)
         count += add_if_missing(c, &needed_grants[i], missing);
     for (size_t i = 0; i < ACTION_COUNT; i++)
-        if (i != ACTION_RESTART || !schema_inventory_is_before(&c->schema, SCHEMA_REVISION_FOR_RESTART))
-            count += add_if_missing(c, &(struct need){"EXECUTE", action_specs[i].procedure, NULL}, missing);
-    for (size_t i = 0; c->schema.revision >= SCHEMA_REVISION_FOR_DETAILS && i < ARRAY_SIZE(detail_grants);
-         i++)
-        count += add_if_missing(c, &detail_grants[i], missing);
+        count += add_if_missing(c, &(struct need){"EXECUTE", action_specs[i].procedure, NULL}, missing);
     for (size_t i = 0; has_timer && i < ARRAY_SIZE(timer_grants); i++)
         count += add_if_missing(c, &timer_grants[i], missing);
-    if (c->schema.revision >= SCHEMA_REVISION_FOR_PLAIN && c->schema.layout != SCHEMA_LAYOUT_TRIGGERS)
-        count += add_if_missing(c, &claim_grant, missing);
     for (size_t i = 0; syncs && i < ARRAY_SIZE(sync_grants); i++)
         count += add_if_missing(c, &sync_grants[i], missing);
     if (count > 0)
@@ -164,17 +152,6 @@ static size_t check_lost_grants(const struct check_facts *facts, const struct no
         findings_add(f, FINDING_FAIL, "rights", NULL, advise(CHECK_INIT_REMEDY),
                      "it lacks grants that another node has: %s", names);
     return names[0] != '\0';
-}
-
-/* R31: warns of a missing right that only the plain lease table needs, before the operator changes to it. */
-static size_t check_grant_for_plain_layout(const struct catalog_facts *c, struct findings *f)
-{
-    if (c->schema.revision < SCHEMA_REVISION_FOR_PLAIN || c->schema.layout != SCHEMA_LAYOUT_TRIGGERS ||
-        is_granted(c, &claim_grant))
-        return 0;
-    findings_add(f, FINDING_WARN_EXIT_0, "rights", NULL, GRANT_REMEDY,
-                 "the account lacks EXECUTE on write_lease, so it could not lead on the plain lease table");
-    return 1;
 }
 
 static bool grant_writes(const char *grant)
@@ -261,8 +238,7 @@ void check_grants(const struct check_facts *facts, const struct node_facts *n, s
                      "rights do not apply");
         return;
     }
-    size_t missing = (check_missing_grants(facts, c, f) ?: check_lost_grants(facts, n, f)) +
-                     check_grant_for_plain_layout(c, f);
+    size_t missing = check_missing_grants(facts, c, f) ?: check_lost_grants(facts, n, f);
 
     if (missing + check_excess_grants(c, f) == 0)
         findings_add(f, FINDING_OK, "rights", NULL, NULL,

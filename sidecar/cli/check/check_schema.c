@@ -5,14 +5,11 @@
 
 #include "cli/check/check.h"
 #include "database/link/remedy.h"
+#include "database/link/schema_age.h"
 #include "database/schema/schema.h"
 #include "util/advice.h"
-#include "util/format.h"
 #include "util/macro.h"
 #include "util/parse.h"
-
-#define RISKS                                                                                                \
-    "Protected tables are deprecated: DDL beside their writers can hang the cluster, or lose a commit"
 
 static void check_schema_version(const struct node_facts *n, struct findings *f)
 {
@@ -28,7 +25,7 @@ static void check_schema_version(const struct node_facts *n, struct findings *f)
  */
 static size_t check_tables_exist(const struct database_facts *d, struct findings *f)
 {
-    static const char *const names[] = {"lease", "member", "request", "event", "writer", "schema_version"};
+    static const char *const names[] = {"lease", "member", "request", "event", "schema_version"};
     size_t missing = 0;
 
     if (!d->tables_read) {
@@ -49,76 +46,25 @@ static size_t check_tables_exist(const struct database_facts *d, struct findings
     return missing;
 }
 
-/*
- * Newer servers cannot parse the function file_drift of an old schema. Sidecars before 0.5.0 call it, and
- * then cannot read the member table.
- */
-static void check_schema_parses(const struct check_facts *facts, struct findings *f)
+/* R31. All nodes have the same schema, so this reports the first that shows an old one. */
+static void check_schema_age(const struct check_facts *facts, struct findings *f)
 {
-    const struct schema_inventory *r = facts->database.schema;
+    char text[WORKER_TEXT_MAX + 1];
 
-    if (!schema_inventory_is_before(r, SCHEMA_REVISION_FOR_SET_PATH))
-        return;
-    for (size_t i = 0; i < facts->node_count; i++)
-        if (facts->nodes[i].reached && version_has_set_path(facts->nodes[i].server.version)) {
-            findings_add(f, FINDING_FAIL, "schema", facts->nodes[i].endpoint, advise(CHECK_INIT_REMEDY),
-                         "MariaDB %s cannot parse the function file_drift of an earlier version of "
-                         "galera-lease: a sidecar before 0.5.0 never takes the lease through this server",
-                         facts->nodes[i].server.version);
+    FACTS_FOREACH_NODE (n, facts)
+        if (schema_age_is_unusable(n->server.schema_age)) {
+            findings_add(f, FINDING_FAIL, "schema", NULL, remedy_for(WORKER_ERROR_OLD_SCHEMA),
+                         "%s. No sidecar of this version leads", schema_age_describe(&n->server, text));
             return;
         }
-    if (r->known)
-        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL, advise("run {init} before you upgrade a server"),
-                     "MariaDB 12.3 and later cannot parse the function file_drift of this schema");
+    if (facts->database.server.schema_age == SCHEMA_AGE_PREVIOUS)
+        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL,
+                     advise("once all hosts have this version, run {init} on one of them"),
+                     "it has revision %u, that of the previous release. The lease works with it",
+                     facts->database.server.revision);
 }
 
-/* R29: warns of the views of an old schema. The lease works with them, but they break the user's backups. */
-static void check_dumps(const struct schema_inventory *r, struct findings *f)
-{
-    if (schema_inventory_is_before(r, SCHEMA_REVISION_FOR_DUMPS))
-        findings_add(f, FINDING_WARN, "schema", NULL,
-                     advise("run {init}, and make a new backup. Then check the backups since enable"),
-                     "the views of a schema before 0.5.0 break backups: a dump by an account without EXECUTE "
-                     "stops at them and lacks the later databases, and a full dump may not load into a new "
-                     "server");
-}
-
-/* R31: advises the plain lease table. That change stops the service, so the operator chooses its time. */
-static void check_layout(const struct check_facts *facts, struct findings *f)
-{
-    const char *remedy = advise("once all sidecars run 0.5.0 or later: {init --lease-table plain}. It says "
-                                "what must be stopped for that");
-    enum schema_layout layout = facts->database.schema->layout;
-
-    if (layout == SCHEMA_LAYOUT_TRIGGERS && !facts->config->standalone)
-        findings_add(f, FINDING_WARN_EXIT_0, "schema", "lease", remedy,
-                     "the table has triggers: DDL on our tables, such as mariadb-check --optimize "
-                     "--all-databases, can hang the whole cluster");
-    if (layout == SCHEMA_LAYOUT_MIXED)
-        findings_add(f, FINDING_WARN, "schema", "lease", remedy,
-                     "the table is between its two layouts: sidecars before 0.5.0 may be unable to lead, and "
-                     "DDL on our tables can hang the whole cluster");
-}
-
-/* R30.6. Sidecars avoid the crash by themselves (R30.7), but other programs do not. */
-static void check_reparse(const struct check_facts *facts, struct findings *f)
-{
-    if (facts->config->standalone ||
-        !schema_inventory_is_before(facts->database.schema, SCHEMA_REVISION_FOR_REPARSE))
-        return;
-    for (size_t i = 0; i < facts->node_count; i++)
-        if (facts->nodes[i].reached && version_crashes_in_reparse(facts->nodes[i].server.version)) {
-            findings_add(
-                f, FINDING_WARN_EXIT_0, "schema", NULL,
-                advise("run {init}. Until then, leave our database out of such jobs (mariadb-check "
-                       "--skip-database=galera_lease)"),
-                "with this older schema, DDL on our tables, such as OPTIMIZE TABLE, can crash a node "
-                "with MariaDB 11 or later, if a program calls guard() or another of our procedures");
-            return;
-        }
-}
-
-/* A missing record of the cluster is only a SKIP: an older schema has none, and the lease still works. */
+/* A missing record of the cluster is only a SKIP: the lease still works. */
 static void check_cluster_recorded(const struct check_facts *facts, struct findings *f)
 {
     if (!facts->database.cluster_recorded && !facts->config->standalone)
@@ -131,7 +77,7 @@ static void check_tables(const struct database_facts *d, size_t problems, struct
 {
     size_t good = 0;
 
-    if (!d->tables_read || !d->schema->known || d->schema->older_revision)
+    if (!d->tables_read || !d->schema->known)
         problems += check_tables_exist(d, f);
     for (size_t i = 0; i < d->table_count; i++) {
         if (strcasecmp(d->tables[i].engine, "InnoDB") != 0)
@@ -223,6 +169,7 @@ void check_schema(const struct check_facts *facts, struct findings *f)
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].reached && (!facts->nodes[i].server.galera || facts->nodes[i].server.primary))
             check_schema_version(&facts->nodes[i], f);
+    check_schema_age(facts, f);
     check_catalogs(facts, true, f);
     if (!facts->database.connected) {
         findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
@@ -230,39 +177,10 @@ void check_schema(const struct check_facts *facts, struct findings *f)
                      facts_any_node_usable(facts) ? "a second login has failed" : "no endpoint is usable");
         return;
     }
-    if (facts_know(facts, FACTS_PART_SCHEMA)) {
+    if (facts_know(facts, FACTS_PART_SCHEMA))
         check_tables(&facts->database, count_schema_findings(f), f);
-        check_schema_parses(facts, f);
-        check_dumps(facts->database.schema, f);
-        check_layout(facts, f);
-        check_reparse(facts, f);
-    }
     if (facts_know(facts, FACTS_PART_CLUSTER))
         check_cluster_recorded(facts, f);
     note_unseen_nodes(facts, f);
     check_lease(facts, f);
-}
-
-/* ---------------------------------------------------------------- protected tables */
-
-/* Warns of protected tables until an administrator has acknowledged their risks. */
-
-void check_protection(const struct check_facts *facts, struct findings *f)
-{
-    const struct protection_facts *p = &facts->database.protection;
-
-    if (!facts_know(facts, FACTS_PART_PROTECTION) || !p->has_writers)
-        return;
-    if (!p->counted)
-        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL,
-                     advise("stop all programs that write to protected tables, and then run {init}"),
-                     "this lease has writers, so it may have protected tables. " RISKS);
-    else if (p->unacked_tables > 0)
-        findings_add(f, FINDING_WARN, "schema", NULL,
-                     FORMAT(FINDING_TEXT_SIZE,
-                            "use guard() or the watchdog, and call unprotect_table. Or read PROTECTED TABLES "
-                            "in galera-lease-sql(7), and accept the risks as an administrator: "
-                            "CALL galera_lease.protection_ack('%s', 'REASON')",
-                            facts->config->name),
-                     "this lease has %" PRIu64 " protected table(s). " RISKS, p->unacked_tables);
 }

@@ -13,9 +13,8 @@
 #include "util/parse.h"
 #include "util/strbuf.h"
 
-#define MARIADB_ONLY_SETTING "slave_run_triggers_for_rbr"
-#define IDLE_MARGIN_S        3 /* a ping waits for the next tick */
-#define GUARD_FAILS          "an application's guard() fails on this node, unless its session changes that"
+#define IDLE_MARGIN_S 3 /* a ping waits for the next tick */
+#define GUARD_FAILS   "an application's guard() fails on this node, unless its session changes that"
 
 static const struct {
     const char *name, *wanted; /* a name with a dot is a provider option */
@@ -28,9 +27,6 @@ static const struct {
      "a node that is cut off keeps running, and both sides have a leader", NULL},
     {"repl.commit_order", "3", FINDING_FAIL, "commits may be seen out of order",
      "set repl.commit_order=3 in wsrep_provider_options, on every node"},
-    {MARIADB_ONLY_SETTING, "NO", FINDING_FAIL,
-     "the applier would run our triggers again, and the node would leave the cluster",
-     "SET GLOBAL slave_run_triggers_for_rbr = NO, and in the server's configuration"},
     {"innodb_flush_log_at_trx_commit", "1", FINDING_WARN,
      "commits that were acknowledged can be lost when all nodes go down at once; epochs could go back",
      "SET GLOBAL innodb_flush_log_at_trx_commit = 1, and in the server's configuration"},
@@ -63,8 +59,6 @@ static void check_setting(const struct node_facts *n, size_t i, struct findings 
 {
     char value[96] = "", remedy[FINDING_TEXT_SIZE];
 
-    if (n->server.server != SERVER_MARIADB && strcmp(wanted_settings[i].name, MARIADB_ONLY_SETTING) == 0)
-        return;
     if (strchr(wanted_settings[i].name, '.'))
         provider_get_value(n->provider_options, wanted_settings[i].name, value, sizeof value);
     else

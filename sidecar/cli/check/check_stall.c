@@ -123,18 +123,17 @@ static size_t check_members_read_pulse(const struct database_facts *d, struct fi
 
     for (size_t i = 0; i < d->member_count; i++) {
         const struct rows_member *m = &d->members[i];
-        char remedy[FACTS_REMEDY_MAX] = "upgrade galera-lease there, and restart its sidecar";
+        bool is_gone = rows_member_has_role(m, "ended") ||
+                       m->seen_ms > d->freshness.stale_ms + LEASE_REPORT_FORGET_AFTER_MS;
+        const char *remedy =
+            is_gone ? FORMAT(FACTS_REMEDY_MAX,
+                             advise("start its sidecar; if it will not come back: {forget --member %s}"),
+                             m->member.name)
+                    : advise("run {check} on that host");
 
-        if (m->member.reads_pulse)
-            continue;
-        if (strcmp(m->role, "ended") == 0 ||
-            m->seen_ms > d->freshness.stale_ms + LEASE_REPORT_FORGET_AFTER_MS)
-            snprintf(
-                remedy, sizeof remedy,
-                advise("start an upgraded sidecar there; if it will not come back: {forget --member %s}"),
-                m->member.name);
-        count += add_unprotected(f, m->member.name,
-                                 "this member's last heartbeat is from an earlier version or schema", remedy);
+        if (!m->member.reads_pulse)
+            count += add_unprotected(f, m->member.name,
+                                     "this member could not read the pulse at its last heartbeat", remedy);
     }
     return count;
 }
@@ -293,9 +292,6 @@ size_t check_stall_setup(const struct check_facts *facts, struct findings *f)
     }
     size_t count = facts->config->priority > 0 ? check_node_list(facts, f) : 0;
 
-    if (schema_inventory_is_before(d->schema, SCHEMA_REVISION_FOR_PULSES))
-        return count +
-               add_unprotected(f, NULL, "the schema is from an earlier version", advise(CHECK_INIT_REMEDY));
     if (!d->pulse_readable)
         return count + add_unprotected(f, NULL, "the pulse table of this lease is missing or unreadable",
                                        advise(CHECK_INIT_REMEDY));

@@ -41,11 +41,7 @@ static void check_this_host(const struct check_facts *facts, struct findings *f)
     const struct database_facts *d = &facts->database;
     const struct sync_facts *s = &facts->sync;
 
-    if (d->lease_found && d->files.mode == SYNC_MODE_UNKNOWN && facts_know(facts, FACTS_PART_SCHEMA) &&
-        d->schema->revision < SCHEMA_REVISION_FOR_SYNC)
-        findings_add(f, FINDING_FAIL, TOPIC, NULL, advise(CHECK_INIT_REMEDY),
-                     "the schema is too old for the option sync, so this member is not eligible");
-    else if (d->files.mode == SYNC_MODE_UNKNOWN)
+    if (d->files.mode == SYNC_MODE_UNKNOWN)
         findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the state of the stored files cannot be read");
     if (d->files.mode == SYNC_MODE_OFF)
         return;

@@ -90,19 +90,6 @@ static bool pulse_readable(struct blocking *db, const char *lease)
     return t && table_cell(t, 0, 0);
 }
 
-static void query_protection(struct blocking *db, const char *lease, struct database_facts *d)
-{
-    _cleanup_(table_freep) struct table *writers = NULL, *count = NULL;
-
-    if (blocking_dialect(db)->has_protected_tables)
-        writers = blocking_query_or_null(db, LEASE_WRITERS_SQL, lease);
-    d->protection.has_writers = writers && writers->rows > 0;
-    if (d->protection.has_writers)
-        count = blocking_query_or_null(db, UNACKED_TABLES_SQL, lease);
-    d->protection.counted = count && table_u64(count, 0, 0, &d->protection.unacked_tables);
-    finish_part(db, d, FACTS_PART_PROTECTION);
-}
-
 static void query_setup(struct blocking *db, const char *lease, struct database_facts *d)
 {
     char accepted[WORKER_CLUSTER_UUID_SIZE];
@@ -137,13 +124,10 @@ static void watch_members(struct blocking *db, const struct collect_login *l, st
 static void query_fences(struct blocking *db, const struct config *c, struct database_facts *d)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
 
     if (!config_has_own_fence(c) && !config_has_own_check(c))
         return;
     t = blocking_query_or_null(db, DRILL_UNPROVEN_FENCES_SQL, c->name, c->member, config_fence_digest(c));
-    if (!t && blocking_failed_read(db, &error) == BLOCKING_OK) /* an older schema */
-        utf8_copy(d->unproven_fences, sizeof d->unproven_fences, c->member);
     for (size_t i = 0; t && i < t->rows; i++)
         strbuf_append_item(d->unproven_fences, sizeof d->unproven_fences, table_text(t, i, 0));
 }
@@ -165,8 +149,8 @@ static void query_lease(struct blocking *db, const struct collect_login *l, stru
     watch_members(db, l, d);
     blocking_require_objects(db, true);
     blocking_read_members(db, false, lease, &d->members, &d->member_count, &error);
-    blocking_require_objects(db, false);
     query_fences(db, l->config, d);
+    blocking_require_objects(db, false);
     finish_part(db, d, FACTS_PART_MEMBERS);
     lease_facts_read(db, l->config, &d->row, &d->summary, &d->files);
     finish_part(db, d, FACTS_PART_SUMMARY);
@@ -203,7 +187,6 @@ static void query_database(struct blocking *db, const struct collect_login *l, s
     blocking_keep_sightings(db, l->config->run_dir, lease_timing_heartbeat_ns(&l->config->timing),
                             lease_timing_slowest_renew_ns(&l->config->timing));
     query_lease(db, l, d);
-    query_protection(db, l->config->name, d);
 }
 
 void collect_database(const struct collect_login *l, struct check_facts *facts)

@@ -166,7 +166,8 @@ static void probe_replication(const struct collect_login *l, struct node_facts *
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct blocking_error error = {0};
 
-    if (!n->server.galera || !n->server.primary || !n->server.synced || !n->server.writable)
+    if (!n->server.galera || !n->server.primary || !n->server.synced || !n->server.writable ||
+        schema_age_is_unusable(n->server.schema_age))
         return;
     if (open_node(l, n, true, &db, &error) == BLOCKING_OK)
         while (blocking_check_replication(db, l->limit_ns / 4, &error) == BLOCKING_FAILED &&
@@ -247,8 +248,8 @@ static void read_catalog(struct blocking *db, struct node_facts *n)
 {
     struct catalog_facts *c = &n->catalog;
 
-    c->read =
-        n->server.schema <= SCHEMA_VERSION && (!n->server.galera || (n->server.primary && n->server.synced));
+    c->read = n->server.schema <= SCHEMA_VERSION && !schema_age_is_unusable(n->server.schema_age) &&
+              (!n->server.galera || (n->server.primary && n->server.synced));
     if (!c->read || n->server.schema == WORKER_SCHEMA_NONE)
         return;
     read_grants(db, c);
@@ -316,7 +317,7 @@ static void probe_node(void *userdata)
     struct component_view second = query_view(db);
 
     n->view = merge_views(&first, &second);
-    if (n->server.primary)
+    if (n->server.primary && !schema_age_is_unusable(n->server.schema_age))
         read_stall_facts(db, p->login->config, n);
     if (blocking_take_failed_read(db, &error) != BLOCKING_OK && (n->server.primary || !error.non_primary))
         keep_first_failure(&n->unknown, &error);

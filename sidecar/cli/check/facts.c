@@ -20,8 +20,8 @@ bool facts_node_value_is(const struct node_facts *n, const char *name, const cha
 
 bool facts_node_usable(const struct check_facts *facts, const struct node_facts *n)
 {
-    if (!n->reached || n->server.schema != SCHEMA_VERSION || !n->server.writable ||
-        n->unusable_error == WORKER_ERROR_OTHER_CLUSTER)
+    if (!n->reached || n->server.schema != SCHEMA_VERSION || schema_age_is_unusable(n->server.schema_age) ||
+        !n->server.writable || n->unusable_error == WORKER_ERROR_OTHER_CLUSTER)
         return false;
     if (!n->server.galera)
         return facts->config->standalone;

@@ -43,7 +43,6 @@ enum facts_part {
     FACTS_PART_SCHEMA,
     FACTS_PART_CLUSTER,
     FACTS_PART_PULSE,
-    FACTS_PART_PROTECTION,
     FACTS_PART_LEASE,
     FACTS_PART_MEMBERS,
     FACTS_PART_SUMMARY,
@@ -118,12 +117,6 @@ struct node_facts {
     char unusable_reason[FACTS_TEXT_MAX];
 };
 
-struct protection_facts {
-    bool has_writers;
-    bool counted; /* false: the schema is too old for that */
-    uint64_t unacked_tables;
-};
-
 /* Read through one usable endpoint: the first whose rows are current, if there is one. */
 struct database_facts {
     bool connected;
@@ -131,7 +124,6 @@ struct database_facts {
     struct worker_facts server;
     struct read_failure unknown[FACTS_PARTS];
     struct selftest_record selftest;
-    struct protection_facts protection;
     bool lease_found;
     unsigned lease_error; /* error of the lease query; 0: none */
     char lease_error_text[FACTS_TEXT_MAX];
@@ -280,7 +272,7 @@ bool facts_node_value_is(const struct node_facts *node, const char *name, const 
 
 /*
  * Can a sidecar use the node? It must be reached, Primary, synced and writable, accept statements, and have a
- * known schema.
+ * usable schema.
  */
 bool facts_node_usable(const struct check_facts *facts, const struct node_facts *node);
 

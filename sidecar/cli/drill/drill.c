@@ -191,14 +191,6 @@ static int verify_sync(struct drill *d, const struct drill_view *v, const struct
 }
 
 /*
- * Can we compare this member's controller version? A sidecar before 0.4.0 does not read it from the package.
- */
-static bool knows_version(const struct rows_member *m)
-{
-    return m->version[0] || m->detail.known;
-}
-
-/*
  * Adds a standby to the plan. One that is known to be unfit fails at once: a move would only cause an outage.
  */
 static int plan_standby(struct drill *d, const struct drill_view *v, const struct rows_member *m)
@@ -213,8 +205,7 @@ static int plan_standby(struct drill *d, const struct drill_view *v, const struc
     if (reason == ROWS_REASON_NEVER_LEADS) {
         h->result = DRILL_SKIPPED;
         utf8_copy(h->reason, sizeof h->reason, m->why_not);
-    } else if (!is_silent(d, v, m) && knows_version(m) && knows_version(leader) &&
-               strcmp(m->version, leader->version) != 0) {
+    } else if (!is_silent(d, v, m) && strcmp(m->version, leader->version) != 0) {
         return refuse(d, CLI_FAILED,
                       TEXT("the controller's versions differ: \"%s\" on %s, and \"%s\" on %s. The older one "
                            "may not read what the newer one writes. Finish the upgrade first",
@@ -225,18 +216,6 @@ static int plan_standby(struct drill *d, const struct drill_view *v, const struc
     } else if (m->differs != 0) {
         fail_host(d, h, SOURCE_DRILL, m->difference);
     }
-    return CLI_OK;
-}
-
-/* R33: refuses sidecars before 0.5.0. They would mistake the forced stop for a graceful restart. */
-static int verify_sidecars(struct drill *d, const struct drill_view *v)
-{
-    for (const struct rows_member *m = v->members; m < v->members + v->count; m++)
-        if (strverscmp(m->sidecar, "0.5") < 0 && rows_member_reason(m) != ROWS_REASON_NEVER_LEADS)
-            return refuse(d, CLI_FAILED,
-                          TEXT("the sidecar on %s is too old for --force-stop. Upgrade it to 0.5.0 or later, "
-                               "and restart it",
-                               m->member.name));
     return CLI_OK;
 }
 
@@ -253,8 +232,6 @@ int drill_plan(const struct drill_times *times, bool force_stop, const struct dr
 
     if (r == CLI_OK)
         r = verify_sync(d, v, files);
-    if (r == CLI_OK && force_stop)
-        r = verify_sidecars(d, v);
     for (size_t i = 0; r == CLI_OK && i < v->count; i++)
         if (strcmp(v->members[i].member.name, v->row->holder) != 0)
             r = plan_standby(d, v, &v->members[i]);

@@ -70,21 +70,6 @@ int files_print_problem(enum sync_result result, const struct problem *p, const 
     return result == SYNC_RETRY ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
-int files_require_schema(struct blocking *db)
-{
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error = {0};
-    int r = blocking_query(db, false, SYNC_READABLE_SQL, &t, &error);
-
-    if (r == BLOCKING_OK)
-        return CLI_OK;
-    if (!answer_table_missing(error.error) && error.error != ER_TABLEACCESS_DENIED_ERROR)
-        return session_print_error("cannot read the files", r, &error);
-    return output_fail(CLI_FAILED, "the schema is too old for file sync, or this account may not read the "
-                                   "view galera_lease.files. " UNCHANGED "\n"
-                                   "      do: {init} upgrades the schema");
-}
-
 static int connect_store(struct files *f)
 {
     struct cli_options options = *f->options;
@@ -95,9 +80,7 @@ static int connect_store(struct files *f)
     if (f->store.db)
         return CLI_OK;
     options.bulk = true;
-    int r = session_open(&options, f->config, true, &f->store.db);
-
-    return r == CLI_OK ? files_require_schema(f->store.db) : r;
+    return session_open(&options, f->config, true, &f->store.db);
 }
 
 int files_read_through(struct files *f, struct blocking *db)
@@ -350,44 +333,6 @@ int files_verify_overlaps(const struct config *c, struct blocking *db)
     int r = verify_other_leases(c);
 
     return r == CLI_OK ? verify_data_directory(c, db) : r;
-}
-
-static bool is_older(const char *version, unsigned first_minor)
-{
-    unsigned major = 0, minor = 0;
-
-    return sscanf(version, "%3u.%3u", &major, &minor) != 2 || (major == 0 && minor < first_minor);
-}
-
-/* Each member needs version 0.@first_minor to do @what. */
-static int verify_versions(const struct config *c, struct blocking *db, bool sidecar_runs,
-                           unsigned first_minor, const char *what)
-{
-    _cleanup_(freep) struct rows_member *members = NULL;
-    size_t count = 0;
-    int r = session_read_members(db, true, c->name, &members, &count);
-
-    for (size_t i = 0; r == CLI_OK && i < count; i++) {
-        const struct rows_member *m = &members[i];
-
-        if (is_older(m->sidecar, first_minor) && (sidecar_runs || strcmp(m->member.name, c->member) != 0))
-            r = output_fail(CLI_FAILED,
-                            "the sidecar of %s has version %s, which cannot %s. " UNCHANGED "\n"
-                            "      do: upgrade galera-lease there, and restart its sidecar. If that member "
-                            "is gone: {forget --member %s}",
-                            m->member.name, m->sidecar, what, m->member.name);
-    }
-    return r;
-}
-
-int files_verify_versions(const struct config *c, struct blocking *db, bool sidecar_runs)
-{
-    return verify_versions(c, db, sidecar_runs, 3, "sync files");
-}
-
-int files_verify_partial_restore(const struct config *c, struct blocking *db)
-{
-    return verify_versions(c, db, true, 4, "restore with --path, only a whole snapshot");
 }
 
 /* ---------------------------------------------------------------- access on other hosts */

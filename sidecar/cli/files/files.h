@@ -35,9 +35,6 @@ struct files {
 void files_init(struct files *files, const struct cli_options *options, const struct config *config);
 void files_deinit(struct files *files);
 
-/* Refuses a schema from before file sync. */
-int files_require_schema(struct blocking *db);
-
 /* Reads the head causally. Connects first, if that is needed. */
 int files_read(struct files *files);
 
@@ -91,12 +88,6 @@ const char *files_find_overlap(const struct config *config, const char *path);
 
 /* Refuses paths that another lease syncs, or that hold the database. */
 int files_verify_overlaps(const struct config *config, struct blocking *db);
-
-/* Refuses while a listed member cannot sync files. This member counts only if @sidecar_runs. */
-int files_verify_versions(const struct config *config, struct blocking *db, bool sidecar_runs);
-
-/* Refuses while a listed member would ignore a partial restore. */
-int files_verify_partial_restore(const struct config *config, struct blocking *db);
 
 /* For long work: prints at most a line a second on stderr. @what is a text. */
 void files_show_progress(void *what, uint64_t done_bytes, uint64_t total_bytes);

@@ -249,7 +249,7 @@ int files_paths_select(struct files_job *job, struct manifest *older, struct syn
 {
     struct files *f = &job->files;
     struct problem problem;
-    int r = files_verify_partial_restore(f->config, f->store.db) ?: files_load_head(f);
+    int r = files_load_head(f);
 
     if (r == CLI_OK && f->head.path_count == 0)
         return output_fail(

@@ -106,7 +106,7 @@ static int read_cost(struct blocking *db, const struct config *c, const struct l
     return session_require_reads(db, "cannot read the files");
 }
 
-/* Sets the field "started" of each snapshot. A schema before 0.4.0 lacks the table, so all get false. */
+/* Sets the field "started" of each snapshot. */
 static int flag_started(struct blocking *db, const char *lease, json_t *snapshots)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, SYNC_SHOW_STARTED_SQL, lease);
@@ -129,8 +129,6 @@ static int read_views(const struct files *f, json_t *overview, struct lease_row 
     json_auto_t *heads = json_array(), *snapshots = json_array(), *members = json_array();
     int r = session_open_and_read_lease(f->options, f->config, false, true, &db, ret_row);
 
-    if (r == CLI_OK)
-        r = files_require_schema(db);
     if (r == CLI_OK)
         r = read_rows(db, head_columns, FORMAT(512, SYNC_SHOW_HEAD_SQL, lease), heads);
     if (r == CLI_OK)

@@ -23,7 +23,8 @@ static int verify_schema_and_lease(const struct cli_options *o, struct blocking 
     bool found = false;
 
     schema_inventory_read(db, &schema);
-    bool current = schema.known && !schema.older_revision && schema.missing_count == 0;
+    bool current =
+        schema.known && !schema_age_is_unusable(blocking_facts(db)->schema_age) && schema.missing_count == 0;
 
     if (current)
         blocking_read_lease(db, true, lease, &row, &found, &error);
@@ -37,8 +38,9 @@ static int verify_schema_and_lease(const struct cli_options *o, struct blocking 
             "changed. If the lease has another name there, give it with --lease",
             lease);
     else
-        output_error("the schema is incomplete or older than this program, and the sidecars' account may not "
-                     "change it. Nothing was changed");
+        output_error(
+            "the schema is incomplete or too old for this program, and the sidecars' account may not "
+            "change it. Nothing was changed");
     admin_advise_dba(o);
     return CLI_FAILED;
 }

@@ -347,7 +347,7 @@ static int verify_paths(struct enable_sync *s)
     return CLI_OK;
 }
 
-static int verify_seed(struct enable_sync *s, struct blocking *db)
+static int verify_seed(struct enable_sync *s)
 {
     if (membership_other_holds(s->lease, s->config))
         return output_fail(CLI_FAILED,
@@ -355,9 +355,7 @@ static int verify_seed(struct enable_sync *s, struct blocking *db)
                            "      do: run this on %s. Then copy its configuration here, and run: "
                            "galera-lease enable --lease %s",
                            s->lease->holder, s->lease->holder, s->config->name);
-    int r = files_require_whole(&s->files);
-
-    return r == CLI_OK && s->lease->exists ? files_verify_versions(s->config, db, s->service->running) : r;
+    return files_require_whole(&s->files);
 }
 
 /*
@@ -394,19 +392,6 @@ static int verify_adoption(struct enable_sync *s)
 }
 
 /* ------------------------------------------------------------------ deciding */
-
-static int read_stored(struct enable_sync *s, struct blocking *db)
-{
-    struct schema_inventory schema;
-
-    schema_inventory_read(db, &schema);
-    int r = session_require_reads(db, "cannot tell whether files are stored, so nothing was changed");
-
-    if (r != CLI_OK)
-        return r;
-    s->needs_init = !schema.known || schema.revision < SCHEMA_REVISION_FOR_SYNC;
-    return s->needs_init || !s->lease->exists ? CLI_OK : files_read_through(&s->files, db);
-}
 
 static int decide_seed(struct enable_sync *s)
 {
@@ -447,12 +432,12 @@ int enable_sync_verify(struct enable_sync *s, struct blocking *db, bool adopts)
 
     if (r == CLI_OK && !files_is_forbidden(s->files.settings.directory, X_OK)) /* a dry run needs no root */
         r = files_load_seed(c, &s->seed, UNCHANGED);
-    if (r == CLI_OK)
-        r = read_stored(s, db);
+    if (r == CLI_OK && s->lease->exists)
+        r = files_read_through(&s->files, db);
     if (r == CLI_OK)
         r = decide_seed(s);
     if (r == CLI_OK && s->seeds)
-        r = verify_seed(s, db);
+        r = verify_seed(s);
     if (r == CLI_OK)
         r = verify_mounts(s);
     if (r == CLI_OK)

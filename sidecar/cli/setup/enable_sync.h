@@ -21,7 +21,7 @@ struct enable_sync {
 
     struct files files;
     struct sync_seed seed; /* before this run */
-    bool needs_init, needs_key, was_seeded;
+    bool needs_key, was_seeded;
     bool seeds; /* this host's files are to be stored */
 
     struct disk_mount mounts[SYNC_PATHS_MAX]; /* those that have changed */

@@ -62,9 +62,6 @@ static int raise_epoch(struct blocking *db, const char *lease, uint64_t epoch)
     struct blocking_error error = {0};
     int r = write_epoch(db, FORMAT(256, RAISE_EPOCH_SQL, lease, epoch), &error);
 
-    /* An old schema lacks the procedure, and we may not upgrade it. Use the older statement. */
-    if (r == BLOCKING_FAILED && error.error == ER_SP_DOES_NOT_EXIST)
-        r = write_epoch(db, FORMAT(256, RAISE_EPOCH_OLD_SQL, epoch, lease, epoch), &error);
     if (r == BLOCKING_OK)
         return CLI_OK;
     return session_print_error("cannot raise the epoch. Run init --restored before you start a sidecar", r,

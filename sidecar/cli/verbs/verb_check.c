@@ -37,20 +37,18 @@ static int exit_code(const struct findings *f, bool unreadable_password)
 
 /* ---- output ---- */
 
-/* The JSON keeps the older words "well" and "not looked at", because programs may compare its summary. */
-static void format_counts(const struct findings *f, bool json, char *buf, size_t size)
+static void format_counts(const struct findings *f, char *buf, size_t size)
 {
-    snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->level_counts[FINDING_FAIL],
+    snprintf(buf, size, "%zu failed, %zu warning(s), %zu passed, %zu skipped", f->level_counts[FINDING_FAIL],
              f->level_counts[FINDING_WARN] + f->level_counts[FINDING_WARN_EXIT_0],
-             f->level_counts[FINDING_OK] + f->level_counts[FINDING_NOTE], json ? "well" : "passed",
-             f->level_counts[FINDING_SKIP], json ? "not looked at" : "skipped");
+             f->level_counts[FINDING_OK] + f->level_counts[FINDING_NOTE], f->level_counts[FINDING_SKIP]);
 }
 
-static void format_summary(const struct findings *f, bool json, char *buf, size_t size)
+static void format_summary(const struct findings *f, char *buf, size_t size)
 {
     const struct finding *worst = findings_first_worst(f);
 
-    format_counts(f, json, buf, size);
+    format_counts(f, buf, size);
     if (worst)
         strbuf_append_or_cut(buf, size, ": %s%s%s: %s", worst->topic, worst->where[0] ? " " : "",
                              worst->where, worst->text);
@@ -68,7 +66,7 @@ static void print_text(const char *lease, const struct findings *f, int code)
 {
     char text[FINDING_TEXT_SIZE + FINDING_WHERE_SIZE];
 
-    format_summary(f, false, text, sizeof text);
+    format_summary(f, text, sizeof text);
     /* Monitoring systems read the text after '|' as performance data. */
     for (char *block = text; (block = strchr(block, '|'));)
         *block = '/';
@@ -105,7 +103,7 @@ static void print_for_terminal(const char *lease, const struct findings *f, int 
 {
     char counts[128];
 
-    format_counts(f, false, counts, sizeof counts);
+    format_counts(f, counts, sizeof counts);
     printf("LEASE %s - %s: %s\n", check_exit_name(code), lease, counts);
     for (int level = FINDING_FAIL; level >= (with_passed ? FINDING_OK : FINDING_SKIP); level--)
         for (size_t i = 0; i < f->count; i++)
@@ -128,7 +126,7 @@ static int print_json(const char *lease, const struct findings *f, int code)
     json_t *list = json_array();
     char text[FINDING_TEXT_SIZE + FINDING_WHERE_SIZE];
 
-    format_summary(f, true, text, sizeof text);
+    format_summary(f, text, sizeof text);
     for (size_t i = 0; i < f->count; i++)
         json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?}", "level",
                                               json_level(f->list[i].level), "topic", f->list[i].topic,

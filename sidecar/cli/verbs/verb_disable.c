@@ -8,7 +8,6 @@
 #include "cli/files/files.h"
 #include "cli/inspect/local_status.h"
 #include "cli/service.h"
-#include "cli/setup/admin.h"
 #include "cli/setup/departure.h"
 #include "cli/setup/floating_ip_setup.h"
 #include "cli/setup/plan.h"
@@ -17,15 +16,13 @@
 #include "cli/setup/units.h"
 #include "cli/terminal.h"
 #include "controller/unit.h"
-#include "database/schema/schema.h"
 #include "lease/state/state.h"
 #include "optional/address/owned.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 #include "util/wordlist.h"
 
-#define PLAN_AGAIN        (-1) /* a step has found that the state has changed */
-#define SCHEMA_TIMEOUT_NS (60 * LEASE_NS_PER_S)
+#define PLAN_AGAIN (-1) /* a step has found that the state has changed */
 
 struct disable {
     const struct cli_options *options;
@@ -120,28 +117,6 @@ static int read_state_and_decide(struct disable *d)
     return r == CLI_OK && look_again ? decide(d, &look_again) : r;
 }
 
-/* Upgrades the schema, so that the lease can be retired. Unlike init, it changes no account. */
-static int upgrade_schema(void *context)
-{
-    const struct disable *d = context;
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    const struct schema_plan plan = {.standalone = d->config.standalone};
-    struct blocking_error error = {0};
-    char step[SCHEMA_STEP_SIZE] = "";
-    int r = admin_open(d->options, &d->config, &db);
-
-    if (r == CLI_OK) {
-        blocking_set_timeout(db, SCHEMA_TIMEOUT_NS);
-        if (schema_apply(db, &plan, step, &error) == SCHEMA_OK)
-            return CLI_OK;
-    }
-    output_error(
-        "this is the last member, but the schema is too old to retire the lease, and cannot be upgraded%s%s\n"
-        "      do: disable again, with an administrator's --user and --password-file",
-        error.text[0] ? ": " : "", error.text);
-    return r == CLI_OK ? CLI_FAILED : r;
-}
-
 static int retire_lease(void *context)
 {
     struct disable *d = context;
@@ -181,8 +156,8 @@ static int replan_if_last(void *context)
 }
 
 /*
- * Plans again if the units have stopped with the sidecar, so that the new plan starts them. A sidecar of an
- * earlier version stops them as it ends, and so may the user's own demote hook.
+ * Plans again if the units have stopped with the sidecar, so that the new plan starts them. The user's own
+ * demote hook may stop them.
  */
 static int replan_if_stopped(void *context)
 {
@@ -283,10 +258,6 @@ static void plan_leave_as_last(struct plan *plan, struct disable *d)
 {
     const struct membership *lease = &d->facts.lease;
 
-    if (d->facts.db_answered && !lease->can_retire) {
-        plan_call(plan, upgrade_schema, d, "upgrade the schema");
-        plan_set_progress(plan, "upgrading the schema");
-    }
     if (lease->retired)
         plan_call_quietly(plan, retire_lease, d); /* undoes an enable that did not finish */
     else if (d->facts.db_answered)
@@ -463,21 +434,6 @@ static void warn_of_forced_stop(const struct config *c)
         output_error("warning: the controller was stopped by force: %s", status.forced_stop);
 }
 
-/*
- * Tests --socket, --user and --password-file, if they are given. Only the upgrade of an old schema needs that
- * login, but wrong values are always refused.
- */
-static int verify_admin_login(const struct cli_options *o, const struct config *c)
-{
-    _cleanup_(blocking_closep) struct blocking *db = NULL;
-    int r = o->socket || o->user || o->password_file ? admin_open(o, c, &db) : CLI_OK;
-
-    if (r == CLI_OK || (r != CLI_USAGE && session_open(o, c, false, &db) != CLI_OK))
-        return CLI_OK; /* without a database they cannot be checked */
-    output_error("nothing was changed. Correct --socket, --user and --password-file, or leave them out");
-    return r;
-}
-
 static int retire_before_start(void *context)
 {
     const struct disable *d = context;
@@ -524,8 +480,6 @@ static int disable(const struct cli_options *o, json_t *lines, const struct conf
     d = (struct disable){.options = o};
     int r = service_load_config(o, false, &d.config);
 
-    if (r == CLI_OK)
-        r = verify_admin_login(o, &d.config);
     if (r == CLI_OK && o->start_as_before)
         return leave_and_start_as_before(&d, lines);
     /* The loop is finite: the sidecar stops only once, and a refused retirement is not tried again. */

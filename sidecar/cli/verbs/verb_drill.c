@@ -96,7 +96,7 @@ static int read_running_job(struct job *j)
             : BLOCKING_OK;
 
     strcpy(j->view.job, timer_find_running(timers, j->row.version.epoch, &timer) ? timer.job : "");
-    return r != BLOCKING_OK && answer_absent(j->error.error) ? BLOCKING_OK : r;
+    return r;
 }
 
 /* Reads all but the row. Returns enum blocking_result, or -errno. */
@@ -135,12 +135,6 @@ static int plan(struct job *j, struct drill *ret)
         r = session_require_fresh(j->db, &j->config, NOTHING_MOVED);
     if (r != CLI_OK)
         return r;
-    /* Go on if the revision is unknown: with a schema that is too old, our queries will fail anyway. */
-    if (!blocking_facts(j->db)->revision_unknown &&
-        blocking_facts(j->db)->revision <
-            (j->options.force_stop ? SCHEMA_REVISION_FOR_FENCES : SCHEMA_REVISION_FOR_DRILL))
-        return output_verb_fail(CLI_FAILED, "drill",
-                                "the schema is too old. Run {init} first. " NOTHING_MOVED);
     blocking_set_timeout(j->db, j->times.ttl_ns + QUERY_LIMIT_NS);
     freshness_watch(j->db, lease, j->times.ttl_ns);
     sync_summary_read(j->db, lease, &files);

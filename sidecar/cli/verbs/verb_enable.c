@@ -340,7 +340,7 @@ static int read_and_verify_lease(struct enable *e, struct plan *plan)
     if (r == CLI_OK)
         r = enable_sync_verify(&e->sync, db, will_adopt(e));
     /* A plan with changes has init already. */
-    if (r == CLI_OK && (e->sync.needs_init || lacks_offers(e, db)) && !plan_has_changes(plan)) {
+    if (r == CLI_OK && lacks_offers(e, db) && !plan_has_changes(plan)) {
         plan_init_schema(plan, run_init, &e->options);
         r = verb_init_preview(&e->options, &e->config, NULL);
     }

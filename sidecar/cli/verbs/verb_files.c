@@ -170,8 +170,6 @@ static int verify_seed(struct files *f, struct membership *ret_lease, bool sidec
     if (r == CLI_OK)
         r = files_verify_overlaps(c, f->store.db);
     if (r == CLI_OK)
-        r = files_verify_versions(c, f->store.db, sidecar_runs);
-    if (r == CLI_OK)
         r = files_print_problem(files_scan(f, false, DISK_ANY_MOUNT, &scan, &problem), &problem, UNCHANGED);
     if (r == CLI_OK)
         r = session_require_readable_files("nothing was changed");
@@ -243,11 +241,11 @@ static int seed(struct files_job *job)
 static int require_sync(const struct files *f, struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    int r = files_require_schema(db);
 
-    if (r != CLI_OK || f->config->sync.count > 0)
-        return r;
-    r = session_query(db, "cannot read the files", &t, SYNC_EVER_SYNCED_SQL, f->config->name);
+    if (f->config->sync.count > 0)
+        return CLI_OK;
+    int r = session_query(db, "cannot read the files", &t, SYNC_EVER_SYNCED_SQL, f->config->name);
+
     if (r != CLI_OK || t->rows > 0)
         return r;
     return output_fail(CLI_NO_LEADER,

@@ -75,10 +75,6 @@ static int print_handovers(const struct cli_options *o, struct blocking *db, con
     const char *since = o->since_ns ? FORMAT(128, HANDOVERS_SINCE_SQL, o->since_ns / LEASE_NS_PER_S) : "";
     int r = blocking_query(db, false, FORMAT(1024, HANDOVERS_SQL, lease, since, limit + 1), &t, &error);
 
-    if (r != BLOCKING_OK && answer_absent(error.error))
-        return output_fail(CLI_FAILED,
-                           "cannot read the view handovers, which came with 0.4.0: %s\n      do: {init}",
-                           error.text);
     if (r != BLOCKING_OK)
         return session_print_error("cannot read the changes of leader", r, &error);
     size_t rows = min_u64(t->rows, (size_t)limit);

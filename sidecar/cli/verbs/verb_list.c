@@ -18,7 +18,6 @@ static int print_list(const struct cli_options *o, const struct config *config)
     _cleanup_(table_freep) struct table *alarms = NULL;
     int r = lease_rows_read(o, config, &rows);
 
-    /* This query avoids the SQL view `alarms`: in an older schema that is slow with a long history. */
     if (r == CLI_OK)
         r = session_query(rows.db, "cannot read the alarms", &alarms, OPEN_ALARMS_SQL, config->name,
                           LISTING_ALARMS_MAX + 1);

@@ -69,7 +69,7 @@ static int ask_sidecar(const struct config *c)
     if (r == -ENOENT && needs_file)
         return output_fail(CLI_FAILED,
                            "it is unknown whether this member leads: %s is missing\n"
-                           "      do: restart a sidecar that is older than 0.5.0. Else see its log",
+                           "      do: see the sidecar's log",
                            path);
     struct view_now now = {.clocks = times.at};
 

@@ -289,25 +289,6 @@ static int verify_files_stored(const struct block_job *job, bool was_held)
         owner, why[0] ? ": " : "", why, owner);
 }
 
-/*
- * Warns of sidecars of an earlier version. While the lease is stopped they keep repeating their rejected
- * claim, and that interrupts their search for a rogue controller (R13).
- */
-static void warn_about_legacy_members(const struct block_job *job)
-{
-    const struct listing listing = lease_rows_listing(&job->latest, job->config);
-
-    for (size_t i = 0; i < listing.count; i++) {
-        const struct rows_member *m = &listing.members[i];
-
-        if (m->has_pulse_column && !m->member.reads_pulse && listing_state_char(&listing, m) != '-')
-            fprintf(stderr,
-                    "galera-lease stop: %s runs an earlier version. It starts no controller, but may not "
-                    "stop one that a package or a person starts there: upgrade it\n",
-                    m->member.name);
-    }
-}
-
 int verb_stop(const struct cli_options *o)
 {
     static struct config config;
@@ -332,7 +313,6 @@ int verb_stop(const struct cli_options *o)
     bool was_held = job.latest.row.state != LEASE_ROW_FREE;
 
     read_first_state(&job);
-    warn_about_legacy_members(&job);
     if (o->wait || !job.latest_valid || job.latest.row.retired)
         r = verify_stopped(&job, !o->wait || await_release(&job));
     bool done =

@@ -71,13 +71,7 @@ static bool is_in_use(const struct sidecar *sc, const struct address *a)
     for (size_t i = 0; i < sc->lease.peer_count; i++) {
         const struct rows_member *m = other_member(sc, i);
 
-        /*
-         * A leader older than version 0.5.0 also lists addresses in its row that it has not added. So ignore
-         * such a member while the checks of a reload have rejected our option floating_ip.
-         */
-        if (!m || (wordlist_has(sc->refusal.options, "floating_ip") && strverscmp(m->sidecar, "0.5") < 0))
-            continue;
-        if (m->held_last && member_detail_uses_address(&m->detail, ADDRESS_TEXT(a)))
+        if (m && m->held_last && member_detail_uses_address(&m->detail, ADDRESS_TEXT(a)))
             return !wordlist_has(sc->refusal.reserved, ADDRESS_TEXT(a));
     }
     return false;

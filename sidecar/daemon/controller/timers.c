@@ -457,7 +457,7 @@ void timers_take_answer(struct sidecar *sc, const struct client_answer *a)
     } else if (a->request != TAG_DELETE) {
         struct timer *t = &sc->timers->list[a->request];
         bool is_final = a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH ||
-                        answer_absent(a->error) || answer_permanent(a->error);
+                        answer_permanent(a->error);
 
         t->sending--;
         t->unsent = t->unsent || !is_final;

@@ -77,9 +77,8 @@ static const char *find_identity(const struct sidecar *sc, char own[IDENTITY_TEX
     return has_own ? own : escapes_holder_identity(&sc->escapes);
 }
 
-/* Released members compare SETTING_CONTROLLER of a command as a whole. So its identity has its own column. */
-static void describe_daemon(const struct sidecar *sc, const struct rows_member *stored,
-                            struct member_detail *d)
+/* Members compare SETTING_CONTROLLER of a command as a whole. So its identity has its own column. */
+static void describe_daemon(const struct sidecar *sc, struct member_detail *d)
 {
     char own[IDENTITY_TEXT_SIZE];
 
@@ -87,8 +86,7 @@ static void describe_daemon(const struct sidecar *sc, const struct rows_member *
         member_setting_set_scripts(&d->settings[SETTING_CONTROLLER], find_identity(sc, own));
     else
         describe_controller(sc->config, &d->settings[SETTING_CONTROLLER]);
-    d->has_identity_column = stored && stored->detail.has_identity_column;
-    if (d->has_identity_column)
+    if (sc->config->driver == DRIVER_COMMAND)
         strcpy(d->command_identity, find_identity(sc, own));
 }
 
@@ -150,7 +148,6 @@ static void describe_nodes(struct sidecar *sc, struct member_detail *d)
     size_t count;
     const struct rows_member *members = client_members(sc->client, &count);
 
-    d->has_nodes_column = client_can_publish_nodes(sc->client);
     client_describe_nodes(sc->client, &d->nodes);
     for (size_t i = 0; i < count; i++)
         d->nodes.could_pulse = d->nodes.could_pulse || members[i].detail.nodes.could_pulse;
@@ -222,14 +219,12 @@ static void update_warnings(struct sidecar *sc)
 static void describe_conditions(const struct sidecar *sc, const struct rows_member *stored,
                                 struct member_detail *d)
 {
-    const struct condition *step = conditions_first(&sc->conditions, EFFECT_STEP);
+    const struct condition *withheld = conditions_find(&sc->conditions, CONDITION_WITHHELD);
 
-    d->pending.step = step ? step->code : CONDITION_NONE;
-    utf8_copy(d->pending.what, sizeof d->pending.what, step ? step->text : "");
-    d->has_conditions_column = client_can_publish_conditions(sc->client);
+    utf8_copy(d->withheld, sizeof d->withheld, withheld ? withheld->text : "");
     if (stored && client_overload_pause_ns(sc->client) != 0)
         strcpy(d->conditions, stored->detail.conditions);
-    else if (d->has_conditions_column)
+    else
         conditions_encode(&sc->conditions, d->conditions);
 }
 
@@ -287,9 +282,8 @@ static uint64_t digest_of(const struct member_detail *d, uint64_t down_since_ns)
     hash = add_text(add_text(hash, d->files.suspect_paths), d->files.access);
     hash = add_text(add_text(hash, d->old_program), d->command_identity);
     hash = add_text(hash, d->conditions);
-    if (d->has_nodes_column)
-        hash = add_text(hash, member_nodes_format(&d->nodes, (char[MEMBER_NODES_TEXT_SIZE]){""}));
-    hash = add_text(hash + d->pending.step, d->pending.what);
+    hash = add_text(hash, member_nodes_format(&d->nodes, (char[MEMBER_NODES_TEXT_SIZE]){""}));
+    hash = add_text(hash, d->withheld);
     hash = add_text(hash + d->network.answered, d->network.neighbours);
     hash = add_text(hash + d->network.silent, d->network.conflict);
     return add_text(add_text(hash, d->start.cause), d->start.log);
@@ -308,7 +302,7 @@ void detail_publish(struct sidecar *sc)
     if (sc->lease.name.state !=
         LEASE_NAME_OURS) /* R10: the row may belong to another sidecar with our name */
         return;
-    describe_daemon(sc, stored, &d);
+    describe_daemon(sc, &d);
     describe_addresses(sc, &d.settings[SETTING_ADDRESSES]);
     describe_sync(c, &d.settings[SETTING_SYNC]);
     describe_sync_state(sc, &d.files);

@@ -10,6 +10,7 @@
 #include "database/link/answer.h"
 #include "database/link/remedy.h"
 #include "database/link/worker.h"
+#include "util/advice.h"
 #include "util/clocks.h"
 #include "util/log.h"
 #include "util/utf8.h"
@@ -64,6 +65,16 @@ static bool admit_to_log(struct sidecar *sc)
     return !throttle(sc, sc->errors.last, timeout && long_stall ? STALL_LOG_REPEAT_NS : ERROR_REPEAT_NS);
 }
 
+/* Each login fails until init has run, so this is logged seldom, and not for each endpoint. */
+static void log_old_schema(struct sidecar *sc, const struct client_answer *a)
+{
+    if (!throttle(sc, a->text, STALL_LOG_REPEAT_NS))
+        log_error("schema",
+                  "This sidecar cannot use the database schema. It keeps running, but does not lead",
+                  advise("Run {init} on one host. This member then joins by itself"),
+                  "lease=%s endpoint=%s why=%s", sc->config->name, a->endpoint, LOG_QUOTE(a->text));
+}
+
 void errors_report_if_failed(struct sidecar *sc, const struct client_answer *a)
 {
     if (a->error == 0)
@@ -71,7 +82,9 @@ void errors_report_if_failed(struct sidecar *sc, const struct client_answer *a)
     sc->errors.database_code = a->error;
     sc->errors.database_stage = a->stage;
     errors_set_last(sc, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
-    if (admit_to_log(sc))
+    if (a->error == WORKER_ERROR_OLD_SCHEMA)
+        log_old_schema(sc, a);
+    else if (admit_to_log(sc))
         log_warning("database", "A database statement failed", NULL,
                     "lease=%s endpoint=%s error=%u text=%s answer=%s", sc->config->name,
                     a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""),

@@ -45,26 +45,25 @@ static void warn_about_version(struct sidecar *sc, const char *endpoint, const c
                     NULL, "lease=%s endpoint=%s version=%s", sc->config->name, endpoint, LOG_QUOTE(version));
 }
 
-static void warn_about_schema(struct sidecar *sc, const char *endpoint, uint32_t revision)
+static void warn_about_schema(struct sidecar *sc)
 {
-    if (revision >= SCHEMA_REVISION || sc->warnings.old_schema_logged)
+    if (client_schema_age(sc->client) != SCHEMA_AGE_PREVIOUS || sc->warnings.old_schema_logged)
         return;
     sc->warnings.old_schema_logged = true;
-    log_warning("schema", "The database schema is old or incomplete. The lease still works",
-                advise("On any host, run {init} once"), "lease=%s endpoint=%s revision=%u wanted=%u",
-                sc->config->name, endpoint, revision, (unsigned)SCHEMA_REVISION);
+    log_warning("schema", "The database schema is that of the previous release. The lease works with it",
+                advise("Once all hosts have this version, run {init} on one of them"), "lease=%s wanted=%u",
+                sc->config->name, (unsigned)SCHEMA_REVISION);
 }
 
 void warnings_check_servers(struct sidecar *sc)
 {
     const struct client_status *s = &status_view(&sc->status)->details.database;
 
+    warn_about_schema(sc);
     for (unsigned role = 0; role < CLIENT_CONNECTIONS; role++) {
         size_t endpoint = s->connections[role].endpoint;
         const char *version = s->connections[role].version;
 
-        if (s->connections[role].connected)
-            warn_about_schema(sc, s->endpoints[endpoint].text, s->connections[role].revision);
         if (!s->connections[role].connected || strcmp(sc->warnings.versions[endpoint], version) == 0)
             continue;
         snprintf(sc->warnings.versions[endpoint], sizeof sc->warnings.versions[endpoint], "%s", version);

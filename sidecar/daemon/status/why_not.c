@@ -11,6 +11,7 @@
 #include "daemon/controller/hooks.h"
 #include "daemon/controller/packages.h"
 #include "daemon/controller/starts.h"
+#include "daemon/members.h"
 #include "daemon/sidecar.h"
 #include "daemon/status/errors.h"
 #include "daemon/status/stall_status.h"
@@ -98,6 +99,16 @@ static void explain_unread(const struct sidecar *sc, struct why_not *w)
     ADD_REASON(w, ": %s", errors_last(&sc->errors));
 }
 
+/* A member claims only after it has read the other members (R10). A missing grant can prevent that for good.
+ */
+static void explain_unknown_name(const struct sidecar *sc, struct why_not *w)
+{
+    if (!members_read_has_failed(&sc->members))
+        return;
+    SET_REASON(w, "It has not been able to read the members from the database.");
+    explain_unread(sc, w);
+}
+
 static void explain_backoff(const struct sidecar *sc, struct why_not *w)
 {
     const struct poller_result *health = monitors_last_health(&sc->monitors);
@@ -148,6 +159,7 @@ static const struct {
     [LEASE_STATUS_MAY_LACK_COMMITS] = {.explain = explain_watch},
     [LEASE_STATUS_ROW_UNREAD] = {.explain = explain_unread},
     [LEASE_STATUS_DATABASE_SILENT] = {.explain = explain_unread},
+    [LEASE_STATUS_NAME_UNKNOWN] = {.explain = explain_unknown_name},
     [LEASE_STATUS_NO_ROW] = {.remedy = "run {init}"},
     [LEASE_STATUS_PULSE_UNREADABLE] = {.remedy = "run {init}"},
     [LEASE_STATUS_NO_SYNC] = {ROWS_REASON_NO_SYNC, .remedy = SYNC_SUMMARY_JOIN_REMEDY},
@@ -207,7 +219,7 @@ struct why_not why_not_explain(const struct sidecar *sc)
     enum lease_status status = lease_status(l);
     const struct condition *condition = conditions_first(&sc->conditions, statuses[status].effect);
     const char *unusable = statuses[status].beats_endpoints ? NULL : client_unusable_reason(sc->client);
-    struct why_not w = {.code = statuses[status].code ?: ROWS_REASON_OTHER};
+    struct why_not w = {.code = statuses[status].code};
 
     SET_REASON(&w, "%s", lease_status_text(status));
     if (statuses[status].remedy)

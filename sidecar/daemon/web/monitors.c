@@ -176,37 +176,6 @@ static void compute_drift_digest(void *userdata, struct poller_result *ret)
         strcpy(ret->text, DRIFT_UNREAD);
 }
 
-/*
- * Does the schema support partial hashes, which cover a directory without its synced paths? The same schema
- * revision added the members' detail columns, so we test whether our row has those.
- */
-static bool schema_knows_partial_hashes(const struct sidecar *sc)
-{
-    const struct rows_member *own = client_member_info(sc->client, sc->config->member);
-
-    return own && own->detail.known;
-}
-
-/*
- * Removes the partial hashes from @digest. An older schema's SQL function file_drift() would report them as
- * differences, and sidecars before 0.5.0 call that function.
- */
-static void drop_partial_hashes(char *digest)
-{
-    char *to = digest, *rest = NULL;
-
-    for (char *entry = strtok_r(digest, ",", &rest); entry; entry = strtok_r(NULL, ",", &rest)) {
-        size_t length = strlen(entry);
-
-        if (strstr(entry, ":" DRIFT_PARTIAL))
-            continue;
-        if (to > digest)
-            *to++ = ',';
-        to = (char *)memmove(to, entry, length) + length;
-    }
-    *to = '\0';
-}
-
 static void on_drift_digest(void *userdata)
 {
     struct sidecar *sc = userdata;
@@ -215,8 +184,6 @@ static void on_drift_digest(void *userdata)
 
     if (!poller_take_result(m->drift_poller, &result) || result.tag != atomic_load(&m->drift_options_version))
         return;
-    if (!schema_knows_partial_hashes(sc))
-        drop_partial_hashes(result.text);
     if (strcmp(result.text, m->digest) == 0)
         return;
     memcpy(m->digest, result.text, sizeof m->digest);

@@ -20,8 +20,7 @@ struct blocking {
     uint64_t end_ns; /* the deadline, as clocks_boot_ns() */
     struct sightings sightings;
     bool waits_for_locks, requires_objects;
-    bool has_details; /* the schema has the table member_detail */
-    int failed_read;  /* the result of the first read that failed */
+    int failed_read; /* the result of the first read that failed */
     struct blocking_error failed_read_error;
     struct blocking_error timeout; /* why there is no worker any more */
 };
@@ -339,7 +338,7 @@ int blocking_read_lease(struct blocking *db, bool causal, const char *lease, str
     _cleanup_(table_freep) struct table *table = NULL;
     char sql[2048];
 
-    int r = statement_read_lease(sql, sizeof(sql), lease, false, false);
+    int r = statement_read_lease(sql, sizeof(sql), lease, false);
     if (r < 0)
         return r;
     r = blocking_query(db, causal, sql, &table, ret_error);
@@ -373,30 +372,17 @@ int blocking_read_crash_loop(struct blocking *db, const char *lease, struct cras
     return remember_failure(db, r, ret_error);
 }
 
-static int query_members(struct blocking *db, bool causal, const char *lease, struct table **ret_table,
-                         struct blocking_error *ret_error)
-{
-    char sql[WORKER_SQL_MAX];
-    int r = statement_read_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX,
-                                   db->has_details ? STATEMENT_HAS_DETAILS : 0);
-
-    return r < 0 ? r : blocking_query(db, causal, sql, ret_table, ret_error);
-}
-
 int blocking_read_members(struct blocking *db, bool causal, const char *lease,
                           struct rows_member **ret_members, size_t *ret_count,
                           struct blocking_error *ret_error)
 {
     _cleanup_(table_freep) struct table *table = NULL;
     struct rows_member *members;
-    int r = query_members(db, causal, lease, &table, ret_error);
+    char sql[WORKER_SQL_MAX];
+    int r = statement_read_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX, false);
 
-    if (r == BLOCKING_OK && !db->has_details && rows_members_have_details(table)) {
-        db->has_details = true;
-        table_free(table);
-        table = NULL;
-        r = query_members(db, causal, lease, &table, ret_error);
-    }
+    if (r >= 0)
+        r = blocking_query(db, causal, sql, &table, ret_error);
     if (r != BLOCKING_OK)
         return remember_failure(db, r, ret_error);
     members = calloc(table->rows + 1, sizeof(*members));
@@ -425,7 +411,7 @@ static int call(struct blocking *db, const char *sql, bool until_done, uint64_t 
     unsigned tries = 0;
     int r;
 
-    do { /* retry here, too: the procedures of an older schema give up at their first conflict */
+    do { /* retry here, too: not each procedure retries by itself, and none for ever */
         r = run_for_table(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
         tries++;
     } while (r == BLOCKING_FAILED &&

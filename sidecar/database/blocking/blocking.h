@@ -37,7 +37,7 @@ struct blocking_config {
     const char *password;         /* NULL: none (unix_socket authentication) */
     struct endpoint_tls tls;
     uint64_t limit_ns;             /* for everything together: connecting and all queries */
-    bool require_lease_support;    /* demand a Galera node with a schema that this program knows */
+    bool require_lease_support;    /* demand a Galera node with a schema that this program can use */
     bool standalone;               /* ... but accept a server without Galera */
     bool experimental_pxc;         /* accept Percona XtraDB Cluster */
     bool dirty_reads;              /* read also where there is no quorum; what is read may be old */
@@ -113,7 +113,7 @@ int blocking_failed_read(const struct blocking *db, struct blocking_error *ret_e
 int blocking_take_failed_read(struct blocking *db, struct blocking_error *ret_error);
 /*
  * While @required is true, a missing or denied table, column or procedure is a failed read, too. Set it
- * around reads that must work with every revision of the schema.
+ * around reads that every account may make.
  */
 void blocking_require_objects(struct blocking *db, bool required);
 

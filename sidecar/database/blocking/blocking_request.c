@@ -94,8 +94,7 @@ int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_
     _cleanup_(table_freep) struct table *table = NULL;
     char sql[512];
 
-    snprintf(sql, sizeof sql,
-             "SELECT claimed_by, " ACTION_OUTCOME_SQL " FROM galera_lease.request WHERE id = %" PRIu64,
+    snprintf(sql, sizeof sql, "SELECT claimed_by, outcome FROM galera_lease.request WHERE id = %" PRIu64,
              request);
     int r = blocking_query_once(db, limit_ns, sql, &table, ret_error);
     if (r != BLOCKING_OK)
@@ -157,16 +156,15 @@ int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limi
  * When a controller went down, and when one came up. Both queries take the lease, the epoch and the member.
  * DOWN_AT_SQL is NULL after an aborted start, because that controller never served.
  */
-#define OF_START_SQL " AND lease = '%s' AND epoch = %" PRIu64 " AND member = '%s'"
+#define OF_START_SQL " AND lease = '%s' AND epoch = %" PRIu64 " AND member = '%s')"
 #define DOWN_AT_SQL                                                                                          \
-    SHARED_TIME_QUERY(                                                                                       \
-        "IF(SUM(what = 'promoting') > SUM(what = 'leading'), NULL, "                                         \
-        "MIN(IF(what IN ('demoting', 'fenced'), " EVENT_TIME_SQL ", NULL)))",                                \
-        "galera_lease.event WHERE what IN ('promoting', 'leading', 'demoting', 'fenced')" OF_START_SQL)
+    "(SELECT IF(SUM(what = 'promoting') > SUM(what = 'leading'), NULL, "                                     \
+    "MIN(IF(what IN ('demoting', 'fenced'), " EVENT_TIME_SQL ", NULL))) "                                    \
+    "FROM galera_lease.event WHERE what IN ('promoting', 'leading', 'demoting', 'fenced')" OF_START_SQL
 #define UP_AT_SQL                                                                                            \
-    SHARED_TIME_QUERY("IF(SUM(what = 'starting') > 0, MIN(IF(what = 'started', " EVENT_TIME_SQL ", NULL)), " \
-                      "MIN(" EVENT_TIME_SQL "))",                                                            \
-                      "galera_lease.event WHERE what IN ('leading', 'starting', 'started')" OF_START_SQL)
+    "(SELECT IF(SUM(what = 'starting') > 0, MIN(IF(what = 'started', " EVENT_TIME_SQL ", NULL)), "           \
+    "MIN(" EVENT_TIME_SQL ")) "                                                                              \
+    "FROM galera_lease.event WHERE what IN ('leading', 'starting', 'started')" OF_START_SQL
 #define DOWNTIME_SQL                                                                                         \
     "SELECT GREATEST(1, ROUND(TIMESTAMPDIFF(MICROSECOND, " DOWN_AT_SQL ", " UP_AT_SQL ") / 10000)) * 10"
 

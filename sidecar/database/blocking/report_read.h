@@ -9,10 +9,10 @@
 #include "database/facts/selftest_record.h"
 #include "database/facts/sync_summary.h"
 
-/* Reads the state of file sync. ret->mode is SYNC_MODE_UNKNOWN if the schema is too old, or a read fails. */
+/* Reads the state of file sync. ret->mode is SYNC_MODE_UNKNOWN if a read is denied, or fails. */
 void sync_summary_read(struct blocking *db, const char *lease, struct sync_summary *ret);
 
-/* Finds out whether this node's rows are current. Works with every schema revision. */
+/* Finds out whether this node's rows are current. */
 struct freshness freshness_read(struct blocking *db, const char *lease, const struct lease_row *row,
                                 uint64_t ttl_ms);
 

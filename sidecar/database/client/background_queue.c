@@ -6,8 +6,6 @@
 
 #include "database/client/route_slow.h"
 #include "database/client/route_stall.h"
-#include "database/link/remedy.h"
-#include "database/sql/version.h"
 #include "util/clocks.h"
 
 /* How often we retry an event or a request's outcome that a working server refuses; about once a second. */
@@ -153,9 +151,6 @@ static void decode_members(struct background_queue *queue, const struct table *t
     uint64_t now_ms = clocks_boot_ns() / LEASE_NS_PER_MS;
     size_t count = rows_members_decode(table, queue->member_rows, LEASE_MEMBERS_MAX);
 
-    queue->has_details = rows_members_have_details(table);
-    queue->has_event_codes = queue->has_event_codes || rows_events_have_codes(table);
-    answer->lacks_details = queue->has_details && table->columns <= ROWS_COLUMN_DETAIL;
     for (size_t i = 0; i < count; i++) {
         const struct rows_member *row = &queue->member_rows[i];
 
@@ -167,10 +162,7 @@ static void decode_members(struct background_queue *queue, const struct table *t
             answer->duplicate_address = !ours && row->address[0] ? row->address : NULL;
             answer->drift = ours ? row->drift : NULL;
         }
-        queue->has_pulse_column = row->has_pulse_column;
-        queue->has_ready_column = row->has_ready_column;
-        queue->has_conditions = queue->has_conditions || row->detail.has_conditions_column;
-        queue->has_nodes = queue->has_nodes || row->detail.has_nodes_column;
+        queue->can_read_pulse = row->can_read_pulse;
         queue->members[i] = row->member;
     }
     shared_time_update(&queue->shared_time, table, ROWS_MEMBER_COLUMNS, now_ms);
@@ -244,18 +236,6 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
         answer_must_close(result->error) && worker_error_scope(result->error) == WORKER_SCOPE_ENDPOINT;
 
     route_record_result(queue->route, endpoint, result);
-    if (answer_column_missing(result->error))
-        queue->has_pulse_column = queue->has_ready_column = queue->has_details = queue->has_event_codes =
-            queue->has_conditions = queue->has_nodes = false;
-    if (answer_absent(result->error) && queue->entries[0].kind == CLIENT_MEMBERS)
-        queue->has_details = false;
-    /*
-     * The query that detects the table member_detail and the newer columns of `event` needs the server's
-     * tmpdir. After a fault such as a full tmpdir, assume that they exist if the schema's revision is new
-     * enough (R36.8).
-     */
-    if (remedy_for_server_fault(result->error) && result->facts.revision >= SCHEMA_REVISION_FOR_EVENT_CODES)
-        queue->has_details = queue->has_event_codes = true;
     if (worker_result_suspects_node(result) || moves) {
         route_close_role(queue->route, CLIENT_BACKGROUND);
         queue->route->connections[CLIENT_BACKGROUND].endpoint = route_next_endpoint(queue->route, endpoint);

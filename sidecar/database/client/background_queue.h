@@ -44,11 +44,7 @@ struct background_queue {
     size_t member_count;
     struct sightings sightings;
     struct shared_time shared_time;
-    bool has_pulse_column, has_ready_column; /* the table `member` has pulses_at, and ready_at */
-    bool has_details;                        /* the schema has the table member_detail */
-    bool has_conditions;                     /* the table member_detail has the column `conditions` */
-    bool has_nodes;                          /* ... and `nodes` */
-    bool has_event_codes;                    /* the table event has request_origin and last_push */
+    bool can_read_pulse; /* the pulse table of our lease exists, and we may read it */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };
 

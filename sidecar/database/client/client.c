@@ -126,10 +126,8 @@ static void op_complete(struct client *client, size_t endpoint, struct worker_re
         answer.row.version.counter != client->pulse_mark.counter)
         route_slow_set_write_hangs(&client->route, false);
     pulse_mark_record_answer(&client->pulse_mark, &answer, client->route.now_ns);
-    if (answer.kind == CLIENT_READ && answer.outcome == LEASE_RESULT_OK) {
-        client->background.has_pulse_column = answer.row.pulse != 0;
-        client->has_all_columns = rows_lease_has_all_columns(result->table);
-    }
+    if (answer.kind == CLIENT_READ && answer.outcome == LEASE_RESULT_OK)
+        client->background.can_read_pulse = answer.row.pulse != 0;
     op_end(client);
     client->callback(&answer, client->userdata);
 }
@@ -176,8 +174,6 @@ static bool send_next_statement(struct client *client, const struct worker_resul
     if (!op->is_write || !op->sent || !write_plan_advance(&op->write, result->outcome, result->error) ||
         write_plan_statement(&op->write, client->config.lease, op->sql, sizeof op->sql) < 0)
         return false;
-    op->earlier_error = result->error;
-    strcpy(op->earlier_text, result->text);
     op->sent = false;
     op_send(client);
     return true;
@@ -195,10 +191,6 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     if (blocked) { /* R16: an operator has closed the lease to claims, so this refusal is no error */
         result->error = 0;
         result->text[0] = '\0';
-    }
-    if (ours && client->op.earlier_error && answer_needs_procedure(result->error, result->text)) {
-        result->error = client->op.earlier_error; /* report why the CALL before this UPDATE failed */
-        strcpy(result->text, client->op.earlier_text);
     }
     route_record_result(&client->route, endpoint, result);
     if (ours && client->op.is_write && rehearsal_is_refusal(result))
@@ -264,10 +256,13 @@ static void op_report_submit_failure(struct client *client)
 
 /* ------------------------------------------------------------------ dispatch and time */
 
-static void record_facts(struct client *client, const struct worker_result *result)
+static void record_facts(struct client *client, enum client_connection_role role,
+                         const struct worker_result *result)
 {
     if (result->connected)
         client->server = result->facts.server;
+    if (result->connected && result->facts.schema_age != SCHEMA_AGE_UNKNOWN && role == CLIENT_BACKGROUND)
+        client->schema_age = result->facts.schema_age;
     if (result->facts.selftest_read_ns <= client->selftest_read_ns)
         return;
     client->selftest_read_ns = result->facts.selftest_read_ns;
@@ -285,7 +280,7 @@ int client_dispatch(struct client *client)
         if (!worker || worker_take_result(worker, &result) == 0)
             continue;
         client->route.connections[role].since_ns = client->route.now_ns;
-        record_facts(client, &result);
+        record_facts(client, role, &result);
         if (role == CLIENT_BACKGROUND) {
             controller_node_record_background_result(&client->controller_node, &client->route, &result);
             background_queue_on_result(&client->background, &result);
@@ -466,7 +461,6 @@ static int op_start(struct client *client, uint32_t id, bool is_write, bool caus
     }
     client->op.active = true;
     client->op.sent = client->op.submit_failed = false;
-    client->op.earlier_error = 0;
     client->op.id = id;
     client->op.is_write = is_write;
     client->op.causal = causal;
@@ -479,7 +473,6 @@ int client_read_lease(struct client *client, uint32_t id, bool causal, bool cont
     if (client->op.active)
         return -EBUSY;
     int r = statement_read_lease(client->op.sql, sizeof(client->op.sql), client->config.lease,
-                                 client->pulse_mark.ever_marked && client->has_all_columns,
                                  client->config.has_quick_ttl);
     return r < 0 ? r : op_start(client, id, false, causal, controller_endpoint);
 }
@@ -491,8 +484,7 @@ int client_write_lease(struct client *client, uint32_t id, enum lease_write kind
     if (client->op.active)
         return -EBUSY;
     client->pulse_mark.ever_marked = client->pulse_mark.ever_marked || wanted->marked;
-    unsigned flags = (client->config.standalone ? 0 : STATEMENT_REPLICATED) |
-                     (client->pulse_mark.ever_marked ? STATEMENT_UNMARK : 0);
+    unsigned flags = client->pulse_mark.ever_marked ? STATEMENT_UNMARK : 0;
 
     client->op.write = write_plan_make(kind, expected, wanted, hold_reason, flags);
     int r =
@@ -510,6 +502,9 @@ int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const s
 
 void client_rehearse(struct client *client, struct client_rehearsal_plan *plan)
 {
+    const struct route_unusable *unusable = route_why_unusable(&client->route);
+
+    plan->paused = plan->paused || (unusable && unusable->error == WORKER_ERROR_OLD_SCHEMA);
     plan->marks = client->pulse_mark.ever_marked;
     rehearsal_tick(&client->rehearsal, plan);
 }
@@ -531,8 +526,7 @@ void client_get_rehearsal_result(const struct client *client, struct client_rehe
 
 void client_read_for_dashboard(struct client *client)
 {
-    /* The view `handovers` exists if the table member_detail does: both were added in 0.4.0. */
-    dashboard_reads_start(&client->dashboard_reads, client->background.has_details);
+    dashboard_reads_start(&client->dashboard_reads);
 }
 
 /*
@@ -600,6 +594,11 @@ const char *client_unreachable_reason(const struct client *client)
 const char *client_unreachable_remedy(const struct client *client)
 {
     return remedy_at(client->controller_node.stage, client->controller_node.error);
+}
+
+enum schema_age client_schema_age(const struct client *client)
+{
+    return client->schema_age;
 }
 
 bool client_lacks_selftest(const struct client *client)

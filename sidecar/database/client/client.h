@@ -56,9 +56,8 @@ struct client_config {
     size_t endpoint_count; /* at least 1 */
     bool standalone;       /* the one endpoint need not be a Galera node */
     bool experimental_pxc;
-    bool has_quick_ttl;  /* reads and surveys then fetch what R15.20 needs */
-    bool reads_identity; /* of the members' commands */
-    size_t controller;   /* index of the endpoint that the controller uses, or CLIENT_ANY_ENDPOINT */
+    bool has_quick_ttl; /* reads and surveys then fetch what R15.20 needs */
+    size_t controller;  /* index of the endpoint that the controller uses, or CLIENT_ANY_ENDPOINT */
     char user[ENDPOINT_USER_MAX + 1];
     char password_file[ENDPOINT_PATH_MAX]; /* read at each connect; empty: none */
     struct endpoint_tls tls;
@@ -123,8 +122,7 @@ struct client_answer {
     uint64_t request;                   /* the id of the claimed or finished request */
     const struct lease_member *members; /* during the callback only */
     size_t member_count;
-    bool causal;        /* for members: the read waited for all earlier commits of the cluster */
-    bool lacks_details; /* for members: this read found the table member_detail; the next has its data */
+    bool causal;              /* for members: the read waited for all earlier commits of the cluster */
     bool foreign_incarnation; /* for members: another sidecar process wrote the row of our name */
     const char
         *duplicate_address; /* address of another sidecar with our name, or NULL; during the callback only */
@@ -155,7 +153,6 @@ struct client_status {
         bool busy;
         size_t endpoint; /* index into `endpoints` */
         char version[64];
-        uint32_t revision; /* the schema's revision */
     } connections[CLIENT_CONNECTIONS];
     size_t endpoint_count;
     struct {
@@ -247,7 +244,7 @@ void client_get_rehearsal_result(const struct client *client, struct client_rehe
 
 /* These queue a statement. 0, -ENOBUFS (queue full), -EALREADY (that kind is queued), -EINVAL, -ENOMEM. */
 int client_send_heartbeat(struct client *client, const struct statement_heartbeat *heartbeat);
-int client_send_detail(struct client *client, const struct member_detail *detail); /* or -ENOTSUP */
+int client_send_detail(struct client *client, const struct member_detail *detail);
 int client_report_sync(struct client *client, const struct statement_sync_report *report);
 int client_read_members(struct client *client, bool causal);
 int client_read_requests(struct client *client, bool causal);
@@ -266,7 +263,7 @@ int client_prune_events(struct client *client, uint32_t days); /* deletes some o
 int client_read_crash_loop(struct client *client, struct crash_loop_window window);
 int client_read_alarms(struct client *client);         /* for open_alarms_decode() */
 int client_read_failback_facts(struct client *client); /* may we ask the leader for the lease? (R20) */
-int client_request_failback(struct client *client, bool has_procedure);
+int client_request_failback(struct client *client);
 int client_read_timers(struct client *client); /* waits for all earlier commits */
 /* These are stored after the events that are queued already. The answer's `request` is @tag. No retry. */
 int client_write_timer(struct client *client, uint64_t tag, const struct timer_row *row);
@@ -274,10 +271,6 @@ int client_delete_timer(struct client *client, uint64_t tag, const char *name);
 
 /* Starts the reads CLIENT_HANDOVERS and CLIENT_HISTORY. Either may be skipped, and then has no callback. */
 void client_read_for_dashboard(struct client *client);
-
-/* Is the schema known to have the column `conditions`, where a member publishes its problems? */
-bool client_can_publish_conditions(const struct client *client);
-bool client_can_publish_nodes(const struct client *client); /* the same for the column `nodes` */
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_queue_is_empty(const struct client *client);
@@ -310,6 +303,9 @@ void client_describe_nodes(const struct client *client, struct member_nodes *ret
 /* cluster_view_find_unlisted() for the last survey. 0 with a proxy, which cannot stand for a node. */
 size_t client_find_unlisted_nodes(const struct client *client, char *buf, size_t size);
 
+/* The age of the last usable schema. client_unusable_reason() tells of an unusable one. */
+enum schema_age client_schema_age(const struct client *client);
+
 /* True on a Percona XtraDB Cluster where `galera-lease selftest` has not passed (R21). */
 bool client_lacks_selftest(const struct client *client);
 
@@ -318,7 +314,7 @@ bool client_controller_node_read_only(const struct client *client);
 
 /*
  * Why this member cannot lead although endpoints answer: they do not replicate writes, are in another
- * cluster, or reject this account. NULL: at least one endpoint may be usable.
+ * cluster, have an unusable schema, or reject this account. NULL: at least one endpoint may be usable.
  */
 const char *client_unusable_reason(const struct client *client);
 /* Advice for that problem; NULL if the text of client_unusable_reason() includes it. */

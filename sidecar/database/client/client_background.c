@@ -18,17 +18,10 @@ static int enqueue(struct client *client, enum client_kind kind, uint64_t reques
     return r;
 }
 
-/*
- * The time on the clock that all members agree on, even if their wall clocks differ. 0: unknown, or the
- * schema has no column for it.
- */
+/* The time on the clock that all members agree on, even if their wall clocks differ. 0: unknown. */
 static uint64_t shared_now_ms(const struct client *client)
 {
-    const struct background_queue *queue = &client->background;
-
-    return queue->has_ready_column
-               ? shared_time_now_ms(&queue->shared_time, clocks_boot_ns() / LEASE_NS_PER_MS)
-               : 0;
+    return shared_time_now_ms(&client->background.shared_time, clocks_boot_ns() / LEASE_NS_PER_MS);
 }
 
 int client_send_heartbeat(struct client *client, const struct statement_heartbeat *heartbeat)
@@ -36,9 +29,7 @@ int client_send_heartbeat(struct client *client, const struct statement_heartbea
     char sql[WORKER_SQL_MAX];
     struct statement_heartbeat beat = *heartbeat;
 
-    beat.reads_pulse = client->background.has_pulse_column;
-    beat.has_ready_column = client->background.has_ready_column;
-    beat.reason_code = client->background.has_details ? beat.reason_code : NULL;
+    beat.reads_pulse = client->background.can_read_pulse;
     beat.shared_ms = shared_now_ms(client);
     int r = statement_write_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
                                       &client->config.incarnation, &beat);
@@ -48,9 +39,6 @@ int client_send_heartbeat(struct client *client, const struct statement_heartbea
 int client_send_detail(struct client *client, const struct member_detail *detail)
 {
     char sql[WORKER_SQL_MAX];
-
-    if (!client->background.has_details)
-        return -ENOTSUP;
     int r = member_detail_statement(sql, sizeof(sql), client->config.lease, client->config.member,
                                     build_version, detail, shared_now_ms(client));
     return r < 0 ? r : enqueue(client, CLIENT_DETAIL, 0, false, sql);
@@ -65,16 +53,9 @@ int client_report_sync(struct client *client, const struct statement_sync_report
 
 int client_read_members(struct client *client, bool causal)
 {
-    const struct background_queue *queue = &client->background;
-    unsigned schema = (queue->has_pulse_column ? STATEMENT_HAS_PULSE : 0) |
-                      (queue->has_ready_column ? STATEMENT_HAS_READY : 0) |
-                      (queue->has_details ? STATEMENT_HAS_DETAILS : 0) |
-                      (queue->has_conditions ? STATEMENT_HAS_CONDITIONS : 0) |
-                      (queue->has_nodes ? STATEMENT_HAS_NODES : 0) |
-                      (client->config.reads_identity ? STATEMENT_READ_IDENTITY : 0) |
-                      (queue->has_event_codes ? 0 : STATEMENT_FIND_EVENT_CODES);
     char sql[WORKER_SQL_MAX];
-    int r = statement_read_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX, schema);
+    int r = statement_read_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX,
+                                   client->background.can_read_pulse);
     return r < 0 ? r : enqueue(client, CLIENT_MEMBERS, 0, causal, sql);
 }
 
@@ -123,8 +104,6 @@ int client_send_event(struct client *client, const struct statement_event *event
     struct statement_event stamped = *event;
     uint64_t shared_ms = shared_now_ms(client);
 
-    if (!client->background.has_event_codes)
-        stamped.request_origin = stamped.last_push = NULL;
     stamped.clock_offset_ms = shared_ms == 0 ? 0 : (int64_t)shared_ms - (int64_t)clocks_wall_ms();
     int r = statement_insert_event(sql, sizeof(sql), client->config.lease,
                                    event->member ? event->member : client->config.member,
@@ -135,7 +114,8 @@ int client_send_event(struct client *client, const struct statement_event *event
 int client_prune_events(struct client *client, uint32_t days)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_prune_events(sql, sizeof(sql), client->server, client->config.lease, days);
+    int r = statement_prune_events(sql, sizeof(sql), client->server, client->schema_age, client->config.lease,
+                                   days);
     return r < 0 ? r : enqueue(client, CLIENT_PRUNE, 0, false, sql);
 }
 
@@ -160,11 +140,10 @@ int client_read_failback_facts(struct client *client)
     return r < 0 ? r : enqueue(client, CLIENT_FAILBACK_FACTS, 0, true, sql);
 }
 
-int client_request_failback(struct client *client, bool has_procedure)
+int client_request_failback(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
-    int r = failback_request_statement(sql, sizeof(sql), client->config.lease, client->config.member,
-                                       has_procedure);
+    int r = failback_request_statement(sql, sizeof(sql), client->config.lease, client->config.member);
     return r < 0 ? r : enqueue(client, CLIENT_FAILBACK_REQUEST, 0, false, sql);
 }
 
@@ -206,16 +185,6 @@ const struct rows_member *client_members(const struct client *client, size_t *re
 struct sightings *client_sightings(struct client *client)
 {
     return &client->background.sightings;
-}
-
-bool client_can_publish_conditions(const struct client *client)
-{
-    return client->background.has_conditions;
-}
-
-bool client_can_publish_nodes(const struct client *client)
-{
-    return client->background.has_nodes;
 }
 
 bool client_queue_is_empty(const struct client *client)

@@ -21,8 +21,6 @@ struct client_lease_op {
     uint32_t id;
     enum client_connection_role role;
     struct write_plan write;
-    unsigned earlier_error; /* a write may take several statements: the error of the one before; 0: none */
-    char earlier_text[WORKER_TEXT_MAX + 1];
     char sql[WORKER_SQL_MAX + 1];
 };
 
@@ -40,10 +38,10 @@ struct client {
     struct pulse_sender pulse_sender;
     struct pulse_mark pulse_mark;
     struct rehearsal rehearsal;
-    enum server server;  /* the kind of server that answered last */
-    bool lacks_selftest; /* `galera-lease selftest` must pass on this cluster, and has not (R21) */
+    enum server server;         /* the kind of server that answered last */
+    enum schema_age schema_age; /* as the background connection has last read it */
+    bool lacks_selftest;        /* `galera-lease selftest` must pass on this cluster, and has not (R21) */
     uint64_t selftest_read_ns;
-    bool has_all_columns; /* the last read of the lease showed that the schema lacks none of its columns */
 };
 
 static inline void client_wake(struct client *client)

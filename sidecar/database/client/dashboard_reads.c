@@ -8,8 +8,8 @@
 
 #define IDLE_CLOSE_NS (10 * LEASE_NS_PER_S)
 /*
- * After a read of the handovers, we pause this many times as long as it took. In the schema of 0.4.0, the
- * view `handovers` is slow, and would otherwise keep one of the server's CPUs busy.
+ * After a read of the handovers, we pause this many times as long as it took. On a slow server, the
+ * view `handovers` would otherwise keep one of the server's CPUs busy.
  */
 #define PAUSE_FACTOR 4
 
@@ -43,12 +43,12 @@ static void send_read(struct dashboard_reads *reads, enum client_kind kind)
 }
 
 /* Reads the handovers first. The dashboard's first reply waits only for the history, so it then has both. */
-void dashboard_reads_start(struct dashboard_reads *reads, bool has_handovers)
+void dashboard_reads_start(struct dashboard_reads *reads)
 {
     struct route_connection *c = &reads->route->connections[CLIENT_DASHBOARD];
     size_t endpoint = choose_endpoint(reads->route);
     bool owes_history = reads->kind == CLIENT_HANDOVERS; /* the connection ended before the history read */
-    bool handovers_due = has_handovers && !owes_history && clocks_boot_ns() >= reads->handovers_due_ns;
+    bool handovers_due = !owes_history && clocks_boot_ns() >= reads->handovers_due_ns;
 
     if (endpoint != c->endpoint)
         route_close(reads->route, c);

@@ -25,7 +25,7 @@ struct dashboard_reads {
  * Starts to read the handovers, if due, and then the history. If the last reads still run, they go on
  * instead, unless the connection must leave their node.
  */
-void dashboard_reads_start(struct dashboard_reads *reads, bool has_handovers);
+void dashboard_reads_start(struct dashboard_reads *reads);
 
 void dashboard_reads_on_result(struct dashboard_reads *reads, struct worker_result *result);
 

@@ -194,26 +194,15 @@ static void send_step(struct rehearsal *r, struct rehearsal_endpoint *e, enum st
         r->route->status.statements++;
 }
 
-/*
- * Sends the next step, or finishes. If the procedure write_lease is missing, we read a column that a lease
- * table with triggers lacks. Such a table needs no procedure for a claim (R31), so the rehearsal passes if
- * the column is missing.
- */
 static void on_result(struct rehearsal *r, struct rehearsal_endpoint *e, const struct worker_result *result)
 {
     if (result->connected)
         e->facts = result->facts;
     route_record_node(r->route, e->connection.endpoint, result);
-    if (e->step == REHEARSE_UPDATE && !result->error) {
+    if (e->step == REHEARSE_UPDATE && !result->error)
         send_step(r, e, REHEARSE_CALL);
-    } else if (e->step == REHEARSE_CALL && answer_procedure_missing(result->error)) {
-        e->call = *result;
-        send_step(r, e, REHEARSE_LAYOUT);
-    } else if (e->step == REHEARSE_LAYOUT && answer_column_missing(result->error)) {
-        finish(r, e, &(struct worker_result){.connected = true});
-    } else {
-        finish(r, e, e->step == REHEARSE_LAYOUT && !result->error ? &e->call : result);
-    }
+    else
+        finish(r, e, result);
 }
 
 bool rehearsal_is_running(const struct rehearsal *r)

@@ -28,7 +28,6 @@ struct rehearsal_endpoint {
     /*
      * The error for a missing write_lease, kept while we check whether the lease table needs that procedure.
      */
-    struct worker_result call;
     uint64_t lost_ns, lost_instance; /* the last login got no connection: when, and which server ran there */
 };
 

@@ -7,10 +7,16 @@
 #include "database/client/route_stall.h"
 #include "database/link/remedy.h"
 
-static bool is_replication_error(unsigned error)
+/* Every connect to such a node fails. */
+static bool is_wrong_database(unsigned error)
 {
-    return error == WORKER_ERROR_NOT_REPLICATED || error == WORKER_ERROR_ENGINE ||
-           error == WORKER_ERROR_OTHER_CLUSTER;
+    return error == WORKER_ERROR_OTHER_CLUSTER || error == WORKER_ERROR_OLD_SCHEMA;
+}
+
+/* Our own tests have found that no member can lead through this node. */
+static bool is_own_refusal(unsigned error)
+{
+    return error == WORKER_ERROR_NOT_REPLICATED || error == WORKER_ERROR_ENGINE || is_wrong_database(error);
 }
 
 /*
@@ -24,8 +30,8 @@ static bool is_rejection(const struct worker_result *result)
 
 /*
  * Sets or clears the reason why an endpoint is unusable. Only a success of the kind that has failed clears
- * it. For example, heartbeats may replicate while the lease table does not. Any success clears the error
- * "other cluster", because every connect to such a node fails.
+ * it. For example, heartbeats may replicate while the lease table does not. Any success clears
+ * is_wrong_database().
  */
 static void update_unusable(struct route *route, size_t endpoint, const struct worker_result *result)
 {
@@ -35,14 +41,14 @@ static void update_unusable(struct route *route, size_t endpoint, const struct w
     bool clears = result->kind == WORKER_LEASE_WRITE || !unusable->on_write ||
                   (result->kind == WORKER_WRITE && !unusable->on_lease);
 
-    if (is_replication_error(result->error) || is_rejection(result)) {
+    if (is_own_refusal(result->error) || is_rejection(result)) {
         *unusable = (struct route_unusable){.error = result->error,
                                             .at_ns = route->now_ns,
-                                            .on_write = result->error != WORKER_ERROR_OTHER_CLUSTER &&
-                                                        (writes || is_replication_error(result->error)),
+                                            .on_write = !is_wrong_database(result->error) &&
+                                                        (writes || is_own_refusal(result->error)),
                                             .on_lease = result->error == WORKER_ERROR_ENGINE ||
                                                         (writes_lease && answer_permanent(result->error))};
-        if (!is_replication_error(result->error))
+        if (!is_own_refusal(result->error))
             unusable->prefix_length = (size_t)snprintf(unusable->text, sizeof(unusable->text),
                                                        "%s: ", route->config->endpoints[endpoint].text);
         snprintf(unusable->text + unusable->prefix_length, sizeof(unusable->text) - unusable->prefix_length,
@@ -133,6 +139,5 @@ void route_get_status(const struct route *route, struct client_status *ret_statu
         ret_status->connections[i].connected = worker_connected(c->worker);
         ret_status->connections[i].busy = worker_busy(c->worker);
         memcpy(ret_status->connections[i].version, facts->version, sizeof(facts->version));
-        ret_status->connections[i].revision = facts->revision;
     }
 }

@@ -36,14 +36,11 @@ int write_plan_statement(const struct write_plan *plan, const char *lease, char 
 
 bool write_plan_advance(struct write_plan *plan, enum lease_result outcome, unsigned error)
 {
-    /* The schema of 0.1.0 lacks two columns that a renewal tests. Retry without that test. */
-    bool lacks_blocks = plan->step == WRITE_STEP_RENEW && answer_column_missing(error);
-
     if ((plan->step == WRITE_STEP_PROBE && outcome == LEASE_RESULT_OK) ||
         (plan->step == WRITE_STEP_RENEW && outcome == LEASE_RESULT_MISMATCH))
         plan->step = WRITE_STEP_CALL;
-    else if (outcome == LEASE_RESULT_REFUSED &&
-             (lacks_blocks || (plan->step == WRITE_STEP_CALL && answer_procedure_missing(error))))
+    else if (plan->kind == LEASE_WRITE_RENEW && plan->step == WRITE_STEP_CALL &&
+             outcome == LEASE_RESULT_REFUSED && answer_procedure_missing(error))
         plan->step = WRITE_STEP_UPDATE;
     else
         return false;

@@ -1,19 +1,19 @@
 #pragma once
 /*
- * Chooses the statement for one write of the lease (R31). If the lease table has triggers, a member can claim
- * the lease by UPDATE. If not, it needs the procedure write_lease. The sidecar does not know which case
- * applies. It sends the next statement only if the answer proves that the last one has changed nothing:
+ * Chooses the statement for one write of the lease (R31). The next statement is sent only if the answer
+ * proves that the last one has changed nothing:
  *
- *   a renewal ──► UPDATE, unless blocked ── no match ──┐
- *   a claim ────► UPDATE of no row ─────── allowed ───┴─► CALL write_lease ── no such procedure ──┐
- *   a release ────────────────────────────────────────────────────────────────────────────────────┴─► UPDATE
+ *   a claim ────► UPDATE of no row ─────── allowed ───► CALL write_lease
+ *   a renewal ──► UPDATE, unless blocked ── no match ──► CALL write_lease ── no such procedure ──► UPDATE
+ *   a release ──► UPDATE
  *
  * A lease is blocked if stopped_at or reviving is set in its row (R16).
  *
  * A claim begins with an UPDATE of no row (WRITE_STEP_PROBE), which tests that the account could renew. The
  * procedure works even without the UPDATE privilege, or when the quota of updates is used up. So without that
- * test, a member could start a controller whose lease it cannot renew. The final UPDATE is safe as a
- * fallback: a lease table without triggers refuses a claim that is sent that way.
+ * test, a member could start a controller whose lease it cannot renew.
+ *
+ * A renewal needs no procedure, so a leader outlasts the loss of write_lease, when no other member can claim.
  *
  * Pure. Thread: any.
  */

@@ -34,7 +34,7 @@ struct crash_loop_window crash_loop_window(const struct lease_timing *timing, ui
                                       .failed_start_ms = retry_ms > window_ms ? retry_ms : window_ms};
 }
 
-#define CRASH_TIME_SQL SHARED_TIME_QUERY(SHARED_TIME_OF("at"), "galera_lease.event WHERE id = e.id")
+#define CRASH_TIME_SQL SHARED_TIME_OF("e.at")
 
 /*
  * The query skips crashes that are dated far in the future, as by a host with a wrong clock. Otherwise they
@@ -48,8 +48,9 @@ int crash_loop_statement(char *buffer, size_t size, const char *lease, struct cr
         buffer, size,
         "SELECT GREATEST(0, age_ms), reason LIKE 'promote-failed%%', epoch, member, reason FROM "
         "(SELECT TIMESTAMPDIFF(MICROSECOND, " CRASH_TIME_SQL ", " SHARED_TIME_NOW_SQL ") DIV 1000 AS age_ms, "
-        "epoch, member, reason FROM (SELECT id, epoch, member, what, reason FROM galera_lease.event "
-        "WHERE lease = '%s' ORDER BY at DESC LIMIT %d) e WHERE what = '" CRASH_LOOP_EVENT "') c "
+        "epoch, member, reason FROM (SELECT at, clock_offset_ms, epoch, member, what, reason "
+        "FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT %d) e WHERE what = "
+        "'" CRASH_LOOP_EVENT "') c "
         "WHERE age_ms > -%" PRIu64 " ORDER BY age_ms LIMIT %d",
         lease, lease, lease, EVENTS_READ_MAX, window.failed_start_ms, CRASHES_READ_MAX);
 }

@@ -54,7 +54,7 @@ static bool has_label(const char *reason, enum action_origin origin)
     return found && found + strlen(label) == strstr(reason, ": ");
 }
 
-/* Recognises a failback by its text, because a leader of version 0.3.0 writes no label " (failback)". */
+/* Recognises a failback by its text, because the oldest stored events lack the label " (failback)". */
 static bool is_unlabelled_failback(const char *reason)
 {
     static const char prefix[] = ": " ACTION_FAILBACK_PREFIX;
@@ -64,7 +64,7 @@ static bool is_unlabelled_failback(const char *reason)
            strcmp(strchrnul(text + strlen(prefix), ' '), ACTION_FAILBACK_SUFFIX) == 0;
 }
 
-/* A sidecar or schema before 0.5.0 leaves @origin empty. Then the text of @reason decides. */
+/* An event that an earlier release has stored may have no @origin. Then the text of @reason decides. */
 static bool has_origin(const char *reason, const char *origin, enum action_origin wanted)
 {
     if (origin[0])

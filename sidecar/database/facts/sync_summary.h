@@ -34,7 +34,7 @@ struct sync_member {
 
 /* What file sync costs. The view `files` explains the columns. */
 struct sync_usage {
-    bool known; /* a schema before revision 13 has only table_bytes */
+    bool known; /* false: only table_bytes is valid */
     uint64_t table_bytes, bytes_per_day, rate_percent;
     bool has_directories;
     uint64_t directories;

@@ -31,7 +31,6 @@ static const struct {
     {ER_CHECKREAD, ROLLED_BACK},
     {ER_USER_LIMIT_REACHED, ROLLED_BACK | SERVER_FULL}, /* checked before the statement */
     {WORKER_ERROR_STALLED, ROLLED_BACK},
-    {WORKER_ERROR_BROKEN_TRIGGER, ROLLED_BACK},
     /* the statement never ran, or broke a rule: privileges, names, syntax, constraints */
     {ER_DBACCESS_DENIED_ERROR, INVALID},
     {ER_NO_DB_ERROR, INVALID},
@@ -129,12 +128,6 @@ bool answer_blocked(unsigned error, const char *text)
     static const char begin[] = "galera_lease: the lease is "; /* as in sql/32_claim.sql */
 
     return error == ER_SIGNAL_EXCEPTION && starts_with(text, begin);
-}
-
-bool answer_needs_procedure(unsigned error, const char *text)
-{
-    return (error == ER_CONSTRAINT_FAILED || error == MYSQL_ER_CHECK_VIOLATED) &&
-           strstr(text, "claim_needs_galera_lease"); /* as in sql/10_tables.sql */
 }
 
 bool answer_server_full(unsigned error)

@@ -37,11 +37,11 @@ enum {
     WORKER_ERROR_OTHER_CLUSTER = 65009,  /* the node's cluster uuid is not the one that init has stored */
     WORKER_ERROR_MYSQL = 65010,          /* a MySQL or PXC that is not supported, or not allowed */
     WORKER_ERROR_CLEAR_TCP = 65011,      /* this Connector/C cannot protect the password on TCP without TLS */
-    WORKER_ERROR_BROKEN_TRIGGER = 65012, /* this node could not parse a trigger; see link_set_error() */
     WORKER_ERROR_OLD_CONNECTOR = 65013,  /* this Connector/C cannot verify a server by the password */
     WORKER_ERROR_NO_PROOF = 65014,       /* the server has not proved its certificate (password_tls.h) */
     WORKER_ERROR_CLOCK_BEHIND = 65015,   /* by this host's clock, that certificate is not yet valid */
     WORKER_ERROR_UNVERIFIED = 65016,     /* TLS is not turned off, but nothing could verify the server */
+    WORKER_ERROR_OLD_SCHEMA = 65017,     /* only init can work on this schema (schema_age.h) */
     WORKER_ERROR_STALLED = 65020,        /* not sent: our earlier statement still hangs on this node */
 };
 
@@ -132,9 +132,6 @@ static inline bool answer_interrupted(unsigned error)
 
 /* The database has refused to let us take the lease, because it is stopped or retired (R16). */
 bool answer_blocked(unsigned error, const char *text);
-
-/* We tried to take the lease by UPDATE, but a lease table without triggers requires a procedure (R31). */
-bool answer_needs_procedure(unsigned error, const char *text);
 
 /* The server or the account has no free connection. */
 bool answer_server_full(unsigned error);

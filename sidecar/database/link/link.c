@@ -104,12 +104,6 @@ bool link_set_error(struct link *link, enum answer_stage stage, struct worker_re
         return fill_error(
             result, outcome, ER_NO_SUCH_USER,
             "the account galera_lease_owner@localhost is missing: the views run with its rights");
-    /*
-     * A node can cache a false parse error for an intact trigger, if a statement is interrupted while it
-     * opens the table. We give that error its own number, because ER_PARSE_ERROR counts as permanent.
-     */
-    if (error == ER_PARSE_ERROR && strstr(mysql_error(link->mysql), "has an error in its body"))
-        error = WORKER_ERROR_BROKEN_TRIGGER;
     return fill_error(result, outcome, error, mysql_error(link->mysql));
 }
 
@@ -449,7 +443,7 @@ bool link_open(struct link *link, struct worker_result *result)
     char password[ENDPOINT_PASSWORD_MAX + 1];
 
     link->facts = (struct worker_facts){0};
-    link->causal = link->replication_proven = link->has_called = link->admission_refused = false;
+    link->causal = link->replication_proven = link->admission_refused = false;
     link->admitted_until_ns = 0;
     if (!read_password(link, password, result))
         return false;

@@ -27,7 +27,7 @@ struct link {
     char last_gtid[64];                 /* the GTID of its last write; empty: not read since that write */
     uint64_t admitted_until_ns;         /* until then, writes skip the search for a hanging statement */
     bool admission_refused;             /* the last such search gave up: a statement still hung */
-    bool has_called;                    /* the owner has sent a CALL in this session (R30.7) */
+    uint64_t schema_age_read_ns;        /* when facts.schema_age was read */
     _Atomic uint64_t login_step_ns;     /* when the session's set-up last got an answer; 0: none runs */
 
     pthread_mutex_t lock; /* protects the fields below */

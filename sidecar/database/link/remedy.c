@@ -148,8 +148,9 @@ static const struct remedy remedies[] = {
     {ER_ACCOUNT_HAS_BEEN_LOCKED, UNLOCK},
     {MYSQL_ER_ACCOUNT_LOCKED, UNLOCK},
     {MYSQL_ER_ACCOUNT_BLOCKED, "correct password_file on every host, then: " UNLOCK},
-    {WORKER_ERROR_BROKEN_TRIGGER,
-     "FLUSH LOCAL TABLES there: an interrupted statement can leave this error in the server's cache"},
+    {WORKER_ERROR_OLD_SCHEMA,
+     "run {init} on one host: it upgrades the schema, or says what must come first. Running sidecars then "
+     "join by themselves"},
     {WORKER_ERROR_MALFORMED, "to repair the lease row, " REMEDY_RELEASE},
     {WORKER_ERROR_PASSWORD_FILE, "password_file must belong to root or the sidecar's user, mode 600"},
     {WORKER_ERROR_MYSQL,

@@ -9,6 +9,7 @@
 #include "database/link/local_account.h"
 #include "database/link/pxc.h"
 #include "database/link/replication.h"
+#include "database/link/schema_age.h"
 #include "database/sql/version.h"
 #include "util/advice.h"
 #include "util/cleanup.h"
@@ -125,28 +126,9 @@ static bool read_schema_version(struct link *link, struct worker_result *result)
     return link_ignore_error(result);
 }
 
-/* Reads the schema's revision. We accept an old or unknown one, because older schemas still work. */
-static bool read_revision(struct link *link, struct worker_result *result)
-{
-    _cleanup_(table_freep) struct table *table = NULL;
-    uint64_t revision = 0;
-
-    if (link->config->for_rehearsal)
-        return true;
-    if (!link_run_auxiliary(link, "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'",
-                            result, &table)) {
-        link->facts.revision_unknown = !answer_permanent(result->error);
-        return !answer_disconnected(result->error) && link_ignore_error(result);
-    }
-    table_u64(table, 0, 0, &revision);
-    link->facts.revision = (uint32_t)min_u64(revision, UINT32_MAX);
-    return true;
-}
-
 /*
  * Refuses a node whose cluster uuid differs from the one that `galera-lease init` has stored. Any cluster is
- * allowed if the row, the table or the privilege to read it is missing. That is the case with a schema of an
- * earlier version, until init runs again.
+ * allowed if the row, the table or the privilege to read it is missing.
  */
 static bool check_cluster(struct link *link, struct worker_result *result)
 {
@@ -185,8 +167,7 @@ static bool accept_standalone(struct link *link)
 /*
  * Reduces replication traffic, which would mostly be the text of our statements. The lease row is still
  * replicated in full. So each renewal repairs a node whose row differs, such as after an unreplicated edit.
- * The procedure is not available in a schema of an earlier version, or in one that was created without the
- * needed privilege.
+ * The procedure is not available in a schema that was created without the needed privilege.
  */
 static bool call_log_less(struct link *link, struct worker_result *result)
 {
@@ -260,8 +241,8 @@ bool session_start(struct link *link, struct worker_result *result)
         !read_status(link, result) || !read_identity(link, result))
         return false;
     if (!link->config->require_lease_support)
-        return read_schema_version(link, result);
-    return check_galera(link, result) && read_schema_version(link, result) && read_revision(link, result) &&
+        return read_schema_version(link, result) && schema_age_test(link, result);
+    return check_galera(link, result) && read_schema_version(link, result) && schema_age_test(link, result) &&
            (link->config->standalone || (check_cluster(link, result) && pxc_check_at_connect(link, result) &&
                                          call_log_less(link, result)));
 }

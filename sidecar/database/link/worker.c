@@ -16,8 +16,8 @@
 #include "database/link/link.h"
 #include "database/link/local_account.h"
 #include "database/link/replication.h"
+#include "database/link/schema_age.h"
 #include "database/link/session.h"
-#include "database/sql/version.h"
 #include "util/clocks.h"
 #include "util/macro.h"
 #include "util/thread.h"
@@ -96,23 +96,6 @@ static bool connect_link(struct worker *worker, struct worker_result *result)
     return ok;
 }
 
-/*
- * R30.7. A session keeps each procedure that it has called. With an older schema, MariaDB 11 can crash at the
- * next call after DDL. A new session keeps none. Commands are exempt: they end soon, and rely on their
- * session's variables and locks.
- *
- * The login waits for the next call. Right after a claim on overloaded nodes, it would use up the lease
- * before the controller starts. File sync cannot wait: it sets variables for its next call.
- */
-static bool needs_new_session(const struct worker *worker, bool calls)
-{
-    const struct link *link = &worker->link;
-
-    return link->has_called && (calls || worker->config.bulk) && !worker->config.for_command &&
-           link->facts.galera && link->facts.revision < SCHEMA_REVISION_FOR_REPARSE &&
-           version_crashes_in_reparse(link->facts.version);
-}
-
 /* The server has been up for as long as the connection is open, so add that time. */
 static struct worker_facts current_facts(const struct worker *worker)
 {
@@ -138,10 +121,6 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
         link_close(&worker->link);
         return;
     }
-    bool calls = strstr(worker->op_sql, "CALL galera_lease."); /* also inside a block */
-
-    if (needs_new_session(worker, calls))
-        link_close(&worker->link);
     if ((!worker->link.mysql && !connect_link(worker, result)) || kind == WORKER_CONNECT)
         return;
     worker->stage = stage;
@@ -152,12 +131,13 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
     const char *text = memcpy(worker->op_sql - length, prefix, length);
     uint64_t started_ns = clocks_boot_ns();
 
-    ok = (!waits || admission_wait(&worker->link, writes, result)) &&
+    ok = schema_age_test_if_due(&worker->link, empty, result) &&
+         (!waits || admission_wait(&worker->link, writes, result)) &&
          (!writes || replication_test_before_write(&worker->link, kind == WORKER_LEASE_WRITE, result)) &&
          link_run_submitted(&worker->link, stage, text, result, writes || empty ? NULL : &result->table) &&
          (kind != WORKER_LEASE_WRITE || replication_confirm_write(&worker->link, result));
     session_complete_error(&worker->link, result);
-    worker->link.has_called = worker->link.has_called || calls;
+    schema_age_explain_error(&worker->link, result);
     if (ok && !causal)
         result->took_ns = clocks_boot_ns() - started_ns;
     if (writes)
@@ -359,8 +339,8 @@ enum worker_scope worker_error_scope(unsigned error)
     if (error == 0 || error == ER_LOCK_DEADLOCK)
         return WORKER_SCOPE_NONE;
     if (answer_permanent(error) || error == WORKER_ERROR_SCHEMA_VERSION ||
-        error == WORKER_ERROR_PARTIAL_SCHEMA || error == WORKER_ERROR_MALFORMED ||
-        error == WORKER_ERROR_ENGINE)
+        error == WORKER_ERROR_PARTIAL_SCHEMA || error == WORKER_ERROR_OLD_SCHEMA ||
+        error == WORKER_ERROR_MALFORMED || error == WORKER_ERROR_ENGINE)
         return WORKER_SCOPE_DATABASE;
     return WORKER_SCOPE_ENDPOINT;
 }

@@ -28,6 +28,7 @@
 #include "database/link/answer.h"
 #include "database/link/endpoint.h"
 #include "database/sql/table.h"
+#include "database/sql/version.h"
 
 #define WORKER_SQL_MAX           16384
 #define WORKER_BULK_SQL_MAX      ((size_t)600 * 1024)
@@ -48,7 +49,7 @@ struct worker_config {
     struct endpoint_tls tls;
     uint32_t connect_timeout_s; /* only a fallback; at least 1 */
     uint32_t io_timeout_s;
-    bool require_lease_support; /* demand a Galera node and a known schema; false for init, for example */
+    bool require_lease_support; /* demand a Galera node and a usable schema; false for init, for example */
     bool standalone;            /* ... but accept a single server without Galera */
     bool experimental_pxc;      /* accept Percona XtraDB Cluster */
     bool dirty_reads;           /* read also where there is no quorum; the rows may be old */
@@ -72,7 +73,8 @@ struct worker_config {
     uint32_t password_tries;
 };
 
-/* Facts about the server, read when the session began. Only up_ns and the selftest fields change later. */
+/* Facts about the server, read at the login. Only up_ns, the schema's age and the selftest's fields change.
+ */
 struct worker_facts {
     uint64_t instance; /* identity of this start of the server: hash of its wsrep_gcomm_uuid; 0: not Galera */
     /*
@@ -93,10 +95,10 @@ struct worker_facts {
     bool proxied; /* a proxy or a tunnel is seen in between, so the next login may reach another server */
     bool primary;
     bool writable;
-    bool synced;                  /* the node has caught up with the cluster */
-    uint32_t schema;              /* the schema's version, or WORKER_SCHEMA_NONE */
-    uint32_t revision;            /* the schema's revision; 0: none is recorded */
-    bool revision_unknown;        /* the query for the revision has failed */
+    bool synced;       /* the node has caught up with the cluster */
+    uint32_t schema;   /* the schema's version, or WORKER_SCHEMA_NONE */
+    uint32_t revision; /* the schema's revision; 0: unknown */
+    enum schema_age schema_age;
     bool limits_connections;      /* this account has a max_user_connections */
     uint32_t max_password_errors; /* 0: the server has no such setting */
     bool auth_restricted;         /* only safe login plugins are allowed, so TCP needs no TLS (link.c) */

@@ -44,9 +44,12 @@
 
 #define STEP "making the lease table plain"
 
-/* An interrupted init on MySQL may have left a copy of one, whose name ends with _twin. */
-static const char *const our_triggers[] = {"lease_moves_epoch", "lease_keeps_epoch", "lease_makes_epoch",
-                                           "lease_refuses_damage", "lease_bars_claims"};
+/*
+ * In the order in which init drops them: sidecars wait for the last one (database/link/schema_age.c). An
+ * interrupted init on MySQL may have left a copy of one, whose name ends with _twin.
+ */
+static const char *const our_triggers[] = {"lease_keeps_epoch", "lease_makes_epoch", "lease_refuses_damage",
+                                           "lease_bars_claims", "lease_moves_epoch"};
 
 /* The triggers could write these tables. A *link* is a foreign key from one of them to `lease`. */
 static const char *const linked_tables[] = {"request", "epoch", "writer"};
@@ -197,16 +200,19 @@ static int block_claims_by_update(struct schema_work *w)
     return r == 0 ? sink_run(w->sink, STEP, BLOCK_LEASES_SQL) : r;
 }
 
+static int drop_trigger(struct schema_work *w, const char *name)
+{
+    return schema_survey_has_object(&w->survey, FORMAT(64, "TRIGGER %s", name))
+               ? sink_runf(w->sink, STEP, "DROP TRIGGER IF EXISTS galera_lease.%s", name)
+               : 0;
+}
+
 static int drop_triggers(struct schema_work *w)
 {
     int r = 0;
 
-    for (size_t i = 0; r == 0 && i < w->survey.objects->rows; i++) {
-        const char *object = table_text(w->survey.objects, i, 0);
-
-        if (is_our_trigger(object))
-            r = sink_runf(w->sink, STEP, "DROP TRIGGER IF EXISTS galera_lease.%s", strchr(object, ' ') + 1);
-    }
+    for (size_t i = 0; r == 0 && i < ARRAY_SIZE(our_triggers); i++)
+        r = drop_trigger(w, FORMAT(64, "%s_twin", our_triggers[i])) ?: drop_trigger(w, our_triggers[i]);
     return r;
 }
 

@@ -78,7 +78,7 @@ int sink_run(struct sink *sink, const char *step, const char *sql)
          * cache entry.
          */
         bool repeat = r == BLOCKING_FAILED &&
-                      (sink_lost_race(sink) || sink->error->error == WORKER_ERROR_BROKEN_TRIGGER);
+                      (sink_lost_race(sink) || strstr(sink->error->text, "has an error in its body"));
 
         if (!repeat || attempt == ATTEMPTS_MAX)
             return sink_result(r);

@@ -270,6 +270,8 @@ static void read_report(struct blocking *db, struct schema_inventory *ret)
     _cleanup_(table_freep) struct table *code =
         blocking_query_or_null(db, "SELECT object, revision, source FROM galera_lease.schema_code");
     uint64_t revision = schema_survey_revision(&(struct schema_survey){.code = code});
+    /* The previous schema has all our parts, in its own texts. */
+    bool is_previous = blocking_facts(db)->schema_age == SCHEMA_AGE_PREVIOUS;
 
     *ret = (struct schema_inventory){.known = objects && code,
                                      .lacks_list = !objects && revision >= SCHEMA_REVISION_OLDEST};
@@ -277,19 +279,15 @@ static void read_report(struct blocking *db, struct schema_inventory *ret)
         return;
     read_checksums(blocking_facts(db)->server, objects, ret->checksums);
     ret->revision = revision;
-    ret->older_revision = ret->revision < SCHEMA_REVISION;
-    ret->layout = schema_layout_of(objects);
     SCHEMA_FOREACH_PART (part, blocking_facts(db)->server) {
         if (part->file == SCHEMA_FILE_LOG ||
             (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))
             continue;
-        bool exists = schema_names_have(objects, part->name);
-
-        if (!exists && !ret->older_revision) {
+        if (!schema_names_have(objects, part->name)) {
             ret->missing_count++;
             ret->missing_tables += part->kind == SCHEMA_PART_TABLE;
             strbuf_append_item(ret->missing, sizeof ret->missing, part->name);
-        } else if (!exists || (part->kind == SCHEMA_PART_CODE && is_outdated(code, part, NULL))) {
+        } else if (!is_previous && part->kind == SCHEMA_PART_CODE && is_outdated(code, part, NULL)) {
             ret->outdated_count++;
             strbuf_append_item(ret->outdated, sizeof ret->outdated, part->name);
         }

@@ -83,20 +83,13 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_se
  * sidecar's account.
  */
 struct schema_inventory {
-    bool known;          /* false: this schema revision cannot list its objects */
-    bool older_revision; /* the schema is older than ours: absent objects count as outdated */
-    bool lacks_list;     /* the procedure that lists the objects is missing or denied */
+    bool known;      /* false: the objects or their revisions cannot be listed */
+    bool lacks_list; /* the procedure that lists the objects is missing or denied */
     uint64_t revision;
-    enum schema_layout layout;
     unsigned missing_count, missing_tables, outdated_count;
     char missing[300], outdated[300];     /* as many names as fit */
     uint32_t checksums[SCHEMA_PARTS_MAX]; /* of routines and privileges, to compare nodes; else 0 */
 };
-
-static inline bool schema_inventory_is_before(const struct schema_inventory *r, unsigned revision)
-{
-    return !r->known || (r->older_revision && r->revision < revision);
-}
 
 void schema_inventory_read(struct blocking *db, struct schema_inventory *ret);
 

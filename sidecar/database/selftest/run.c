@@ -47,10 +47,8 @@ static const char *why_unusable(const struct test_node *node)
 {
     const struct worker_facts *facts = blocking_facts(node->db);
 
-    if (facts->revision_unknown)
+    if (facts->schema_age == SCHEMA_AGE_UNKNOWN)
         return "the revision of the schema cannot be read";
-    if (facts->revision < SCHEMA_REVISION_FOR_SELFTEST)
-        return advise("the schema lacks the scratch tables: run {init}");
     if (facts->galera && facts->instance != blocking_facts(node->watcher)->instance)
         return "an endpoint leads to several nodes: list each node's own address in endpoints";
     if (facts->galera && !(facts->primary && facts->synced))
@@ -101,6 +99,8 @@ static void connect_node(struct run *run, const struct blocking_config *k, struc
         if (error.error == WORKER_ERROR_NOT_REPLICATED)
             conclude(result, SELFTEST_INCONCLUSIVE,
                      advise("a node may not replicate all writes: run {check}"));
+        if (error.error == WORKER_ERROR_OLD_SCHEMA)
+            conclude(result, SELFTEST_INCONCLUSIVE, FORMAT(512, advise("%s. Run {init}"), error.text));
     } else if (why_unusable(&node)) {
         run->progress(FORMAT(1024, "%s: %s", k->endpoints[0].text, why_unusable(&node)));
         conclude(result, SELFTEST_INCONCLUSIVE, why_unusable(&node));

@@ -39,17 +39,12 @@ static const struct action_spec action_specs[] = {
 };
 
 /*
- * The table `request` stores a restart as a step_down whose epoch has bit 63 set. A leader that is too old to
- * know restarts sees a wrong epoch, and refuses the request. These macros decode such a row. The view
- * decoded_requests does the same, but an older schema lacks it.
+ * The table `request` stores a restart as a step_down whose epoch has bit 63 set. These macros decode such a
+ * row, as the view decoded_requests does.
  */
 #define ACTION_IS_RESTART_SQL "action = 'step_down' AND epoch >> 63"
 #define ACTION_NAME_SQL       "IF(" ACTION_IS_RESTART_SQL ", 'restart', action)"
 #define ACTION_EPOCH_SQL      "IF(action = 'step_down', epoch << 1 >> 1, epoch)"
-#define ACTION_OUTCOME_SQL                                                                                   \
-    "IF(" ACTION_IS_RESTART_SQL " AND outcome = 'refused: it was meant for another epoch', "                 \
-    "'refused: the sidecar of this leader is too old for a restart. Nothing was stopped; upgrade it', "      \
-    "outcome)"
 
 #define ACTION_COUNT (sizeof action_specs / sizeof action_specs[0])
 
@@ -80,23 +75,14 @@ static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop"
                                                               "start"};
 
 /*
- * The request of a failback (R20) has the reason "failback: NAME is preferred". Before schema revision 12,
- * only this text identifies such a request.
+ * The request of a failback (R20) has the reason "failback: NAME is preferred". In a stored row without
+ * an origin, only this text identifies such a request.
  */
 #define ACTION_FAILBACK_PREFIX "failback: "
 #define ACTION_FAILBACK_SUFFIX " is preferred"
 
-/*
- * Reads a column of the request r, or NULL if an older schema lacks that column. SQL looks for an unknown
- * name in the outer query, where the derived table "absent" supplies it.
- */
-#define ACTION_COLUMN_SQL(name)                                                                              \
-    "(SELECT (SELECT " name " FROM galera_lease.request p WHERE p.id = r.id) FROM (SELECT NULL AS " name     \
-    ") absent)"
-
-/* The origin of the request r. If an older sidecar or schema has recorded none, the reason's text decides. */
-#define ACTION_ORIGIN_SQL                                                                                    \
-    "COALESCE(NULLIF(" ACTION_COLUMN_SQL("origin") ", ''), " ACTION_ORIGIN_BY_REASON_SQL ")"
+/* The origin of the request r. A row that an earlier release has stored may have none: its reason decides. */
+#define ACTION_ORIGIN_SQL "COALESCE(NULLIF(r.origin, ''), " ACTION_ORIGIN_BY_REASON_SQL ")"
 #define ACTION_ORIGIN_BY_REASON_SQL                                                                          \
     "CASE WHEN r.action = 'step_down' AND r.why LIKE 'stop: %%' THEN 'stop' "                                \
     "WHEN r.why = CONCAT('" ACTION_FAILBACK_PREFIX "', r.target, '" ACTION_FAILBACK_SUFFIX "') "             \

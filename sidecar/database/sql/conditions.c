@@ -9,7 +9,7 @@
 
 #define BLOCKS_START  (EFFECT_UNFIT | EFFECT_SPARES_ADOPTION)
 #define START_PROBLEM (BLOCKS_START | EFFECT_START_PROBLEM | EFFECT_CANNOT_START)
-#define CANNOT_START  ROWS_CANNOT_START_PREFIX, "."
+#define CANNOT_START  "Its controller cannot start: ", "."
 #define BY_PRECHECK   "Its precheck does not let it lead: "
 
 static const struct condition_log startable = {

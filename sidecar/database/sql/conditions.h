@@ -52,11 +52,7 @@ enum condition_code {
     CONDITION_QUICK_UNUSED,  /* a failover takes the ttl, in spite of quick_ttl (R15.23) */
     CONDITION_HTTP,          /* it cannot listen at http_listen */
 
-    /*
-     * The member does not add a new floating IP, which may be in use elsewhere (R19). This code must be the
-     * first with EFFECT_STEP: other members look for it in the column member_detail.pending_step, which holds
-     * only the first such condition.
-     */
+    /* The member does not add a new floating IP, which may be in use elsewhere (R19). */
     CONDITION_WITHHELD,
     CONDITION_CORRECTION, /* the configuration has an error */
     CONDITION_ENABLE,     /* a reload has not applied changed options: run `galera-lease enable` */

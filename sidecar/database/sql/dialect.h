@@ -47,17 +47,19 @@ struct dialect_accounts {
 struct dialect {
     const char *name; /* as in sql/, and for init --dialect */
     bool has_wsrep;
-    bool has_pulses, has_log_less, has_protected_tables;
+    bool has_pulses, has_log_less;
     bool needs_proof; /* R21: the cluster must pass the selftest, and have no replication filter */
 
     const char *settings; /* the first statement of a session; it must work in every sql_mode */
     const char *identity; /* queries version, wsrep_on, node name, read_only, provider and login limits */
     /* A query that gives 1 if a crash of the server loses no commit. Only plain MySQL has it. */
     const char *is_durable;
-    const char *causal_prefix; /* makes one statement a causal read */
-    const char *causal_switch; /* turns causal reads on (1) or off (0) for the session; NULL: not needed */
-    const char *sending_state; /* the process list's state of a thread that writes to its client */
-    const char *prune;         /* deletes old history; takes lease, days, lease, days */
+    const char *causal_prefix;  /* makes one statement a causal read */
+    const char *causal_switch;  /* turns causal reads on (1) or off (0) for the session; NULL: not needed */
+    const char *no_wait_prefix; /* makes one statement fail at once on a locked table, where possible */
+    const char *sending_state;  /* the process list's state of a thread that writes to its client */
+    const char *prune; /* deletes old history; takes lease, days, lease, days, "" or prune_receipts */
+    const char *prune_receipts; /* cleans up after the protected tables of SCHEMA_AGE_PREVIOUS */
     const char *status_table;
 
     const struct dialect_schema *schema;

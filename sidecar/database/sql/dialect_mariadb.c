@@ -56,7 +56,6 @@ const struct dialect dialect_mariadb = {
     .has_wsrep = true,
     .has_pulses = true,
     .has_log_less = true,
-    .has_protected_tables = true,
     /* With the query cache, a node without a quorum would answer reads (R4). */
     .settings = DIALECT_COMMON_SETTINGS DIALECT_WSREP_SETTINGS
     ", max_statement_time = 0, check_constraint_checks = 1, query_cache_type = OFF"
@@ -67,15 +66,16 @@ const struct dialect dialect_mariadb = {
     ", log_queries_not_using_indexes = 0",
     .identity = DIALECT_WSREP_IDENTITY ", @@max_password_errors",
     .causal_prefix = "SET STATEMENT wsrep_sync_wait = 1 FOR ",
+    .no_wait_prefix = "SET STATEMENT lock_wait_timeout = 0 FOR ",
     .sending_state = "Writing to net",
-    /*
-     * The handler ignores the errors of an older schema that lacks the procedures (1305, 1370). The server
-     * reports the sum of the rows that all three statements have changed.
-     */
-    .prune = "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1305, 1370 BEGIN END; "
+    /* The server reports the sum of the rows that all statements have changed. */
+    .prune = "BEGIN NOT ATOMIC "
              "DELETE FROM galera_lease.event WHERE lease = '%s' AND at < UTC_TIMESTAMP(3) - INTERVAL %u DAY "
-             "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; CALL galera_lease.prune_receipts(); "
-             "CALL galera_lease.prune_requests('%s', %u); END",
+             "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; "
+             "CALL galera_lease.prune_requests('%s', %u); %sEND",
+    /* The handler: init may have dropped the procedure since we have read the schema's age. */
+    .prune_receipts = "BEGIN DECLARE CONTINUE HANDLER FOR 1305, 1370 BEGIN END; "
+                      "CALL galera_lease.prune_receipts(); END; ",
     .status_table = "information_schema.global_status",
     .schema = &schema,
     .accounts = &accounts,

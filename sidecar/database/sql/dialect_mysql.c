@@ -69,7 +69,7 @@ static const struct dialect_accounts accounts = {
 #define SETTINGS DIALECT_COMMON_SETTINGS ", max_execution_time = 0, information_schema_stats_expiry = 0"
 
 #define SHARED_FIELDS                                                                                        \
-    .causal_prefix = "", .sending_state = "Sending to client",                                               \
+    .causal_prefix = "", .no_wait_prefix = "", .prune_receipts = "", .sending_state = "Sending to client",   \
     .prune = "CALL galera_lease.prune_history('%s', %u)",                                                    \
     .status_table = "performance_schema.global_status", .schema = &schema, .accounts = &accounts
 

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The statements of `galera-lease drill`. They need SCHEMA_REVISION_FOR_DRILL. Pure. Thread: any.
+ * The statements of `galera-lease drill`. Pure. Thread: any.
  *
  * In a *forced stop*, a drill has the controller killed, to test the fence hook.
  */
@@ -39,10 +39,7 @@ bool drill_facts_decode(const struct table *table, struct drill_facts *ret);
 
 /* ---- the forced stop (R33) ---- */
 
-/*
- * These need SCHEMA_REVISION_FOR_FENCES. Arguments: lease, member, and the drill id (FORCE_STOP) or the hash
- * drill_answer.hooks (the other two).
- */
+/* Arguments: lease, member, and the drill id (FORCE_STOP) or the hash drill_answer.hooks (the other two). */
 #define DRILL_FORCE_STOP_SQL   "CALL galera_lease.drill_force_stop('%s', '%s', %" PRIu64 ")"
 #define DRILL_RECORD_FENCE_SQL "CALL galera_lease.drill_record_fence('%s', '%s', %" PRIu32 ")"
 #define DRILL_UNPROVEN_FENCES_SQL                                                                            \
@@ -53,10 +50,7 @@ bool drill_facts_decode(const struct table *table, struct drill_facts *ret);
 
 #define DRILL_ANSWER_PREFIX "done: forced-stop="
 
-/*
- * The outcomes of the last day's forced stops, newest first; empty: under way. Works with every schema
- * revision.
- */
+/* The outcomes of the last day's forced stops, newest first; empty: under way. */
 #define DRILL_ANSWERS_SQL                                                                                    \
     "SELECT outcome FROM galera_lease.request WHERE lease = '%s' "                                           \
     "AND asked_at > UTC_TIMESTAMP() - INTERVAL 1 DAY AND " ACTION_IS_RESTART_SQL " AND target <> '' "        \

@@ -4,21 +4,18 @@
 
 #include "database/sql/statement.h"
 
-#define LAST_DAY    "UTC_TIMESTAMP() - INTERVAL 1 DAY"
-#define DRILL_UNTIL ACTION_COLUMN_SQL("drill_until")
-#define DRILL_EPOCH ACTION_COLUMN_SQL("drill_epoch")
+#define LAST_DAY "UTC_TIMESTAMP() - INTERVAL 1 DAY"
 
 #define BUSY_SQL                                                                                             \
     "l.hold_until IS NOT NULL OR EXISTS (SELECT 1 FROM galera_lease.request "                                \
     "WHERE lease = l.name AND outcome = '' AND epoch = l.epoch) "                                            \
     "OR EXISTS (SELECT 1 FROM galera_lease.request r WHERE lease = l.name AND asked_at > " LAST_DAY          \
-    " AND " DRILL_UNTIL " > UTC_TIMESTAMP(3))"
+    " AND drill_until > UTC_TIMESTAMP(3))"
 
 /* The epochs that drills have caused. With DISTINCT, the server reads the requests only once. */
 #define DRILLS_SQL                                                                                           \
-    "SELECT DISTINCT " ACTION_EPOCH_SQL " + 1 AS first_epoch, " DRILL_EPOCH                                  \
-    " AS last_epoch FROM galera_lease.request r "                                                            \
-    "WHERE lease = '%s' AND " DRILL_EPOCH " > " ACTION_EPOCH_SQL
+    "SELECT DISTINCT " ACTION_EPOCH_SQL " + 1 AS first_epoch, drill_epoch AS last_epoch "                    \
+    "FROM galera_lease.request WHERE lease = '%s' AND drill_epoch > " ACTION_EPOCH_SQL
 
 /*
  * The epoch of the last event @what of a member other than the holder, outside a drill. The ORDER BY lets the
@@ -55,42 +52,26 @@
     "FROM galera_lease.event WHERE lease = '%s' AND at > " LAST_DAY " AND member = '%s' "                    \
     "AND what = 'released' AND SUBSTRING_INDEX(reason, ',', 1) IN ('shutdown', 'step-down', 'switchover')))"
 
-/*
- * Does the procedure failback() exist? MySQL does not list the procedures that a role may call, so we look
- * for a column that was added with it. We cannot use the schema revision that we read at our login, because
- * init may have run since.
- */
-#define HAS_PROCEDURE_SQL                                                                                    \
-    "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' "                  \
-    "AND table_name = 'request' AND column_name = 'origin')"
-
 int failback_read_statement(char *buffer, size_t size, const char *lease, const char *member)
 {
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
     return statement_format(buffer, size,
                             "SELECT l.epoch, " BUSY_SQL ", " CHOSEN_SQL ", " FAILURES_SQL
-                            ", " HAS_PROCEDURE_SQL " FROM galera_lease.lease l WHERE l.name = '%s'",
+                            " FROM galera_lease.lease l WHERE l.name = '%s'",
                             lease, lease, lease, lease, member, lease, member, lease);
 }
 
-int failback_request_statement(char *buffer, size_t size, const char *lease, const char *member,
-                               bool has_procedure)
+int failback_request_statement(char *buffer, size_t size, const char *lease, const char *member)
 {
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
-    if (has_procedure)
-        return statement_format(buffer, size, "CALL galera_lease.failback('%s', '%s')", lease, member);
-    return statement_format(buffer, size,
-                            "CALL galera_lease.switchover('%s', '%s', '" ACTION_FAILBACK_PREFIX
-                            "%s" ACTION_FAILBACK_SUFFIX "')",
-                            lease, member, member);
+    return statement_format(buffer, size, "CALL galera_lease.failback('%s', '%s')", lease, member);
 }
 
 bool failback_decode(const struct table *table, struct failback_facts *ret)
 {
     ret->busy = !table_equals(table, 0, 1, "0");
     ret->chosen = !table_equals(table, 0, 2, "0");
-    ret->has_procedure = table_equals(table, 0, 4, "1");
     return table_u64(table, 0, 0, &ret->epoch) && table_u64(table, 0, 3, &ret->failures);
 }

@@ -14,12 +14,10 @@ struct failback_facts {
      * releases the lease in a planned way (shutdown, step-down or switchover), which resets the count.
      */
     uint64_t failures;
-    bool has_procedure; /* the schema has failback(), from revision 12 on */
 };
 
 /* Both return the length, or -E2BIG / -EINVAL. */
 int failback_read_statement(char *buffer, size_t size, const char *lease, const char *member);
-int failback_request_statement(char *buffer, size_t size, const char *lease, const char *member,
-                               bool has_procedure);
+int failback_request_statement(char *buffer, size_t size, const char *lease, const char *member);
 
 bool failback_decode(const struct table *table, struct failback_facts *ret);

@@ -1,9 +1,8 @@
 #pragma once
 /*
  * Says how a member's files differ from the leader's. Each member publishes a *digest* of its files: a list
- * like "PATH:HASH,PATH:HASH". Sidecars before 0.5.0 get the same sentences from the stored function
- * file_drift. We build them in C, because DDL can hang when it aborts a query that runs a stored function
- * (R30). Pure.
+ * like "PATH:HASH,PATH:HASH". We compare them in C, because DDL can hang when it aborts a query that runs a
+ * stored function (R30). Pure.
  */
 #include <stddef.h>
 

@@ -24,14 +24,8 @@ enum handover_column {
 
 #define HANDOVERS_SINCE_SQL " AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND"
 
-/*
- * Arguments: the lease; "" or HANDOVERS_SINCE_SQL; the number of rows. The join supplies NULL for the two
- * columns that the view lacks before schema revision 18. The join comes after the LIMIT, or the server would
- * read the whole view.
- */
+/* Arguments: the lease; "" or HANDOVERS_SINCE_SQL; the number of rows. */
 #define HANDOVERS_SQL                                                                                        \
     "SELECT at, epoch, from_member, to_member, cause, reason, who, login, ROUND(downtime_s * 1000), "        \
     "downtime_estimated, files, ROUND(files_age_s * 1000), files_age_estimated, files_note, "                \
-    "forced_stop, late_fence "                                                                               \
-    "FROM (SELECT * FROM galera_lease.handovers WHERE lease = '%s'%s ORDER BY epoch DESC LIMIT %d) h "       \
-    "NATURAL LEFT JOIN (SELECT NULL AS forced_stop, NULL AS late_fence) older ORDER BY epoch DESC"
+    "forced_stop, late_fence FROM galera_lease.handovers WHERE lease = '%s'%s ORDER BY epoch DESC LIMIT %d"

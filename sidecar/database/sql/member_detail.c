@@ -21,8 +21,7 @@ enum { DIGEST, SETTING, RESULT = SETTING + SETTINGS, EPOCH, AT, CAUSE, LOG, REPE
 enum { EDITED = DOWN + 1, SUSPECTS_SINCE, SUSPECTS, SUSPECT_PATHS, ACCESS };
 enum {
     OLD_PROGRAM = ACCESS + 1,
-    STEP,
-    STEP_FOR,
+    WITHHELD,
     ANSWERED,
     SILENT,
     NEIGHBOURS,
@@ -111,16 +110,10 @@ void member_detail_decode(const struct table *t, size_t row, size_t first, uint6
     utf8_copy(ret->files.suspect_paths, DETAIL_TEXT_SIZE, table_text(t, row, first + SUSPECT_PATHS));
     utf8_copy(ret->files.access, DETAIL_TEXT_SIZE, table_text(t, row, first + ACCESS));
     utf8_copy(ret->old_program, DETAIL_TEXT_SIZE, table_text(t, row, first + OLD_PROGRAM));
-    ret->pending.step = condition_code_of(table_text(t, row, first + STEP));
-    ret->has_conditions_column = table_cell(t, row, first + CONDITIONS) != NULL;
-    ret->has_identity_column = table_cell(t, row, first + IDENTITY) != NULL;
-    ret->has_nodes_column = table_cell(t, row, first + NODES) != NULL;
-    if (ret->known) {
-        ret->nodes = decode_nodes(table_text(t, row, first + NODES));
-        utf8_copy(ret->conditions, sizeof ret->conditions, table_text(t, row, first + CONDITIONS));
-        utf8_copy(ret->command_identity, DETAIL_TEXT_SIZE, table_text(t, row, first + IDENTITY));
-    }
-    utf8_copy(ret->pending.what, DETAIL_TEXT_SIZE, table_text(t, row, first + STEP_FOR));
+    ret->nodes = decode_nodes(table_text(t, row, first + NODES));
+    utf8_copy(ret->conditions, sizeof ret->conditions, table_text(t, row, first + CONDITIONS));
+    utf8_copy(ret->command_identity, DETAIL_TEXT_SIZE, table_text(t, row, first + IDENTITY));
+    utf8_copy(ret->withheld, DETAIL_TEXT_SIZE, table_text(t, row, first + WITHHELD));
     table_u64(t, row, first + ANSWERED, &ret->network.answered);
     table_u64(t, row, first + SILENT, &ret->network.silent);
     utf8_copy(ret->network.neighbours, DETAIL_TEXT_SIZE, table_text(t, row, first + NEIGHBOURS));
@@ -130,8 +123,6 @@ void member_detail_decode(const struct table *t, size_t row, size_t first, uint6
 void member_detail_conditions(const struct member_detail *d, struct conditions *ret)
 {
     conditions_decode(d->conditions, ret);
-    if (!conditions_find(ret, d->pending.step))
-        conditions_add(ret, d->pending.step, d->pending.what, NULL);
 }
 
 bool member_detail_has(const struct member_detail *d, enum condition_code code)
@@ -144,36 +135,20 @@ bool member_detail_has(const struct member_detail *d, enum condition_code code)
 
 struct assignment {
     const char *column, *value; /* value NULL: SQL NULL */
+    size_t size;                /* of the longest value, with its NUL; 0: DETAIL_TEXT_SIZE */
 };
 
-/* Ends an INSERT with these columns, and with those that only a newer schema has. */
-static void add_assignments(struct strbuf *s, const struct assignment all[], size_t count,
-                            const struct member_detail *d)
+/* Ends an INSERT with these columns. */
+static void add_assignments(struct strbuf *s, const struct assignment all[], size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         strbuf_add(s, ", %s = %s", all[i].column, all[i].value ? "" : "NULL");
         if (all[i].value)
-            statement_add_quoted(s, all[i].value, DETAIL_TEXT_SIZE - 1);
-    }
-    if (d->has_conditions_column) {
-        strbuf_add(s, ", conditions = ");
-        statement_add_quoted(s, d->conditions, sizeof d->conditions - 1);
-    }
-    if (d->has_nodes_column)
-        strbuf_add(s, ", nodes = '%s'", member_nodes_format(&d->nodes, (char[MEMBER_NODES_TEXT_SIZE]){""}));
-    if (d->has_identity_column) {
-        strbuf_add(s, ", command_identity = ");
-        statement_add_quoted(s, d->command_identity, DETAIL_TEXT_SIZE - 1);
+            statement_add_quoted(s, all[i].value, (all[i].size ?: DETAIL_TEXT_SIZE) - 1);
     }
     for (size_t i = 0; i < count; i++)
         strbuf_add(s, "%s %s = VALUES(%s)", i == 0 ? " ON DUPLICATE KEY UPDATE" : ",", all[i].column,
                    all[i].column);
-    if (d->has_conditions_column)
-        strbuf_add(s, ", conditions = VALUES(conditions)");
-    if (d->has_nodes_column)
-        strbuf_add(s, ", nodes = VALUES(nodes)");
-    if (d->has_identity_column)
-        strbuf_add(s, ", command_identity = VALUES(command_identity)");
 }
 
 int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
@@ -204,8 +179,11 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
         {"suspect_paths", d->files.suspect_paths},
         {"access_warning", d->files.access},
         {"old_program", d->old_program},
-        {"pending_step", condition_kind(d->pending.step)->name},
-        {"pending_for", d->pending.what},
+        {"pending_step", d->withheld[0] ? DETAIL_WITHHELD_STEP : ""},
+        {"pending_for", d->withheld},
+        {"conditions", d->conditions, sizeof d->conditions},
+        {"nodes", member_nodes_format(&d->nodes, (char[MEMBER_NODES_TEXT_SIZE]){""})},
+        {"command_identity", d->command_identity},
         {"answered_ips", FORMAT(24, "%" PRIu64, d->network.answered)},
         {"silent_ips", FORMAT(24, "%" PRIu64, d->network.silent)},
         {"neighbours", d->network.neighbours},
@@ -223,7 +201,7 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
     count -= d->start.result == START_NEVER && d->down_ms == 0; /* keep the stored down_since, too */
     strbuf_init(&s, buffer, size);
     strbuf_add(&s, "INSERT INTO galera_lease.member_detail SET lease = '%s', member = '%s'", lease, member);
-    add_assignments(&s, all, count, d);
+    add_assignments(&s, all, count);
     return statement_end(&s);
 }
 
@@ -275,7 +253,7 @@ void member_detail_list_addresses(const struct member_detail *d, char *list, siz
 
 bool member_detail_uses_address(const struct member_detail *d, const char *address)
 {
-    const char *withheld = d->pending.step == CONDITION_WITHHELD ? d->pending.what : "";
+    const char *withheld = d->withheld;
     char list[DETAIL_TEXT_SIZE] = "";
 
     member_detail_list_addresses(d, list, sizeof list);

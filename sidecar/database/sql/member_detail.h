@@ -44,15 +44,6 @@ struct member_sync {
 };
 
 /*
- * The most important thing that an operator must still do for this member (EFFECT_STEP in conditions.h).
- * Members before 0.6.0 know only this entry, and not the whole list of conditions.
- */
-struct member_pending {
-    enum condition_code step;
-    char what[DETAIL_TEXT_SIZE]; /* its text, such as the options or the path concerned; may be empty */
-};
-
-/*
  * Do other hosts on the networks of the floating IPs answer this member (R27)? `answered` and `silent` have
  * one bit for each floating IP.
  */
@@ -76,18 +67,19 @@ struct member_nodes {
 #define MEMBER_NODES_TEXT_SIZE 160
 
 struct member_detail {
-    bool known; /* false: the schema or the member's sidecar is too old, or that sidecar has just started */
+    bool known;      /* false: the member's sidecar has just started */
     uint64_t digest; /* a hash of the details; the sidecar uses it to see whether its stored row is current */
     uint64_t failover_ms;
     struct member_setting settings[SETTINGS];
     struct member_start start;
     struct member_sync files;
-    struct member_pending pending;
-    bool has_conditions_column;
+    /*
+     * The floating IPs that the member withholds (R19.8). Others rely on this list, so it is not taken from
+     * the conditions: their texts may be cut, and stay as they are while the database is overloaded.
+     */
+    char withheld[DETAIL_TEXT_SIZE];
     char conditions[CONDITIONS_JSON_SIZE]; /* read them with member_detail_conditions() */
-    bool has_nodes_column;
     struct member_nodes nodes;
-    bool has_identity_column;
     char command_identity[DETAIL_TEXT_SIZE]; /* controller/identity.h, for controller_command */
     struct member_network network;
     char old_program[DETAIL_TEXT_SIZE]; /* a program that was replaced on disk, and still runs (R25) */
@@ -95,32 +87,21 @@ struct member_detail {
 };
 
 /*
- * Joins member_detail (d) to member (m). A row that another version of the sidecar wrote, as before a
- * downgrade, does not match. HEX() is needed because the two tables may have different collations.
+ * Joins member_detail (d) to member (m). A row that another version of the sidecar wrote, as before an
+ * upgrade, does not match. HEX() is needed because the two tables may have different collations.
  */
 #define MEMBER_DETAIL_JOIN_SQL                                                                               \
     "LEFT JOIN galera_lease.member_detail d ON d.lease = m.lease AND d.member = m.name AND "                 \
     "HEX(d.sidecar) = HEX(m.sidecar) "
+#define DETAIL_WITHHELD_STEP "withheld" /* in pending_step: pending_for has the withheld addresses */
 #define MEMBER_DETAIL_COLUMNS_SQL                                                                            \
     "d.digest, d.controller, d.addresses, d.sync_paths, d.extra_hooks, d.start_result, d.start_epoch, "      \
     "d.start_at, d.start_cause, d.start_log, d.start_repeated, d.acked_start_at = d.start_at, "              \
     "TIMESTAMPDIFF(MICROSECOND, d.down_since, m.seen_at) DIV 1000 + m.clock_offset_ms, "                     \
     "IF(d.acked_digest = d.edited_digest, '', d.edited_files), d.suspects_since, d.suspect_files, "          \
-    "d.suspect_paths, d.access_warning, d.old_program, d.pending_step, d.pending_for, d.answered_ips, "      \
-    "d.silent_ips, d.neighbours, d.ip_conflict "
-
-/*
- * The columns that may follow MEMBER_DETAIL_COLUMNS_SQL: conditions, nodes, and then command_identity. NULL:
- * the schema lacks it, or the member has no row.
- */
-#define MEMBER_DETAIL_OPTIONAL_SQL(column)                                                                   \
-    "(SELECT (SELECT " column " FROM galera_lease.member_detail p WHERE p.lease = m.lease AND "              \
-    "p.member = m.name) FROM (SELECT NULL AS " column ") absent)"
-
-/* Does the table exist? Also false while our account has no privilege on it. */
-#define MEMBER_DETAIL_EXISTS_SQL                                                                             \
-    "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' AND "              \
-    "table_name = 'member_detail' AND column_name = 'ip_conflict')"
+    "d.suspect_paths, d.access_warning, d.old_program, "                                                     \
+    "IF(d.pending_step = '" DETAIL_WITHHELD_STEP "', d.pending_for, ''), d.answered_ips, d.silent_ips, "     \
+    "d.neighbours, d.ip_conflict, d.conditions, d.nodes, d.command_identity "
 
 /*
  * Decodes one member's details. @first: the column where MEMBER_DETAIL_COLUMNS_SQL begins. @seen_ms: the age
@@ -140,7 +121,7 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
 /* The text of the column `nodes`. Returns @ret. */
 const char *member_nodes_format(const struct member_nodes *nodes, char ret[MEMBER_NODES_TEXT_SIZE]);
 
-/* All problems that the member has published. Older versions publish only one, in `pending`. */
+/* All problems that the member has published. */
 void member_detail_conditions(const struct member_detail *detail, struct conditions *ret);
 bool member_detail_has(const struct member_detail *detail, enum condition_code code);
 

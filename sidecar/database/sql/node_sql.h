@@ -14,7 +14,7 @@
 
 #define NODE_SETTINGS_SQL                                                                                    \
     "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'read_only', 'wait_timeout', 'wsrep_on', "     \
-    "'wsrep_desync', 'wsrep_reject_queries', 'binlog_format', 'slave_run_triggers_for_rbr', "                \
+    "'wsrep_desync', 'wsrep_reject_queries', 'binlog_format', "                                              \
     "'innodb_flush_log_at_trx_commit', 'wsrep_provider_pc_weight', 'max_allowed_packet', 'socket', "         \
     "'foreign_key_checks', 'wsrep_trx_fragment_size', 'tx_read_only', 'transaction_read_only', 'have_ssl', " \
     "'ssl_cert', 'thread_handling', 'max_connections', 'check_constraint_checks')"

@@ -64,8 +64,8 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
     else
         strbuf_add(&s, "mark");
     /*
-     * Pulse only if the server enforces CHECK constraints. One of them keeps an old sidecar, which does not
-     * read pulses, from taking a lease that pulses have extended (R15.9).
+     * Pulse only if the server enforces CHECK constraints. One of them keeps a sidecar that does not
+     * know the mark from taking a lease that pulses have extended (R15.9).
      */
     strbuf_add(&s, " AND @@GLOBAL.check_constraint_checks; IF ours THEN START TRANSACTION; ");
     if (nonce) {

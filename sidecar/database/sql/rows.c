@@ -81,8 +81,8 @@ static bool decode_state(const char *text, enum lease_row_state *ret_state)
 }
 
 /*
- * Decodes one cell: a digit each for stopped, retired and reviving, and then the name retired_by. With an
- * older schema, @text is empty. A bad value does not make the row malformed.
+ * Decodes one cell: a digit each for stopped, retired and reviving, and then the name retired_by. A bad
+ * value does not make the row malformed.
  */
 static void decode_block(const char *text, struct lease_row *row)
 {
@@ -93,11 +93,6 @@ static void decode_block(const char *text, struct lease_row *row)
     row->reviving = row->retired && text[2] == '1';
     if (row->retired && rows_name_ok(text + 3))
         strcpy(row->retired_by, text + 3);
-}
-
-bool rows_lease_has_all_columns(const struct table *table)
-{
-    return table_cell(table, 0, 11) != NULL;
 }
 
 bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row)
@@ -129,36 +124,19 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
 const char *rows_reason_code(enum rows_reason reason)
 {
     static const char *const codes[ROWS_REASONS] = {
-        "",           "other",     "leads",           "unproven",     "starting",     "unstopped",
-        "held",       "waits",     "backoff",         "never-leads",  "cannot-start", "no-files",
-        "no-sync",    "upgrading", "upgrade-overdue", "tracked-down", "watches",      "cannot-claim",
-        "other-lease"};
+        "other",     "leads",           "unproven",     "starting",     "unstopped",    "held",
+        "waits",     "backoff",         "never-leads",  "cannot-start", "no-files",     "no-sync",
+        "upgrading", "upgrade-overdue", "tracked-down", "watches",      "cannot-claim", "other-lease"};
 
     return codes[reason];
 }
 
-/* Sidecars before 0.4.0 write no code. A code in their row is left from before a downgrade, so ignore it. */
-static enum rows_reason decode_reason(const char *code, const char *sidecar)
+static enum rows_reason decode_reason(const char *code)
 {
-    if (starts_with(sidecar, "0.1.") || starts_with(sidecar, "0.2.") || starts_with(sidecar, "0.3."))
-        return ROWS_REASON_UNPUBLISHED;
     for (enum rows_reason reason = 0; reason < ROWS_REASONS; reason++)
         if (strcmp(code, rows_reason_code(reason)) == 0)
             return reason;
     return ROWS_REASON_OTHER;
-}
-
-/*
- * R31: a member before 0.5.0 cannot claim on a lease table without triggers, but does not know that. So
- * we mark it as not eligible when we read its row.
- */
-static void set_blocked(struct rows_member *m)
-{
-    m->blocked = true;
-    m->member.priority = 0;
-    m->has_takeover = false;
-    m->reason = ROWS_REASON_OTHER;
-    strcpy(m->why_not, ROWS_BLOCKED_TEXT);
 }
 
 /* Has the member's test of a claim (R36) failed on all its nodes? @buf gets the cause, and may be NULL. */
@@ -174,7 +152,7 @@ static bool find_claim_failure(const struct rows_member *m, char *buf, size_t si
     return failure != NULL;
 }
 
-/* An older schema lacks the column `conditions`. The cause is then taken from the heartbeat's why_not. */
+/* The member's details may lag behind its heartbeat. The cause is then taken from why_not. */
 const char *rows_member_claim_failure(const struct rows_member *m, char *buf, size_t size)
 {
     if (!m->member.cannot_claim)
@@ -200,9 +178,8 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     file_drift_describe(table_text(table, row, 5), drift, sizeof drift);
     utf8_copy(out.drift, sizeof(out.drift), drift);
     out.member.drifted = out.drift[0] != '\0';
-    out.has_pulse_column = table_cell(table, row, 15) != NULL;
+    out.can_read_pulse = table_cell(table, row, 15) != NULL;
     out.member.reads_pulse = table_equals(table, row, 15, "1");
-    out.has_ready_column = table_cell(table, row, 16) != NULL;
     out.has_takeover = table_u64(table, row, 16, &out.takeover_ms);
     out.port = (uint16_t)port;
     out.http_port = (uint16_t)http_port;
@@ -212,13 +189,9 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     utf8_copy(out.version, sizeof(out.version), table_text(table, row, 12));
     utf8_copy(out.sidecar, sizeof(out.sidecar), table_text(table, row, 13));
     utf8_copy(out.seen_at, sizeof(out.seen_at), table_text(table, row, 14));
-    out.reason = decode_reason(table_text(table, row, ROWS_COLUMN_REASON_CODE), out.sidecar);
+    out.reason = decode_reason(table_text(table, row, ROWS_COLUMN_REASON_CODE));
     out.held_last = table_equals(table, row, ROWS_COLUMN_HELD_LAST, "1");
-    if (table_equals(table, row, ROWS_COLUMN_BLOCKED, "1"))
-        set_blocked(&out);
     member_detail_decode(table, row, ROWS_COLUMN_DETAIL, out.seen_ms, &out.detail);
-    if (strverscmp(out.sidecar, "0.6") < 0) /* ignore conditions left from before a downgrade */
-        out.detail.conditions[0] = '\0';
     out.member.cannot_claim = out.reason == ROWS_REASON_CANNOT_CLAIM || find_claim_failure(&out, NULL, 0);
     *ret_member = out;
     return true;
@@ -261,23 +234,6 @@ size_t rows_members_decode(const struct table *table, struct rows_member *member
     return count;
 }
 
-static bool schema_has(const struct table *table, unsigned bit)
-{
-    uint64_t bits;
-
-    return table_u64(table, 0, ROWS_COLUMN_SCHEMA_BITS, &bits) && (bits & bit);
-}
-
-bool rows_members_have_details(const struct table *table)
-{
-    return schema_has(table, 1);
-}
-
-bool rows_events_have_codes(const struct table *table)
-{
-    return schema_has(table, 2);
-}
-
 void rows_hold_decode(const struct table *table, size_t column, struct rows_hold *ret)
 {
     utf8_copy(ret->until, sizeof ret->until, table_text(table, 0, column));
@@ -286,22 +242,7 @@ void rows_hold_decode(const struct table *table, size_t column, struct rows_hold
 
 enum rows_reason rows_member_reason(const struct rows_member *member)
 {
-    if (member->reason == ROWS_REASON_WATCHES) /* only a switchover must tell WATCHES from HELD */
-        return ROWS_REASON_HELD;
-    if (member->reason != ROWS_REASON_UNPUBLISHED)
-        return member->reason;
-    if (starts_with(member->why_not, LEASE_HELD_WORDS))
-        return strcmp(member->why_not, LEASE_HELD_TEXT) == 0 ? ROWS_REASON_HELD : ROWS_REASON_WAITS;
-    if (strcmp(member->why_not, LEASE_NEVER_LEADS_TEXT) == 0)
-        return ROWS_REASON_NEVER_LEADS;
-    if (starts_with(member->why_not, LEASE_BACKOFF_TEXT))
-        return ROWS_REASON_BACKOFF;
-    if (strcmp(member->why_not, ROWS_STARTING_TEXT) == 0)
-        return ROWS_REASON_STARTING;
-    if (strcmp(member->why_not, LEASE_NO_SYNC_TEXT) == 0)
-        return ROWS_REASON_NO_SYNC;
-    return starts_with(member->why_not, ROWS_CANNOT_START_PREFIX) ? ROWS_REASON_CANNOT_START
-                                                                  : ROWS_REASON_OTHER;
+    return member->reason == ROWS_REASON_WATCHES ? ROWS_REASON_HELD : member->reason;
 }
 
 static bool decode_action(const char *text, struct rows_request *q)

@@ -20,13 +20,6 @@
 /* A leader publishes this if its new controller has failed a check, and has not been healthy yet. */
 #define ROWS_STARTING_TEXT "Its controller is starting."
 
-/* How a member's why_not begins if its controller cannot start (R11). */
-#define ROWS_CANNOT_START_PREFIX "Its controller cannot start: "
-
-/* R31: true if the member m claims the lease by UPDATE, and not by the procedure write_lease. */
-#define ROWS_CLAIMS_BY_UPDATE_SQL "LEFT(m.sidecar, 4) IN ('0.1.', '0.2.', '0.3.', '0.4.')"
-#define ROWS_BLOCKED_TEXT         "Its version of galera-lease cannot claim on the plain lease table."
-
 /* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
 bool rows_name_ok(const char *name);
 
@@ -44,16 +37,13 @@ enum rows_pace {
 enum {
     ROWS_MEMBER_COLUMNS = 17, /* the two columns for shared_time_update() come next */
     ROWS_COLUMN_HOLD = ROWS_MEMBER_COLUMNS + 2,
-    ROWS_COLUMN_SCHEMA_BITS = ROWS_COLUMN_HOLD + 2,
-    ROWS_COLUMN_REASON_CODE, /* this and the rest: only with STATEMENT_HAS_DETAILS */
+    ROWS_COLUMN_REASON_CODE = ROWS_COLUMN_HOLD + 2,
     ROWS_COLUMN_HELD_LAST,
-    ROWS_COLUMN_BLOCKED,
     ROWS_COLUMN_DETAIL,
 };
 
 /* Codes for those texts of rows_member.why_not that programs must recognise. "It" is the member. */
 enum rows_reason {
-    ROWS_REASON_UNPUBLISHED, /* the member has published no code; rows_member_reason() derives one */
     ROWS_REASON_OTHER,
     ROWS_REASON_LEADS,
     ROWS_REASON_UNPROVEN,        /* it leads, and its controller was not checked yet */
@@ -97,16 +87,14 @@ struct rows_member {
     char seen_at[ROWS_WORD_MAX + 1]; /* the last heartbeat, by its node's wall clock; display only */
     uint64_t seen_ms; /* age of seen_at, corrected for wrong clocks (sightings.h); display only */
     enum rows_pace pace;
-    bool has_pulse_column; /* the column member.pulses_at exists, and we can read the pulse */
-    bool has_ready_column; /* the columns member.ready_at and clock_offset_ms exist */
-    bool has_takeover;     /* false: it could not take over, or its version does not say */
-    uint64_t takeover_ms;  /* how soon the member could take over */
+    bool can_read_pulse;  /* we, the reader of this row, can; otherwise member.reads_pulse is false */
+    bool has_takeover;    /* false: it could not take over */
+    uint64_t takeover_ms; /* how soon the member could take over */
 
     enum rows_reason reason; /* read it with rows_member_reason() */
     struct member_detail detail;
     bool cut_off;     /* hosts on a floating IP's network answer another member, but not this one (R27) */
-    bool blocked;     /* the lease table has no triggers, and this member is too old to claim without them */
-    bool held_last;   /* it is the current or last holder; needs STATEMENT_HAS_DETAILS */
+    bool held_last;   /* it is the current or last holder */
     unsigned differs; /* settings that differ from that holder's: a bit for each enum setting */
     char difference[2 * ROWS_WORD_MAX]; /* `differs` as a sentence; empty: none */
 };
@@ -134,7 +122,7 @@ struct rows_request {
     uint64_t age_ms;  /* by the answering node's wall clock */
 };
 
-/* Returns the member's reason code. Versions up to 0.3.0 publish none, so we derive it from why_not. */
+/* Returns the member's reason code, but HELD for WATCHES: only a switchover must tell those apart. */
 enum rows_reason rows_member_reason(const struct rows_member *member);
 
 /* Why the member's claim would fail, as a sentence (R36). NULL unless its rehearsal fails on all nodes. */
@@ -164,17 +152,8 @@ bool rows_request_decode(const struct table *table, size_t row, struct rows_requ
 /* Decodes up to @max members, and compares them with the last holder. Skips a malformed row. */
 size_t rows_members_decode(const struct table *table, struct rows_member *ret_members, size_t max);
 
-/* Has this read of the members found the table member_detail? The next read may then join it. */
-bool rows_members_have_details(const struct table *table);
-
-/* Has a read of the members found the columns request_origin and last_push in the table event? */
-bool rows_events_have_codes(const struct table *table);
-
 /* Copies the end of the hold from @column of the first row, and its reason from the next column. */
 void rows_hold_decode(const struct table *table, size_t column, struct rows_hold *ret);
-
-/* Does this read of the lease come from a schema with all the columns that it reads? */
-bool rows_lease_has_all_columns(const struct table *table);
 
 #define ROWS_MALFORMED_TEXT "the row is malformed: edited by hand, or written by another program"
 

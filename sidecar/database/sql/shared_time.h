@@ -17,12 +17,8 @@
 /* Converts a timestamp column of the table `member` or `event` to the shared time. */
 #define SHARED_TIME_OF(stamp) stamp " + INTERVAL COALESCE(clock_offset_ms, 0) * 1000 MICROSECOND"
 
-/* A subquery for every schema revision: if its table lacks clock_offset_ms, the outer 0 is used. */
-#define SHARED_TIME_QUERY(value, from)                                                                       \
-    "(SELECT (SELECT " value " FROM " from ") FROM (SELECT 0 AS clock_offset_ms) absent)"
-
 #define SHARED_TIME_NEWEST_WHERE(condition)                                                                  \
-    SHARED_TIME_QUERY("MAX(" SHARED_TIME_OF("seen_at") ")", "galera_lease.member WHERE " condition)
+    "(SELECT MAX(" SHARED_TIME_OF("seen_at") ") FROM galera_lease.member WHERE " condition ")"
 
 /*
  * The time of the newest heartbeat of all leases. One that is over 100 years ahead, as after a manual edit,

@@ -63,47 +63,19 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
     return r;
 }
 
-#define READ_COLUMNS                                                                                         \
-    "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, "
-#define LEASE_COLUMNS "epoch, counter, nonce, ttl_ms, state, holder, target, epoch_table"
-#define MARK_SQL      "IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0))"
-#define BLOCK_SQL     "CONCAT(stopped_at IS NOT NULL, retired_at IS NOT NULL, reviving <> 0, retired_by)"
+#define MARK_SQL  "IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0))"
+#define BLOCK_SQL "CONCAT(stopped_at IS NOT NULL, retired_at IS NOT NULL, reviving <> 0, retired_by)"
 
-/*
- * An older schema lacks some columns. In any_revision_sql, SQL then finds their names in the outer derived
- * table "absent", where they are NULL. So that query works with every revision, even if init runs while we
- * are connected. It costs the server 25 % more, so we use current_sql if the columns surely exist.
- */
-int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns, bool reads_offer)
+int statement_read_lease(char *buffer, size_t size, const char *lease, bool reads_offer)
 {
-    static const char current_sql[] = READ_COLUMNS MARK_SQL
-        ", " PULSE_READ_SQL ", " BLOCK_SQL ", sync%s FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'";
-    static const char any_revision_sql[] = READ_COLUMNS
-        "(SELECT " MARK_SQL " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ_SQL
-        ", (SELECT " BLOCK_SQL " FROM galera_lease.lease_and_epoch WHERE name = '%s')"
-        ", (SELECT sync FROM galera_lease.lease_and_epoch WHERE name = '%s')%s"
-        " FROM (SELECT " LEASE_COLUMNS " FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
-        "(SELECT NULL AS mark, NULL AS pulse_ttl_ms, NULL AS stopped_at, NULL AS retired_at, "
-        "NULL AS reviving, NULL AS retired_by, NULL AS sync) absent";
-
     if (!rows_name_ok(lease))
         return -EINVAL;
-    const char *offer = reads_offer ? FORMAT(256, ", " OFFER_READ_SQL, lease) : "";
-
-    return has_columns
-               ? statement_format(buffer, size, current_sql, lease, offer, lease)
-               : statement_format(buffer, size, any_revision_sql, lease, lease, lease, lease, offer, lease);
+    return statement_format(buffer, size,
+                            "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, "
+                            "l.epoch_table, " MARK_SQL ", " PULSE_READ_SQL ", " BLOCK_SQL
+                            ", sync%s FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'",
+                            lease, reads_offer ? FORMAT(256, ", " OFFER_READ_SQL, lease) : "", lease);
 }
-
-/*
- * Makes a write with a new epoch change nothing unless the lease table is InnoDB, which Galera replicates.
- * After each write we check that it got a GTID, but that would miss a wrong engine: such a write also changes
- * the table `epoch`, and that part may replicate alone. The write locks the table, so the engine cannot
- * change meanwhile.
- */
-#define REPLICATION_ENGINE_CONDITION                                                                         \
-    " AND (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name " \
-    "= 'lease') = 'InnoDB'"
 
 /* The last safety check: a statement that breaks the protocol is never sent. */
 static bool transition_ok(enum lease_write kind, const struct lease_version *from, const struct lease_row *to)
@@ -157,10 +129,10 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     strbuf_init(&s, buffer, size);
     if (flags & STATEMENT_CALL)
         return call_write_lease(&s, lease, expected, wanted, hold_reason, flags & STATEMENT_UNMARK);
-    /* R18: @galera_lease_syncs tells the lease table's trigger that this sidecar syncs files. */
-    strbuf_add(&s, "UPDATE galera_lease.lease SET epoch = %s%" PRIu64 ", counter = %" PRIu64 ", nonce = ",
-               wanted->syncs ? "@galera_lease_syncs := " : "", wanted->version.epoch,
-               wanted->version.counter);
+    if (kind != LEASE_WRITE_RENEW && kind != LEASE_WRITE_RELEASE && !(flags & STATEMENT_NO_ROW))
+        return -EINVAL; /* R31: a claim by UPDATE would fence nobody */
+    strbuf_add(&s, "UPDATE galera_lease.lease SET epoch = %" PRIu64 ", counter = %" PRIu64 ", nonce = ",
+               wanted->version.epoch, wanted->version.counter);
     statement_add_nonce(&s, &wanted->version.nonce);
     strbuf_add(&s, ", holder = '%s', ttl_ms = %" PRIu32 ", state = '%s', target = '%s'", wanted->holder,
                wanted->ttl_ms, rows_state_name(wanted->state), wanted->target);
@@ -175,8 +147,6 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
         offer_add(&s, &wanted->offer);
     }
     /* These columns are only for display. */
-    if (wanted->version.epoch != expected->epoch) /* each start of the controller has a new epoch */
-        strbuf_add(&s, ", acquired_at = UTC_TIMESTAMP(3)");
     if (kind != LEASE_WRITE_RELEASE)
         strbuf_add(&s, ", renewed_at = UTC_TIMESTAMP(3)");
     if (wanted->hold_ms == 0)
@@ -195,8 +165,6 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
         strbuf_add(&s, " AND stopped_at IS NULL AND NOT reviving");
     if (flags & STATEMENT_NO_ROW)
         strbuf_add(&s, " AND FALSE");
-    else if ((flags & STATEMENT_REPLICATED) && wanted->version.epoch != expected->epoch)
-        strbuf_add(&s, "%s", REPLICATION_ENGINE_CONDITION);
     return statement_end(&s);
 }
 
@@ -211,8 +179,6 @@ int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step,
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
-    if (step == REHEARSE_LAYOUT)
-        return statement_format(buffer, size, "SELECT claimed_nonce FROM galera_lease.lease WHERE FALSE");
     strcpy(wanted.holder, member);
     if (step == REHEARSE_UPDATE)
         return statement_write_lease(buffer, size, lease, LEASE_WRITE_ACQUIRE, &scratch, &wanted, NULL,
@@ -222,40 +188,18 @@ int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step,
     return call_write_lease(&s, "~", &scratch, &wanted, NULL, marks);
 }
 
-#define READS_PULSE_ANY_REVISION                                                                             \
-    "(SELECT (SELECT IF(pulses_at <=> 0, NULL, pulses_at <=> p.seen_at) FROM galera_lease.member p "         \
-    "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent)"
-
-/* How soon the member could take over. Negative: it has published no time. NULL: the schema is too old. */
-#define TAKEOVER_MS(row) "COALESCE(TIMESTAMPDIFF(MICROSECOND, " row "seen_at, " row "ready_at) DIV 1000, -1)"
-/*
- * NULL if the schema lacks clock_offset_ms. The query below then supplies 0.5 for that column, a value that
- * no real row has.
- */
-#define TAKEOVER_MS_OR_NULL "IF(clock_offset_ms <=> 0.5, NULL, " TAKEOVER_MS("") ")"
-#define TAKEOVER_MS_ANY_REVISION                                                                             \
-    "(SELECT (SELECT " TAKEOVER_MS_OR_NULL " FROM galera_lease.member p WHERE p.lease = m.lease AND "        \
-    "p.name = m.name) FROM (SELECT 0 AS ready_at, 0.5 AS clock_offset_ms) absent)"
-
-/* R31: true if the member m claims by UPDATE, which a lease table without triggers refuses. */
-#define BLOCKED_SQL                                                                                          \
-    ROWS_CLAIMS_BY_UPDATE_SQL " AND (SELECT (SELECT claimed_nonce IS NOT NULL FROM galera_lease.lease "      \
-                              "WHERE name = m.lease) FROM (SELECT NULL AS claimed_nonce) absent)"
+/* How soon the member could take over. Negative: it could not. */
+#define TAKEOVER_MS "COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, m.ready_at) DIV 1000, -1)"
+#define READS_PULSE "m.pulses_at <=> m.seen_at"
 
 #define STAMP_AGE_MS "TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000"
 #define SHARED_AGE_MS                                                                                        \
     "COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, GREATEST(UTC_TIMESTAMP(3), t.latest)) DIV 1000 - "       \
     "m.clock_offset_ms, " STAMP_AGE_MS ")"
 
-#define EVENT_CODES_EXIST_SQL                                                                                \
-    "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' AND "              \
-    "table_name = 'event' AND column_name = 'last_push')"
-
 /* Rows of former members stay in the table. Of more than @limit rows, the most recently seen are selected. */
-int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, unsigned schema)
+int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool can_read_pulse)
 {
-    bool has_pulse = schema & STATEMENT_HAS_PULSE, has_ready = schema & STATEMENT_HAS_READY;
-    bool has_details = schema & STATEMENT_HAS_DETAILS;
     struct strbuf s;
 
     if (!rows_name_ok(lease))
@@ -265,34 +209,23 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
         &s,
         "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, " FILE_DRIFT_DIGESTS_SQL
         ", m.port, m.http_port, "
-        "GREATEST(0, %s), m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, ",
-        has_ready ? SHARED_AGE_MS : STAMP_AGE_MS);
-    if (has_pulse)
-        strbuf_add(&s, "m.pulses_at <=> m.seen_at ");
+        "GREATEST(0, " SHARED_AGE_MS "), m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, ");
+    if (can_read_pulse)
+        strbuf_add(&s, READS_PULSE);
     else
-        strbuf_add(&s, "IF(" PULSE_READ_SQL " > 0, " READS_PULSE_ANY_REVISION ", NULL) ", lease);
-    strbuf_add(&s, ", %s, " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", " SHARED_TIME_MS("t.latest") " ",
-               has_ready ? TAKEOVER_MS("m.") : TAKEOVER_MS_ANY_REVISION);
-    strbuf_add(&s, ", l.hold_until, l.hold_reason, %s%s ",
-               schema & STATEMENT_FIND_EVENT_CODES ? "2 * " EVENT_CODES_EXIST_SQL " + " : "",
-               has_details ? "1, m.reason_code, m.name = l.holder, " BLOCKED_SQL
-                             ", " MEMBER_DETAIL_COLUMNS_SQL
-                           : MEMBER_DETAIL_EXISTS_SQL);
-    if (has_details)
-        strbuf_add(&s, ", %s, %s ",
-                   schema & STATEMENT_HAS_CONDITIONS ? "d.conditions"
-                                                     : MEMBER_DETAIL_OPTIONAL_SQL("conditions"),
-                   schema & STATEMENT_HAS_NODES ? "d.nodes" : MEMBER_DETAIL_OPTIONAL_SQL("nodes"));
-    if (has_details && (schema & STATEMENT_READ_IDENTITY))
-        strbuf_add(&s, ", " MEMBER_DETAIL_OPTIONAL_SQL("command_identity") " ");
+        strbuf_add(&s, "IF(" PULSE_READ_SQL " > 0, " READS_PULSE ", NULL)", lease);
+    strbuf_add(&s, ", " TAKEOVER_MS ", " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", " SHARED_TIME_MS("t.latest"));
     strbuf_add(&s,
-               "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
-               "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
-               "JOIN (SELECT " SHARED_TIME_NEWEST_SQL " AS latest LIMIT 1) t "
-               "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
-               "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
-               "%sORDER BY m.name",
-               lease, limit, has_details ? MEMBER_DETAIL_JOIN_SQL : "");
+               ", l.hold_until, l.hold_reason, m.reason_code, m.name = l.holder, " MEMBER_DETAIL_COLUMNS_SQL);
+    strbuf_add(
+        &s,
+        "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
+        "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
+        "JOIN (SELECT " SHARED_TIME_NEWEST_SQL " AS latest LIMIT 1) t "
+        "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
+        "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder " MEMBER_DETAIL_JOIN_SQL
+        "ORDER BY m.name",
+        lease, limit);
     return statement_end(&s);
 }
 
@@ -367,24 +300,20 @@ int statement_abandon_requests(char *buffer, size_t size, const char *lease, con
 
 #define HEARTBEAT_COLUMNS_MAX 17
 
-/* The columns that the schema has, in the order of add_heartbeat_values(). */
+/* The columns to write, in the order of add_heartbeat_values(). */
 static size_t list_heartbeat_columns(const struct statement_heartbeat *h,
                                      const char *ret[HEARTBEAT_COLUMNS_MAX])
 {
     /* incarnation is last: assignments run left to right, and the others test its old value. */
-    static const char *const columns[] = {"heartbeat", "epoch_seen", "priority",   "port",    "http_port",
-                                          "role",      "why_not",    "address",    "version", "sidecar",
-                                          "digest",    "seen_at",    "incarnation"};
+    static const char *const columns[] = {
+        "ready_at", "heartbeat", "epoch_seen", "priority", "port",   "http_port", "reason_code", "role",
+        "why_not",  "address",   "version",    "sidecar",  "digest", "seen_at",   "incarnation"};
     size_t count = 0;
 
-    if (h->reason_code)
-        ret[count++] = "reason_code";
     if (h->reads_pulse)
         ret[count++] = "pulses_at";
     if (h->shared_ms != 0)
         ret[count++] = "clock_offset_ms";
-    if (h->has_ready_column)
-        ret[count++] = "ready_at";
     memcpy(ret + count, columns, sizeof columns);
     return count + ARRAY_SIZE(columns);
 }
@@ -396,18 +325,17 @@ static void add_heartbeat_values(struct strbuf *s, const struct lease_nonce *inc
     const struct {
         const char *text;
         size_t max;
-    } texts[] = {{h->role, ROWS_WORD_MAX},    {h->why_not, ROWS_TEXT_MAX}, {h->address, ROWS_ADDRESS_MAX},
-                 {h->version, ROWS_WORD_MAX}, {h->sidecar, ROWS_WORD_MAX}, {h->digest, ROWS_DIGEST_MAX}};
+    } texts[] = {{h->reason_code, ROWS_WORD_MAX}, {h->role, ROWS_WORD_MAX},    {h->why_not, ROWS_TEXT_MAX},
+                 {h->address, ROWS_ADDRESS_MAX},  {h->version, ROWS_WORD_MAX}, {h->sidecar, ROWS_WORD_MAX},
+                 {h->digest, ROWS_DIGEST_MAX}};
 
-    if (h->reason_code)
-        strbuf_add(s, "'%s', ", h->reason_code);
     if (h->reads_pulse)
         strbuf_add(s, "UTC_TIMESTAMP(3), ");
     if (h->shared_ms != 0)
         strbuf_add(s, "%" PRIu64 " - " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", ", h->shared_ms);
-    if (h->has_ready_column && h->takeover_ns == LEASE_NEVER)
+    if (h->takeover_ns == LEASE_NEVER)
         strbuf_add(s, "NULL, ");
-    else if (h->has_ready_column)
+    else
         strbuf_add(s, "UTC_TIMESTAMP(3) + INTERVAL %" PRIu64 "000 MICROSECOND, ",
                    h->takeover_ns / LEASE_NS_PER_MS);
     strbuf_add(s, "%" PRIu64 ", %" PRIu64 ", %" PRIu32 ", %u, %u, ", h->heartbeat, h->epoch_seen, h->priority,
@@ -518,17 +446,16 @@ int statement_report_sync(char *buffer, size_t size, const char *lease, const ch
     return statement_end(&s);
 }
 
-int statement_prune_events(char *buffer, size_t size, enum server server, const char *lease, uint32_t days)
+int statement_prune_events(char *buffer, size_t size, enum server server, enum schema_age age,
+                           const char *lease, uint32_t days)
 {
+    const struct dialect *dialect = dialect_of(server);
+
     if (!rows_name_ok(lease))
         return -EINVAL;
-    return statement_format(buffer, size, dialect_of(server)->prune, lease, (unsigned)days, lease,
-                            (unsigned)days);
+    return statement_format(buffer, size, dialect->prune, lease, (unsigned)days, lease, (unsigned)days,
+                            age == SCHEMA_AGE_PREVIOUS ? dialect->prune_receipts : "");
 }
-
-#define ORIGIN_ANY_REVISION                                                                                  \
-    "(SELECT (SELECT request_origin FROM galera_lease.event p WHERE p.id = e.id) "                           \
-    "FROM (SELECT '' AS request_origin) absent)"
 
 /* Each part uses an index and a limit, so a long history does not slow the query. */
 int statement_read_history(char *buffer, size_t size, const char *lease)
@@ -543,7 +470,7 @@ int statement_read_history(char *buffer, size_t size, const char *lease)
         "(SELECT 'alarm', at, member, epoch, what, reason, '', 1, 0, '' FROM galera_lease.event "
         "WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL ORDER BY at DESC LIMIT %d) UNION ALL "
         "(SELECT * FROM ((SELECT 'event', at, member, epoch, what, reason, '' AS who, alarm, "
-        "COALESCE(number, 0), " ORIGIN_ANY_REVISION " AS origin "
+        "COALESCE(number, 0), request_origin AS origin "
         "FROM galera_lease.event e WHERE lease = '%s' ORDER BY at DESC LIMIT %d) "
         "UNION ALL (SELECT 'event', asked_at, target, " ACTION_EPOCH_SQL ", "
         "CONCAT('asked: ', " ACTION_NAME_SQL ", "
@@ -551,8 +478,7 @@ int statement_read_history(char *buffer, size_t size, const char *lease)
         "FROM galera_lease.request "
         "WHERE lease = '%s' ORDER BY id DESC LIMIT %d) "
         "UNION ALL (SELECT 'event', finished_at, claimed_by, " ACTION_EPOCH_SQL ", "
-        "CONCAT('answered: ', " ACTION_NAME_SQL "), " ACTION_OUTCOME_SQL ", "
-        "who, 0, 0, '' "
+        "CONCAT('answered: ', " ACTION_NAME_SQL "), outcome, who, 0, 0, '' "
         "FROM galera_lease.request WHERE lease = '%s' AND finished_at IS NOT NULL "
         "ORDER BY id DESC LIMIT %d)) AS newest ORDER BY at DESC LIMIT %d)",
         lease, lease, STATEMENT_ALARMS_MAX, lease, STATEMENT_HISTORY_MAX, lease, STATEMENT_HISTORY_MAX, lease,

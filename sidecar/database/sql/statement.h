@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "database/sql/dialect.h"
+#include "database/sql/version.h"
 #include "lease/core/lease.h"
 #include "util/strbuf.h"
 
@@ -27,16 +28,15 @@ struct statement_heartbeat {
     uint32_t priority;
     uint16_t port;
     uint16_t http_port;
-    bool take_over;        /* true: overwrite the row even if another incarnation wrote it (R10) */
-    bool ended;            /* the last heartbeat: marks the sidecar as ended */
-    bool reads_pulse;      /* set by client/: this sidecar can read the pulse */
-    bool has_ready_column; /* set by client/: the column member.ready_at exists */
-    uint64_t shared_ms;    /* set by client/: now, on the members' shared clock; 0: unknown */
-    uint64_t takeover_ns;  /* how soon this member could take over; LEASE_NEVER: it could not */
-    const char *address;   /* NULL is written as "", also for the texts below */
+    bool take_over;       /* true: overwrite the row even if another incarnation wrote it (R10) */
+    bool ended;           /* the last heartbeat: marks the sidecar as ended */
+    bool reads_pulse;     /* set by client/: this sidecar can read the pulse */
+    uint64_t shared_ms;   /* set by client/: now, on the members' shared clock; 0: unknown */
+    uint64_t takeover_ns; /* how soon this member could take over; LEASE_NEVER: it could not */
+    const char *address;  /* NULL is written as "", also for the texts below */
     const char *role;
     const char *why_not;
-    const char *reason_code; /* NULL: the schema lacks the column */
+    const char *reason_code;
     const char *version;
     const char *sidecar;
     const char *digest;
@@ -53,13 +53,13 @@ struct statement_event {
     bool alarm; /* stays open until an operator acknowledges it */
     /*
      * For the event "files-old": the age of the oldest file change that the started controller lacks. 0:
-     * none. Needs schema revision 13.
+     * none.
      */
     uint64_t files_age_ms;
     /*
      * request_origin says who filed the request behind this event: one of action_origin_names. last_push says
      * whether the synced files were stored before a release: "stored", "failed" or "unknown". Both go into
-     * the SQL unescaped. NULL leaves the column out; a schema before revision 19 lacks both.
+     * the SQL unescaped. NULL leaves the column out.
      */
     const char *request_origin, *last_push;
 };
@@ -88,24 +88,21 @@ int statement_vformat(char *buffer, size_t size, const char *format, va_list arg
 int statement_format(char *buffer, size_t size, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/*
- * Selects the lease row, for rows_lease_decode(). Set @has_columns only if the schema surely has the columns
- * for pulses (R15) and for `galera-lease stop` (R16): the query is then cheaper.
- */
-int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns, bool reads_offer);
+/* Selects the lease row, for rows_lease_decode(). */
+int statement_read_lease(char *buffer, size_t size, const char *lease, bool reads_offer);
 
 enum statement_flag {
-    STATEMENT_REPLICATED = 1, /* an UPDATE to a new epoch changes nothing unless the table is InnoDB */
-    STATEMENT_UNMARK = 2,     /* clear the mark for pulses (R15); an older schema has no such column */
-    STATEMENT_UNBLOCKED = 4,  /* change nothing if stopped_at or reviving is set in the row (R16) */
-    STATEMENT_CALL = 8,       /* call write_lease, whose result says whether the row has changed */
-    STATEMENT_NO_ROW = 16,    /* only test that the account may send the UPDATE */
+    STATEMENT_UNMARK = 1,    /* clear the mark for pulses (R15) */
+    STATEMENT_UNBLOCKED = 2, /* change nothing if stopped_at or reviving is set in the row (R16) */
+    STATEMENT_CALL = 4,      /* call write_lease, whose result says whether the row has changed */
+    STATEMENT_NO_ROW = 8,    /* only test that the account may send the UPDATE */
 };
 
 /*
  * One conditional write that commits by itself (R2). Returns -EINVAL if @wanted may not follow @expected: the
  * counter must rise by one, the epoch must not fall (for LEASE_WRITE_BUMP it must rise), and the nonce must
- * fit @kind. @hold_reason: the reason shown for a hold; NULL: keep the stored reason.
+ * fit @kind. Only a renewal or a release may change the row without STATEMENT_CALL. @hold_reason: the reason
+ * shown for a hold; NULL: keep the stored reason.
  */
 int statement_write_lease(char *buffer, size_t size, const char *lease, enum lease_write kind,
                           const struct lease_version *expected, const struct lease_row *wanted,
@@ -114,28 +111,14 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
 /* The statements of a rehearsal (R36). None commits a change. */
 enum statement_rehearsal {
     REHEARSE_UPDATE, /* tests that the account may send the UPDATE of a renewal */
-    REHEARSE_CALL,   /* claims a scratch lease; before schema revision 20, this matches no row */
-    REHEARSE_LAYOUT, /* fails if the lease table has triggers: it then lacks the column read */
+    REHEARSE_CALL,   /* claims a scratch lease */
 };
 
 int statement_rehearse(char *buffer, size_t size, enum statement_rehearsal step, const char *lease,
                        const char *member, bool marks);
 
-/*
- * Tells statement_read_members() which optional columns and tables surely exist. Without a flag, its query
- * works with every schema revision, and its result shows which of them exist.
- */
-enum statement_schema {
-    STATEMENT_HAS_PULSE = 1,
-    STATEMENT_HAS_READY = 2,
-    STATEMENT_HAS_DETAILS = 4,
-    STATEMENT_FIND_EVENT_CODES = 8, /* also look for the newer columns of the table `event` */
-    STATEMENT_HAS_CONDITIONS = 16,
-    STATEMENT_READ_IDENTITY = 32, /* also read the column command_identity, if it exists */
-    STATEMENT_HAS_NODES = 64,
-};
-
-int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, unsigned schema);
+/* Unless we know that we @can_read_pulse, the query also finds that out. */
+int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool can_read_pulse);
 /*
  * Selects the requests that @member has claimed, and that have no outcome yet. If @member is "", selects the
  * unclaimed requests.
@@ -156,7 +139,8 @@ int statement_write_heartbeat(char *buffer, size_t size, const char *lease, cons
 int statement_insert_event(char *buffer, size_t size, const char *lease, const char *member,
                            const struct lease_nonce *incarnation, const struct statement_event *event);
 /* Deletes a limited number of events that are older than @days. */
-int statement_prune_events(char *buffer, size_t size, enum server server, const char *lease, uint32_t days);
+int statement_prune_events(char *buffer, size_t size, enum server server, enum schema_age age,
+                           const char *lease, uint32_t days);
 /*
  * Selects the history for display, unordered. Columns: kind, at, member, epoch, what, reason, who, alarm,
  * number, origin. The kinds are:

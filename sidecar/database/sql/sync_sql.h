@@ -16,7 +16,7 @@
 /*
  * Reads each member's report of the file changes that it has not stored. The last column is true if the
  * report is obsolete: the newest snapshot was stored after those changes, and is not the one that the report
- * names in `number`. Version 0.3.0 names none, so for its reports the times alone decide.
+ * names in `number`.
  */
 #define SYNC_REPORTS_SQL                                                                                     \
     "SELECT f.member, f.preference, f.epoch, f.number, f.problem, f.remedy, GREATEST(0, "                    \
@@ -27,12 +27,11 @@
     "galera_lease.file_snapshot s ON s.lease = h.lease AND s.number = h.snapshot WHERE f.lease = '%s' "      \
     "ORDER BY f.preference DESC, f.epoch DESC, f.number DESC, f.member LIMIT %d"
 
-/* These two need schema revision 13. */
 #define SYNC_USAGE_SQL                                                                                       \
     "SELECT bytes_per_day, rate_percent, directories FROM galera_lease.files WHERE lease = '%s'"
 #define SYNC_BUSIEST_SQL "SELECT busiest FROM galera_lease.file_head WHERE lease = '%s'"
 
-/* Sets statistics that the next call of files_write stores. An older schema ignores them. */
+/* Sets statistics that the next call of files_write stores. */
 #define SYNC_DESCRIBE_SQL                                                                                    \
     "SET @galera_lease_directories = %zu, @galera_lease_busiest = NULLIF(UNHEX('%s'), '')"
 
@@ -72,8 +71,6 @@
     "'%s' AND what = '%s' ORDER BY id DESC LIMIT 1000"
 
 /* ---- for the verbs ---- */
-
-#define SYNC_READABLE_SQL "SELECT 1 FROM galera_lease.files LIMIT 1"
 
 #define SYNC_EVER_SYNCED_SQL "SELECT 1 FROM galera_lease.files WHERE lease = '%s'"
 

@@ -23,9 +23,7 @@
 
 #define HISTORY_FROM_SQL " AND at >= '%s'"
 
-/*
- * The second %s is empty, or HISTORY_FROM_SQL. We select *, because an older schema's view has fewer columns.
- */
+/* The second %s is empty, or HISTORY_FROM_SQL. */
 #define HISTORY_SQL                                                                                          \
     "SELECT * FROM (SELECT * FROM galera_lease.history WHERE lease = "                                       \
     "'%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64                                                    \
@@ -43,10 +41,10 @@
     " AND index_name = 'PRIMARY') FROM information_schema.tables " WHERE_OUR_TABLES                          \
     " AND table_type = 'BASE TABLE'"
 
-#define HOLDER_ROW_SQL "galera_lease.member WHERE lease = l.name AND name = l.holder"
 #define RENEWED_AT_SQL                                                                                       \
-    "COALESCE(" SHARED_TIME_QUERY(SHARED_TIME_OF("l.renewed_at"),                                            \
-                                  HOLDER_ROW_SQL) ", l.renewed_at, l.created_at)"
+    "COALESCE((SELECT " SHARED_TIME_OF(                                                                      \
+        "l.renewed_at") " FROM galera_lease.member "                                                         \
+                        "WHERE lease = l.name AND name = l.holder), l.renewed_at, l.created_at)"
 
 /* Reads the milliseconds since the last renewal, and the end and reason of the hold. */
 #define RENEWAL_SQL                                                                                          \
@@ -91,16 +89,14 @@
     "ORDER BY e.epoch DESC LIMIT 1"
 
 #define RAISE_EPOCH_SQL "CALL galera_lease.raise_epoch('%s', %" PRIu64 ")"
-#define RAISE_EPOCH_OLD_SQL                                                                                  \
-    "UPDATE galera_lease.epoch SET epoch = %" PRIu64 " WHERE name = '%s' AND epoch < %" PRIu64
 
 /* ---- enable and disable ---- */
 
-#define HOLDER_SQL(columns)                                                                                  \
-    "SELECT state <> 'free' OR nonce <> UNHEX(REPEAT('0', 32)), holder" columns                              \
-    " FROM galera_lease.lease WHERE name = '%s'"
+#define LEASE_EXISTS_SQL "SELECT 1 FROM galera_lease.lease WHERE name = '%s'"
 
-#define HOLDER_AND_STOP_SQL HOLDER_SQL(", stopped_at IS NOT NULL, retired_at IS NOT NULL, retired_by")
+#define HOLDER_AND_STOP_SQL                                                                                  \
+    "SELECT state <> 'free' OR nonce <> UNHEX(REPEAT('0', 32)), holder, stopped_at IS NOT NULL, "            \
+    "retired_at IS NOT NULL, retired_by FROM galera_lease.lease WHERE name = '%s'"
 
 #define RETIRE_SQL "CALL galera_lease.retire('%s', '%s')"
 
@@ -110,7 +106,3 @@
 
 #define NEWEST_MEMBER_ADDRESS_SQL                                                                            \
     "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1"
-
-/* Queries about the protected tables of the lease %s. */
-#define LEASE_WRITERS_SQL  "SELECT 1 FROM galera_lease.writer WHERE lease = '%s' LIMIT 1"
-#define UNACKED_TABLES_SQL "CALL galera_lease.count_unacked_tables('%s')"

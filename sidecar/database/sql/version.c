@@ -50,20 +50,6 @@ enum version_result version_check(const char *text, const char **ret_wanted)
     return VERSION_OK;
 }
 
-bool version_has_set_path(const char *text)
-{
-    struct version_number server;
-
-    return strcasestr(text, "mariadb") && parse_version(text, &server) && server.series >= 12003;
-}
-
-bool version_crashes_in_reparse(const char *text)
-{
-    struct version_number server;
-
-    return strcasestr(text, "mariadb") && parse_version(text, &server) && server.series >= 11000;
-}
-
 bool version_pxc_replicates_roles(const char *text)
 {
     struct version_number server;

@@ -16,6 +16,20 @@
 #define SCHEMA_REVISION_OLDEST 23
 #define SCHEMA_VERSION_SQL     "SELECT MAX(version) FROM galera_lease.schema_version"
 
+/* How old the schema is. Only database/link/schema_age.h finds that out. */
+enum schema_age {
+    SCHEMA_AGE_UNKNOWN,  /* it could not be read, or none is recorded */
+    SCHEMA_AGE_CURRENT,  /* SCHEMA_REVISION or later */
+    SCHEMA_AGE_PREVIOUS, /* usable, but what needs SCHEMA_REVISION is off until init has run */
+    SCHEMA_AGE_TOO_OLD,  /* unusable: before SCHEMA_REVISION_OLDEST */
+    SCHEMA_AGE_TRIGGERS, /* unusable: the lease table has triggers */
+};
+
+static inline bool schema_age_is_unusable(enum schema_age age)
+{
+    return age == SCHEMA_AGE_TOO_OLD || age == SCHEMA_AGE_TRIGGERS;
+}
+
 #define VERSION_MINIMUM "10.5.28" /* the oldest MariaDB release that we support */
 
 enum version_result {
@@ -29,33 +43,6 @@ enum version_result {
  * @ret_wanted is the next version that has no known bug. @ret_wanted may be NULL.
  */
 enum version_result version_check(const char *text, const char **ret_wanted);
-
-#define SCHEMA_REVISION_FOR_PULSES      7
-#define SCHEMA_REVISION_FOR_RESTART     10
-#define SCHEMA_REVISION_FOR_SYNC        10
-#define SCHEMA_REVISION_FOR_SELFTEST    11
-#define SCHEMA_REVISION_FOR_DETAILS     12
-#define SCHEMA_REVISION_FOR_DRILL       12
-#define SCHEMA_REVISION_FOR_DUMPS       16
-#define SCHEMA_REVISION_FOR_PLAIN       17
-#define SCHEMA_REVISION_FOR_FENCES      18
-#define SCHEMA_REVISION_FOR_EVENT_CODES 19
-#define SCHEMA_REVISION_FOR_TIMERS      22
-
-/*
- * From MariaDB 12.3 on, SET PATH is a statement. That breaks file_drift() in a schema before this revision,
- * which sets a variable named `path`.
- */
-#define SCHEMA_REVISION_FOR_SET_PATH 8
-bool version_has_set_path(const char *text);
-
-/*
- * R30.6. MariaDB 11 parses the statements of a procedure again after DDL. 11.8.9 crashes if Galera aborts the
- * transaction meanwhile. We know of no release that has fixed that. From this revision on, our procedures
- * keep no statement that it would parse again.
- */
-#define SCHEMA_REVISION_FOR_REPARSE 21
-bool version_crashes_in_reparse(const char *text);
 
 /*
  * From this patch release of 8.4 on, Percona XtraDB Cluster (PXC) replicates CREATE ROLE even while

@@ -76,7 +76,7 @@ static void remember_row_epochs(struct lease *l, const struct lease_row *row)
     remember_epoch(l, row->epoch_table);
     /*
      * If two starts had the same epoch, pretend to have seen the next one. The leader reads that in our
-     * member row, and restarts with a higher epoch. This also works with a leader of an older version.
+     * member row, and restarts with a higher epoch.
      */
     if (epoch_used_twice(l, row))
         remember_epoch(l, row->version.epoch + 1);

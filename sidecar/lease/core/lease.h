@@ -86,17 +86,6 @@ enum lease_status lease_status(const struct lease *lease);
 const char *lease_status_text(enum lease_status status);
 
 /*
- * The status text of a normal follower. Do not change it: versions up to 0.3.0 have no status codes, and
- * recognize a normal follower by this text.
- */
-#define LEASE_HELD_WORDS "Another member holds the lease"
-#define LEASE_HELD_TEXT  (LEASE_HELD_WORDS ".")
-
-#define LEASE_NEVER_LEADS_TEXT "Its priority is 0: it never leads."
-#define LEASE_BACKOFF_TEXT     "It backs off after a failed start or a step-down."
-#define LEASE_NO_SYNC_TEXT     "The lease syncs files, and this member lacks the option sync."
-
-/*
  * Is this member a follower whose holder has stopped renewing? In any case, sets how long the row has been
  * unchanged, and the time left until it may be taken (R4). Both are on the slow clock.
  */
@@ -207,7 +196,7 @@ uint64_t lease_stall_ns(const struct lease *lease);
 enum lease_stall_cover {
     LEASE_COVER_READY,
     LEASE_COVER_OFF,           /* stall_timeout is 0, or the server is standalone */
-    LEASE_COVER_NEEDS_UPGRADE, /* another member does not read pulses, or the schema has none */
+    LEASE_COVER_NEEDS_UPGRADE, /* a member cannot read the pulse: it lacks the table or its grant */
     LEASE_COVER_NEEDS_NODES,   /* some node is not reached, or does not accept pulses */
     LEASE_COVER_NOT_HOLDER,    /* unknown: only the holder keeps a list of the nodes to pulse on */
 };
@@ -217,7 +206,7 @@ enum lease_stall_cover lease_stall_cover(const struct lease *lease);
 enum lease_quick_cause {
     LEASE_QUICK_USED, /* it does, or has no reason to: it has no quick ttl, or no lease to keep or to take */
     LEASE_QUICK_NO_PULSES,    /* stall_timeout is shorter than the ttl, or the server is standalone */
-    LEASE_QUICK_OLD_MEMBER,   /* another member does not read pulses, or the schema has none */
+    LEASE_QUICK_OLD_MEMBER,   /* a member cannot read the pulse: it lacks the table or its grant */
     LEASE_QUICK_NO_NODE_LIST, /* holder: some member of the cluster takes no pulses from it */
     LEASE_QUICK_FEW_NODES,    /* holder: the cluster has fewer than three nodes */
     LEASE_QUICK_NOT_SERVED,   /* holder: a node cannot serve an offer, or has denied one */

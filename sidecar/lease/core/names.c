@@ -48,25 +48,25 @@ static const char *const status_texts[LEASE_STATUSES + 1] = {
     [LEASE_STATUS_FENCED] = "The guardian had to stop its controller; the lease must be seen gone first.",
     [LEASE_STATUS_DUPLICATE] = "Another live sidecar bears this member's name.",
     [LEASE_STATUS_SHUTTING_DOWN] = "It is shutting down.",
-    [LEASE_STATUS_PRIORITY_ZERO] = LEASE_NEVER_LEADS_TEXT,
+    [LEASE_STATUS_PRIORITY_ZERO] = "Its priority is 0: it never leads.",
     [LEASE_STATUS_DRIFTED] = "Its files are not known to match the leader's: it does not lead.",
     [LEASE_STATUS_NO_GUARDIAN] = "Its guardian is not running.",
     [LEASE_STATUS_NO_ROW] = "The lease row does not exist.",
     [LEASE_STATUS_ROW_UNREAD] = "It has not been able to read the lease from the database.",
     [LEASE_STATUS_DATABASE_SILENT] = "The database has not answered for longer than a ttl.",
-    [LEASE_STATUS_NO_SYNC] = LEASE_NO_SYNC_TEXT,
+    [LEASE_STATUS_NO_SYNC] = "The lease syncs files, and this member lacks the option sync.",
     [LEASE_STATUS_STOPPED] = "The lease is stopped.",
     [LEASE_STATUS_RETIRED] = "The lease is retired.",
     [LEASE_STATUS_UNFIT] = "It is not fit to lead.",
     [LEASE_STATUS_NAME_UNKNOWN] = "It is making sure that no other live sidecar bears its name.",
-    [LEASE_STATUS_BACKOFF] = LEASE_BACKOFF_TEXT,
+    [LEASE_STATUS_BACKOFF] = "It backs off after a failed start or a step-down.",
     [LEASE_STATUS_MAY_LACK_COMMITS] =
         ("The lease is free, but commits may have been lost (a server has just started, "
          "was without a quorum, or was restored)."),
     [LEASE_STATUS_CANNOT_CLAIM] = "Its rehearsal of a takeover has failed.",
     [LEASE_STATUS_FREE] = "The lease is free and about to be taken.",
     [LEASE_STATUS_PULSE_UNREADABLE] = "It cannot read the leader's pulse, so it cannot take over.",
-    [LEASE_STATUS_HELD] = LEASE_HELD_TEXT,
+    [LEASE_STATUS_HELD] = "Another member holds the lease.",
 };
 
 const char *lease_role_name(enum lease_role role)

@@ -136,7 +136,6 @@ FAULT(ignore_sb_yes, set_value(&facts.nodes[1], "wsrep_provider_pc_weight", "1")
 FAULT(ignore_quorum, replace_provider_option(1, "ignore_quorum = false", "ignore_quorum = true"))
 FAULT(commit_order, replace_provider_option(1, "commit_order = 3", "commit_order = 2"))
 FAULT(flush_log, set_value(&facts.nodes[1], "innodb_flush_log_at_trx_commit", "2"))
-FAULT(applier_triggers, set_value(&facts.nodes[1], "slave_run_triggers_for_rbr", "YES"))
 FAULT(desync, set_value(&facts.nodes[1], "wsrep_desync", "ON"))
 FAULT(short_wait_timeout, set_value(&facts.nodes[1], "wait_timeout", "10"))
 FAULT(wait_timeout_above_pings, set_value(&facts.nodes[1], "wait_timeout", "30"))
@@ -186,18 +185,15 @@ FAULT(tables_not_listed, facts.database.tables_read = false; facts.database.tabl
 FAULT(cluster_not_recorded, facts.database.cluster_recorded = false)
 FAULT(table_missing, catalog->schema.known = false; strcpy(facts.database.tables[3].name, "foreign_table"))
 FAULT(later_revision, catalog->schema.revision = 99)
-FAULT(old_schema, catalog->schema.known = false)
+FAULT(no_revision, catalog->schema.known = false)
 FAULT(part_missing, catalog->schema.missing_count = 1; strcpy(catalog->schema.missing, "VIEW leader"))
 FAULT(table_lost_on_one_node, facts.nodes[1].catalog = *catalog;
       catalog->schema.missing_count = catalog->schema.missing_tables = 1)
-FAULT(part_outdated, catalog->schema.older_revision = true; catalog->schema.revision = 8;
-      catalog->schema.outdated_count = 1; strcpy(catalog->schema.outdated, "PROCEDURE ask"))
-FAULT(unparsable_function, catalog->schema.older_revision = true; catalog->schema.revision = 7;
-      strcpy(facts.nodes[1].server.version, "12.3.2-MariaDB-log"))
-FAULT(old_schema_on_11_8, catalog->schema.older_revision = true; catalog->schema.revision = 20;
-      strcpy(facts.nodes[1].server.version, "11.8.9-MariaDB-0+deb13u1"))
-FAULT(function_for_older_servers, catalog->schema.older_revision = true; catalog->schema.revision = 7)
-FAULT(views_with_functions, catalog->schema.older_revision = true; catalog->schema.revision = 15)
+FAULT(part_outdated, catalog->schema.outdated_count = 1; strcpy(catalog->schema.outdated, "PROCEDURE ask"))
+FAULT(previous_schema, facts.database.server.schema_age = SCHEMA_AGE_PREVIOUS)
+FAULT(schema_too_old, facts.nodes[1].server.schema_age = SCHEMA_AGE_TOO_OLD;
+      facts.nodes[1].server.revision = 20)
+FAULT(lease_triggers, facts.nodes[0].server.schema_age = SCHEMA_AGE_TRIGGERS)
 FAULT(epochs_differ, facts.database.row.epoch_table = 43)
 FAULT(other_ttl, facts.database.row.ttl_ms = 6000)
 FAULT(on_hold, facts.database.row.ttl_ms = 600000; strcpy(facts.database.summary.hold.until, "2026-01-02"))

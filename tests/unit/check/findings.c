@@ -79,7 +79,6 @@ static const struct {
     {CASE(ignore_quorum), FINDING_FAIL, "setting", "pc.ignore_quorum is true", "pc.ignore_quorum=false"},
     {CASE(commit_order), FINDING_FAIL, "setting", "repl.commit_order is 2", "repl.commit_order=3"},
     {CASE(flush_log), FINDING_WARN, "setting", "innodb_flush_log_at_trx_commit is 2", "= 1"},
-    {CASE(applier_triggers), FINDING_FAIL, "setting", "slave_run_triggers_for_rbr is YES", "= NO"},
     {CASE(desync), FINDING_WARN, "setting", "wsrep_desync is ON", "= OFF"},
     {CASE(short_wait_timeout), FINDING_WARN, "setting", "wait_timeout is 10 s", "wait_timeout = 28800"},
     {CASE(wait_timeout_below_renewals), FINDING_WARN, "setting", "below 43 s", "wait_timeout = 28800"},
@@ -122,26 +121,22 @@ static const struct {
      "cannot be read: The user specified as a definer does not exist (error 1449)", "run galera-lease init"},
     {CASE(tables_not_listed), FINDING_SKIP, "schema", "may not list the tables", NULL},
     {CASE(table_missing), FINDING_FAIL, "schema", "the table is missing", "run galera-lease init"},
-    {CASE(old_schema), FINDING_WARN_EXIT_0, "schema", "from an earlier version of galera-lease, or parts",
-     "run galera-lease init"},
+    {CASE(no_revision), FINDING_WARN_EXIT_0, "schema", "records no revision", "run galera-lease init"},
     {CASE(table_lost_on_one_node), FINDING_FAIL, "schema", "are missing", "full state transfer"},
     {CASE(part_missing), FINDING_FAIL, "schema", "1 part(s) are missing: VIEW leader",
      "run galera-lease init"},
     {CASE(later_revision), FINDING_OK, "schema", "version 1, revision 99;", NULL},
-    {CASE(part_outdated), FINDING_WARN_EXIT_0, "schema", "earlier version of galera-lease: PROCEDURE ask",
+    {CASE(part_outdated), FINDING_WARN, "schema", "earlier version of galera-lease: PROCEDURE ask",
      "run galera-lease init"},
-    {CASE(unparsable_function), FINDING_FAIL, "schema", "12.3.2-MariaDB-log cannot parse",
-     "run galera-lease init"},
-    {CASE(function_for_older_servers), FINDING_WARN_EXIT_0, "schema", "12.3 and later cannot parse",
-     "before you upgrade"},
-    {CASE(old_schema_on_11_8), FINDING_WARN_EXIT_0, "schema", "crash a node", "--skip-database=galera_lease"},
-    {CASE(views_with_functions), FINDING_WARN, "schema", "break backups", "make a new backup"},
-    {CASE(old_schema), FINDING_WARN, "schema", "break backups", "make a new backup"},
+    {CASE(previous_schema), FINDING_WARN_EXIT_0, "schema", "that of the previous release",
+     "galera-lease init"},
+    {CASE(schema_too_old), FINDING_FAIL, "schema", "has revision 20, so this version", "galera-lease init"},
+    {CASE(lease_triggers), FINDING_FAIL, "schema", "has the triggers of an earlier", "galera-lease init"},
     {CASE(epochs_differ), FINDING_FAIL, "lease", "epoch 42, the epoch table 43", "edited"},
     {CASE(other_ttl), FINDING_WARN, "lease", "the leader's ttl is 6000 ms", "same ttl"},
     {CASE(alarms), FINDING_WARN, "lease", "2 alarm(s)", "alarm ack"},
     {CASE(no_default_role), FINDING_FAIL, "rights", "not as its default", "init"},
-    {CASE(no_role), FINDING_FAIL, "rights", "lacks 35 right(s): SELECT on lease_and_epoch, ",
+    {CASE(no_role), FINDING_FAIL, "rights", "lacks 39 right(s): SELECT on lease_and_epoch, ",
      "galera-lease init"},
     {CASE(grant_lacks_columns), FINDING_FAIL, "rights", "lacks 9 right(s): UPDATE on lease (counter)",
      "galera-lease init"},
@@ -337,9 +332,7 @@ static void test_older_schema_is_only_a_notice(void **state)
 {
     (void)state;
     fixture_reset();
-    part_outdated();
-    catalog->schema.revision = SCHEMA_REVISION_FOR_DUMPS;
-    add_grant("GRANT SELECT, INSERT, UPDATE ON `galera_lease`.`member_detail` TO `galera_lease_sidecar`");
+    previous_schema();
     findings = (struct findings){0};
     check_schema(&facts, &findings);
     assert_int_equal(findings_worst_level(&findings), FINDING_WARN_EXIT_0);

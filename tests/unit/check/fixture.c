@@ -44,7 +44,6 @@ static void healthy_node(size_t i)
                                             {"read_only", "OFF"},
                                             {"wait_timeout", "28800"},
                                             {"binlog_format", "ROW"},
-                                            {"slave_run_triggers_for_rbr", "NO"},
                                             {"innodb_flush_log_at_trx_commit", "1"}};
     struct node_facts *n = &facts.nodes[i];
 
@@ -90,14 +89,14 @@ static const char *const grants[] = {
     "GRANT EXECUTE ON PROCEDURE `galera_lease`.`alarm_ack` TO `galera_lease_operator`",
     "GRANT EXECUTE ON PROCEDURE `galera_lease`.`switchover` TO `galera_lease_operator`",
     "GRANT EXECUTE ON PROCEDURE `galera_lease`.`request_outcome` TO `galera_lease_operator`",
-    "GRANT EXECUTE ON FUNCTION `galera_lease`.`file_drift` TO `galera_lease_sidecar`",
+    "GRANT EXECUTE ON PROCEDURE `galera_lease`.`write_lease` TO `galera_lease_sidecar`",
+    "GRANT SELECT, INSERT, UPDATE ON `galera_lease`.`member_detail` TO `galera_lease_sidecar`",
     "GRANT SELECT ON `galera_lease`.`leader` TO `galera_lease_reader`",
     "GRANT SELECT ON `galera_lease`.`lease` TO `galera_lease_reader`",
     "GRANT SELECT ON `galera_lease`.`event` TO `galera_lease_reader`",
     "GRANT SELECT ON `galera_lease`.`lease_and_epoch` TO `galera_lease_reader`",
     "GRANT SELECT ON `galera_lease`.`schema_version` TO `galera_lease_reader`",
     "GRANT SELECT ON `galera_lease`.`request` TO `galera_lease_reader`",
-    "GRANT SELECT ON `galera_lease`.`writer` TO `galera_lease_reader`",
     "GRANT SELECT ON `galera_lease`.`member` TO `galera_lease_reader`",
     "GRANT SELECT ON `galera_lease`.`controllers` TO `galera_lease_reader`",
     "GRANT SELECT ON `galera_lease`.`alarms` TO `galera_lease_reader`",

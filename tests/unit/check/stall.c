@@ -188,16 +188,11 @@ static void test_missing_stall_protection_is_only_a_notice(void **state)
     fixture_reset();
     facts.nodes[2].reached = false;
     assert_unprotected("reaches 2 of", "reachable");
-    catalog->schema.older_revision = true;
-    catalog->schema.revision = 7;
-    assert_int_equal(finding_level_for("controller: the schema is from"), FINDING_LEVELS);
-    catalog->schema.revision = 5;
-    assert_unprotected("controller: the schema is from an earlier version", "galera-lease init");
     facts.database.pulse_readable = false;
     assert_unprotected("pulse table", "galera-lease init");
     members[1].member.reads_pulse = false;
     assert_int_equal(finding_level_for("forget"), FINDING_LEVELS);
-    assert_unprotected("last heartbeat", "upgrade");
+    assert_unprotected("last heartbeat", "on that host");
     members[1].member.reads_pulse = false;
     strcpy(members[1].role, "ended");
     assert_unprotected("last heartbeat", "forget --member node2");

@@ -73,29 +73,10 @@ static void test_only_a_late_push_of_the_holder_or_owner_is_a_warning(void **sta
     assert_only_finding(FINDING_OK, "snapshot 7");
 }
 
-/* Such a sidecar publishes that it is a normal follower, but the database refuses its claim. */
-static void test_earlier_version_cannot_take_over(void **state)
-{
-    const struct member_context context = facts_member_context(&facts);
-    char comment[256];
-
-    (void)state;
-    strcpy(members[1].sidecar, "0.2.0+git1.abc");
-    strcpy(members[1].why_not, LEASE_HELD_TEXT);
-    members[1].has_takeover = false;
-    gather_findings();
-    assert_int_equal(findings.level_counts[FINDING_WARN], 1);
-    assert_non_null(strstr(findings.list[0].remedy, "upgrade"));
-    assert_false(member_status_can_take_over(&context, &members[1], UINT64_MAX));
-    member_status_comment(&context, &members[1], comment, sizeof comment);
-    assert_non_null(strstr(comment, "version"));
-    facts.database.row.syncs = false;
-    assert_true(member_status_can_take_over(&context, &members[1], UINT64_MAX));
-}
-
 static void test_right_to_write_to_the_stored_files_is_a_warning(void **state)
 {
     (void)state;
+    config.sync.count = 0; /* or the rights for file sync would be missing, too */
     add_grant("GRANT DELETE ON `galera_lease`.`file_chunk` TO `sidecar`@`localhost`");
     check_grants(&facts, &facts.nodes[0], &findings);
     assert_int_equal(findings.count, 1);
@@ -107,7 +88,6 @@ int check_sync_tests(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_old_snapshot_is_healthy_and_torn_one_is_a_notice, reset),
         cmocka_unit_test_setup(test_only_a_late_push_of_the_holder_or_owner_is_a_warning, reset),
-        cmocka_unit_test_setup(test_earlier_version_cannot_take_over, reset),
         cmocka_unit_test_setup(test_right_to_write_to_the_stored_files_is_a_warning, reset),
     };
 

@@ -24,6 +24,7 @@ static const struct rows_member three_members[] = {
      .port = 9501,
      .role = "follower",
      .why_not = "Another member holds the lease.",
+     .reason = ROWS_REASON_HELD,
      .version = "2.3.4",
      .seen_ms = 999},
     {.member = {.name = "node3", .epoch_seen = 42, .priority = 0},
@@ -244,7 +245,7 @@ static void test_starting_leader_keeps_its_json_fields(void **state)
     FILE *f = open_memstream(&text, &size);
 
     (void)state;
-    strcpy(leader.why_not, ROWS_STARTING_TEXT);
+    leader.reason = ROWS_REASON_STARTING;
     assert_non_null(strstr(print_table(&l, true), "Acting as leader. Its controller is starting.\n"));
     assert_true(listing_has_leader(&l));
     assert_int_equal(listing_print_json(&l, f), 0);

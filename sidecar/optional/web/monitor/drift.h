@@ -26,7 +26,7 @@
 
 /*
  * The prefix for the hash of a directory that holds a synced path. It is compared only with another such
- * hash, because sidecars of 0.3.0 publish none for that directory.
+ * hash, because a member that syncs other paths hashes other files.
  */
 #define DRIFT_PARTIAL "~"
 
