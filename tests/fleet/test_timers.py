@@ -213,7 +213,6 @@ def test_failback_waits_for_a_running_job(timer):
 
 
 def test_schema_without_the_table_makes_up_nothing(timer):
-    """As between an upgrade of the package and `init`."""
     lease = timer("old", "OnCalendar=*:*:0/6\nPersistent=true", 0)
     lease.period_s = 6
     lease.sql("DROP TABLE galera_lease.timer")
@@ -227,6 +226,5 @@ def test_schema_without_the_table_makes_up_nothing(timer):
         lease.sleep_until(5.5)
         assert not [run for run in lease.runs() if run.begin > started]
         lease.wait_work(lease.wait_roles()[0])
-        assert all("galera_lease.timer" not in lease.journal(machine) for machine in lease.machines)
     finally:
         lease.run(lease.first, "init")

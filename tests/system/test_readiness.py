@@ -152,7 +152,7 @@ def test_first_candidate_replaces_lost_leader(group):
 
 
 def test_takeover_time_is_listed_with_any_clock_offset(group):
-    """With equal clocks the offset is about -1 ms. That must not be taken for an old schema."""
+    """With equal clocks the offset is about -1 ms. That must not be taken for a missing time."""
     leader, follower = group.add(1), group.add(2)
     group.init()
     start_leader(leader)

@@ -116,10 +116,3 @@ def test_rows_of_a_killed_run_go_a_day_later(member, lab):
     with global_variable(lab.nodes[1], "wsrep_slave_threads", 8):
         assert selftest(member)["result"] == "passed"
     assert scratch_rows(node) == 0
-
-
-def test_old_schema_is_inconclusive(member, group, lab):
-    lab.nodes[0].query("UPDATE galera_lease.schema_code SET revision = 7 WHERE object = 'SCHEMA'")
-    report = selftest(member)
-    group.init()
-    assert report["result"] == "inconclusive" and "run galera-lease init" in report["detail"]

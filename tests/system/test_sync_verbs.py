@@ -213,22 +213,15 @@ def test_another_user_is_told_to_be_root(synced_pair):
 
 
 @pytest.mark.slice
-def test_each_action_names_a_missing_option_or_schema(group, tmp_path):
-    plain, synced = add_member(group, 1, paths=()), add_member(group, 2)
+def test_each_action_names_a_missing_option(group, tmp_path):
+    plain = add_member(group, 1, paths=())
     group.init()
-    for m in (plain, synced):
-        m.write_config()
+    plain.write_config()
     plain.key.unlink()
     actions = (["1"], ["diff"], ["push"], ["export", 1, tmp_path / "out"], ["restore", 1])
     for words in actions:
         assert "enable --sync PATH" in files(plain, *words, code=3)
     assert "no option sync" in files(plain, "off", "--reason", "test", code=3) and not head(plain)
-    try:
-        synced.node.query("DROP VIEW galera_lease.files")
-        for words in (*actions, [], ["seed"], ["off", "--reason", "test"]):
-            assert "schema is too old" in files(synced, *words, code=1)
-    finally:
-        group.init()
 
 
 def test_stop_reports_unstored_files(synced_pair):

@@ -44,7 +44,7 @@ static bool lease_connection_stands_in(const struct route *route, const struct w
 static void record(struct controller_node *node, const struct route *route,
                    const struct worker_result *result)
 {
-    node->tested = true;
+    node->tested = result->error != WORKER_ERROR_OLD_SCHEMA; /* that is no fault of this node */
     node->reachable = !result->error || lease_connection_stands_in(route, result);
     node->error = result->error;
     node->stage = result->stage;

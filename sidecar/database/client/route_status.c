@@ -92,7 +92,11 @@ void route_record_result(struct route *route, size_t endpoint, const struct work
 const struct route_unusable *route_why_unusable(const struct route *route)
 {
     const struct route_unusable *first = NULL;
+    size_t used = route->connections[CLIENT_LEASE].endpoint;
 
+    /* The other nodes have the same schema, and we may never try some of them. */
+    if (recent_unusable_reason(route, used) && route->unusable[used].error == WORKER_ERROR_OLD_SCHEMA)
+        return &route->unusable[used];
     for (size_t i = 0; i < route->config->endpoint_count; i++) {
         bool unusable = recent_unusable_reason(route, i) != NULL;
 

@@ -95,12 +95,13 @@ static void connect_node(struct run *run, const struct blocking_config *k, struc
 
     if (blocking_open(k, &node.db, &error) != BLOCKING_OK ||
         blocking_open(k, &node.watcher, &error) != BLOCKING_OK) {
-        run->progress(FORMAT(1024, "%s: %s", k->endpoints[0].text, error.text));
+        if (error.error == WORKER_ERROR_OLD_SCHEMA)
+            conclude(result, SELFTEST_INCONCLUSIVE, FORMAT(512, advise("%s. Run {init}"), error.text));
+        else
+            run->progress(FORMAT(1024, "%s: %s", k->endpoints[0].text, error.text));
         if (error.error == WORKER_ERROR_NOT_REPLICATED)
             conclude(result, SELFTEST_INCONCLUSIVE,
                      advise("a node may not replicate all writes: run {check}"));
-        if (error.error == WORKER_ERROR_OLD_SCHEMA)
-            conclude(result, SELFTEST_INCONCLUSIVE, FORMAT(512, advise("%s. Run {init}"), error.text));
     } else if (why_unusable(&node)) {
         run->progress(FORMAT(1024, "%s: %s", k->endpoints[0].text, why_unusable(&node)));
         conclude(result, SELFTEST_INCONCLUSIVE, why_unusable(&node));

@@ -21,7 +21,7 @@ static void test_missing_table_causes_no_switch(void **state)
     for (uint32_t id = 1; id < 10; id++) {
         assert_int_equal(client_read_lease(client, id, false, false), 0);
         wait_answer(client, &answers);
-        assert_true(answers.last.outcome == LEASE_RESULT_REFUSED && answers.last.error == ER_NO_SUCH_TABLE);
+        assert_true(answers.last.outcome == LEASE_RESULT_REFUSED && answers.last.error == ER_VIEW_INVALID);
     }
     exec_expect(db, "RENAME TABLE galera_lease.lease_away TO galera_lease.lease", 0);
     assert_int_equal(client_read_lease(client, 10, false, false), 0);
