@@ -21,6 +21,7 @@ BuildRequires:  python3
 BuildRequires:  scdoc
 Requires:       diffutils
 Requires:       procps-ng
+Requires(pre):  coreutils findutils grep procps-ng sed util-linux
 Requires(preun): grep sed
 Suggests:       mariadb
 
@@ -38,17 +39,25 @@ already there. The controller itself is not changed.
 meson setup build --prefix=%{_prefix} --libexecdir=%{_libexecdir} --buildtype=plain \
     -Dtests=false -Dwerror=false
 meson compile -C build
-# A removal does the same as on Debian. rpm passes the number of versions that remain.
+# An upgrade and a removal do the same as on Debian. rpm passes the number of versions that will be there.
+script() { sed -e '/^#!/d' -e '/^#DEBHELPER#/d' -e 's/%%/%%%%/g' "packaging/debian/$1"; }
+{
+    echo '[ "$1" -gt 1 ] || exit 0'
+    echo 'set -- upgrade "$(%{_bindir}/galera-lease version | cut -d " " -f 2)"'
+    script preinst
+} >build/pre
 {
     echo '[ "$1" -eq 0 ] || exit 0'
     echo 'set -- remove'
-    sed -e '/^#!/d' -e '/^#DEBHELPER#/d' -e 's/%%/%%%%/g' packaging/debian/prerm
+    script prerm
 } >build/preun
 
 %install
 DESTDIR=%{buildroot} meson install -C build --no-rebuild
 mkdir examples
 xargs cp -r -t examples <packaging/debian/examples
+
+%pre -f build/pre
 
 # No sidecar is restarted: a leader would stop its controller.
 %post
