@@ -20,6 +20,7 @@ pytest.register_assert_rewrite(
     "fault_table",
     "floating_lease",
     "observers.bench_table",
+    "released_site",
     "synced_lease",
 )
 
@@ -157,16 +158,19 @@ def builds(request, tmp_path_factory):
             started["opt"] = pool.submit(
                 product.install_from_clone, tmp_path_factory.mktemp("clone"), "/opt/lease"
             )
-        for test in request.session.items:
-            arguments = test.callspec.params if hasattr(test, "callspec") else {}
-            if release := arguments.get("release", getattr(test.module, "RELEASE", None)):
-                pool.submit(release.package)  # the test waits for its lock
+        if any("released_package" in test.fixturenames for test in request.session.items):
+            started["released"] = pool.submit(product.build_released)
         yield started
 
 
 @pytest.fixture(scope="session")
 def package(builds):
     return builds["package"].result()
+
+
+@pytest.fixture(scope="session")
+def released_package(builds):
+    return builds["released"].result()
 
 
 @pytest.fixture(scope="session")

@@ -1,10 +1,22 @@
 """The product as its users get it: the Debian package, and docs/guides/install.md."""
 
 import pathlib
+import re
 import shutil
 import subprocess
 
+import machines
+from members import released
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+# /src in that root has the package under test.
+BUILD_RELEASED = f"""root='{released.BUILD}/bare-{machines.RELEASE}'
+    '{ROOT}/tests/runner/debian' make "$root" {machines.RELEASE}
+    rm -rf "$root/released"
+    cp -a src "$root/released"
+    env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEB_CFLAGS_SET=-O0 unshare --mount --pid --fork --kill-child \\
+        --root="$root" --mount-proc /released/packaging/deb
+    cp "$root"/released/build-deb/galera-lease_*.deb ."""
 
 
 def install_section():
@@ -65,18 +77,20 @@ def install_from_clone(directory, prefix):
     return directory / "root"
 
 
-def next_version(package, directory):
-    """Repackages the same files with a higher version."""
-    tree, later = directory / "tree", directory / "galera-lease_later.deb"
+def build_released():
+    """The package of the last release, for the machines' release of Debian."""
+    if machines.is_of_release(pathlib.Path("/")):
+        return released.package()
+    return next(released.build(f"package-{machines.RELEASE}", BUILD_RELEASED).glob("galera-lease_*.deb"))
+
+
+def with_version(package, directory, version):
+    r"""Repackages the same files. In VERSION, \1 is the package's own."""
+    tree, other = directory / "tree", directory / "galera-lease_other.deb"
     subprocess.run(["dpkg-deb", "-R", str(package), str(tree)], check=True)
     control = tree / "DEBIAN/control"
-    control.write_text(
-        "".join(
-            line if not line.startswith("Version: ") else line.replace("\n", "+later1\n")
-            for line in control.read_text().splitlines(keepends=True)
-        )
-    )
+    control.write_text(re.sub(r"(?m)^Version: (.*)", f"Version: {version}", control.read_text()))
     subprocess.run(
-        ["dpkg-deb", "--root-owner-group", "-b", str(tree), str(later)], check=True, stdout=subprocess.DEVNULL
+        ["dpkg-deb", "--root-owner-group", "-b", str(tree), str(other)], check=True, stdout=subprocess.DEVNULL
     )
-    return later
+    return other

@@ -12,7 +12,6 @@ import drills
 import pytest
 from cmon_hosts import controller_pid
 from machines import ADDRESS
-from members import released as releases
 from product import ROOT
 from steps import switch_over, track_changes, write
 
@@ -189,23 +188,27 @@ def test_role_passes_values_unchanged(hosts, package, tmp_path):
         first.run("galera-lease disable --lease values; rm -rf /etc/galera-lease/values.* /srv/values")
 
 
-@releases.each((releases.THIRD, releases.FOURTH, releases.FIFTH, releases.LATEST), in_ci=())
-def test_role_upgrades_a_release_with_one_handover(ansible, hosts, release):
-    """The same run adds synced files and a floating IP, which 0.2.0 does not know."""
+@pytest.mark.slice
+def test_role_upgrades_a_release_with_one_handover(ansible, hosts, released_package):
+    """The package refuses first. The same run then adds synced files and a floating IP."""
     first, second, third = hosts.machines
     for machine in hosts.machines:
-        shutil.copy(release.package(), machine.root / "root/released.deb")
+        shutil.copy(released_package, machine.root / "root/released.deb")
         machine.run("apt-get install -qy /root/released.deb")
     second.run("galera-lease enable --unit cmon.service")
     hosts.join([first, third], first=second)
     hosts.wait_settled()
+    first.run("mariadb -e 'REVOKE INSERT ON galera_lease.member_detail FROM galera_lease_sidecar'")
+    ansible.play(fails=True)
+    assert "INSERT on member_detail" in ansible.output
+    assert all(" 0.7.0" in machine.run("galera-lease version").stdout for machine in hosts.machines)
+    first.run("galera-lease init")
     assert ansible.play() == ["h1", "h2", "h3"]
     leader = hosts.leader()
     assert starts(hosts) == ["h2", leader.name] and f"{ADDRESS}100/24" in leader.run("ip address").stdout
     versions = "mariadb -Ne 'SELECT DISTINCT sidecar FROM galera_lease.member'"
     assert leader.run(versions).stdout.split() == leader.run("galera-lease version").stdout.split()[1:]
     report = leader.run("galera-lease check").stdout
-    triggers = release.form == "triggers"
-    assert report.count("\nWARN") == triggers and ("the table has triggers" in report) == triggers, report
+    assert "\nWARN" not in report, report
     assert ansible.play() == []
     drills.cut_leader_off(hosts, "all")

@@ -24,7 +24,7 @@ def test_upgrade_on_leader_restarts_nothing(hosts, package, tmp_path):
     """Nothing stops at an upgrade. The new build begins when the sidecar is started again."""
     leader = hosts.leader()
     wait_controller(leader)
-    shutil.copy(product.next_version(package, tmp_path), leader.root / "root/later.deb")
+    shutil.copy(product.with_version(package, tmp_path, r"\1+later1"), leader.root / "root/later.deb")
     pids = "systemctl show -p MainPID --value cmon galera-lease@cmon; pgrep -f 'guardian [0-9]'"
     before = leader.run(pids).stdout
     apt(leader, "install ./later.deb")

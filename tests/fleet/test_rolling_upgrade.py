@@ -1,4 +1,4 @@
-"""Three hosts go from a release to this package, with the steps of docs/guides/upgrade.md."""
+"""Three hosts go from the last release to this package, with the steps of docs/guides/upgrade.md."""
 
 import shutil
 
@@ -6,26 +6,24 @@ import activity
 import drills
 import pytest
 from cmon_hosts import controller_pid
-from members import released as releases
 from observers.failover import drill
-from steps import switch_over, wait_for, write
+from steps import switch_over, wait_for
 
 pytestmark = pytest.mark.bookworm
 
 PROCESSES = "systemctl show -p MainPID --value cmon galera-lease@cmon; pgrep -f 'guardian [0-9]'"
 INSTALL = "apt install -qy /root/build-deb/galera-lease_*.deb"
-each_release = releases.each(releases.WITH_PACKAGE)
 
 
 @pytest.fixture
-def released(hosts, release, endpoints):
+def released(hosts, released_package, endpoints):
     """The released package runs on all hosts, and the first one leads."""
     first, *others = hosts.machines
     hosts.may_run_without_lease = True
     hosts.purge()
     try:
         for machine in hosts.machines:
-            shutil.copy(release.package(), machine.root / "root/released.deb")
+            shutil.copy(released_package, machine.root / "root/released.deb")
         hosts.on_all(lambda machine: machine.run("apt-get install -qy /root/released.deb"))
         first.run("systemctl enable --quiet --now cmon && galera-lease enable --unit cmon.service")
         hosts.join(others)
@@ -36,8 +34,7 @@ def released(hosts, release, endpoints):
         hosts.reinstall()
 
 
-@each_release
-@drill("upgrade.md: From 0.2.0 or later", "upgrade.md: From 0.1.0", in_ci="no-cut")
+@drill("upgrade.md: From 0.7.0", in_ci="no-cut")
 def test_upgrade_restarts_nothing_until_one_handover(released, endpoints):
     hosts, leader, (successor, third) = released, released.leader(), released.followers()
     old_version = leader.run("galera-lease version").stdout
@@ -70,7 +67,6 @@ def test_upgrade_restarts_nothing_until_one_handover(released, endpoints):
 
 
 @pytest.mark.slice
-@each_release
 @pytest.mark.parametrize("endpoints", ["all"])
 def test_new_build_uses_the_released_drop_in_and_records(released, endpoints):
     """The old guardian fences with the new hooks. New sidecars start the unit behind the old gate."""
@@ -95,44 +91,3 @@ def test_new_build_uses_the_released_drop_in_and_records(released, endpoints):
     wait_for("a new start", lambda: len(activity.spans(hosts.machines)) > starts, 60)
     drills.cut_leader_off(hosts, endpoints)
     assert activity.problems(hosts.machines, may_run_without_lease=True) == []
-
-
-@pytest.mark.slice
-@releases.each([release for release in releases.WITH_PACKAGE if release in releases.WITHOUT_PLAIN])
-def test_released_enable_harms_nothing_on_the_plain_table(hosts, release):
-    """A host with the old package joins a lease, and then tries to set up another one."""
-    leader, late = hosts.leader(), hosts.followers()[0]
-    before = controller_pid(leader)
-    shutil.copy(release.package(), late.root / "root/released.deb")
-    write(late, "etc/systemd/system/other.service", "[Service]\nExecStart=/bin/sleep infinity\n")
-    try:
-        late.run("galera-lease disable && apt-get install -qy --allow-downgrades /root/released.deb")
-        print(late.run("galera-lease enable", check=False))
-        other = late.run("systemctl start other && systemctl show -p MainPID other").stdout
-        done = late.run("galera-lease enable --lease other --unit other.service", check=False)
-        assert done.returncode == 1 and "init_needs_galera_lease_0_5_0" in done.stderr, done
-        assert late.run("systemctl show -p MainPID other").stdout == other
-        assert controller_pid(leader) == before and controller_pid(late) == "0"
-        report = leader.run("galera-lease check", check=False).stdout
-        assert "cannot claim on the plain" in report and "WARN  schema" not in report, report
-    finally:
-        late.run("systemctl stop other; rm /etc/systemd/system/other.service")
-        hosts.reinstall()
-
-
-@pytest.mark.slice
-@pytest.mark.parametrize("release", [releases.LATEST], ids=["latest"])
-@pytest.mark.parametrize("endpoints", ["all"])
-def test_quick_ttl_waits_for_the_upgrade_of_the_leader(released, endpoints):
-    """Its old sidecar would refuse the option. A follower is restarted anyway, and runs init."""
-    hosts, leader, (successor, third) = released, released.leader(), released.followers()
-    hosts.on_all(lambda machine: machine.run(INSTALL))
-    command, before = "galera-lease enable --quick-ttl 3s", (leader.root / drills.CONFIG).read_text()
-    assert "another build" in leader.run(command, check=False).stderr
-    assert (leader.root / drills.CONFIG).read_text() == before
-    for machine in successor, third:
-        machine.run(command)
-        hosts.wait_settled()
-    switch_over(leader, successor)
-    leader.run(command)
-    wait_for("the quick ttl", lambda: "with quick_ttl 3s" in leader.run("galera-lease check || :").stdout, 30)

@@ -1,14 +1,10 @@
-"""File sync under systemd: the sandbox, a lease that runs already, earlier versions, disable."""
+"""File sync under systemd: the sandbox, a lease that runs already, disable."""
 
-import shutil
 import time
 
 import pytest
-from members import released
 from shapes import AT_BOOT, WORK, Shape
 from steps import wait_for, write
-
-INSTALL = "apt-get install -qy --allow-downgrades"
 
 
 def app(name, more_paths=()):
@@ -146,30 +142,6 @@ def test_files_survive_disable_on_all_hosts(install):
     assert lease.wait_members() is second and lease.main_pid(second) == pid
     assert_files_move(lease, third, "after")
     assert set(files(lease, third)) == {"default", "before", "alone", "after"}
-
-
-@pytest.mark.bookworm
-@released.each([released.THIRD], in_ci=())
-def test_sync_is_refused_while_a_member_is_of_an_earlier_version(install, release):
-    lease = install(app("mixed")).set_up(options="")
-    first, _, third = lease.machines
-    config, pid = (first.root / lease.config).read_text(), lease.main_pid(first)
-    shutil.copy(release.package(), third.root / "root/released.deb")
-    try:
-        third.run(f"{INSTALL} /root/released.deb && systemctl restart {lease.sidecar}")
-        wait_for(
-            "the old sidecar", lambda: "cannot claim on the plain" in lease.run(first, "list").stdout, 60
-        )
-        refused = lease.run(first, f"enable {lease.sync_options}", check=False)
-    finally:
-        third.run(f"{INSTALL} /root/build-deb/galera-lease_*.deb && systemctl restart {lease.sidecar}")
-    assert refused.returncode == 1 and third.name in refused.stderr, refused
-    assert (first.root / lease.config).read_text() == config
-    lease.wait_members()
-    lease.run(first, f"enable {lease.sync_options}")
-    lease.join_others(first)
-    assert lease.main_pid(first) == pid
-    assert_files_move(lease, third, "one")
 
 
 @pytest.mark.slice
