@@ -31,6 +31,7 @@ pytest.register_assert_rewrite(
     "members.quick_steps",
     "members.selftest_steps",
     "members.stall_steps",
+    "members.stored_site",
     "members.synced",
     "observers.thread_sampler",
 )
@@ -65,6 +66,7 @@ from members.check_report import healthy_group  # noqa: F401
 from members.drill_steps import begin_drill  # noqa: F401
 from members.mixed_versions import current_tree, mixed_members  # noqa: F401
 from members.scheduler_hook import event_schema  # noqa: F401
+from members.stored_site import stored_site  # noqa: F401
 from members.synced import synced_pair  # noqa: F401
 
 STALL_MAX = 0.05  # seconds that one callback may block a sidecar's loop

@@ -69,6 +69,13 @@ def mount_disk(directory):
     (directory / "lost+found").rmdir()
 
 
+def on_host(directory):
+    """The prefix for a command that finds DIRECTORY at SYNC_ROOT. It finds no ids of the hardware either, or
+    the records of a set would look copied from another machine."""
+    script = f'mount --bind "$0" {SYNC_ROOT} && mount -t tmpfs none /sys/class && exec "$@"'
+    return ["unshare", "--mount", "sh", "-c", script, directory]
+
+
 def run_client(node, sql, *options):
     """Returns the numbers of the errors, which only --force allows."""
     client = "mariadb", "--no-defaults", f"--socket={node.socket}", "--user=root", "--comments", *options
@@ -115,6 +122,13 @@ def load_dump(node, name):
     unload(node)
     loaded.add(node)
     return run_client(node, read(name, "default.sql"), "--force")
+
+
+def load_over(node, name):
+    """Loads the set's dump with routines over what NODE has, as a backup of this cluster."""
+    loaded.add(node)
+    run_client(node, read(name, "database.sql"))
+    node.query(OWN_CLUSTER)
 
 
 def free_lease(node):
