@@ -102,15 +102,16 @@ static int create_offers(struct schema_work *w)
 }
 
 /*
- * The lease table is plain before any routine is replaced: our write_lease works on no other. The version and
- * the revision are written last, so the next init completes a partial schema.
+ * The lease table is plain before any routine is replaced: our write_lease works on no other. That change
+ * fires the old triggers, so it needs their owner, whom a dump lacks. The version and the revision are
+ * written last, so the next init completes a partial schema.
  */
 static int update_schema(struct schema_work *w)
 {
     int r = schema_layout_drop_links(w);
 
     if (r == 0)
-        r = schema_work_run(w, SCHEMA_FILE_LOCK, SCHEMA_FILE_TABLES);
+        r = schema_work_run(w, SCHEMA_FILE_LOCK, SCHEMA_FILE_OWNER);
     if (r == 0)
         r = schema_layout_make_plain(w);
     if (r == 0)
