@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from cluster.extra_servers import PASSWORD
 from database import stored
 from database.installed_schema import REVISION, form_of, revision_of
 from database.sql_session import NO_REFERENCED_ROW, Session
@@ -105,6 +106,16 @@ def test_printed_sql_refuses_what_only_init_can_migrate(site, name):
     stored.end_sidecars(site.node)
     with unchanged(site):
         assert "run galera-lease init" in site.run_printed_sql(code=1)
+
+
+def test_administrator_who_cannot_migrate_is_refused(site):
+    """On a usable schema, such an account may still add a lease."""
+    site.install_triggers()
+    site.node.query(f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'")
+    site.node.query("GRANT ALL ON galera_lease.* TO dba@localhost")
+    with unchanged(site):
+        output = site.init("--user", "dba", "--password-file", str(site.member.group.dir / "password"), code=1)
+    assert "it lacks SELECT ON mysql.*. Nothing was changed" in output
 
 
 @contextlib.contextmanager

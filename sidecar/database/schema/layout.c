@@ -3,8 +3,6 @@
  * makes the former leader's transactions fail. No DDL here can fail on a valid row. That matters because
  * Galera's nodes vote on a failed DDL, and evict those that disagree.
  */
-#include "database/schema/layout.h"
-
 #include <string.h>
 
 #include "database/schema/work.h"
@@ -13,17 +11,15 @@
 #include "util/format.h"
 #include "util/macro.h"
 
-/* The names of two CHECK constraints, as in sql/00_lock.sql and sql/10_tables.sql. */
-#define INIT_BLOCK  "init_needs_galera_lease_0_5_0"
-#define CLAIM_BLOCK "claim_needs_galera_lease_0_5_0"
-#define NO_NONCE    "x'00000000000000000000000000000000'"
+#define INIT_BLOCK "init_needs_galera_lease_0_5_0" /* the CHECK in sql/00_lock.sql */
+#define NO_NONCE   "x'00000000000000000000000000000000'"
 
 #define ADD_INIT_BLOCK                                                                                       \
     "ADD CONSTRAINT " INIT_BLOCK " CHECK (LEFT(nonce, 4) IN (x'00000000', x'" SCHEMA_LOCK_NONCE_PREFIX "'))"
 
 /* The CHECK that refuses claims by UPDATE. It has no effect on a row while claimed_nonce is NULL. */
 #define ADD_CLAIM_BLOCK                                                                                      \
-    "ADD CONSTRAINT " CLAIM_BLOCK " CHECK (claimed_nonce IS NULL OR nonce = " NO_NONCE                       \
+    "ADD CONSTRAINT " SCHEMA_CLAIM_BLOCK " CHECK (claimed_nonce IS NULL OR nonce = " NO_NONCE                \
     " OR (LEFT(nonce, 4) = claimed_nonce AND epoch <= claimed_epoch))"
 #define EXEMPT_LEASES_SQL "UPDATE galera_lease.lease SET claimed_nonce = NULL"
 /* A holder may still renew, or release. Its claim has fenced the earlier epochs. */
@@ -68,8 +64,10 @@ static bool is_our_trigger(const char *object)
     return false;
 }
 
-static bool has_triggers_or_links(const struct table *objects)
+bool schema_layout_has_triggers(const struct schema_work *w)
 {
+    const struct table *objects = w->survey.objects;
+
     for (size_t i = 0; i < ARRAY_SIZE(linked_tables); i++)
         if (has_link(objects, linked_tables[i]))
             return true;
@@ -79,29 +77,15 @@ static bool has_triggers_or_links(const struct table *objects)
     return false;
 }
 
-enum schema_layout schema_layout_of(const struct table *objects)
-{
-    if (!schema_names_have(objects, "TABLE lease"))
-        return SCHEMA_LAYOUT_NONE;
-    if (!schema_names_have(objects, "CONSTRAINT " CLAIM_BLOCK))
-        return SCHEMA_LAYOUT_TRIGGERS;
-    return has_triggers_or_links(objects) ? SCHEMA_LAYOUT_MIXED : SCHEMA_LAYOUT_PLAIN;
-}
-
-bool schema_layout_has_triggers(const struct schema_work *w)
-{
-    return has_triggers_or_links(w->survey.objects);
-}
-
 bool schema_layout_must_change(const struct schema_work *w)
 {
-    return w->survey.layout == SCHEMA_LAYOUT_TRIGGERS || w->survey.layout == SCHEMA_LAYOUT_MIXED;
+    return schema_survey_lacks_claim_block(&w->survey) || schema_layout_has_triggers(w);
 }
 
 void schema_layout_print_test(FILE *file)
 {
     fputs("EXISTS (SELECT 1 FROM information_schema.table_constraints WHERE table_schema = 'galera_lease'\n"
-          "        AND constraint_name = '" CLAIM_BLOCK "')\n"
+          "        AND constraint_name = '" SCHEMA_CLAIM_BLOCK "')\n"
           "    AND NOT EXISTS (SELECT 1 FROM information_schema.triggers\n"
           "        WHERE event_object_schema = 'galera_lease' AND event_object_table = 'lease' AND (FALSE",
           file);
@@ -193,7 +177,7 @@ static int block_claims_by_update(struct schema_work *w)
 {
     int r = 0;
 
-    if (w->survey.layout == SCHEMA_LAYOUT_TRIGGERS)
+    if (schema_survey_lacks_claim_block(&w->survey))
         r = sink_run(w->sink, STEP, EXEMPT_LEASES_SQL) ?: alter(w, "lease", ADD_CLAIM_BLOCK);
     else /* an interrupted init of 0.7.0 leaves the default NULL */
         r = alter(w, "lease", "ALTER claimed_nonce SET DEFAULT ''");

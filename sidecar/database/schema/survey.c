@@ -55,16 +55,16 @@ static int survey_grants(struct blocking *db, struct schema_survey *ret, struct 
  * seems to have neither, we try again: a running ALTER can hide the CHECK, and init would then add it
  * again. The retry uses wsrep_sync_wait, so it waits for the end of that ALTER.
  */
-static int survey_objects(struct blocking *db, const char *sql, struct table **ret,
+static int survey_objects(struct blocking *db, const char *sql, struct schema_survey *ret,
                           struct blocking_error *error)
 {
     for (unsigned tries = 1;; tries++) {
-        int r = blocking_query(db, tries > 1, sql, ret, error);
+        int r = blocking_query(db, tries > 1, sql, &ret->objects, error);
 
-        if (r != BLOCKING_OK || tries == LIST_TRIES || schema_layout_of(*ret) != SCHEMA_LAYOUT_TRIGGERS ||
-            schema_names_have(*ret, "TRIGGER lease_moves_epoch"))
+        if (r != BLOCKING_OK || tries == LIST_TRIES || !schema_survey_lacks_claim_block(ret) ||
+            schema_survey_has_object(ret, "TRIGGER lease_moves_epoch"))
             return r;
-        *ret = table_free(*ret);
+        ret->objects = table_free(ret->objects);
     }
 }
 
@@ -90,7 +90,7 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
     int r = survey_routine_table(db, error);
 
     if (r == BLOCKING_OK)
-        r = survey_objects(db, sql, &ret->objects, error);
+        r = survey_objects(db, sql, ret, error);
     if (r == BLOCKING_OK)
         r = blocking_query(db, false, COLUMNS_SQL, &ret->columns, error);
     if (r == BLOCKING_OK)
@@ -101,7 +101,6 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
     if (r == BLOCKING_OK)
         r = survey_grants(db, ret, error);
     ret->known = r == BLOCKING_OK;
-    ret->layout = schema_layout_of(ret->objects);
     return r == BLOCKING_FAILED && answer_permanent(error->error) ? BLOCKING_OK : r;
 }
 
@@ -133,6 +132,12 @@ bool schema_names_have(const struct table *names, const char *name)
 bool schema_survey_has_object(const struct schema_survey *s, const char *object)
 {
     return schema_names_have(s->objects, object);
+}
+
+bool schema_survey_lacks_claim_block(const struct schema_survey *s)
+{
+    return schema_survey_has_object(s, "TABLE lease") &&
+           !schema_survey_has_object(s, "CONSTRAINT " SCHEMA_CLAIM_BLOCK);
 }
 
 bool schema_survey_needs_column(const struct schema_survey *s, const struct schema_part *table,

@@ -5,18 +5,19 @@
  * The *owner* is the account that our views and routines run as.
  */
 #include "database/blocking/blocking.h"
-#include "database/schema/layout.h"
 #include "database/schema/part.h"
 
 #define SCHEMA_NAME_SIZE 128
 #define SCHEMA_GRANTEES  5 /* the owner, and the four roles */
+
+/* The CHECK by which the lease table refuses a claim by UPDATE (R31). */
+#define SCHEMA_CLAIM_BLOCK "claim_needs_galera_lease_0_5_0"
 
 struct schema_survey {
     bool known;            /* false: our account lacks the privileges to read the schema */
     struct table *objects; /* name, digest of the stored definition */
     struct table *columns; /* "table.column" */
     struct table *code;    /* the table schema_code: the revision and hashes recorded for each object */
-    enum schema_layout layout;
     struct table *grants[SCHEMA_GRANTEES];
 };
 
@@ -38,6 +39,9 @@ bool schema_names_have(const struct table *names, const char *name);
 
 /* Does the object exist, like "TABLE lease"? */
 bool schema_survey_has_object(const struct schema_survey *survey, const char *object);
+
+/* Is there a lease table without SCHEMA_CLAIM_BLOCK? */
+bool schema_survey_lacks_claim_block(const struct schema_survey *survey);
 
 /* Must init add the column @definition to @table? Sets @ret_name to "table.column". */
 bool schema_survey_needs_column(const struct schema_survey *survey, const struct schema_part *table,

@@ -87,7 +87,7 @@ int schema_work_survey(struct schema_work *w)
     }
     w->migrates = schema_migration_is_needed(w);
     w->keeps_revision = w->plan->keeps_revision && !w->parts_missing && schema_layout_ready(w) &&
-                        schema_survey_revision(&w->survey) == SCHEMA_REVISION_OLDEST;
+                        blocking_facts(w->sink->db)->schema_age == SCHEMA_AGE_PREVIOUS;
     return 0;
 }
 
@@ -125,7 +125,12 @@ static void report_skip_once(struct schema_work *w, const char *what, const char
 int schema_work_check_privileges(struct schema_work *w)
 {
     _cleanup_(table_freep) struct table *grants = NULL, *facts = NULL;
+    bool is_unusable = schema_age_is_unusable(blocking_facts(w->sink->db)->schema_age);
 
+    if (!w->survey.known && is_unusable) {
+        strcpy(w->sink->step, "SELECT ON mysql.*");
+        return SCHEMA_NO_PRIVILEGE;
+    }
     if (!w->survey.known && w->skip_schema)
         report_skip_once(w, "not checked: this account may not read ", "the database mysql");
     bool grants_role = w->role_to_grant[0] && !w->skip_schema;
@@ -143,7 +148,7 @@ int schema_work_check_privileges(struct schema_work *w)
                                 SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])
         return 0;
-    if (w->parts_missing || schema_layout_must_change(w))
+    if (w->parts_missing || is_unusable || schema_layout_must_change(w))
         return r;
     w->skip_schema = true; /* the schema works without the update */
     report_skip_once(w, "left as it is: this account lacks ", w->sink->step);
