@@ -18,6 +18,7 @@ from members import released
 from members.init_site import FREE, update_sql
 from members.member_steps import run_init, run_verb, start_follower, start_leader
 from members.mixed_versions import TTL_S, install_tree
+from members.own_etc import enable
 from members.sidecars import BUILD, wait_for
 
 pytestmark = pytest.mark.ci
@@ -200,6 +201,15 @@ def test_upgrade_leaves_what_a_new_installation_has(site, printed):
     assert installed() == new
     assert_is_migrated(site)
     assert site.can_claim() and not site.can_claim(by_update=True)
+
+
+def test_enable_leaves_the_schema_of_0_7_0(site):
+    """Other hosts may still have that version, whose check needs all its parts."""
+    site.released_init()
+    site.root(f"CALL galera_lease.allow_writer('app', '{site.name}', 'm1')")
+    output = enable(site.member, "--socket", site.node.socket, "--account-host", "127.0.0.2")[1]
+    assert site.root("SELECT 1 FROM mysql.user WHERE Host = '127.0.0.2'") == ((1,),), output
+    assert revision_of(site.node) == 23 and site.root("SELECT account FROM galera_lease.writer") == (("app",),)
 
 
 def test_user_keeps_a_trigger_on_the_lease_table(site):
