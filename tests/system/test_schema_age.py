@@ -117,7 +117,6 @@ def test_standalone_member_waits_until_the_last_trigger_is_gone(group, site):
     """An init of 0.7.0 was interrupted: the table has its new columns, and still its triggers."""
     member = site.member
     member.options["standalone"] = True
-    member.endpoints = member.endpoints[:1]
     member.write_config()
     site.install_triggers()
     assert CheckReport(member).has_finding("FAIL", "schema", TRIGGERS)

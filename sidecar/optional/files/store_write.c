@@ -352,7 +352,7 @@ static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct pro
 
 /*
  * Sends the number of directories, and the file that causes the most writes, for display. They are session
- * variables, and last only until the next batch (R30.7).
+ * variables, which the next call of files_write stores.
  */
 static enum sync_result describe_snapshot(struct store *s, const struct manifest *m, struct problem *problem)
 {

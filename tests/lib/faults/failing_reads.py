@@ -9,7 +9,7 @@ TURNS_MAX = 3  # of a statement that is sent many times
 
 # No result depends on these, so their failure needs no word.
 OPTIONAL = re.compile(
-    r"CALL galera_lease\.log_less|ROLLBACK|SELECT revision FROM|SELECT CURRENT_USER\(\), @@socket"
+    r"CALL galera_lease\.log_less|ROLLBACK|SELECT revision, |SELECT CURRENT_USER\(\), @@socket"
     r"|UPDATE galera_lease\.schema_lock"  # its release: the lock times out
     r"|SHOW PROCESSLIST"  # it only limits our load on a stalled node
 )
