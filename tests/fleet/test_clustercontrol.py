@@ -114,12 +114,7 @@ def test_documented_setup_fails_over(site):
         wait_healthy(successor)
 
 
-@drill(
-    "clustercontrol.md: 1. Prepare the hosts",
-    "clustercontrol.md: 2. The first host",
-    "clustercontrol.md: 3. Each other host",
-    "clustercontrol.md: 4. The user interface",
-)
+@drill()
 def test_documented_setup_fails_over_in_time(drill_site, endpoints):
     drill_site.wait_ready()
     drills.cut_leader_off(drill_site, endpoints)
@@ -177,7 +172,7 @@ def test_unhealthy_cmon_is_restarted(site):
     leader.run("galera-lease alarm ack --reason test")  # else a later test may see its failed start
 
 
-@drill("clustercontrol.md: Upgrade cmon")
+@drill()
 def test_documented_upgrade_works(drill_site, tmp_path, endpoints):
     site = drill_site
     leader, *_ = site.wait_ready()

@@ -36,7 +36,7 @@ def assert_refused(machine, command, code, *texts):
         assert not list(machine.root.glob("etc/galera-lease/*.conf"))
 
 
-@drill("dba.md: Install without an administrator's login")
+@drill()
 def test_enable_needs_only_the_sidecars_account(unconfigured_hosts, endpoints):
     hosts = unconfigured_hosts
     first, *others = hosts.machines

@@ -25,7 +25,7 @@ def enable_all(hosts, first):
     hosts.wait_settled()
 
 
-@drill("operate.md: Remove galera-lease from all hosts", in_ci="no-cut")
+@drill(in_ci="no-cut")
 def test_retired_lease_blocks_returning_members(drill_hosts, endpoints):
     """The others are down when the last member leaves. They cannot lead until it is enabled again."""
     hosts = drill_hosts

@@ -9,7 +9,7 @@ from steps import wait_for, write
 WORKER = "etc/systemd/system/cmon-worker.service"
 
 
-@drill("operate.md: Restart the controller")
+@drill()
 def test_restart_with_systemctl(drill_hosts, endpoints):
     leader = drill_hosts.leader()
     before = wait_for("the controller", lambda: int(controller_pid(leader)), 30)
@@ -19,7 +19,7 @@ def test_restart_with_systemctl(drill_hosts, endpoints):
     drills.cut_leader_off(drill_hosts, endpoints)
 
 
-@drill("operate.md: Remove a host", "operate.md: Add a host")
+@drill()
 def test_member_leaves_and_a_new_one_joins(drill_hosts, endpoints):
     hosts = drill_hosts
     leader, (machine, other) = hosts.leader(), hosts.followers()
@@ -62,7 +62,7 @@ def worker_unit(drill_hosts):
         machine.run(f"systemctl stop cmon-worker; rm -r /{WORKER}*; systemctl daemon-reload")
 
 
-@drill("controllers.md: The set of units")
+@drill()
 def test_change_the_set_of_units(drill_hosts, endpoints, worker_unit):
     hosts, one, both = drill_hosts, '"cmon.service"', '("cmon.service", "cmon-worker.service")'
     set_units(hosts, one, both)

@@ -36,7 +36,7 @@ def test_upgrade_on_leader_restarts_nothing(hosts, package, tmp_path):
     assert "another build is installed" not in leader.run("galera-lease check", check=False).stdout
 
 
-@drill("operate.md: Remove the package")
+@drill()
 def test_last_host_keeps_controller_after_removal(hosts, endpoints):
     """Removes the package from a follower, the leader and the last member. After a purge, a new install
     works."""
@@ -123,7 +123,7 @@ def test_removal_blocks_unit_despite_config_error(hosts):
     hosts.wait_settled()
 
 
-@drill("operate.md: Add a host")
+@drill()
 def test_reinstalled_host_rejoins(drill_hosts, endpoints):
     """The host has lost its state. galera-lease is installed first, so the vendor's package starts
     nothing."""

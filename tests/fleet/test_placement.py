@@ -44,7 +44,7 @@ def restored_config(hosts):
     wait_for("no floating IP", lambda: holders(hosts) == [], 10)
 
 
-@drill("address.md: Add a floating IP", "operate.md: Copy the configuration", in_ci="no-cut")
+@drill(in_ci="no-cut")
 def test_running_lease_gets_an_address(restored_config, drill_hosts, endpoints):
     hosts, leader, others = drill_hosts, drill_hosts.leader(), drill_hosts.followers()
     pid = controller_pid(leader)
@@ -131,7 +131,7 @@ def test_sidecars_in_an_old_sandbox_get_the_address_after_a_switchover(restored_
         assert holders(hosts) == [new]
 
 
-@drill("failover.md: Prefer a host")
+@drill()
 def test_preferred_host_gets_the_controller_back(restored_config, drill_hosts, endpoints):
     hosts = drill_hosts
     hosts.leader().run("systemctl restart galera-lease@cmon")  # an operator may have chosen that leader
@@ -162,7 +162,7 @@ def name_server(fleet):
     server.run("systemctl stop named")
 
 
-@drill("hooks.md: Extra hooks")
+@drill()
 def test_mount_and_name_follow_the_controller(hosts, name_server, install, endpoints):
     page = page_section("docs/hooks.md", "Extra hooks").replace("10.0.0.", ADDRESS)
     mount, dns, *_ = re.findall(r"(?ms)^```sh\n(.*?)^```", page)

@@ -239,17 +239,7 @@ def test_redis_keeps_a_write(installed):
     assert lost_in_power_cut([redis]) == []
 
 
-@drill(
-    "recipes.md: Steps for every recipe",
-    "recipes.md: Redis",
-    "recipes.md: Mosquitto",
-    "recipes.md: Alertmanager",
-    "recipes.md: Kea DHCP",
-    "recipes.md: BIND",
-    "recipes.md: PowerDNS",
-    "recipes.md: Postfix relay",
-    "recipes.md: nginx with uploads",
-)
+@drill()
 def test_each_recipe_keeps_a_write(installed, endpoints):
     services = installed(RECIPES)
     for service in services:

@@ -34,7 +34,7 @@ def released(hosts, released_package, endpoints):
         hosts.reinstall()
 
 
-@drill("upgrade.md: From 0.7.0", in_ci="no-cut")
+@drill(in_ci="no-cut")
 def test_upgrade_restarts_nothing_until_one_handover(released, endpoints):
     hosts, leader, (successor, third) = released, released.leader(), released.followers()
     old_version = leader.run("galera-lease version").stdout

@@ -21,7 +21,7 @@ def assert_stopped_gracefully(app, machine, since):
     assert span.end / SECOND - float(demote.split()[0]) > STOP_S - 0.2
 
 
-@drill("hooks.md: A start script and a stop script", in_ci="no-cut")
+@drill(in_ci="no-cut")
 def test_readme_example_takes_over_running_daemons(hosts, scripts, endpoints):
     app = scripts({"no-cut": "readme"}.get(endpoints, f"readme-{endpoints}"))
     first, second = app.machines

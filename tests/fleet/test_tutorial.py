@@ -39,12 +39,7 @@ def empty_hosts(hosts):
 
 
 @pytest.mark.slice
-@drill(
-    "README.md: An example",
-    "tutorial.md: 4. Enable the three hosts",
-    "tutorial.md: 6. Move the controller back",
-    "tutorial.md: 7. Undo it",
-)
+@drill()
 def test_file_and_address_follow_the_leader(empty_hosts, endpoints):
     hosts = empty_hosts
     first, second, third = hosts.machines

@@ -135,7 +135,7 @@ def test_lease_fails_over_after_power_cut(hosts):
     assert len(starts(leader)) == 1
 
 
-@drill("install.md: Enable the first host", "install.md: Enable the other hosts", in_ci="no-cut")
+@drill(in_ci="no-cut")
 def test_disable_hands_over_and_blocks_unit(drill_hosts, endpoints):
     hosts = drill_hosts
     leader = hosts.leader()

@@ -132,7 +132,7 @@ def site(group, endpoints):
 # ---------------------------------------------------------------- the controller
 
 
-@drill("operate.md: Move the controller", "README.md: Use it")
+@drill()
 def test_move_the_controller(site):
     _, second, _ = site.start()
     site.switch_to(second)
@@ -140,12 +140,7 @@ def test_move_the_controller(site):
     site.cut_leader_off()
 
 
-@drill(
-    "security.md: Give an operator an account",
-    "security.md: From any SQL client",
-    "security.md: From the command line",
-    "galera-lease-sql.7.md: REQUESTS",
-)
+@drill()
 def test_operator_moves_the_controller(site):
     leader, second, third = site.start()
     account = "alice@localhost"
@@ -168,11 +163,7 @@ def test_operator_moves_the_controller(site):
     site.cut_leader_off()
 
 
-@drill(
-    "operate.md: Stop the controller on all hosts",
-    "operate.md: All hosts at once",
-    "galera-lease-sql.7.md: STOPPING AND RETIRING",
-)
+@drill()
 def test_stop_and_start(site):
     leader, second, _ = site.start()
     site.run(second, "stop", "--reason", "upgrade to 2.4")
@@ -183,14 +174,14 @@ def test_stop_and_start(site):
     site.cut_leader_off()
 
 
-@drill("operate.md: Restart the controller")
+@drill()
 def test_restart_the_controller(site):
     _, second, _ = site.start()
     site.run(second, "restart", "--reason", "new settings")
     site.cut_leader_off()
 
 
-@drill("failover.md: Keep a host from leading")
+@drill()
 def test_change_priority(site):
     _, second, third = site.start()
     reload(second, priority=0)
@@ -199,7 +190,7 @@ def test_change_priority(site):
     assert site.cut_leader_off() is third
 
 
-@drill("files.md: Compare files that you deploy")
+@drill()
 def test_copy_the_leaders_files(site):
     for member in site.members:
         member.cwd = member.dir  # all members need the same path
@@ -216,7 +207,7 @@ def test_copy_the_leaders_files(site):
 # ---------------------------------------------------------------- hosts and members
 
 
-@drill("operate.md: Reboot a host")
+@drill()
 def test_restart_a_host(site):
     leader, second, _ = site.start()
     site.switch_to(second)
@@ -227,7 +218,7 @@ def test_restart_a_host(site):
     site.cut_leader_off()
 
 
-@drill("operate.md: Add a host")
+@drill()
 def test_new_member(site):
     first, second, new = site.members
     second.options["priority"] = 0
@@ -239,7 +230,7 @@ def test_new_member(site):
     assert site.cut_leader_off() is new
 
 
-@drill("operate.md: Remove a host")
+@drill()
 def test_rename_a_member(site):
     """The renamed leader keeps its state_dir. Its old epoch is not another member's."""
     leader, *_ = site.start()
@@ -254,7 +245,7 @@ def test_rename_a_member(site):
     assert "regression" not in [what for _, what, _ in alarms(site.group)]
 
 
-@drill("database.md: The leader's host dies during a hold")
+@drill()
 @pytest.mark.parametrize("remedy", ["boot", "release"])
 def test_host_dies_during_a_hold(site, remedy):
     leader, second, _ = site.start()
@@ -273,7 +264,7 @@ def test_host_dies_during_a_hold(site, remedy):
 # ---------------------------------------------------------------- versions
 
 
-@drill("upgrade.md: Upgrade to MariaDB 12.3")
+@drill()
 def test_upgrade_the_servers(site):
     """init upgrades a released schema, and the nodes restart one at a time. They keep their version here."""
     drop_schema(site.lab.nodes[0])
@@ -291,7 +282,7 @@ def test_upgrade_the_servers(site):
     site.cut_leader_off()
 
 
-@drill("upgrade.md: Downgrade")
+@drill()
 def test_downgrade(site):
     """The last release reads the state files of this build."""
     for member in site.members:
@@ -307,7 +298,7 @@ def test_downgrade(site):
 # ---------------------------------------------------------------- credentials
 
 
-@drill("security.md: Change the sidecars' password")
+@drill()
 def test_new_password(site, change_password):
     leader, *followers = site.start()
     (site.group.dir / "password").write_text("another\n")
@@ -317,7 +308,7 @@ def test_new_password(site, change_password):
     site.group.end()
 
 
-@drill("security.md: Renew certificates")
+@drill()
 def test_renew_certificates(site, tls_lab):
     """A follower's own node restarts, so it needs the new certificates to reach the others."""
     old, new = tls_lab.authority, Authority(site.group.dir / "new-ca", name="new")
@@ -338,7 +329,7 @@ def test_renew_certificates(site, tls_lab):
 # ---------------------------------------------------------------- the cluster
 
 
-@drill("database.md: Change a schema")
+@drill()
 def test_schema_change(site):
     """The leader pulses if it reaches all nodes. Otherwise the procedure is a hold."""
     leader, *_ = site.start()
@@ -354,7 +345,7 @@ def test_schema_change(site):
     site.cut_leader_off()
 
 
-@drill("database.md: Stop the whole cluster")
+@drill()
 def test_stop_the_cluster_in_a_hold(site):
     leader, *_ = site.start()
     site.run(leader, "hold", "--for", "30m", "--reason", "new disks")
@@ -367,7 +358,7 @@ def test_stop_the_cluster_in_a_hold(site):
     site.cut_leader_off()
 
 
-@drill("troubleshooting.md: The cluster has another uuid")
+@drill()
 def test_new_cluster(site):
     leader, *_ = site.start()
     site.stop_cluster()
@@ -376,7 +367,7 @@ def test_new_cluster(site):
     site.cut_leader_off()
 
 
-@drill("troubleshooting.md: The cluster has no uuid")
+@drill()
 def test_cluster_without_uuid(site):
     leader, *_ = site.start()
     write_stall.Ddl(site.lab, 60).start()
@@ -414,12 +405,7 @@ def regressions(group):
     return [member for member, what, _ in alarms(group) if what == "regression"]
 
 
-@drill(
-    "recover.md: Back up the database",
-    "recover.md: Restore the database",
-    "monitor.md: Acknowledge an alarm",
-    in_ci="all",
-)
+@drill(in_ci="all")
 @pytest.mark.parametrize("options", [(), pytest.param(("--restored",), marks=pytest.mark.slice)], ids=str)
 def test_restore(site, options):
     """The member that knows least starts first. With --restored, the same dump is restored twice."""
@@ -443,7 +429,7 @@ def test_restore(site, options):
     assert regressions(site.group) == []
 
 
-@drill("recover.md: Restore into a new cluster")
+@drill()
 def test_restore_into_a_new_cluster(site):
     """The new cluster has another uuid, and neither the schema nor its owner and roles."""
     leader, *followers = site.start()
@@ -462,7 +448,7 @@ def test_restore_into_a_new_cluster(site):
     site.cut_leader_off()
 
 
-@drill("galera-lease-sql.7.md: EVENTS AND ALARMS", "troubleshooting.md: After a restore")
+@drill()
 def test_restore_without_init(site):
     """An epoch is used twice. The leader restarts once the member that knows it has returned."""
     _, _, second, third = lose_an_epoch(site, "galera_lease", "lease", "epoch", "member")
@@ -477,7 +463,7 @@ def test_restore_without_init(site):
     site.cut_leader_off()
 
 
-@drill("troubleshooting.md: The database")
+@drill()
 @pytest.mark.parametrize("damage", ["malformed", "dropped", "deleted"])
 def test_repair(site, damage):
     leader, second, _ = site.start()
@@ -496,7 +482,7 @@ def test_repair(site, damage):
     site.cut_leader_off()
 
 
-@drill("troubleshooting.md: The database")
+@drill()
 def test_bootstrap_after_a_lost_quorum(site):
     site.start()
     survivor, *others = site.lab.nodes
@@ -513,7 +499,7 @@ def test_bootstrap_after_a_lost_quorum(site):
     site.cut_leader_off()
 
 
-@drill("troubleshooting.md: A member does not lead")
+@drill()
 def test_end_a_backoff(site):
     failing, *_ = site.members
     failing.options["priority"] = 200
@@ -530,7 +516,7 @@ def test_end_a_backoff(site):
     site.cut_leader_off()
 
 
-@drill("troubleshooting.md: A sidecar is stuck")
+@drill()
 @pytest.mark.parametrize("stuck", ["demoting", "lock"])
 def test_free_a_stuck_sidecar(site, stuck):
     """The check hook cannot tell whether the controller has stopped."""
@@ -605,7 +591,7 @@ def test_restore_of_a_newer_backup_ends_above_that_of_an_older_one(group):
 # ---------------------------------------------------------------- settings
 
 
-@drill("operate.md: Change a setting", "database.md: Add or remove a database node")
+@drill()
 def test_remove_and_add_a_database_node(site):
     spare = site.group.members.pop().node
     leader, _ = site.start()
@@ -627,7 +613,7 @@ def test_remove_and_add_a_database_node(site):
     site.cut_leader_off()
 
 
-@drill("operate.md: Change the ttl", "operate.md: Restart the sidecars")
+@drill()
 def test_change_the_ttl(site):
     for member in site.members:
         member.options["ttl"] = f"{2 * TTL_S}s"
@@ -643,7 +629,7 @@ def test_change_the_ttl(site):
 
 
 @pytest.mark.slice
-@drill("failover.md: Prove the fence")
+@drill()
 def test_prove_the_fence(site):
     leader, second, _ = site.start()
     done = second.cli("drill --force-stop --yes", inside=True, timeout=180)
@@ -651,7 +637,7 @@ def test_prove_the_fence(site):
     site.cut_leader_off()
 
 
-@drill("failover.md: Prove the standbys")
+@drill()
 def test_prove_the_standbys(site):
     leader, second, _ = site.start()
     done = second.cli("drill --yes", inside=True, timeout=120)

@@ -58,7 +58,7 @@ def site(group, endpoints):
     return SyncedSite(group, endpoints)
 
 
-@drill("files.md: Turn it on", "files.md: Add or remove a path")
+@drill()
 def test_begin_add_and_remove_a_path(site):
     """The steps for hosts without systemd."""
     for member in site.members:
@@ -84,7 +84,7 @@ def test_begin_add_and_remove_a_path(site):
     assert (leader.root / "etc/a.cnf").read_text() == "a=1\n"
 
 
-@drill("recover.md: Go back to older files")
+@drill()
 def test_export_and_restore(site, tmp_path):
     leader, second, _ = site.start_synced()
     write_and_store(leader, "etc/a.cnf", "a=2\n")
@@ -97,7 +97,7 @@ def test_export_and_restore(site, tmp_path):
     site.cut_and_expect({"etc/a.cnf": "a=1\n"})
 
 
-@drill("recover.md: Take back one file")
+@drill()
 @pytest.mark.slice
 def test_restore_of_one_file(site):
     leader, second, _ = site.start_synced()
@@ -107,7 +107,7 @@ def test_restore_of_one_file(site):
     site.cut_and_expect({"etc/a.cnf": "a=1\n", "etc/state": "newest\n"})
 
 
-@drill("recover.md: Correct a typo")
+@drill()
 def test_correct_a_typo(site):
     script = site.group.dir / "service"
     script.write_text(f'grep -q ^a= {site.group.root}/etc/a.cnf && exec "$@"\n')
@@ -124,7 +124,7 @@ def test_correct_a_typo(site):
     site.cut_and_expect({"etc/a.cnf": "a=2\n"})
 
 
-@drill("recover.md: Keep a change that was made on a follower")
+@drill()
 def test_keep_a_change_of_a_follower(site):
     leader, second, _ = site.start_synced()
     write(second, "etc/a.cnf", "a=2\n")
@@ -135,7 +135,7 @@ def test_keep_a_change_of_a_follower(site):
     site.cut_and_expect({"etc/a.cnf": "a=2\n"})
 
 
-@drill("recover.md: A lost leader returns")
+@drill()
 def test_copy_from_the_backup(site):
     lost, _, _ = site.start_synced()
     os.kill(worker_pid(lost), signal.SIGSTOP)
@@ -171,7 +171,7 @@ def follow_the_guide(site, leader, heading, places):
     return output
 
 
-@drill("recover.md: Take back a kept database")
+@drill()
 @pytest.mark.slice
 def test_take_back_a_kept_database(site, tmp_path):
     lost = site.members[0]
@@ -206,7 +206,7 @@ def test_take_back_a_kept_database(site, tmp_path):
         assert found.split() == ["stored", row, "ok"]
 
 
-@drill("recover.md: Restore the database")
+@drill()
 @pytest.mark.parametrize("last_leader_first", [True, False], ids=["in_order", "out_of_order"])
 def test_restore_of_the_database(site, last_leader_first):
     first, last, third = site.start_synced()
@@ -230,7 +230,7 @@ def test_restore_of_the_database(site, last_leader_first):
     site.cut_and_expect({"etc/a.cnf": "a=2\n" if last_leader_first else "a=1\n"})
 
 
-@drill("recover.md: A switchover is refused")
+@drill()
 def test_forced_switchover(site):
     leader, second, _ = site.start_synced()
     with open(leader.root / "etc/dump", "wb") as dump:
@@ -245,7 +245,7 @@ def test_forced_switchover(site):
     site.cut_and_expect({"etc/a.cnf": "a=1\n"})
 
 
-@drill("files.md: Change the key")
+@drill()
 def test_change_the_key(site, tmp_path):
     first, leader, third = site.start_synced()
     site.switch_to(leader)
@@ -262,7 +262,7 @@ def test_change_the_key(site, tmp_path):
     assert alarms(third, "files-regression") == []
 
 
-@drill("files.md: Turn it off")
+@drill()
 def test_off_and_on_again(site):
     _, second, _ = site.start_synced()
     write(second, "etc/a.cnf", "its own\n")
@@ -273,7 +273,7 @@ def test_off_and_on_again(site):
     site.cut_and_expect({"etc/a.cnf": "its own\n"})
 
 
-@drill("files.md: Turn it off")
+@drill()
 def test_off_for_good(site):
     leader, *followers = site.start_synced()
     site.run(leader, "files", "off", "--reason", "a drill")

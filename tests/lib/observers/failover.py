@@ -36,10 +36,10 @@ def first_promote(members, after):
     return min((at for at in times if at > after), default=None)
 
 
-def drill(*procedures, in_ci=None):
-    """Marks a test that follows PROCEDURES, and then cuts the leader off. tests/lint/check-drills reads their
-    names. The test runs with all `endpoints`, and with only the local socket. CI runs the case
-    IN_CI. With "no-cut" it runs a third case, which saves the time of the failover."""
+def drill(in_ci=None):
+    """Marks a test that follows a documented procedure, and then cuts the leader off. The test runs with all
+    `endpoints`, and with only the local socket. CI runs the case IN_CI. With "no-cut" it runs a third case,
+    which saves the time of the failover."""
     cases = [
         pytest.param(case, marks=() if case == in_ci else pytest.mark.slice) for case in ("all", "local")
     ]
