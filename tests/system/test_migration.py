@@ -114,8 +114,9 @@ def test_administrator_who_cannot_migrate_is_refused(site):
     site.install_triggers()
     site.node.query(f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'")
     site.node.query("GRANT ALL ON galera_lease.* TO dba@localhost")
+    login = "--user", "dba", "--password-file", str(site.member.group.dir / "password")
     with unchanged(site):
-        output = site.init("--user", "dba", "--password-file", str(site.member.group.dir / "password"), code=1)
+        output = site.init(*login, code=1)
     assert "it lacks SELECT ON mysql.*. Nothing was changed" in output
 
 
@@ -209,7 +210,8 @@ def test_enable_leaves_the_schema_of_0_7_0(site):
     site.root(f"CALL galera_lease.allow_writer('app', '{site.name}', 'm1')")
     output = enable(site.member, "--socket", site.node.socket, "--account-host", "127.0.0.2")[1]
     assert site.root("SELECT 1 FROM mysql.user WHERE Host = '127.0.0.2'") == ((1,),), output
-    assert revision_of(site.node) == 23 and site.root("SELECT account FROM galera_lease.writer") == (("app",),)
+    assert revision_of(site.node) == 23
+    assert site.root("SELECT account FROM galera_lease.writer") == (("app",),)
 
 
 def test_user_keeps_a_trigger_on_the_lease_table(site):

@@ -128,7 +128,7 @@ def test_init_completes_dump_without_routines(group, lab):
     ).stdout
     node.query_retry("DROP DATABASE galera_lease")
     subprocess.run([lab.client, *client], input=dump, check=True)
-    assert {"added FUNCTION file_drift", "added PROCEDURE switchover"} <= set(init(member))
+    assert {"added PROCEDURE guard", "added PROCEDURE switchover"} <= set(init(member))
     assert init(member) == []
     member.start()
     group.wait_leader(20)
