@@ -139,7 +139,7 @@ def test_live_schema_is_migrated(stored_site, new_schema):
     site.load_live()
     columns = columns_of(site.node)
     rows = rows_of(site.node, columns)
-    assert rows["epoch"] == {(stored.LEASE, site.epoch)}
+    assert rows["epoch"] == {(site.epoch, stored.LEASE)}
 
     site.migrate()
     assert rows_of(site.node, columns) == rows
