@@ -141,9 +141,13 @@ VIEW galera_lease.write_stalls AS
 SELECT lease, age_s, leader, comment FROM galera_lease.stalled_leases;
 
 -- Internal: the details that count. After a downgrade, a member's row is that of another version.
+-- The server would expand d.* only once, so an upgraded schema would lack later columns here.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY INVOKER
 VIEW galera_lease.current_details AS
-SELECT d.* FROM galera_lease.member_detail d
+SELECT d.lease, d.member, d.failover_ms, d.controller, d.addresses, d.sync_paths, d.extra_hooks,
+       d.start_result, d.start_epoch, d.start_at, d.start_cause, d.start_log, d.start_repeated,
+       d.acked_start_at, d.down_since
+FROM galera_lease.member_detail d
 JOIN galera_lease.member m ON m.lease = d.lease AND m.name = d.member AND HEX(m.sidecar) = HEX(d.sidecar);
 
 -- Internal: each member with its standing.
