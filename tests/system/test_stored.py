@@ -82,7 +82,7 @@ def new_schema(stored_site):
 def assert_is_like_new(site, new_schema):
     assert schema_of(site.node) == new_schema
     assert "schema:" not in run_init(site.first)
-    if site.name.endswith("-protected"):
+    if site.is_protected:
         assert site.node.query(f"SELECT * FROM {stored.APP}.job") == ((1, "first"), (2, "second"))
         assert [row[0] for row in site.node.query(f"SHOW TRIGGERS FROM {stored.APP}")] == ["own"]
 

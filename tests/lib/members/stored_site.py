@@ -41,6 +41,7 @@ class StoredSite:
         self.set = stored.unpack(name, group.dir / "set")
         self.snapshots = {int(path.name): entries(path) for path in self.set.glob("snapshots/*")}
         self.epoch = saved_epoch(self.set / "node1/state/state")  # the last one that the release has used
+        self.is_protected = name.endswith("-protected")
         self.last_stored_event = None
         self.first, self.second, self.new = (self._add_host(index) for index in (1, 2, 3))
 
@@ -64,9 +65,13 @@ class StoredSite:
         stored.free_lease(self.node)
         if stored.revision(self.name) < 23:
             stored.forget_members(self.node)
+        if self.is_protected:
+            self.node.query(f"CALL galera_lease.unprotect_table('{stored.APP}', 'job')")
+            for account in stored.WRITERS:
+                self.node.query(f"CALL galera_lease.forget_writer('{account}', '{stored.LEASE}')")
 
     def migrate(self, *flags):
-        if self.name.endswith("-protected"):
+        if self.is_protected and "--restored" in flags:
             stored.run_client(self.node, unprotect_sql().encode())
         ((self.last_stored_event,),) = self.node.causal("SELECT MAX(id) FROM galera_lease.event")
         return run_init(self.first, *flags)
