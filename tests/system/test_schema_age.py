@@ -8,6 +8,7 @@ import pytest
 from database import stored
 from database.installed_schema import drop_schema, revision_of
 from database.sql_session import Session
+from members import synced
 from members.check_report import FAIL, OK, CheckReport, use_sockets
 from members.member_steps import run_init, run_verb, start_follower, start_leader
 from members.mixed_versions import use_release, use_this_build
@@ -147,6 +148,21 @@ def test_no_claim_while_a_lock_hides_the_age(group):
         root("UNLOCK TABLES")
     assert_waits(member, "the schema has revision 22")
     assert lease_row(member) == ((0, 0),)
+    run_init(member)
+    assert group.wait_leader(30) is member
+
+
+def test_member_with_synced_files_joins_after_init(group):
+    """The worker for files has its own connection."""
+    member = synced.add_member(group, 1)
+    load(member, "r20")
+    synced.write(member, "etc/a.cnf", "a=1\n")
+    synced.mark_as_seed(member)
+    member.start()
+    assert_waits(member, "the schema has revision 20")
+    run_init(member)
+    assert group.wait_leader(30) is member
+    synced.wait_state(member, "stored")
 
 
 def test_unreadable_revision_is_no_old_schema(group):

@@ -179,6 +179,16 @@ static bool send_next_statement(struct client *client, const struct worker_resul
     return true;
 }
 
+/* R31: sessions from before would still work on an unusable schema, and their heartbeats would mislead. */
+static void close_older_sessions(struct route *route, size_t endpoint)
+{
+    static const enum client_connection_role roles[] = {CLIENT_SPARE, CLIENT_BACKGROUND, CLIENT_CONTROLLER};
+
+    for (size_t i = 0; i < ARRAY_SIZE(roles); i++)
+        if (route->connections[roles[i]].endpoint == endpoint && route_connected(route, roles[i]))
+            route_close_role(route, roles[i]);
+}
+
 static void on_lease_result(struct client *client, enum client_connection_role role,
                             struct worker_result *result)
 {
@@ -193,6 +203,8 @@ static void on_lease_result(struct client *client, enum client_connection_role r
         result->text[0] = '\0';
     }
     route_record_result(&client->route, endpoint, result);
+    if (result->error == WORKER_ERROR_OLD_SCHEMA)
+        close_older_sessions(&client->route, endpoint);
     if (ours && client->op.is_write && rehearsal_is_refusal(result))
         rehearsal_suspect(&client->rehearsal, endpoint);
     if (role == CLIENT_CONTROLLER)
