@@ -279,8 +279,12 @@ ROWS = [
     ),
 ]
 
-# Fault tests that need no sabotage: they test verbs, the history, or recovery.
+# Fault tests that need no sabotage: they test verbs, the history, recovery or availability, and not safety.
 WITHOUT_SABOTAGE = {
+    "test_election_waits_for_controller_endpoint",
+    "test_ending_leader_waits_for_the_events_of_its_handover",
+    "test_follower_does_not_wait_for_silent_endpoint",
+    "test_follower_fails_back_only_with_a_renewal",
     "test_history_is_flushed_at_exit_after_outage",
     "test_history_is_pruned_after_history_days",
     "test_history_records_step_down",
@@ -288,9 +292,14 @@ WITHOUT_SABOTAGE = {
     "test_hold_survives_cluster_outage",
     "test_hung_fence_script_does_not_block_others",
     "test_leader_fails_back_to_first_endpoint",
+    "test_member_is_not_elected_without_controller_endpoint",
+    "test_old_leader_returns_when_successor_fails",
+    "test_own_old_heartbeats_are_not_a_duplicate",
     "test_release_frees_lease_of_dead_host",
     "test_request_gets_outcome_after_claim_timeout",
     "test_status_gives_the_wait_after_a_restored_hold",
+    "test_switchover_to_dead_member_is_refused",
+    "test_unconfirmed_hold_is_refused",
     "test_unhold_on_full_disk_blocks_no_later_request",
     "test_verbs_write_through_writable_endpoint",
 }

@@ -36,8 +36,9 @@ def test_history_shows_newest_500_events(held_lease):
 def test_switchover_reports_target_in_backoff(held_lease, lab):
     execute(
         held_lease.root,
-        "UPDATE galera_lease.member SET priority = 0, why_not = 'It backs off after a failed start or "
-        f"a step-down.' WHERE lease = '{held_lease.lease}' AND name = 'm2'",
+        "UPDATE galera_lease.member SET priority = 0, reason_code = 'backoff', "
+        "why_not = 'It backs off after a failed start or a step-down.' "
+        f"WHERE lease = '{held_lease.lease}' AND name = 'm2'",
     )
     text = signal_text(
         login(lab.nodes[0], "sql_operator"),
@@ -322,8 +323,8 @@ def test_view_and_list_agree_on_member_states(held_lease, holder):
         execute(
             root,
             "REPLACE INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, "
-            f"role, why_not, port) VALUES ({key}, '{name}', 'x', 1, 7, UTC_TIMESTAMP(3) - INTERVAL 1 HOUR, "
-            f"'{role}', 'Another member holds the lease.', {alive})",
+            f"role, reason_code, port) VALUES ({key}, '{name}', 'x', 1, 7, "
+            f"UTC_TIMESTAMP(3) - INTERVAL 1 HOUR, '{role}', 'held', {alive})",
         )
     beat = "UPDATE galera_lease.member SET heartbeat = heartbeat + 1, seen_at = UTC_TIMESTAMP(3)"
     with concurrent.futures.ThreadPoolExecutor() as pool:

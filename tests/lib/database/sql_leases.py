@@ -100,9 +100,9 @@ def held_lease(group, lab):
         execute(
             root,
             "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, "
-            "seen_at, role, priority, address, port, version, why_not) "
+            "seen_at, role, priority, address, port, version, why_not, reason_code) "
             f"VALUES ('{group.lease}', '{name}', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL {age} SECOND, "
-            f"'{role}', {priority}, '10.0.0.1', 9501, '2.3.4', 'Another member holds the lease.')",
+            f"'{role}', {priority}, '10.0.0.1', 9501, '2.3.4', 'Another member holds the lease.', 'held')",
         )
     group.root = root
     yield group
