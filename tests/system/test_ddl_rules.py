@@ -29,7 +29,7 @@ pytestmark = pytest.mark.ci
 NOT_COMMITTED = (
     # These are always rolled back.
     "add_scratch_lease: INSERT INTO galera_lease.lease",
-    "add_scratch_lease: INSERT IGNORE INTO galera_lease.epoch",
+    "add_scratch_lease: INSERT INTO galera_lease.epoch",
     "database/sql/pulse.c: INSERT INTO galera_lease.'",
     "database/sql/selftest_sql.h: INSERT INTO galera_lease.selftest_guard VALUES",
     "database/sql/selftest_sql.h: UPDATE galera_lease.selftest_row SET value = value + 1 "
@@ -39,6 +39,8 @@ NOT_COMMITTED = (
     "selftest_triggers: UPDATE galera_lease.lease",
     # Only for a release's lease table with triggers.
     "database/schema/layout.c: UPDATE galera_lease.lease SET claimed_nonce",
+    # Only if the procedure add_lease is missing.
+    "database/schema/sink.c: INSERT INTO galera_lease.lease",
     # Only for MySQL.
     "database/schema/print.c: UPDATE galera_lease.schema_code",
     # Only after a write has not reached a node.

@@ -19,9 +19,9 @@ pytestmark = pytest.mark.ci
 
 JSON_VERBS = "list", "status", "check", "history", "run --print-config", "files", "files show 1"
 SCHEMA_QUERIES = (
-    # Programs may read the columns of SELECT * by their position. member_ages is internal: no role reads it.
+    # Programs may read the columns of SELECT * by their position. No role reads the two internal views.
     "table_name, column_name, ordinal_position FROM information_schema.columns"
-    " WHERE table_name <> 'member_ages' AND table_schema",
+    " WHERE table_name NOT IN ('member_ages', 'current_details') AND table_schema",
     "routine_name, routine_type, (SELECT GROUP_CONCAT(parameter_mode, data_type ORDER BY ordinal_position)"
     " FROM information_schema.parameters WHERE specific_schema = routine_schema"
     " AND specific_name = routine_name) FROM information_schema.routines WHERE routine_schema",

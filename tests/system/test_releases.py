@@ -86,11 +86,12 @@ def test_release_works_on_the_new_schema(group, mixed_members):
     hand_over_and_back(group)
     wait_marked(group)
     assert re.search(rf"(?m)^l .* {new.name} ", run_verb(old, "list"))
-    code = "SELECT * FROM galera_lease.schema_code"
-    before = set(new.node.causal(code))
+    routines = "SELECT name, body FROM mysql.proc WHERE db = 'galera_lease'"
+    ours = set(new.node.causal(routines))
     run_init(old)
-    assert before <= set(new.node.causal(code))
+    assert ours < set(new.node.causal(routines))
+    wait_check_passes(old)
     run_init(new)
-    assert before == set(new.node.causal(code))
+    assert ours == set(new.node.causal(routines))
     new.kill()
     assert group.wait_leader(3 * TTL_S) is old
