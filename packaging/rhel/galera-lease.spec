@@ -57,11 +57,11 @@ DESTDIR=%{buildroot} meson install -C build --no-rebuild
 mkdir examples
 xargs cp -r -t examples <packaging/debian/examples
 
-%pre -f build/pre
-
 # No sidecar is restarted: a leader would stop its controller.
 %post
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
+
+%pre -f build/pre
 
 %preun -f build/preun
 

@@ -154,14 +154,15 @@ def test_downgrade_after_init_and_the_next_upgrade(site):
     for machine in site.machines:
         assert "no mistakes found" in run(machine, INSTALL_OLDER)
     restart_sidecars(site)
-    print(first.run("galera-lease check", check=False).stdout)
-    run(first, INSTALL + INSTALL_OLDER)  # the package knows its own schema
-    print(first.run("galera-lease init", check=False), revision(first))
-    print(first.run("galera-lease check", check=False).stdout)
+    checked = first.run("galera-lease check", check=False)
+    assert checked.stdout.count("\nFAIL") == 1 and "are missing: TABLE guard_receipt" in checked.stdout
+    run(first, INSTALL + INSTALL_OLDER)  # that is no obstacle to the next upgrade
+    newest = revision(first)
+    assert "added TABLE writer" in run(first, INIT) and revision(first) == newest
+    assert "\nOK    schema" in first.run("galera-lease check", check=False).stdout
     assert_fails_over(site)
     site.wait_settled()
+
     upgrade(site)
-    run(first, INIT)
-    print(first.run("galera-lease check", check=False).stdout)
-    print(sql(first, "SHOW TABLES FROM galera_lease"))
+    assert "dropped TABLE writer" in run(first, INIT)
     site.assert_exclusive()
