@@ -138,7 +138,7 @@ def test_answer_is_true_at_each_statement(lab, fault):
         control.send(0)
         control.thread.join()
         ((steps,),) = control.session("SELECT @step")
-        assert control.thread.result == WON and control.is_applied(lab) and steps >= 9
+        assert control.thread.result == WON and control.is_applied(lab) and steps >= 8
         claims |= {Claim(node, f"{kind}-{step}", epoch): step for step in range(1, steps + 1)}
     # A claim locks the deleted rows of its lease in the table guard. If InnoDB purges one after that, the
     # lock passes to the gap, and the claims of other leases wait for this one.

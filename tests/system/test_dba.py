@@ -78,7 +78,9 @@ def test_listed_privileges_are_enough(server, member, way, upgrade):
     run_script(server, INSTALLER)
     if upgrade:
         use_release(member)
+        server.query("GRANT SUPER ON *.* TO installer@localhost")  # the release creates functions
         run_init(server, member)
+        server.query("REVOKE SUPER ON *.* FROM installer@localhost")
         use_this_build(member)
     way(server, member)
     assert_complete(member)
@@ -125,7 +127,7 @@ def test_removal_repairs_a_protected_table(server, member, more, error):
     """The last release has protected it. The user's own trigger stays."""
     lease, write = member.group.lease, "INSERT INTO `a``b`.jobs VALUES (1); SELECT id FROM `a``b`.jobs"
     use_release(member)
-    run_ok(member, "init", "--account-host", "10.%")
+    run_verb(member, "init", "--account-host", "10.%")
     run_script(
         server,
         f"""CREATE DATABASE `a``b`; CREATE TABLE `a``b`.jobs (id INT PRIMARY KEY); CREATE USER clerk;

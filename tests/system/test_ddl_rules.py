@@ -34,11 +34,11 @@ NOT_COMMITTED = (
     "database/sql/selftest_sql.h: INSERT INTO galera_lease.selftest_guard VALUES",
     "database/sql/selftest_sql.h: UPDATE galera_lease.selftest_row SET value = value + 1 "
     "WHERE run = %%s AND id = %u AND value",
-    "selftest_claim: UPDATE galera_lease.lease",
     "selftest_triggers: INSERT INTO galera_lease.lease",
     "selftest_triggers: UPDATE galera_lease.lease",
     # Only for a release's lease table with triggers.
-    "database/schema/layout.c: UPDATE galera_lease.lease SET claimed_nonce",
+    "database/schema/layout.c: UPDATE galera_lease.lease SET claimed_nonce = NULL",
+    "database/schema/layout.c: UPDATE galera_lease.lease SET claimed_nonce = LEFT",
     # Only if the procedure add_lease is missing.
     "database/schema/sink.c: INSERT INTO galera_lease.lease",
     # Only for MySQL.
