@@ -4,8 +4,8 @@
  * identities: that of the daemon which it has started, and the one that the last holder of the lease has
  * published. So even a host that has never led can recognise the daemon.
  *
- * As text it is "USER NAME FILE PATH ARGUMENTS WRITER DIRECTORY". Version 0.5.0 writes and reads the first
- * three words, and 0.6.0 the first six.
+ * As text it is "USER NAME FILE PATH ARGUMENTS WRITER DIRECTORY". A record that an earlier release has
+ * left in run_dir may have only the first three or six words.
  *
  * Any process, any thread. The functions can block on a process that hangs in the kernel.
  */

@@ -182,7 +182,7 @@ static enum pid_program compare_program(const struct pid_file *f, const struct i
     bool same_file = id->path != 0 && strcmp(id->file, known->file) == 0;
     bool same_name = strcmp(id->name, known->name) == 0;
 
-    if (same_file && (known->path != 0 ? id->path == known->path : same_name)) /* 0.5.0 publishes no path */
+    if (same_file && (known->path != 0 ? id->path == known->path : same_name)) /* a record may lack it */
         return PID_PROGRAM_SAME;
     if (same_name && (same_file || id->path == 0 || known->path == 0 || id->arguments == known->arguments))
         return PID_PROGRAM_VERSION;

@@ -189,19 +189,24 @@ def test_member_names_the_grant_that_it_lacks(group):
 
 
 def test_leader_gives_way_when_its_table_gets_triggers(group):
-    """Its sessions are from before. A claim by UPDATE would fence nobody here: the triggers are not there."""
+    """Its sessions are from before. write_lease now asks for a claim by UPDATE, which would fence nobody."""
     member = group.add(1)
     load(member, "r23")
+    member.endpoints = member.endpoints[:1]
     start_leader(member)
     ((epoch, _),) = lease_row(member)
     member.node.query(
         "ALTER TABLE galera_lease.lease DROP CONSTRAINT claim_needs_galera_lease_0_5_0, "
         "DROP claimed_epoch, DROP claimed_nonce"
     )
+    member.node.query(
+        "CREATE TRIGGER galera_lease.lease_moves_epoch AFTER UPDATE ON galera_lease.lease FOR EACH ROW DO 0"
+    )
     member.node.query("CALL galera_lease.restart(%s, 'test')", (group.lease,))
     wait_reason(member, TRIGGERS)
     wait_for("the stop of its controller", lambda: not group.observer.watched, 10)
     assert lease_row(member)[0][0] == epoch and len(group.observer.spans()) == 1
+    assert "error=1305" not in member.log_text()  # it has named the cause at once
 
 
 def test_previous_schema_serves_both_versions(group, lab):

@@ -326,7 +326,7 @@ static int plan_database_and_config(struct plan *plan, struct first_host *f)
     return r != CLI_OK || dba_has_prepared(o) ? r : verb_init_preview(o, f->config, f->db);
 }
 
-/* Comes before the first DDL. Released sidecars need that statement, because they set no role themselves. */
+/* Comes before the first DDL. Sidecars need that statement, because they set no role themselves. */
 static int warn_about_binlog_readers(struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;

@@ -332,7 +332,7 @@ static enum sync_result add_missing_chunks(struct batch *b, const struct store_c
 
 /*
  * Loads from the database which file causes the most writes. Does so once in each epoch, because another
- * leader may have updated that value. An older schema lacks the value, which is no failure.
+ * leader may have updated that value. It is only for display, so a refusal is no failure.
  */
 static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct problem *problem)
 {
