@@ -38,7 +38,7 @@ def guide_blocks(heading):
 
 
 _, INSTALL, CHECK_CONFIG, RESTART, MOVE, ENABLE, INIT = guide_blocks("From 0.7.0")
-(INSTALL_OLDER,) = guide_blocks("Downgrade")
+INSTALL_OLDER, OLDER_SCHEMA = guide_blocks("Downgrade")
 
 
 def sql(machine, text):

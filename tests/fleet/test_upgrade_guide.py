@@ -14,6 +14,7 @@ from released_site import (
     INSTALL_OLDER,
     LOGS,
     MOVE,
+    OLDER_SCHEMA,
     RESTART,
     SYNCED,
     assert_serves,
@@ -158,7 +159,7 @@ def test_downgrade_after_init_and_the_next_upgrade(site):
     assert checked.stdout.count("\nFAIL") == 1 and "are missing: TABLE guard_receipt" in checked.stdout
     run(first, INSTALL + INSTALL_OLDER)  # that is no obstacle to the next upgrade
     newest = revision(first)
-    assert "added TABLE writer" in run(first, INIT) and revision(first) == newest
+    assert "replaced PROCEDURE change_lease" in run(first, OLDER_SCHEMA) and revision(first) != newest
     assert "\nOK    schema" in first.run("galera-lease check", check=False).stdout
     assert_fails_over(site)
     site.wait_settled()
