@@ -25,9 +25,6 @@ struct rehearsal_endpoint {
     uint64_t judged_ns;
     unsigned misses;              /* rehearsals in a row that have not passed */
     struct worker_result failure; /* the last refusal, even if no second one has confirmed it yet */
-    /*
-     * The error for a missing write_lease, kept while we check whether the lease table needs that procedure.
-     */
     uint64_t lost_ns, lost_instance; /* the last login got no connection: when, and which server ran there */
 };
 
