@@ -162,6 +162,15 @@ def test_triggers_stay_while_a_lease_is_in_use(site):
         assert "schema: changed the layout" in site.init() and site.tables() == new_tables
 
 
+@pytest.mark.slice
+def test_lease_with_a_long_ttl_is_watched_for_longer(site):
+    site.install_triggers()
+    assert site.root(update_sql(site.name, 1, "m1"), "UPDATE galera_lease.lease SET ttl_ms = 600000") == ()
+    renewal = Session(site.node).in_background("DO SLEEP(35)", "UPDATE galera_lease.lease SET counter = 9")
+    assert f"not stopped: {site.name}" in site.init(code=1) and form_of(site.node) == "triggers"
+    renewal.join()
+
+
 def test_held_row_of_a_silent_lease_is_migrated(site):
     """Its hosts have crashed, or have booted this version, which cannot release the row."""
     site.install_triggers()
@@ -204,12 +213,14 @@ def test_upgrade_leaves_what_a_new_installation_has(site, printed):
     assert site.can_claim() and not site.can_claim(by_update=True)
 
 
-def test_enable_leaves_the_schema_of_0_7_0(site):
+def test_enable_and_repairs_leave_the_schema_of_0_7_0(site):
     """Other hosts may still have that version, whose check needs all its parts."""
     site.released_init()
     site.root(f"CALL galera_lease.allow_writer('app', '{site.name}', 'm1')")
     output = enable(site.member, "--socket", site.node.socket, "--account-host", "127.0.0.2")[1]
     assert site.root("SELECT 1 FROM mysql.user WHERE Host = '127.0.0.2'") == ((1,),), output
+    site.node.query("UPDATE galera_lease.cluster SET uuid = UUID()")
+    assert "is accepted now" in site.init("--accept-cluster") and "changed" in site.init("--change-password")
     assert revision_of(site.node) == 23
     assert site.root("SELECT account FROM galera_lease.writer") == (("app",),)
 

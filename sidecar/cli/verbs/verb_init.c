@@ -498,7 +498,8 @@ static int run(const struct cli_options *o, bool previewed)
         return r;
     struct schema_plan plan = make_plan(o, &config);
 
-    plan.keeps_revision = previewed; /* enable is the caller */
+    /* Neither enable nor a repair may have to wait until the site is ready for the migration. */
+    plan.keeps_revision = previewed || (!o->restored && (o->accept_cluster || o->change_password));
     if (session_read_password(o, &config, &plan.sidecar.password) != CLI_OK)
         return CLI_USAGE;
     if (o->change_password && admin_refuse_short_password(&config) != CLI_OK)

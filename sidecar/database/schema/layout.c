@@ -30,13 +30,18 @@
 /*
  * The leases whose row may be written: they are held, or a member that has not ended may claim them. The
  * second column rises with each write of their sidecars. The third is how long a sidecar may be silent, in
- * ms. %s is what a lease needs for a claim.
+ * ms, as in the views. The first %s is true if the ttl says nothing about that. The second is what a lease
+ * needs for a claim.
  */
 #define OPEN_LEASES_SQL                                                                                      \
-    "SELECT l.name, l.counter + COALESCE(SUM(m.heartbeat), 0), LEAST(l.ttl_ms, 60000) * 2 DIV 5 + 1000 "     \
+    "SELECT l.name, l.counter + COALESCE(SUM(m.heartbeat), 0), "                                             \
+    "IF(%s, LEAST(l.ttl_ms, 60000), l.ttl_ms) * 2 DIV 5 + 1000 "                                             \
     "FROM galera_lease.lease l LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.role <> 'ended' "   \
     "WHERE l.nonce <> " NO_NONCE " OR (m.name IS NOT NULL AND %s) GROUP BY l.name"
+#define IN_HOLD_SQL    "l.hold_until IS NOT NULL"
 #define NOT_BARRED_SQL "l.stopped_at IS NULL AND (l.retired_at IS NULL OR l.reviving)"
+
+#define QUIET_WAIT_NS (10 * LEASE_NS_PER_S) /* a longer watch is announced */
 
 #define STEP "making the lease table plain"
 
@@ -99,7 +104,8 @@ void schema_layout_print_test(FILE *file)
 static int read_open_leases(struct schema_work *w, struct table **ret)
 {
     bool has_bars = schema_names_have(w->survey.columns, "lease.reviving");
-    const char *sql = FORMAT(1024, OPEN_LEASES_SQL, has_bars ? NOT_BARRED_SQL : "TRUE");
+    const char *sql = FORMAT(1024, OPEN_LEASES_SQL, w->plan->restored ? "TRUE" : IN_HOLD_SQL,
+                             has_bars ? NOT_BARRED_SQL : "TRUE");
 
     strcpy(w->sink->step, "the search for leases in use");
     return sink_result(blocking_query(w->sink->db, true, sql, ret, w->sink->error));
@@ -138,7 +144,12 @@ int schema_layout_refuse_leases_in_use(struct schema_work *w)
 
         if (r != 0)
             return r;
-        until_ns = clocks_boot_ns() + longest_silence_ns(w->silent_leases);
+        uint64_t wait_ns = longest_silence_ns(w->silent_leases);
+
+        until_ns = clocks_boot_ns() + wait_ns;
+        if (wait_ns > QUIET_WAIT_NS)
+            sink_warn(w->sink, FORMAT(128, "watching the leases for %u s, to see that no sidecar runs",
+                                      (unsigned)(wait_ns / LEASE_NS_PER_S)));
     }
     for (;; sink_pause()) {
         _cleanup_(table_freep) struct table *now = NULL;
