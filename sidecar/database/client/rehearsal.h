@@ -23,8 +23,8 @@ struct rehearsal_endpoint {
 
     enum rehearsal_verdict verdict;
     uint64_t judged_ns;
-    unsigned misses;              /* rehearsals in a row that have not passed */
-    struct worker_result failure; /* the last refusal, even if no second one has confirmed it yet */
+    unsigned misses;                 /* rehearsals in a row that have not passed */
+    struct worker_result failure;    /* the last refusal, even if no second one has confirmed it yet */
     uint64_t lost_ns, lost_instance; /* the last login got no connection: when, and which server ran there */
 };
 
