@@ -93,7 +93,7 @@ def test_version_before_the_last_release(host, released_package, tmp_path):
 
 
 def test_older_sidecar_that_still_runs(host):
-    host.run(r"sed -i 's/0\.7\.0+git/0.6.0+git/' /usr/bin/galera-lease")
+    host.run(r"sed -i 's/0\.7\.0/0.6.0/g' /usr/bin/galera-lease")
     run(host, RESTART)
     host.run("dpkg -i /root/older.deb")
     assert_refused(host, "a sidecar of 0.6.0", "restart it")
