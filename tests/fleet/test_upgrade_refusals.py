@@ -125,7 +125,7 @@ def test_own_hook_that_would_stop_working(host, line, text):
 
 def test_bytes_that_the_new_version_refuses(host):
     harmless = "# caf\u00e9\u2003\r\nhistory_days\u00a0= 30; /* \u2003 */\r\n"
-    for text in "history_days\u2003= 30;\n", "# no option\r", "history_days = 4294967326;\n":
+    for text in "history_days\u2003= 30;\n", "# no option\r", "history_days = 0x10000001e;\n":
         write(host, "etc/galera-lease/included", text)
         with added_to_config(host, '@include "included"\n'):
             assert_refused(host, "/etc/galera-lease/included has a lone CR", environment=OVERRIDE)

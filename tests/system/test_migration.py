@@ -106,7 +106,7 @@ def test_printed_sql_refuses_what_only_init_can_migrate(site, name):
     load(site, name)
     stored.end_sidecars(site.node)
     with unchanged(site):
-        assert "run galera-lease init" in site.run_printed_sql(code=1)
+        assert "only init can upgrade it" in site.run_printed_sql(code=1)
 
 
 def test_administrator_who_cannot_migrate_is_refused(site):

@@ -198,7 +198,8 @@ void schema_migration_print_refusals(const struct sink *sink)
     fputs("\n    AND (NOT @galera_lease_migrates OR EXISTS (SELECT 1 FROM information_schema.columns\n"
           "        WHERE table_schema = 'galera_lease' AND table_name = 'member_detail' AND column_name = "
           "'nodes'))),\n"
-          "    'Nothing was changed: the schema is older than 0.7.0 or has triggers: run galera-lease init', "
+          "    'Nothing was changed: the schema is older than 0.7.0 or has triggers: only init can upgrade "
+          "it', "
           "NULL);\n",
           file);
     for (size_t i = 0; i < ARRAY_SIZE(refusals); i++)
