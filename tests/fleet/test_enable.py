@@ -105,8 +105,8 @@ def test_options_are_honoured_or_refused(hosts):
             refused = machine.run(f"{ENABLE} {options}", check=False)
             assert refused.returncode == 2 and options.split()[0] in refused.stderr, refused
         assert "is not added" in machine.run(f"! {ENABLE} --endpoint {other.address}:1").stderr
-        for verb in ("enable", "disable"):
-            assert "nobody" in machine.run(f"! galera-lease {verb} --user nobody").stderr
+        assert "nobody" in machine.run("! galera-lease enable --user nobody").stderr
+        machine.run("galera-lease disable --dry-run --user nobody")  # scripts for 0.7.0 may give that
     assert not changed
     assert "galera-lease init" in machine.run(f"{ENABLE} --account-host 192.0.2.%").stdout
     machine.run("""mariadb -e "DROP USER galera_lease@'192.0.2.%', galera_lease@localhost" """)

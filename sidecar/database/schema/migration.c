@@ -7,12 +7,12 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 
-/* Each release up to 0.7.0 has this table. It is dropped last, so it also shows an unfinished migration. */
-#define MARKER "writer"
+#define RETIRED_TABLES_SQL "('guard_receipt', 'protection', 'writer')"
 
-#define RETIRED_TABLES_SQL "('guard_receipt', 'protection', '" MARKER "')"
-
-/* First what lets users protect a table, then the other routines, and then the tables that they use. */
+/*
+ * First what lets users protect a table, then the other routines, and then the tables that they use. Each
+ * release up to 0.7.0 has the last one. So for the printed script, it shows that a migration is due.
+ */
 static const char *const retired[] = {
     "PROCEDURE protect_table",
     "PROCEDURE allow_writer",
@@ -39,7 +39,7 @@ static const char *const retired[] = {
     "FUNCTION stop_event",
     "TABLE guard_receipt",
     "TABLE protection",
-    "TABLE " MARKER,
+    "TABLE writer",
 };
 
 /*
@@ -191,7 +191,7 @@ void schema_migration_print_refusals(const struct sink *sink)
     FILE *file = sink->file;
 
     fputs("-- These statements fail if the script cannot upgrade the schema. Do not run the rest then.\n"
-          "SET @galera_lease_migrates = " TABLE_EXISTS_SQL(MARKER) ";\n",
+          "SET @galera_lease_migrates = " TABLE_EXISTS_SQL("writer") ";\n",
           file);
     fputs("SET @galera_lease_refusal = IF(" TABLE_EXISTS_SQL("lease") " AND NOT (\n    ", file);
     schema_layout_print_test(file);
