@@ -62,11 +62,12 @@ def sync_status(member):
 
 
 def wait_state(member, state, timeout=10):
-    return wait_for(
-        f"{member.name} {state}",
-        lambda: s if (s := sync_status(member)).get("state") == state else None,
-        timeout,
-    )
+    def status():
+        found = sync_status(member)  # a new member is also blocked until its first look at the files
+        is_unchecked = state == "blocked" and "not been checked yet" in found.get("problem", "")
+        return found if found.get("state") == state and not is_unchecked else None
+
+    return wait_for(f"{member.name} {state}", status, timeout)
 
 
 def head(member):
