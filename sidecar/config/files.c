@@ -21,8 +21,8 @@
 
 struct pem {
     STACK_OF(X509_INFO) * blocks;
-    X509 *cert;    /* the first one in blocks; NULL: there is none, or OpenSSL refuses one of the blocks */
-    EVP_PKEY *key; /* NULL: there is none without a pass phrase */
+    X509 *cert;    /* the first certificate; NULL if the file has no certificate, or a damaged block */
+    EVP_PKEY *key; /* NULL if the file has no private key, or only an encrypted one */
 };
 
 static void pem_deinit(struct pem *pem)

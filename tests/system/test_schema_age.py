@@ -189,7 +189,7 @@ def test_member_names_the_grant_that_it_lacks(group):
 
 
 def test_leader_gives_way_when_its_table_gets_triggers(group):
-    """Its sessions are from before. write_lease now asks for a claim by UPDATE, which would fence nobody."""
+    """The table gets triggers after the sidecar has logged in. It must not claim by UPDATE."""
     member = group.add(1)
     load(member, "r23")
     member.endpoints = member.endpoints[:1]

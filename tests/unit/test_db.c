@@ -374,7 +374,7 @@ static void test_write_statement_needs_valid_next_version(void **state)
     wanted.version = ours;
     assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_ACQUIRE, &free_version, &wanted,
                                       NULL, STATEMENT_CALL) > 0);
-    /* R31: an UPDATE would fence nobody. */
+    /* R31: after a claim by UPDATE, the old epoch could still commit. */
     assert_int_equal(
         statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_ACQUIRE, &free_version, &wanted, NULL, 0),
         -EINVAL);

@@ -183,7 +183,7 @@ int schema_layout_drop_links(struct schema_work *w)
     return r;
 }
 
-/* Makes the table refuse claims by UPDATE. Without the triggers, they would fence nobody. */
+/* Makes the table refuse claims by UPDATE. Without the triggers, the old epoch could still commit. */
 static int block_claims_by_update(struct schema_work *w)
 {
     int r = 0;

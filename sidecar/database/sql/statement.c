@@ -130,7 +130,7 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     if (flags & STATEMENT_CALL)
         return call_write_lease(&s, lease, expected, wanted, hold_reason, flags & STATEMENT_UNMARK);
     if (kind != LEASE_WRITE_RENEW && kind != LEASE_WRITE_RELEASE && !(flags & STATEMENT_NO_ROW))
-        return -EINVAL; /* R31: a claim by UPDATE would fence nobody */
+        return -EINVAL; /* R31: after a claim by UPDATE, the old epoch could still commit */
     strbuf_add(&s, "UPDATE galera_lease.lease SET epoch = %" PRIu64 ", counter = %" PRIu64 ", nonce = ",
                wanted->version.epoch, wanted->version.counter);
     statement_add_nonce(&s, &wanted->version.nonce);
