@@ -6,6 +6,8 @@
 -- Only write_lease sets claimed_epoch and claimed_nonce. So the last CHECK refuses a claim by UPDATE, which
 -- would fence nobody. init adds it to an older table (R31).
 -- Each renewal replicates the whole row, so claimed_nonce is short. The fence depends only on the epoch.
+-- add_lease gives dump_mark the error value of an ENUM, with index 0. A dump writes that as '', and a load
+-- takes '' for the member with index 1. Copies of rows and of files keep the index (R8.7).
 -- only: mariadb
 -- A member that cannot read pulses leaves the mark unchanged, so its CHECK refuses that member's claim.
 -- init makes one more table for each lease, pulse_<MD5 of its name>.
@@ -42,6 +44,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
     sync        TINYINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'of files: 0 never began, 1 on, 2 off',
     claimed_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0,
     claimed_nonce BINARY(4) NULL DEFAULT '',
+    dump_mark   ENUM('') CHARACTER SET ascii NULL COMMENT 'plus 0 is 1: the row comes from a dump',
     PRIMARY KEY (name),
     CONSTRAINT lease_ttl CHECK (ttl_ms BETWEEN 100 AND 86400000),
     CONSTRAINT claim_needs_galera_lease_0_5_0 CHECK (claimed_nonce IS NULL
@@ -67,6 +70,20 @@ CREATE TABLE IF NOT EXISTS galera_lease.guard (
     KEY guard_epoch (name, epoch),
     CONSTRAINT guard_epoch FOREIGN KEY (name, epoch) REFERENCES galera_lease.epoch (name, epoch)
         ON DELETE RESTRICT ON UPDATE RESTRICT
+) ENGINE = InnoDB;
+
+-- The leases for which a user name may call the sidecars' procedures (R39).
+CREATE TABLE IF NOT EXISTS galera_lease.lease_access (
+    account VARCHAR(128) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL COMMENT 'without the host',
+    lease   VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL COMMENT '*: every lease',
+    PRIMARY KEY (account, lease)
+) ENGINE = InnoDB;
+
+-- The user names that are confined: they may call the operators' procedures, too, only for those leases.
+-- This is a table of its own, so that an account which loses its last lease does not become an operator.
+CREATE TABLE IF NOT EXISTS galera_lease.sidecar_account (
+    name VARCHAR(128) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL COMMENT 'without the host',
+    PRIMARY KEY (name)
 ) ENGINE = InnoDB;
 
 CREATE TABLE IF NOT EXISTS galera_lease.event (

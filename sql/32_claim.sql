@@ -268,6 +268,7 @@ PROCEDURE galera_lease.add_lease(
     COMMENT 'for galera-lease init'
 BEGIN
     DECLARE lease_epoch, last_epoch BIGINT UNSIGNED;
+    DECLARE unmarked VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin DEFAULT '';
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
     CALL galera_lease.preload();
@@ -282,6 +283,12 @@ BEGIN
         CALL galera_lease.move_epoch(lease_key, COALESCE(lease_epoch, 0));
     END IF;
     COMMIT AND NO CHAIN NO RELEASE;
+    -- Also the leases of an upgraded schema. One row at a time, so that few renewals are aborted.
+    marking: LOOP
+        SELECT MIN(name) INTO unmarked FROM galera_lease.lease WHERE dump_mark IS NULL AND name > unmarked;
+        IF unmarked IS NULL THEN LEAVE marking; END IF;
+        UPDATE IGNORE galera_lease.lease SET dump_mark = 0 WHERE name = unmarked AND dump_mark IS NULL;
+    END LOOP;
 END$$
 
 -- R8.5
@@ -296,6 +303,7 @@ BEGIN
 
     CALL galera_lease.preload();
     START TRANSACTION;
+    UPDATE IGNORE galera_lease.lease SET dump_mark = 0 WHERE name = lease_key;
     CALL galera_lease.move_epoch(lease_key, new_epoch);
     COMMIT;
     -- R10.5: the restored rows are of sidecars that have ended since. A new one need not watch its row.

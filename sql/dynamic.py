@@ -25,12 +25,15 @@ STATEMENT = re.compile(r"^( +)(?:SELECT|INSERT|UPDATE|DELETE|REPLACE|SET STATEME
 CURSOR = re.compile(r"\bCURSOR\b|\bFOR \w+ IN\b")
 OUR_TABLE = re.compile(r"(?<!CALL )(?<!@)\bgalera_lease\.\w")
 INTO = re.compile(r"(?<!INSERT )(?<!IGNORE )(?<!REPLACE )\bINTO\s+(\w+(?:,\s+\w+)*)")
+# This query belongs to the write before it: outside that statement's block, ROW_COUNT() is another one.
+ROW_COUNT_QUERY = re.compile(r";\s+SELECT ROW_COUNT\(\)")
 ABORT_HANDLER = "DECLARE EXIT HANDLER FOR 1317 CALL galera_lease.report_abort();"
 
 
 def code_of(text: str) -> str:
-    """TEXT with blanks in place of its strings and comments."""
-    return re.sub(r"'(?:[^'\\]|\\.)*'|-- .*", lambda found: " " * len(found[0]), text)
+    """TEXT with blanks in place of its strings and comments, and of what begins a ROW_COUNT_QUERY."""
+    pattern = rf"'(?:[^'\\]|\\.)*'|-- .*|{ROW_COUNT_QUERY.pattern}"
+    return re.sub(pattern, lambda found: " " * len(found[0]), text)
 
 
 def wrap_statement(sql: str, types: dict[str, str]) -> str:
