@@ -479,6 +479,7 @@ def test_man_page_examples_run(group, lab):
         ),
         "CREATE DATABASE IF NOT EXISTS app",
         "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
+        "CREATE USER IF NOT EXISTS grafana@localhost, alice@localhost, app@localhost",
         "INSERT INTO app.job VALUES (7, 0)",
     ):
         assert not isinstance(execute(root, sql), int), sql
@@ -489,3 +490,4 @@ def test_man_page_examples_run(group, lab):
         if sql.startswith("CALL galera_lease.switchover"):
             request = got[0][0]
     assert request > 0 and execute(root, "SELECT v FROM app.job") == ((1,),)
+    execute(root, "DROP USER grafana@localhost, alice@localhost, app@localhost")
