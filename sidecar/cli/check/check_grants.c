@@ -186,7 +186,7 @@ static size_t check_excess_grants(const struct catalog_facts *c, struct findings
             continue;
         if (scope == GRANT_ON_ALL)
             what = "rights on all databases";
-        else if (scope == GRANT_ON_SCHEMA)
+        else if (scope == GRANT_ON_SCHEMA && grant_writes(c->grants[i]))
             what = "rights on the whole schema, epoch and guard included";
         else if (scope == GRANT_ON_TABLE && strcmp(object, "epoch") == 0)
             what = "rights on epoch";

@@ -11,6 +11,10 @@
 static const char *const roles[PLAN_ACCOUNTS] = {"galera_lease_sidecar", "galera_lease_sidecar",
                                                  "galera_lease_operator", "galera_lease_reader"};
 
+/* REFERENCES allows nothing. It is the mark of a sidecars' account. */
+static const char *const privileges[PLAN_ACCOUNTS] = {
+    "SELECT, EXECUTE, REFERENCES", "SELECT, EXECUTE, REFERENCES", "SELECT, EXECUTE", "SELECT"};
+
 /* The account that gets roles[@index]. */
 static const struct schema_account *plan_account(const struct schema_plan *plan, size_t index)
 {
@@ -157,8 +161,44 @@ int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *pl
     return 0;
 }
 
+static bool has_access(const struct sink *sink, const struct schema_plan *plan)
+{
+    return !plan->sidecar.user || !plan->lease ||
+           (sink->db &&
+            count_is_positive(blocking_query_or_null(
+                sink->db,
+                "SELECT COUNT(*) FROM galera_lease.lease_access WHERE account = '%s' AND lease = '%s'",
+                plan->sidecar.user, plan->lease)));
+}
+
+static int grant_access(struct sink *sink, const struct schema_plan *plan)
+{
+    const char *user = plan->sidecar.user;
+    bool confines = user && !is_foreign(sink, &plan->sidecar, roles[0]);
+    int r = 0;
+
+    if (sink->db && blocking_facts(sink->db)->schema_age == SCHEMA_AGE_PREVIOUS && plan->keeps_revision)
+        return 0;
+    if (confines)
+        r = sink_runf(sink, "the account's leases",
+                      "INSERT IGNORE INTO galera_lease.sidecar_account (name) VALUES ('%s')", user);
+    for (size_t i = confines ? 0 : 2; r == 0 && i < PLAN_ACCOUNTS; i++)
+        if (plan_account(plan, i)->user)
+            r = sink_runf(sink, "the accounts' privileges", "GRANT %s ON galera_lease.* TO '%s'@'%s'",
+                          privileges[i], plan_account(plan, i)->user, plan_account(plan, i)->host);
+    if (r != 0 || has_access(sink, plan))
+        return r;
+    return sink_runf(sink, "the account's leases",
+                     "INSERT IGNORE INTO galera_lease.lease_access (account, lease) VALUES ('%s', '%s')",
+                     user, plan->lease);
+}
+
 bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan)
 {
+    bool is_kept = plan->keeps_revision && blocking_facts(sink->db)->schema_age == SCHEMA_AGE_PREVIOUS;
+
+    if (!is_kept && !has_access(sink, plan))
+        return false;
     for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
         if (!account_needs_no_change(sink, plan_account(plan, i), roles[i]))
             return false;
@@ -200,5 +240,7 @@ int schema_accounts_set_up(struct sink *sink, const struct schema_plan *plan)
     for (size_t i = 0; r == 0 && i < PLAN_ACCOUNTS; i++)
         if (!account_needs_no_change(sink, plan_account(plan, i), roles[i]))
             r = set_up_account(sink, plan_account(plan, i), roles[i], plan->change_logins);
+    if (r == 0)
+        r = grant_access(sink, plan);
     return r == 0 ? schema_password_others_change(sink, plan) : r;
 }
